@@ -138,6 +138,19 @@ impl Chromium {
         self.leave(|browser| browser.key("Enter", 13, "\r"))
     }
 
+    /// Opens the folded part with these words, by keyboard.
+    pub fn unfold(&mut self, words: &str) -> Result<()> {
+        self.until(&format!("probe.focus('summary', {})", json!(words)))?;
+        self.key("Enter", 13, "\r")
+    }
+
+    /// Waits until the line of the page's title has these words.
+    pub fn is_titled(&mut self, words: &str) -> Result<()> {
+        let title = "document.querySelector('#title').innerText";
+        self.until(&format!("{title}.includes({})", json!(words)))
+            .map(drop)
+    }
+
     /// Types into the field with this label, in place of its text.
     pub fn fill(&mut self, label: &str, text: &str) -> Result<()> {
         self.until(&format!("probe.focus('input, textarea', {})", json!(label)))?;

@@ -27,6 +27,7 @@ pub struct Inspector {
     /// The text of axe-core, if pages are checked with it.
     axe: Option<String>,
     screenshots: Option<PathBuf>,
+    command_line: clap::Command,
     faults: Vec<String>,
     /// The names of the inspected pages.
     pub pages: BTreeSet<String>,
@@ -41,6 +42,7 @@ impl Inspector {
         Ok(Inspector {
             axe: None,
             screenshots,
+            command_line: cordon::command(),
             faults: Vec::new(),
             pages: BTreeSet::new(),
             planted: BTreeSet::new(),
@@ -67,6 +69,10 @@ impl Inspector {
         }
         let mut faults = list(browser, "probe.unfold(), probe.markup()")?;
         self.planted.extend(list(browser, "probe.planted()")?);
+        for words in serde_json::from_value::<Vec<Vec<String>>>(browser.eval("probe.commands()")?)? {
+            let refusal = self.command_line.try_get_matches_from_mut(&words).err();
+            faults.extend(refusal.map(|why| format!("{words:?} does not parse: {why}")));
+        }
         if let Some(axe) = &self.axe {
             browser.eval(&format!("{axe}; null"))?;
         }

@@ -1,6 +1,7 @@
 //! The console in Chromium. With `CORDON_SCREENSHOTS=FOLDER` the tests also save pictures of every page.
 
 mod chromium;
+mod controls;
 mod inspector;
 mod stage;
 
@@ -17,13 +18,13 @@ use self::stage::{Served, Stage};
 use crate::harness::on_loopback;
 use crate::support::{self, desk::Desk, in_real_world};
 
-/// Pages that links from Home must lead to.
+/// Pages that must be inspected. Links from Home lead to all but an approval that has ended.
 const PAGES: &str = "home approvals approvals-one incidents incidents-one incidents-one-timeline incidents-one-report \
     runs runs-one runs-one-steps-one runs-one-steps-one-one hosts hosts-one ask ask-one active alerts playbooks \
     playbooks-one playbooks-one-figures playbooks-one-start evidence evidence-one audit cluster";
 /// The fields in which hostile text is planted. Some page must show each as text.
-const FIELDS: &str = "about account answer description file_content file_name hostname indicator label missing note \
-    owner question release stop task title version_note";
+const FIELDS: &str = "about account answer description file_content file_name indicator label missing note \
+    owner process question release stop task title version_note";
 const QUESTION: &str = "{playbook: question, version: 1, inputs: {text: {type: string}}, steps: \
     {which: {ask: {roles: [on-call], expires: 1h, text: '${inputs.text}', form: {why: {type: string}}}}}}";
 
@@ -32,7 +33,6 @@ fn console_leads_from_an_alert_to_the_release_by_keyboard() {
     in_real_world(async |mut world| {
         let mut stage = Stage::start(&mut world, |_, plain| plain.to_owned()).await?;
         let mut inspector = Inspector::new("response")?.with_axe()?;
-        inspector.inspect(&mut stage.browser, "home-empty")?;
         respond(&mut stage, &mut inspector).await?;
         inspector.tour(&mut stage.browser)?;
         release(&mut stage, &mut inspector).await?;
@@ -72,6 +72,11 @@ fn console_shows_hostile_text_as_text() {
         browser.until("probe.planted().includes('question')")?;
         browser.open("approvals/2")?;
         inspector.inspect(browser, "question")?;
+        browser.open("evidence?host=web-1")?;
+        browser.press(&stage.web.disk.to_string_lossy())?;
+        inspector.inspect(browser, "file-text")?;
+        browser.press("Hex")?;
+        inspector.inspect(browser, "file-hex")?;
         cordon.cli(&["stop", "--all", "--reason", &hostile("stop", "")])?;
         browser.open("stop")?;
         inspector.inspect(browser, "stopped")?;
@@ -114,7 +119,8 @@ async fn respond(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
     browser.fill("Your reason", &text("answer", "the file is a web shell"))?;
     browser.key("Tab", 9, "")?;
     browser.leave(|browser| browser.key("Enter", 13, "\r"))?;
-    browser.sees("approved")?;
+    browser.is_titled("approved")?;
+    inspector.inspect(browser, "approvals-one")?;
     stage.wait_until_reachable(false).await?;
     assert_eq!(
         stage.admin.json("approval show 1")["answers"][0]["operator_id"],
@@ -125,8 +131,9 @@ async fn respond(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
     browser.press("Ask the fleet")?;
     browser.fill("Hosts", "web-1, db-1")?;
     browser.press("Ask")?;
-    browser.sees("cordon-e2e")?;
-    inspector.inspect(browser, "answer")?;
+    browser.is_titled("complete")?;
+    browser.sees("2 of 2 hosts")?;
+    browser.sees("sleep 3600")?;
 
     browser.open("incidents/INC-1")?;
     browser.fill(
@@ -176,6 +183,7 @@ fn console_guards_its_session_and_shows_a_lost_connection() {
             world.write("open.html", &refresh)?.display()
         ))?;
         browser.sees("Ask the fleet")?;
+        empty_pages_say_what_to_do(&mut browser)?;
         let base = browser.eval("new URL(document.baseURI).pathname")?;
         let base = base.as_str().unwrap();
         let cookie = browser.call("Network.getCookies", json!({}))?["cookies"][0].take();
@@ -231,10 +239,39 @@ fn console_guards_its_session_and_shows_a_lost_connection() {
         cluster.nodes[0].ready().await?;
         admin.ok("stop --lift");
         browser.until("!/does not answer|Emergency stop\\./.test(document.body.innerText)")?;
+        browser.open("stop")?;
+        browser.fill("Why", "another drill")?;
+        browser.press("Stop everything")?;
+        browser.press("Lift the stop")?;
+        browser.is_titled("In force")?;
+        assert!(admin.json("status")["stop"].is_null());
         console.stop()?;
         browser.sees("The console does not answer")?;
         inspector.verdict()
     });
+}
+
+fn empty_pages_say_what_to_do(browser: &mut Chromium) -> Result<()> {
+    let mut inspector = Inspector::new("empty")?;
+    let pages = [
+        "Approvals",
+        "Incidents",
+        "Runs",
+        "In force",
+        "Alerts",
+        "Hosts",
+        "Playbooks",
+        "Evidence",
+        "Home",
+    ];
+    for page in pages {
+        browser.until(&format!("probe.focus('nav a', '{page}')"))?;
+        browser.leave(|browser| browser.key("Enter", 13, "\r"))?;
+        let has_advice = browser.eval("!!document.querySelector('.empty :is(a, code)')")?;
+        ensure!(has_advice == true, "{page} names no link or command");
+        inspector.inspect(browser, page)?;
+    }
+    inspector.verdict()
 }
 
 /// The status of the answer to a request that a browser would not send.
@@ -292,7 +329,7 @@ fn demo_leaves_the_approvals_to_the_person_in_the_console() {
         browser.sees("host-2")?;
         browser.press("Runs")?;
         browser.press("ransomware-contain")?;
-        browser.until("document.querySelector('#title').innerText.includes('succeeded')")?;
+        browser.is_titled("succeeded")?;
         inspector.inspect(&mut browser, "run")?;
         inspector.verdict()
     });

@@ -11,6 +11,14 @@ window.probe = {
     return document.activeElement === found;
   },
 
+  // Sends the form of a button that saves a file. Returns the header with the file's name, and its text.
+  async send(words) {
+    if (!probe.focus("button", words)) throw new Error(`there is no button ${words}`);
+    const { form } = document.activeElement;
+    const answer = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
+    return [answer.headers.get("content-disposition"), await answer.text()];
+  },
+
   unfold() {
     for (const details of document.querySelectorAll("details")) details.open = true;
   },
@@ -27,6 +35,17 @@ window.probe = {
     if (responseStatus !== 200) return [`its status is ${responseStatus}`];
     const hasCommand = document.querySelector("#command code")?.textContent.includes("cordon ");
     return hasCommand || location.pathname.endsWith("/report") ? [] : ["it shows no equivalent command"];
+  },
+
+  // The words of the page's equivalent commands, as a shell reads them.
+  commands() {
+    const line = document.querySelector("#command code")?.textContent ?? "";
+    const commands = [[]];
+    for (const [word] of line.matchAll(/;|(?:'[^']*'|\\'|[^\s';])+/g)) {
+      if (word === ";") commands.push([]);
+      else commands.at(-1).push(word.replace(/'([^']*)'|\\(')/g, "$1$2"));
+    }
+    return commands.filter((words) => words.length > 0);
   },
 
   // Signs that foreign text has become more than text.
