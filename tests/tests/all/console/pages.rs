@@ -124,7 +124,9 @@ fn console_hunts_previews_and_exports_within_an_incident() {
         console.get(&hunt).text.contains("FOUND on 1 of 1 host")
     });
     console.get(&hunt).has("loot/note");
-    console.post(&incident, "verdict=benign&note=a+drill");
+    console
+        .send("POST", &incident, "verdict=benign&note=a+drill")
+        .has("A task of INC-1 is still open");
     assert_eq!(as_json(&computer, "incident show INC-1")["verdict"], "benign");
 }
 

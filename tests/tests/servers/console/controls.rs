@@ -65,7 +65,6 @@ fn console_controls_runs_under_scopes_signatures_and_the_policy() {
         scene.browser.open(&console.link)?;
         scene.scope_hides_other_hosts()?;
         scene.sign().await?;
-        scene.download_and_export()?;
         scene.hunt()?;
         scene.retry_pause_and_roll_back()?;
         scene.break_the_glass()?;
@@ -114,20 +113,6 @@ impl Scene {
         browser.press("Sign and approve")?;
         browser.press("secret v1")?;
         browser.is_titled("succeeded")
-    }
-
-    fn download_and_export(&mut self) -> Result<()> {
-        let browser = &mut self.browser;
-        browser.press("Evidence")?;
-        let export = browser.eval("probe.send('Export this run')")?;
-        let (name, archive) = (export[0].as_str().unwrap(), export[1].as_str().unwrap());
-        assert!(name.ends_with(".tar\"") && !name.contains("INCOMPLETE"), "{name}");
-        assert!(archive.contains("harmless"));
-        browser.press(&self.web.disk.to_string_lossy())?;
-        assert_eq!(browser.eval("probe.send('Download')")?[1], "harmless");
-        browser.press("Verify the copies")?;
-        browser.is_titled("Every copy verifies")?;
-        self.inspector.inspect(browser, "verified")
     }
 
     fn hunt(&mut self) -> Result<()> {

@@ -23,7 +23,7 @@ const PAGES: &str = "home approvals approvals-one incidents incidents-one incide
     runs runs-one runs-one-steps-one runs-one-steps-one-one hosts hosts-one ask ask-one active alerts playbooks \
     playbooks-one playbooks-one-figures playbooks-one-start evidence evidence-one audit cluster";
 /// The fields in which hostile text is planted. Some page must show each as text.
-const FIELDS: &str = "about account answer description file_content file_name indicator label missing note \
+const FIELDS: &str = "about account answer description file_content file_name hostname indicator label missing note \
     owner process question release stop task title version_note";
 const QUESTION: &str = "{playbook: question, version: 1, inputs: {text: {type: string}}, steps: \
     {which: {ask: {roles: [on-call], expires: 1h, text: '${inputs.text}', form: {why: {type: string}}}}}}";
@@ -162,6 +162,8 @@ async fn release(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
     stage.wait_until_reachable(true).await?;
     stage.browser.press("In force")?;
     stage.browser.sees("Nothing is in force")?;
+    let report = stage.admin.ok("incident report INC-1");
+    ensure!(report.contains("ended the isolation of"), "{report}");
     inspector.inspect(&mut stage.browser, "active-empty")
 }
 

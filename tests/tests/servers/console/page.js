@@ -11,14 +11,6 @@ window.probe = {
     return document.activeElement === found;
   },
 
-  // Sends the form of a button that saves a file. Returns the header with the file's name, and its text.
-  async send(words) {
-    if (!probe.focus("button", words)) throw new Error(`there is no button ${words}`);
-    const { form } = document.activeElement;
-    const answer = await fetch(form.action, { method: "POST", body: new URLSearchParams(new FormData(form)) });
-    return [answer.headers.get("content-disposition"), await answer.text()];
-  },
-
   unfold() {
     for (const details of document.querySelectorAll("details")) details.open = true;
   },

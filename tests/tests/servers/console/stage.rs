@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
-use testbed::{AgentProcess, HookClient, Launch, World};
+use testbed::{AgentProcess, HookClient, Launch, World, all_online};
 
 use super::chromium::Chromium;
 use crate::harness::{Cordon, eventually};
@@ -111,7 +111,15 @@ impl Stage {
         let operator = cluster.operator()?;
         let cordon = Cordon { operator, cluster };
         let db = cordon.agent(world, "db-1", "").await?;
-        let web = cordon.agent(world, "web-1", "").await?;
+        let web = AgentProcess::prepare(world, &cordon.cluster, "web-1", "").await?;
+        web.enroll(&cordon.cluster, &cordon.operator).await?;
+        // The machine has a host name of its own, which holds 63 bytes and its end.
+        let hostname = hex::encode(text("hostname", "web-1"));
+        let rename =
+            format!("python3 -c 'import socket; socket.sethostname(bytes.fromhex(\"{hostname}\")[:63])'");
+        web.machine.shell(&rename).await?;
+        web.start().await?;
+        all_online(&cordon.operator, std::slice::from_ref(&web)).await?;
         // The last word is only the script's name, which the table of processes shows.
         let arguments = ["-c", "sleep 3600; :", &text("process", "upload.sh")];
         web.machine

@@ -266,9 +266,22 @@ async fn ask_release(State(console): State<Console>, params: Params) -> Result<P
 }
 
 async fn release(State(console): State<Console>, form: Params) -> Result<SeeOther> {
-    let proposal = releasing(&measure(&console, &form).await?, form.required("reason")?)?;
-    let proposal =
+    let measure = measure(&console, &form).await?;
+    let proposal = releasing(&measure, form.required("reason")?)?;
+    let mut proposal =
         proposal.ok_or_else(|| Error::invalid("this cannot be released by itself", "roll its run back"))?;
+    // Otherwise the incident's report would say that nothing has lifted the measure. A failed search only leaves the
+    // choice to the person, because it must not stand in the way of a release.
+    match super::incidents::of_runs(&mut console.client(), &measure.run_ids()).await {
+        Ok(id) if id.is_empty() => {}
+        Ok(id) => {
+            proposal.command = ui::with_flag(&proposal.command, "--incident", &id);
+            proposal.incident_id = id;
+        }
+        Err(error) => proposal
+            .warnings
+            .push(format!("cannot find its incident: {}", error.0.message)),
+    }
     start::show(&console, proposal).await
 }
 

@@ -131,6 +131,8 @@ fn progress_words(step: &v1::Step) -> String {
     let bad = tasks.failed + tasks.expired + tasks.unknown;
     let status = super::words(word(step));
     match word(step) {
+        // A step that follows another host by host gets its tasks one after another.
+        "running" if tasks.total > 0 && open == 0 => format!("{status}, {} so far", tasks.total),
         "running" if tasks.total > 1 => format!("{status}, {}/{}", tasks.total - open, tasks.total),
         "succeeded" if bad > 0 => format!("{status}, {bad} did not"),
         _ => status,

@@ -45,6 +45,21 @@ struct Event {
     decisions: Vec<AuditRecord>,
 }
 
+impl Event {
+    /// What may have been sent, each with its hash. A search adds `time` to an event that came without one.
+    fn as_sent(&self) -> [(String, Value); 2] {
+        let hash = |text: &str| hex::encode(digest(&SHA256, text.as_bytes()));
+        let mut timeless = self.value.clone();
+        if let Some(fields) = timeless.as_object_mut() {
+            fields.retain(|name, _| name != "time");
+        }
+        [
+            (hash(&self.text), self.value.clone()),
+            (hash(&timeless.to_string()), timeless),
+        ]
+    }
+}
+
 /// The content of the page, and its command.
 pub(super) async fn show(
     client: &mut Client,
@@ -155,11 +170,7 @@ async fn found(
 /// A decision names its event by the hash of what was sent. The stored text may be spelled differently, so a run's own
 /// event is compared too.
 async fn add_decisions(client: &mut Client, events: &mut [Event]) -> Result<()> {
-    let hashes = Vec::from_iter(
-        events
-            .iter()
-            .map(|event| hex::encode(digest(&SHA256, event.text.as_bytes()))),
-    );
+    let sent = Vec::from_iter(events.iter().map(Event::as_sent));
     let records = audit::newest(client, DECISIONS_READ, &decisions::filter())
         .await?
         .records;
@@ -167,12 +178,8 @@ async fn add_decisions(client: &mut Client, events: &mut [Event]) -> Result<()> 
     for record in records.iter().rev() {
         let record = AuditRecord::new(record);
         let detail = record.detail.value();
-        let mut causes = Vec::from_iter(
-            hashes
-                .iter()
-                .position(|hash| detail["sha256"] == **hash)
-                .map(|at| events[at].value.clone()),
-        );
+        let named = sent.iter().flatten().find(|(hash, _)| detail["sha256"] == **hash);
+        let mut causes = Vec::from_iter(named.map(|(_, value)| value.clone()));
         if let Some(id) = detail["run"]
             .as_str()
             .filter(|_| causes.is_empty() && runs_left > 0)
@@ -188,10 +195,9 @@ async fn add_decisions(client: &mut Client, events: &mut [Event]) -> Result<()> 
                     .iter()
                     .all(|known| known.subject != record.subject)
             };
-            if let Some(event) = events
-                .iter_mut()
-                .rev()
-                .find(|event| event.value == cause && is_free(event))
+            let mut oldest_first = events.iter_mut().zip(&sent).rev();
+            if let Some((event, _)) = oldest_first
+                .find(|(event, sent)| sent.iter().any(|(_, value)| *value == cause) && is_free(event))
             {
                 event.decisions.push(record.clone());
             }

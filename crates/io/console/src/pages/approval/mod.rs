@@ -216,7 +216,7 @@ fn answers(approval: &view::Approval) -> Markup {
             tr {
                 td { strong { (answer.operator_id) } " " span.muted { (answer.role) } }
                 td { (ui::badge(if answer.yes { Tone::Good } else { Tone::Bad }, words::verb(approval, answer))) }
-                td.wide.lines { (answer.reason) }
+                td.wide.prose.lines { (answer.reason) }
                 td { (ui::time(answer.at_ms)) }
             }
         }

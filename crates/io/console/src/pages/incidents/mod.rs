@@ -67,6 +67,24 @@ pub(super) async fn choice(client: &mut Client, chosen: &str) -> Result<Markup> 
     Ok(html! { @if options.len() > 1 { (form::select("In incident", "incident", chosen, &options)) } })
 }
 
+/// The newest open incident that has one of these runs. Empty: there is none.
+pub(super) async fn of_runs(client: &mut Client, run_ids: &[&str]) -> Result<String> {
+    let request = ListIncidentsRequest {
+        limit: OFFERED,
+        ..ListIncidentsRequest::default()
+    };
+    for open in client.call(Api::list_incidents, &request).await?.incidents {
+        let runs = incident::get(client, &open.id).await?.runs;
+        if runs
+            .iter()
+            .any(|run| run_ids.contains(&run.id.to_string().as_str()))
+        {
+            return Ok(open.id);
+        }
+    }
+    Ok(String::new())
+}
+
 async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     let request = ListIncidentsRequest {
         include_closed: query.has("all"),
