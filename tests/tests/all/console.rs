@@ -257,7 +257,7 @@ fn console_follows_and_steers_a_run_over_more_hosts_than_a_page_holds() {
         assert!(
             live.by_ref().take(600).any(|line| line.unwrap().contains(words)),
             "{words}"
-        )
+        );
     };
     sees(">Pause<");
     console.post(&format!("{run}/pause"), "");

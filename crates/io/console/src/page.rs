@@ -101,8 +101,11 @@ pub enum Section {
     Cluster,
 }
 
-/// The navigation: groups of entries, each with its words and its address.
-pub const NAVIGATION: [(&str, &[(Section, &str, &str)]); 3] = [
+/// A section of the navigation, with its words and its address.
+pub type Entry = (Section, &'static str, &'static str);
+
+/// The navigation: groups of entries.
+pub const NAVIGATION: [(&str, &[Entry]); 3] = [
     (
         "Respond",
         &[

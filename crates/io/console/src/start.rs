@@ -267,7 +267,7 @@ fn steps(plan: &view::Plan) -> Markup {
     let mut parameters = Vec::new();
     // Each line is cut by itself, so that one long list cannot hide the steps after it.
     words::parameters(plan, &mut |line| {
-        parameters.push(ui::value(&line.into(), LINE_CHARS_MAX))
+        parameters.push(ui::value(&line.into(), LINE_CHARS_MAX));
     });
     let rows = html! {
         @for [name, does, place, impact, waits, undo] in plan.steps.iter().map(words::step_cells) {
