@@ -1,8 +1,10 @@
 //! Failed logins: two addresses guess passwords at a real sshd behind a gateway. One is blocked at once, the other when it
 //! gets in.
 
+use std::collections::BTreeSet;
 use std::net::{IpAddr, SocketAddr};
 use std::path::PathBuf;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Result};
 use serde::Deserialize;
@@ -92,11 +94,19 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
         "--within",
         "1h",
     ];
-    let found: Found = stage.read_json(&search).await?;
-    let logged = site.failures()?.len();
+    // A connection that the block cut ends once the block does, so its line can still be on its way.
+    let give_up = Instant::now() + WAIT_MAX;
+    let (events, logged) = loop {
+        let found: Found = stage.read_json(&search).await?;
+        let counts = (found.events.len(), site.failed_connections()?);
+        if counts.0 >= counts.1 || Instant::now() >= give_up {
+            break counts;
+        }
+        tokio::time::sleep(Duration::from_millis(200)).await;
+    };
     checks.equal(
         &format!("the {logged} failures in sshd's log are {logged} events"),
-        found.events.len(),
+        events,
         logged,
     )?;
     let entered = format!("login succeeded after failures: {UNLISTED} got in as alice on bastion");
@@ -311,13 +321,24 @@ impl Site<'_> {
 
     /// The lines of sshd's log that report a wrong password.
     fn failures(&self) -> Result<Vec<String>, WorldError> {
+        self.lines_with(&["Failed password"])
+    }
+
+    /// Counts the connections that gave a wrong password, or named a user and ended without one.
+    fn failed_connections(&self) -> Result<usize, WorldError> {
+        let lines = self.lines_with(&["Failed password", "invalid user", "authenticating user"])?;
+        // Each connection has a process of its own, which a line names after the time and the host.
+        Ok(BTreeSet::from_iter(lines.iter().map(|line| line.split(' ').nth(2))).len())
+    }
+
+    fn lines_with(&self, marks: &[&str]) -> Result<Vec<String>, WorldError> {
         let log = std::fs::read_to_string(&self.auth_log).map_err(|source| WorldError::File {
             path: self.auth_log.clone(),
             source,
         })?;
         Ok(log
             .lines()
-            .filter(|line| line.contains("Failed password"))
+            .filter(|line| marks.iter().any(|mark| line.contains(mark)))
             .map(str::to_owned)
             .collect())
     }
