@@ -290,9 +290,7 @@ fn enroll(
             "--ca-sha256 takes 64 hex digits, as `cordon enroll-token create` prints them",
         )
     })?;
-    let hostname = hostname
-        .or_else(|| sysinfo::System::host_name().ok())
-        .unwrap_or_else(|| "agent".to_owned());
+    let hostname = hostname.unwrap_or_else(crate::facts::hostname);
     let enrolment = Enrolment {
         token,
         ca_sha256: pin,

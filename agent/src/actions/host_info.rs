@@ -88,7 +88,7 @@ fn host_info() -> Result<Output, ActionError> {
 
     let (disks, errors) = disks();
     Ok(Output {
-        hostname: System::host_name().unwrap_or_default(),
+        hostname: crate::facts::hostname(),
         os: System::distribution_id(),
         os_version: System::os_version().unwrap_or_default(),
         kernel: System::kernel_version().unwrap_or_default(),

@@ -71,7 +71,7 @@ impl Machine {
                 .unwrap_or_default()
                 .trim()
                 .to_owned(),
-            hostname: sysinfo::System::host_name().unwrap_or_default(),
+            hostname: crate::facts::hostname(),
         }
     }
 

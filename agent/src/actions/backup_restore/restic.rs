@@ -78,8 +78,10 @@ impl<'a> Restic<'a> {
 
     /// This host's name in the snapshots.
     pub fn host(&self) -> String {
-        let own = || rustix::system::uname().nodename().to_string_lossy().into_owned();
-        self.repository.host.clone().unwrap_or_else(own)
+        self.repository
+            .host
+            .clone()
+            .unwrap_or_else(crate::facts::hostname)
     }
 
     pub async fn snapshots(&self, host: &str) -> Result<Vec<Snapshot>, ActionError> {

@@ -113,10 +113,10 @@ impl Stage {
         let db = cordon.agent(world, "db-1", "").await?;
         let web = AgentProcess::prepare(world, &cordon.cluster, "web-1", "").await?;
         web.enroll(&cordon.cluster, &cordon.operator).await?;
-        // The machine has a host name of its own, which holds 63 bytes and its end.
+        // The machine has a host name of its own, which holds at most 64 bytes.
         let hostname = hex::encode(text("hostname", "web-1"));
         let rename =
-            format!("python3 -c 'import socket; socket.sethostname(bytes.fromhex(\"{hostname}\")[:63])'");
+            format!("python3 -c 'import socket; socket.sethostname(bytes.fromhex(\"{hostname}\")[:64])'");
         web.machine.shell(&rename).await?;
         web.start().await?;
         all_online(&cordon.operator, std::slice::from_ref(&web)).await?;
