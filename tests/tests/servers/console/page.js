@@ -29,6 +29,17 @@ window.probe = {
     return hasCommand || location.pathname.endsWith("/report") ? [] : ["it shows no equivalent command"];
   },
 
+  // The words of the page's equivalent commands, as a shell reads them.
+  commands() {
+    const line = document.querySelector("#command code")?.textContent ?? "";
+    const commands = [[]];
+    for (const [word] of line.matchAll(/;|(?:'[^']*'|\\'|[^\s';])+/g)) {
+      if (word === ";") commands.push([]);
+      else commands.at(-1).push(word.replace(/'([^']*)'|\\(')/g, "$1$2"));
+    }
+    return commands.filter((words) => words.length > 0);
+  },
+
   // Signs that foreign text has become more than text.
   markup() {
     const found = [...document.querySelectorAll("[data-planted], [onerror], a[href^='javascript:' i]")].map((one) => one.outerHTML);
