@@ -40,7 +40,7 @@ use crate::time::{SetBack, Timestamp};
 
 const MAGIC: &[u8; 8] = b"CORDONST";
 /// Release 0.1.0 wrote versions 1 to 12, depending on the state's content. All are read the same way.
-const VERSION: u32 = 15;
+const VERSION: u32 = 16;
 const HEADER_BYTES: usize = 8 + 4 + 32;
 
 /// A snapshot that cannot be read.
