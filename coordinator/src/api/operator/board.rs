@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use engine::State;
 use engine::id::{AgentId, RunId};
-use engine::state::{Agent, Run, TaskStatus};
+use engine::state::{Agent, Run, Task, TaskStatus};
 use playbook::manifest::FanOut;
 use proto::v1;
 
@@ -142,23 +142,29 @@ fn rows(state: &State, run: &Run, hosts: &BTreeSet<&AgentId>) -> Vec<v1::BoardRo
             if let Some(task) = step.tasks.get(item as usize)
                 && let Some(&row) = row_of.get(&task.host)
             {
-                add(
-                    &mut rows[row],
-                    &run.declared(number).name,
-                    item,
-                    counted_as(task.status),
-                );
+                add(&mut rows[row], &run.declared(number).name, item, task);
             }
         }
     }
     rows
 }
 
-fn add(row: &mut v1::BoardRow, step: &str, item: u32, status: &str) {
+fn add(row: &mut v1::BoardRow, step: &str, item: u32, task: &Task) {
+    let status = counted_as(task.status);
+    let is_partial = || {
+        let output = task
+            .output
+            .as_deref()
+            .filter(|_| task.status == TaskStatus::Succeeded);
+        output.is_some_and(|text| {
+            serde_json::from_str(text).is_ok_and(|output| catalogue::gaps::is_partial(&output))
+        })
+    };
     let rank = |status: &str| BY_URGENCY.iter().position(|known| *known == status);
     match row.cells.last_mut().filter(|cell| cell.step == step) {
         Some(cell) => {
             cell.tasks += 1;
+            cell.is_partial = cell.is_partial || is_partial();
             if rank(status) < rank(&cell.status) {
                 (cell.item, cell.status) = (item, status.to_owned());
             }
@@ -168,6 +174,7 @@ fn add(row: &mut v1::BoardRow, step: &str, item: u32, status: &str) {
             item,
             status: status.to_owned(),
             tasks: 1,
+            is_partial: is_partial(),
         }),
     }
 }

@@ -38,6 +38,7 @@ pub mod events;
 mod example;
 pub mod fault;
 pub mod file;
+pub mod gaps;
 pub mod host;
 pub mod http;
 pub mod identity;

@@ -270,9 +270,7 @@ impl RunRows<'_> {
             );
         } else if step.role == Role::Action && is_containment(&step.action, step.impact) {
             keep_earliest(&mut totals.contained_at, task.ended_at);
-        } else if output["complete"] == false
-            || (output["truncated"] == true && output["whole_list"].is_null())
-        {
+        } else if catalogue::gaps::is_partial(&output) {
             self.problem(
                 Some(&step.name),
                 Some(task),

@@ -53,7 +53,7 @@ impl Story {
                 self.add_deeds(run, number, step);
                 let counts = step.counts;
                 self.uncertain_changes += (counts.unknown + counts.assigned + counts.running) as usize;
-            } else if step.action == engine::NOTIFY {
+            } else if step.action == engine::NOTIFY && !only_logs(step) {
                 self.messages += step.counts.succeeded as usize;
             }
             if let (StepStatus::Failed | StepStatus::Unknown, Some(at)) = (step.status, step.ended_at) {
@@ -161,6 +161,12 @@ impl Story {
                 .collect();
             if let Some(rollback) = rollback {
                 deed.reason = reason_in(rollback);
+            } else if let Some(typed) = run.inputs["reason"].as_str()
+                && !deed.is_undo
+                && (deed.reason.is_empty() || deed.reason.ends_with(typed))
+            {
+                // Not every action takes a reason, and a playbook may put the run's id before it.
+                typed.clone_into(&mut deed.reason);
             }
             if matches!(asset, Some(Asset::Account | Asset::Mailbox)) {
                 self.changed_accounts.extend(deed.objects.iter().cloned());
@@ -319,6 +325,16 @@ fn intervention(run: &RunRecord, record: &AuditRecord) -> Milestone {
         Kind::People,
         text + quote_if_any(" Reason: {}.", &reason_in(record)),
     )
+}
+
+/// Whether a message went to logs alone, so that nobody was told.
+fn only_logs(step: &StepRecord) -> bool {
+    let own = step.tasks.first().and_then(|task| task.parameters.clone());
+    let parameters = parsed(&own.or_else(|| step.parameters.clone()));
+    let is_log = |to: &Value| to.as_str().is_some_and(|to| to.starts_with("log:"));
+    parameters["to"]
+        .as_array()
+        .is_some_and(|to| to.iter().all(is_log))
 }
 
 fn reason_in(record: &AuditRecord) -> String {

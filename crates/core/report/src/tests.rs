@@ -232,3 +232,20 @@ fn report_gives_a_later_change_its_own_time() {
     let page = first_page(&report("text", &steps));
     assert!(page.contains("isolated a and b.\n- At 15:30:00: "), "{page}");
 }
+
+#[test]
+fn report_names_gaps_and_counts_no_log_line_as_a_message() {
+    let gap = json!({"sigma": {"truncated": false, "errors": [{"path": "/a", "code": "link_outside"}]}});
+    let notify = |to: &str| {
+        let tasks = [task("web-1", "Succeeded", &json!({}))];
+        step("notify", &json!("action"), &json!({"to": [to]}), &tasks)
+    };
+    let scans = [task("web-1", "Succeeded", &gap)];
+    let scan = step("host.scan", &json!("action"), &json!({}), &scans);
+    let page = first_page(&report(
+        "text",
+        &[scan, notify("log:soc"), notify("webhook:pager")],
+    ));
+    assert!(page.contains("has only a partial result"), "{page}");
+    assert!(page.contains("sent 1 message to people"), "{page}");
+}

@@ -1,6 +1,6 @@
 //! The parts of one task's output: rows, long lists and gaps.
 
-use catalogue::{Action, Impact, WHOLE_LIST_BYTES_MAX};
+use catalogue::{Action, Impact, WHOLE_LIST_BYTES_MAX, gaps::GAP_LISTS};
 use client::{Client, Result};
 use serde::Serialize;
 use serde_json::Value;
@@ -8,15 +8,6 @@ use serde_json::Value;
 use crate::{Row, columns::AGENT, invalid};
 
 const WHOLE_LIST: &str = "whole_list";
-/// The lists in which actions name what they did not look at.
-const GAP_LISTS: [&str; 6] = [
-    "gaps",
-    "errors",
-    "skipped",
-    "unsearched",
-    "unanswered",
-    "kinds_not_searched",
-];
 /// The fields that say how complete an output is.
 const MARKS: [&str; 3] = [WHOLE_LIST, "truncated", "complete"];
 

@@ -58,6 +58,7 @@ async fn show(State(console): State<Console>, Path(id): Path<String>, params: Pa
     let body = html! {
         (reason(&run, &why))
         (ui::warnings(&left_out(&run)))
+        (ui::warnings(&partial(&board)))
         (summary(&run))
         (ui::card("Graph", picture))
         div #hosts { (hosts(&run, &board, &params)) }
@@ -147,7 +148,9 @@ fn took(started_at_ms: u64, ended_at_ms: u64) -> Markup {
 }
 
 fn reason(run: &v1::Run, why: &str) -> Markup {
-    let tone = if run.waits.is_empty() {
+    let tone = if run.rollback == "failed" {
+        Tone::Bad
+    } else if run.waits.is_empty() && run.not_undone.is_empty() {
         Tone::of(&run.status)
     } else {
         Tone::Warn
@@ -175,6 +178,14 @@ fn left_out(run: &v1::Run) -> Vec<String> {
         lines.push(format!("and {} more", run.left_out.len() - LISTED_MAX));
     }
     lines
+}
+
+fn partial(board: &v1::GetRunBoardReply) -> Vec<String> {
+    let cells = board.rows.iter().flat_map(|row| &row.cells);
+    let steps = BTreeSet::from_iter(cells.filter(|cell| cell.is_partial).map(|cell| &cell.step));
+    let line =
+        |step| format!("the step {step} did not look at everything: the outputs of its tasks name the gaps");
+    steps.into_iter().take(LISTED_MAX).map(line).collect()
 }
 
 fn summary(run: &v1::Run) -> Markup {
@@ -245,8 +256,9 @@ fn hosts(run: &v1::Run, board: &v1::GetRunBoardReply, params: &Params) -> Markup
                 @for step in &columns[1..] {
                     td {
                         @if let Some(cell) = row.cells.iter().find(|cell| cell.step == *step) {
-                            a class={ "badge " (Tone::of(&cell.status).class()) } href=(link::task(&run.id, step, cell.item)) {
-                                (ui::words(&cell.status))
+                            @let status = if cell.is_partial && cell.status == "succeeded" { "incomplete" } else { cell.status.as_str() };
+                            a class={ "badge " (Tone::of(status).class()) } href=(link::task(&run.id, step, cell.item)) {
+                                (ui::words(status))
                                 @if cell.tasks > 1 { ", 1 of " (cell.tasks) }
                             }
                         }

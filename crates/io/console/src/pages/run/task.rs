@@ -137,6 +137,8 @@ async fn task(
         ("Runs", html! { @for run in &task.run_ids { (ui::run(run)) " " } }),
     ]);
     let json = |text: &str, missing: &str| html! { @if text.is_empty() { p.muted { (missing) } } @else { (ui::json(text)) } };
+    let is_partial =
+        serde_json::from_str(&task.output_json).is_ok_and(|output| catalogue::gaps::is_partial(&output));
     let outcomes = [
         ("", "Choose one"),
         ("succeeded", "It took effect"),
@@ -144,6 +146,7 @@ async fn task(
     ];
     let body = html! {
         (ui::notice(Tone::of(&task.status), html! { p { (ui::sentence(&why)) } }))
+        @if is_partial { (ui::warnings(&["it did not look at everything: its output names the gaps".to_owned()])) }
         div.card { (facts) }
         div.columns {
             (ui::card("Input", json(&reply.parameters_json, "It has no parameters.")))
