@@ -60,6 +60,9 @@ fn control(manifest: &Manifest, name: &str, input: &Input, value: &str) -> Marku
         _ if is_set => "Indicators: one on each line, or paste CSV, STIX or MISP.".to_owned(),
         Type::List(item) => format!("One `{}` on each line.", playbook::type_name(item)),
         Type::Bool | Type::Enum(_) => String::new(),
+        Type::Artifact => {
+            "The SHA-256 of evidence. `cordon event send --submission` stores a file.".to_owned()
+        }
         kind => format!("Type: `{}`.", playbook::type_name(kind)),
     };
     if let Some(default) = input
