@@ -259,7 +259,7 @@ where
     }
     match last_error {
         Some(error) => {
-            tracing::warn!(needs, repaired, failed, %error, "cannot repair all copies of evidence")
+            tracing::warn!(needs, repaired, failed, %error, "cannot repair all copies of evidence");
         }
         None if repaired > 0 => tracing::info!(needs, repaired, "repaired copies of evidence"),
         None => {}

@@ -103,7 +103,7 @@ impl Evidence {
             match opened {
                 Ok(data) => return Ok(verified(digest, node, offset, data)),
                 Err(error) => {
-                    tracing::info!(%digest, node = node.0, %error, "could not read evidence from a node")
+                    tracing::info!(%digest, node = node.0, %error, "could not read evidence from a node");
                 }
             }
         }
