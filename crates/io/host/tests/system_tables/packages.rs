@@ -1,4 +1,5 @@
-use host::table::{package_changes, packages};
+use host::table::{each, package_changes, packages};
+use md5::{Digest, Md5};
 
 use crate::system::{System, ask, cells};
 
@@ -103,4 +104,77 @@ fn package_changes_name_each_damage_that_leaves_a_file_unchecked() {
         system.write(&format!("/var/lib/dpkg/{file}"), content);
         assert_eq!(ask(package_changes::read, &system.query()).1, [gap]);
     }
+}
+
+/// A system with one package, whose files have these paths and sizes.
+fn system_with_package(files: &[(&str, usize)]) -> System {
+    let system = System::new();
+    let (mut list, mut sums) = (String::new(), String::new());
+    for (number, (path, size)) in files.iter().enumerate() {
+        let content = vec![number as u8; *size];
+        list += &format!("{path}\n");
+        sums += &format!("{}  {path}\n", hex::encode(Md5::digest(&content)));
+        system.write(path, content);
+    }
+    system.write("/var/lib/dpkg/status", "Package: p\nVersion: 1\n");
+    system.write("/var/lib/dpkg/info/p.list", list);
+    system.write("/var/lib/dpkg/info/p.md5sums", sums);
+    system
+}
+
+fn resize(system: &System, path: &str, size_bytes: u64) {
+    let file = std::fs::File::options().write(true).open(system.at(path));
+    file.unwrap().set_len(size_bytes).unwrap();
+}
+
+#[test]
+fn package_changes_keep_their_order_when_later_files_end_first() {
+    let system = system_with_package(&[
+        ("/a/large", 500_000),
+        ("/a/same", 200_000),
+        ("/a/gone", 1),
+        ("/b/empty", 0),
+        ("/b/small", 56),
+        ("/b/huge", 1),
+        ("/c/link", 64),
+        ("/c/same", 65_536),
+        ("/c/last", 10),
+    ]);
+    assert!(system.rows(package_changes::read).is_empty());
+    resize(&system, "/a/large", 500_001);
+    resize(&system, "/b/small", 55);
+    resize(&system, "/b/huge", 65 << 30);
+    resize(&system, "/c/last", 0);
+    std::fs::remove_file(system.at("/a/gone")).unwrap();
+    std::fs::remove_file(system.at("/c/link")).unwrap();
+    system.link("/c/link", "same");
+    let (rows, gaps) = ask(package_changes::read, &system.query());
+    let expected = [
+        "p|/a/large|[content]|500001",
+        "p|/a/gone|[missing]|",
+        "p|/b/small|[content]|55",
+        "p|/c/link|[type]|4",
+        "p|/c/last|[content]|0",
+    ];
+    assert_eq!(cells(&rows, "package_name path changes size"), expected);
+    assert_eq!(gaps, ["/b/huge too_large"]);
+
+    // A table that ends at its first row has no gap of a later file.
+    let gaps = each(package_changes::read, &system.query(), |_| false).unwrap();
+    assert!(gaps.all.is_empty());
+}
+
+#[test]
+fn package_changes_stop_within_a_large_file_when_cancelled() {
+    let system = system_with_package(&[("/a/small", 1), ("/a/large", 1)]);
+    resize(&system, "/a/small", 2);
+    resize(&system, "/a/large", 60 << 30);
+    let query = system.query();
+    let started = std::time::Instant::now();
+    let outcome = each(package_changes::read, &query, |_| {
+        query.cancel.cancel();
+        true
+    });
+    assert!(outcome.is_err());
+    assert!(started.elapsed().as_secs() < 30);
 }
