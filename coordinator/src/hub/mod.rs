@@ -15,6 +15,7 @@ pub(crate) mod wire;
 
 use std::collections::VecDeque;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use certs::IssuingCa;
@@ -56,6 +57,8 @@ struct Inner {
     settings: config::Agents,
     began: Instant,
     sessions: Mutex<Sessions<Arc<SessionHandle>>>,
+    /// Somebody found no lease since the last round of upkeep.
+    was_lease_missed: AtomicBool,
 }
 
 impl Node for Hub {
@@ -64,7 +67,11 @@ impl Node for Hub {
     }
 
     fn has_lease(&self) -> bool {
-        self.inner.control.raft().has_lease()
+        let has_lease = self.inner.control.raft().has_lease();
+        if !has_lease {
+            self.inner.was_lease_missed.store(true, Ordering::Release);
+        }
+        has_lease
     }
 
     fn is_stale(&self) -> bool {
@@ -112,6 +119,7 @@ impl Hub {
                 node_name,
                 settings,
                 began: Instant::now(),
+                was_lease_missed: AtomicBool::new(false),
             }),
         }
     }
@@ -179,6 +187,9 @@ impl Hub {
         every.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
             every.tick().await;
+            if self.inner.was_lease_missed.swap(false, Ordering::Acquire) {
+                upkeep.note_missed_lease(self.now().monotonic_ms);
+            }
             let chores = upkeep.step(self, &self.inner.sessions.lock());
             for closed in chores.gone {
                 self.inner.presence.closed(closed);

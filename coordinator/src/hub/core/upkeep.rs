@@ -41,6 +41,12 @@ impl Upkeep {
         }
     }
 
+    /// A session found no lease, and may have held tasks back. It must be woken even if the lease is back before the next
+    /// round.
+    pub fn note_missed_lease(&mut self, now_ms: u64) {
+        self.lease_lost_at_ms.get_or_insert(now_ms);
+    }
+
     /// Runs one round.
     pub fn step<S: Clone>(&mut self, node: &impl Node, sessions: &Sessions<S>) -> Chores<S> {
         let (now_ms, has_lease) = (node.now().monotonic_ms, node.has_lease());
@@ -103,6 +109,18 @@ mod tests {
             Vec::from_iter(turns),
             [0, 500, 1_500, 3_500, 7_500, 15_500, 25_500]
         );
+    }
+
+    #[test]
+    fn sessions_are_woken_after_a_lapse_between_two_rounds() {
+        let mut upkeep = Upkeep::new(0);
+        upkeep.follow_lease(true, 100, 10);
+        assert!(upkeep.follow_lease(true, 100, 60).is_none());
+        upkeep.note_missed_lease(110);
+        assert!(matches!(
+            upkeep.follow_lease(true, 100, 110),
+            Some(Update::Assignments)
+        ));
     }
 
     #[test]
