@@ -20,6 +20,9 @@ const NEXT_COORDINATOR_DELAY: Duration = Duration::from_secs(1);
 /// Connects to the first of `endpoints`, and returns the position of the one that answered. While the first is silent,
 /// the others are tried in turn, again and again, so that a site that drops packets keeps nobody from the rest.
 ///
+/// No other is tried during a handshake. When a whole fleet returns, all coordinators are slow, and further handshakes
+/// would slow them until none ends in time.
+///
 /// # Errors
 /// Why the first did not answer.
 pub async fn dial_any(
@@ -28,13 +31,15 @@ pub async fn dial_any(
     tls: &ClientTls,
     options: ConnectOptions,
 ) -> Result<(usize, Channel), String> {
-    race(endpoints.len(), |at| {
-        dial(endpoints[at], addresses, tls, options.clone())
-    })
-    .await
+    let connect = |at: usize| dial(endpoints[at], addresses, tls, options.clone());
+    race(endpoints.len(), connect, || options.handshakes.is_any_under_way()).await
 }
 
-async fn race<T, F>(count: usize, connect: impl Fn(usize) -> F) -> Result<(usize, T), String>
+async fn race<T, F>(
+    count: usize,
+    connect: impl Fn(usize) -> F,
+    is_any_reached: impl Fn() -> bool,
+) -> Result<(usize, T), String>
 where
     F: Future<Output = Result<T, String>>,
 {
@@ -53,7 +58,9 @@ where
                 None => return Err("no coordinator is known".to_owned()),
             },
             () = tokio::time::sleep(NEXT_COORDINATOR_DELAY), if !idle.is_empty() => {
-                attempts.extend(idle.pop_front().map(attempt));
+                if !is_any_reached() {
+                    attempts.extend(idle.pop_front().map(attempt));
+                }
             }
         }
     }
@@ -134,13 +141,24 @@ mod tests {
                 _ => Ok(()),
             }
         };
-        assert_eq!(race(2, connect).await, Ok((1, ())));
+        assert_eq!(race(2, connect, || false).await, Ok((1, ())));
         assert_eq!(tries.get(), 2);
+    }
+
+    #[tokio::test]
+    async fn race_waits_for_a_slow_coordinator_that_was_reached() {
+        let connect = |at: usize| async move {
+            if at == 0 {
+                tokio::time::sleep(NEXT_COORDINATOR_DELAY * 3 / 2).await;
+            }
+            Ok(())
+        };
+        assert_eq!(race(2, connect, || true).await, Ok((0, ())));
     }
 
     #[tokio::test]
     async fn race_ends_when_the_first_coordinator_fails() {
         let connect = |at: usize| async move { Err::<(), _>(format!("{at} refused")) };
-        assert_eq!(race(3, connect).await, Err("0 refused".to_owned()));
+        assert_eq!(race(3, connect, || false).await, Err("0 refused".to_owned()));
     }
 }

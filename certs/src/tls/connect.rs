@@ -5,7 +5,10 @@ use std::{
     io,
     net::SocketAddr,
     pin::Pin,
-    sync::Arc,
+    sync::{
+        Arc,
+        atomic::{AtomicUsize, Ordering},
+    },
     task::{Context, Poll},
     time::Duration,
 };
@@ -38,6 +41,33 @@ pub struct ConnectOptions {
     pub stream_window_bytes: Option<u32>,
     /// HTTP/2 flow control window of the connection, in bytes; None for hyper's default.
     pub connection_window_bytes: Option<u32>,
+    /// Shared by the clones of these options.
+    pub handshakes: Handshakes,
+}
+
+/// The TLS handshakes that are under way. Their servers have answered by TCP, so they are slow rather than cut off.
+#[derive(Clone, Debug, Default)]
+pub struct Handshakes(Arc<AtomicUsize>);
+
+/// Counts as one of the [`Handshakes`] until it is dropped.
+struct Handshake<'a>(&'a Handshakes);
+
+impl Handshakes {
+    /// Whether there is one.
+    pub fn is_any_under_way(&self) -> bool {
+        self.0.load(Ordering::Relaxed) > 0
+    }
+
+    fn begin(&self) -> Handshake<'_> {
+        self.0.fetch_add(1, Ordering::Relaxed);
+        Handshake(self)
+    }
+}
+
+impl Drop for Handshake<'_> {
+    fn drop(&mut self) {
+        self.0.0.fetch_sub(1, Ordering::Relaxed);
+    }
 }
 
 impl Default for ConnectOptions {
@@ -50,6 +80,7 @@ impl Default for ConnectOptions {
             expect_id: None,
             stream_window_bytes: None,
             connection_window_bytes: None,
+            handshakes: Handshakes::default(),
         }
     }
 }
@@ -150,6 +181,7 @@ async fn dial_patiently(
         endpoint: endpoint.to_owned(),
         source,
     })?;
+    let _handshake = options.handshakes.begin();
     // The verifier gets the expected role in place of a DNS name.
     let role =
         ServerName::try_from(expect.as_str()).map_err(|_| ConnectError::Endpoint(endpoint.to_owned()))?;

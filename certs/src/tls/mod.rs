@@ -35,7 +35,7 @@ use rustls::{
 pub(crate) use self::verify::ClientVerifier;
 pub use self::{
     client::ClientTls,
-    connect::{ConnectError, ConnectOptions, connect, dial},
+    connect::{ConnectError, ConnectOptions, Handshakes, connect, dial},
     explain::explain,
     incoming::{Incoming, Limits, Peer, TlsStream, incoming, incoming_with, listen},
     server::{DenialHook, ServerTls},
