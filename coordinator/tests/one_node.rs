@@ -351,7 +351,11 @@ async fn an_approver_can_see_every_task_and_that_the_clock_stands_still() {
     let get = |from_item| {
         let mut operator = operator.clone();
         async move {
-            let asked = v1::GetApprovalRequest { id: 1, from_item };
+            let asked = v1::GetApprovalRequest {
+                id: 1,
+                from_item,
+                limit: 0,
+            };
             operator.get_approval(asked).await
         }
     };

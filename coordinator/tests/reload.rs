@@ -76,7 +76,7 @@ impl Daemon {
 
     async fn problems(&self) -> String {
         let operator = self.cluster.operator(0).await;
-        let request = v1::ClusterStatusRequest {};
+        let request = v1::ClusterStatusRequest::default();
         let member = retry(async || {
             let status = operator.clone().cluster_status(request).await?.into_inner();
             let member = status.members.into_iter().next().map(tonic::Response::new);

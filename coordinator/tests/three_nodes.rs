@@ -187,7 +187,10 @@ async fn a_run_outlives_its_leader() {
     let same = common::retry(async || {
         operator
             .clone()
-            .get_run(v1::GetRunRequest { id: run.clone() })
+            .get_run(v1::GetRunRequest {
+                id: run.clone(),
+                without_targets: false,
+            })
             .await
     })
     .await;
@@ -201,7 +204,7 @@ async fn a_run_outlives_its_leader() {
 /// As `cordon cluster status` at `at` has it.
 async fn member(cluster: &Cluster, at: usize, name: &str) -> v1::Member {
     let mut operator = cluster.operator(at).await;
-    let status = operator.cluster_status(v1::ClusterStatusRequest {}).await;
+    let status = operator.cluster_status(v1::ClusterStatusRequest::default()).await;
     let members = status.unwrap().into_inner().members;
     members.into_iter().find(|member| member.node_id == name).unwrap()
 }

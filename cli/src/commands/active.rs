@@ -22,6 +22,7 @@ pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
             host,
             run_id: args.run.clone(),
             kinds: args.kind.clone(),
+            limit: 0,
         };
         let mut reply = client.call(Api::list_active, &request).await?;
         all.measures.append(&mut reply.measures);

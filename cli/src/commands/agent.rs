@@ -267,7 +267,10 @@ pub(super) async fn isolating_runs(client: &mut Client, agent: &view::Agent) -> 
     let ids = agent.isolation.iter().flat_map(|isolation| &isolation.run_ids);
     let mut runs = Vec::new();
     for id in ids.take(RUNS_NAMED_MAX) {
-        let request = v1::GetRunRequest { id: id.clone() };
+        let request = v1::GetRunRequest {
+            id: id.clone(),
+            without_targets: false,
+        };
         let run = client.call(Api::get_run, &request).await;
         runs.push(match run {
             Ok(run) => format!("{} by {}, run {id}", run.playbook, run.requester),

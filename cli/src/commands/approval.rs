@@ -139,7 +139,7 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
 
 /// Answers a request. The answer is bound to the request as it was read, and is refused if that has changed.
 async fn send_verdict(out: Output, client: &mut Client, say: AnswerArgs, verdict: Verdict) -> Result<()> {
-    let mut asked = get(client, say.id, 0).await?;
+    let mut asked = get(client, say.id, 0, 0).await?;
     let (verdict, output_json, signature) = match verdict {
         Verdict::Approve(seen) => {
             if asked.signatures > 0 {

@@ -52,7 +52,7 @@ async fn list(out: Output, client: &mut Client, run: &str, hosts: Option<Vec<Str
         let request = ListEvidenceRequest {
             run_id: run.to_owned(),
             agent_id,
-            skip: 0,
+            ..ListEvidenceRequest::default()
         };
         found.extend(records(client, request).await?.iter().map(view::Evidence::new));
     }

@@ -156,7 +156,10 @@ fn confirm(plan: &view::Plan) -> Result<()> {
 /// # Errors
 /// When there is no such run, or no coordinator answers.
 pub async fn get(client: &mut Client, id: String) -> Result<view::Run> {
-    let request = GetRunRequest { id };
+    let request = GetRunRequest {
+        id,
+        without_targets: false,
+    };
     Ok(view::Run::new(&client.call(Api::get_run, &request).await?))
 }
 

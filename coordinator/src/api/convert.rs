@@ -102,6 +102,8 @@ pub fn token(token: &Token) -> v1::EnrollToken {
 pub enum Detail {
     /// Everything.
     Full,
+    /// Everything but the hosts of a run.
+    WithoutTargets,
     /// Omits inputs and outputs, for listings.
     Listed,
 }
@@ -113,7 +115,7 @@ const CHILDREN_MAX: usize = 200;
 
 /// A run's current state, including its waits. `now` is cluster time.
 pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run {
-    let full = detail == Detail::Full;
+    let full = detail != Detail::Listed;
     let steps = (0..run.steps.len() as u16)
         .map(|number| step(run, number, full))
         .collect();
@@ -141,7 +143,11 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
         revision: run.revision,
         manifest_sha256: run.manifest_hash.to_string(),
         plan_sha256: hash(run.plan_hash),
-        targets: if full { targets(run) } else { Vec::new() },
+        targets: if detail == Detail::Full {
+            targets(run)
+        } else {
+            Vec::new()
+        },
         left_out: run.left_out.clone(),
         waits: state
             .approvals_waiting_below(run.id)
@@ -429,7 +435,12 @@ fn answer(answer: &engine::state::Answer) -> v1::ApprovalAnswer {
 }
 
 /// The tasks of an approval from this item on, as many as one answer holds: at least one, if there is any.
-pub(crate) fn approval_tasks(state: &State, approval: &Approval, from_item: u32) -> Vec<v1::ApprovalTask> {
+pub(crate) fn approval_tasks(
+    state: &State,
+    approval: &Approval,
+    from_item: u32,
+    limit: usize,
+) -> Vec<v1::ApprovalTask> {
     let Some(run) = state.run(&approval.run) else {
         return Vec::new();
     };
@@ -440,7 +451,7 @@ pub(crate) fn approval_tasks(state: &State, approval: &Approval, from_item: u32)
         .each_item()
         .skip_while(|item| *item < from_item)
         .filter_map(|item| Some((item, step.tasks.get(item as usize)?)))
-        .take(APPROVAL_TASKS_MAX)
+        .take(limit.min(APPROVAL_TASKS_MAX))
         .map(|(item, task)| {
             let agent = run.agent_of(approval.step, item);
             let known = agent.and_then(|id| state.agent(id));

@@ -178,6 +178,7 @@ fn request(path: &str, caller: &str, cluster_id: &str, site: &objects::Site) -> 
         "GetApproval" | "AnswerApproval" => v1::GetApprovalRequest {
             id: site.approval,
             from_item: 0,
+            limit: 0,
         }
         .encode_to_vec(),
         // The malformed request id ends the call before it matters who asked for the approval.

@@ -41,7 +41,10 @@ pub async fn site(cluster: &Cluster, name: &str) -> Site {
         .await
         .unwrap();
     let shown = admin
-        .get_run(v1::GetRunRequest { id: run.clone() })
+        .get_run(v1::GetRunRequest {
+            id: run.clone(),
+            without_targets: false,
+        })
         .await
         .unwrap();
     Site {
@@ -99,6 +102,7 @@ fn calls(host: &str, run: &str, evidence: &str, approval: u64) -> Vec<(&'static 
     let approval = v1::GetApprovalRequest {
         id: approval,
         from_item: 0,
+        limit: 0,
     }
     .encode_to_vec();
     let mut calls = vec![

@@ -127,7 +127,10 @@ async fn a_node_that_missed_a_revocation_serves_nothing_by_its_old_state() {
     // Without a leader, a node still says what it knows of the cluster.
     let mut admin = cluster.operator(2).await;
     admin.status(v1::StatusRequest {}).await.unwrap();
-    admin.cluster_status(v1::ClusterStatusRequest {}).await.unwrap();
+    admin
+        .cluster_status(v1::ClusterStatusRequest::default())
+        .await
+        .unwrap();
 
     let mut api = Api::new(channel(&cluster, 2, &left).await);
     let waiting = tokio::spawn(async move { api.list_runs(v1::ListRunsRequest::default()).await });

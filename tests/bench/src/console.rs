@@ -16,7 +16,7 @@ const PAGE_BYTES_MAX: usize = 100_000;
 /// How long the swarm may take to reach the run's last step.
 const SPREAD_MAX: Duration = Duration::from_secs(300);
 /// `RUN` stands for the run's id.
-const PAGES: [&str; 17] = [
+const PAGES: [&str; 18] = [
     "",
     "approvals/1",
     "runs",
@@ -24,6 +24,7 @@ const PAGES: [&str; 17] = [
     "runs/RUN/steps/info",
     "hosts",
     "hosts?select=role%3Dnone",
+    "hosts?name=none",
     "hosts/swarm-00001",
     "ask",
     "runs/RUN/data",
@@ -39,8 +40,8 @@ const PAGES: [&str; 17] = [
 /// It leaves one measure in force on each host.
 const DISABLE: &str = "{playbook: bench-disable, version: 1, targets: {all: {select: agent.online}}, \
     steps: {disable: {do: account.disable, targets: all, with: {user: guest}}}}";
-/// The pages that read all measures.
-const PAGES_OF_MEASURES: [&str; 2] = ["", "active"];
+/// The pages that show measures, and the grouped answers of the run that began them.
+const PAGES_OF_MEASURES: [&str; 4] = ["", "active", "hosts/swarm-00001", "ask/RUN"];
 
 /// A browser's session.
 struct Browser {
@@ -80,7 +81,7 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
         let disabling = deployment::start(&mut api, DISABLE, &json!({})).await?;
         deployment::succeeded(&mut api, &disabling).await?;
         for page in PAGES_OF_MEASURES {
-            largest = largest.max(browser.measure(page, &run, agents, agents, rounds).await?);
+            largest = largest.max(browser.measure(page, &disabling, agents, agents, rounds).await?);
         }
         let status = deployment.operator.run(&run).await?.status;
         ensure!(

@@ -138,7 +138,7 @@ impl OperatorClient {
     /// The members.
     pub async fn cluster_status(&self) -> Result<v1::ClusterStatusReply, WorldError> {
         self.call("ClusterStatus", async |mut api| {
-            api.cluster_status(v1::ClusterStatusRequest {}).await
+            api.cluster_status(v1::ClusterStatusRequest::default()).await
         })
         .await
     }
@@ -153,6 +153,7 @@ impl OperatorClient {
                 limit: PAGE,
                 online_only: false,
                 isolated_only: false,
+                search: None,
             };
             let page = self
                 .call("ListAgents", async |mut api| {
@@ -232,7 +233,10 @@ impl OperatorClient {
 
     /// The run as it stands.
     pub async fn run(&self, id: &str) -> Result<v1::Run, WorldError> {
-        let request = v1::GetRunRequest { id: id.to_owned() };
+        let request = v1::GetRunRequest {
+            id: id.to_owned(),
+            without_targets: false,
+        };
         self.call("GetRun", async |mut api| api.get_run(request.clone()).await)
             .await
     }

@@ -45,6 +45,7 @@ async fn waiting(operator: &OperatorClient, run_id: &str) -> Result<v1::Approval
         let request = v1::GetApprovalRequest {
             id: first.id,
             from_item: 0,
+            limit: 0,
         };
         operator
             .call("GetApproval", async |mut api| api.get_approval(request).await)

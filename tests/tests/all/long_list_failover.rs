@@ -51,7 +51,11 @@ fn the_next_leader_reads_the_whole_lists() {
         let leader = cluster.leader(None).await?;
         leader.kill().await?;
         let bob = cluster.another_operator("bob", cluster.leader(Some(leader.name())).await?)?;
-        let request = proto::v1::GetApprovalRequest { id, from_item: 0 };
+        let request = proto::v1::GetApprovalRequest {
+            id,
+            from_item: 0,
+            limit: 0,
+        };
         let approval = bob
             .call("GetApproval", async |mut api| api.get_approval(request).await)
             .await?;

@@ -48,6 +48,7 @@ async fn approved(people: &[&OperatorClient], id: &str) -> Result<(), WorldError
         let request = v1::GetApprovalRequest {
             id: first.id,
             from_item: 0,
+            limit: 0,
         };
         people[0]
             .call("GetApproval", async |mut api| api.get_approval(request).await)

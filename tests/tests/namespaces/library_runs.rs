@@ -457,8 +457,12 @@ impl Stage {
         for person in &self.people {
             let seen = person
                 .call("GetApproval", async |mut api| {
-                    api.get_approval(v1::GetApprovalRequest { id, from_item: 0 })
-                        .await
+                    api.get_approval(v1::GetApprovalRequest {
+                        id,
+                        from_item: 0,
+                        limit: 0,
+                    })
+                    .await
                 })
                 .await?;
             step = seen.step;

@@ -2,12 +2,12 @@
 
 use catalogue::measure::{Kind, RUNS_MAX};
 use engine::State;
-use engine::active::{Key, Measure, Place, active};
+use engine::active::{Filter, Key, Measure, Place, active, forgotten_runs};
 use engine::id::RunId;
 use proto::v1;
 
 use super::hosts::LookupPurpose;
-use super::{Operators, parse};
+use super::{Operators, not_found, parse};
 use crate::error::ApiError;
 
 /// The most measures in one reply.
@@ -34,24 +34,32 @@ impl Operators {
             .iter()
             .map(|name| kind(name))
             .collect::<Result<Vec<_>, _>>()?;
-        let is_wanted = |state: &State, (key, measure): &(Key, Measure)| {
-            host.as_ref()
-                .is_none_or(|host| state.agent(host).is_some_and(|agent| key.is_on(agent)))
-                && (kinds.is_empty() || kinds.contains(&key.kind))
-                && run.is_none_or(|run| {
-                    measure.asked.contains_key(&run) || measure.observed_runs.contains(&run.to_string())
-                })
+        let is_wanted = |(_, measure): &(Key, Measure)| {
+            run.is_none_or(|run| {
+                measure.asked.contains_key(&run) || measure.observed_runs.contains(&run.to_string())
+            })
+        };
+        let limit = match asked.limit {
+            0 => usize::MAX,
+            limit => limit as usize,
         };
         let now = self.control.raft().now();
         let list = |state: &State| {
-            let found = active(state, state.view_of(&operator), now);
+            let view = state.view_of(&operator);
+            let host = host
+                .as_ref()
+                .map(|id| state.agent(id).ok_or_else(|| not_found("agent", id)));
+            let filter = Filter {
+                kinds: &kinds,
+                host: host.transpose()?,
+            };
             let mut reply = v1::ListActiveReply {
-                forgotten_runs: found.forgotten_runs as u32,
+                forgotten_runs: forgotten_runs(state, view) as u32,
                 now_ms: now.0,
                 ..Default::default()
             };
             let mut bytes = 0;
-            for (key, measure) in found.measures.into_iter().filter(|one| is_wanted(state, one)) {
+            for (key, measure) in active(state, view, filter, now).filter(is_wanted).take(limit) {
                 bytes += 256 + key.subject.len() + 64 * measure.asked.len().min(RUNS_MAX);
                 bytes += measure
                     .observed_runs
@@ -64,9 +72,9 @@ impl Operators {
                     false => reply.left_out += 1,
                 }
             }
-            reply
+            Ok(reply)
         };
-        Ok(self.control.query(list).await?)
+        self.control.query(list).await?
     }
 }
 

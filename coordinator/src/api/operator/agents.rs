@@ -5,6 +5,7 @@ use engine::labels::typo_warnings;
 use engine::{Command, Reply, State};
 use proto::v1;
 
+use super::agent_search::Search;
 use super::hosts::{LookupPurpose, trimmed};
 use super::{Operators, fill, not_found, page, parse};
 use crate::api::convert;
@@ -20,6 +21,7 @@ impl Operators {
             "" => None,
             id => Some(parse("after_id", id)?),
         };
+        let search = Search::new(asked.search.unwrap_or_default())?;
         let (agents, is_more) = self
             .control
             .query(|state| {
@@ -32,6 +34,7 @@ impl Operators {
                     view.has_host(&agent.id)
                         && (!asked.online_only || agent.is_online())
                         && (!asked.isolated_only || agent.observed.isolation.is_some())
+                        && search.fits(agent, state.now())
                 });
                 let agents = agents.map(|agent| convert::agent(state, agent));
                 fill(agents, page(asked.limit), |agent| 256 + agent.facts_json.len())

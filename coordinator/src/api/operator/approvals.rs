@@ -68,7 +68,11 @@ impl Operators {
         _: String,
         asked: v1::GetApprovalRequest,
     ) -> Result<v1::Approval, ApiError> {
-        self.approval(ApprovalId(asked.id), asked.from_item).await
+        let limit = match asked.limit {
+            0 => usize::MAX,
+            limit => limit as usize,
+        };
+        self.approval(ApprovalId(asked.id), asked.from_item, limit).await
     }
 
     pub(super) async fn answer_approval(
@@ -100,7 +104,7 @@ impl Operators {
             reason: asked.reason,
         }));
         self.submit(operator, &asked.request_id, command).await?;
-        self.approval(approval, 0).await
+        self.approval(approval, 0, usize::MAX).await
     }
 
     pub(super) async fn withdraw_approval(
@@ -111,15 +115,15 @@ impl Operators {
         let (approval, reason) = (ApprovalId(asked.id), asked.reason);
         let command = AccessCommand::WithdrawRequest { approval, reason };
         self.submit_access(operator, &asked.request_id, command).await?;
-        self.approval(approval, 0).await
+        self.approval(approval, 0, usize::MAX).await
     }
 
-    async fn approval(&self, id: ApprovalId, from_item: u32) -> Result<v1::Approval, ApiError> {
+    async fn approval(&self, id: ApprovalId, from_item: u32, limit: usize) -> Result<v1::Approval, ApiError> {
         let now = self.control.raft().now();
         let found = self.control.query(|state| {
             let approval = state.approval(id)?;
             Some(v1::Approval {
-                tasks: convert::approval_tasks(state, approval, from_item),
+                tasks: convert::approval_tasks(state, approval, from_item, limit),
                 signatures: state.signatures_demanded(approval),
                 ..convert::approval(state, approval, Detail::Full, now)
             })

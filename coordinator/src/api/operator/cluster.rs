@@ -49,7 +49,11 @@ impl Operators {
             .is_ok()
     }
 
-    pub(super) async fn cluster_status(&self, operator: &str) -> Result<v1::ClusterStatusReply, ApiError> {
+    pub(super) async fn cluster_status(
+        &self,
+        operator: &str,
+        asked: v1::ClusterStatusRequest,
+    ) -> Result<v1::ClusterStatusReply, ApiError> {
         if self.control.raft().status().leader.is_some() {
             // Without a quorum this fails or times out, and the reply shows local state.
             self.catch_up().await;
@@ -88,7 +92,7 @@ impl Operators {
                     role: role.into(),
                     matched_index: peer.map_or(0, |peer| peer.matched),
                     applied_index: if is_self { state.applied_index() } else { 0 },
-                    state_hash: if is_self {
+                    state_hash: if is_self && !asked.without_state_hash {
                         state.hash().to_string()
                     } else {
                         String::new()

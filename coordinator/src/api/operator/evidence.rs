@@ -1,20 +1,58 @@
 //! Evidence, as operators list, read and verify it.
 
-use engine::command::AccessCommand;
+use std::cmp::Reverse;
+
+use engine::command::{AccessCommand, Custody, SubmittedEvidence};
 use engine::id::{AgentId, Digest, RunId};
+use engine::{State, Timestamp};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use proto::v1;
 use tonic::Status;
 
 use super::hosts::LookupPurpose;
-use super::{Operators, fill, parse};
+use super::{Operators, fill, page, parse};
 use crate::api::convert;
 use crate::error::ApiError;
 use crate::evidence::EvidenceError;
 
 /// The maximum number of records in one reply.
 const RECORDS_MAX: usize = 5_000;
+
+/// A record of either origin. Only those of the page are converted.
+#[derive(Clone, Copy)]
+enum Record<'a> {
+    Collected(&'a Custody),
+    HandedIn(&'a SubmittedEvidence),
+}
+
+impl Record<'_> {
+    fn kept_at(self) -> Timestamp {
+        match self {
+            Record::Collected(record) => record.collected_at,
+            Record::HandedIn(record) => record.received_at,
+        }
+    }
+
+    /// `text` is in lower case.
+    fn fits(self, text: &str) -> bool {
+        let (sha256, path): (&Digest, &[u8]) = match self {
+            Record::Collected(record) => (&record.sha256, &record.path),
+            Record::HandedIn(record) => (&record.sha256, record.file.as_bytes()),
+        };
+        let may_be_hash = text.bytes().all(|byte| byte.is_ascii_hexdigit());
+        text.is_empty()
+            || may_be_hash && sha256.to_string().starts_with(text)
+            || convert::path_for_people(path).to_lowercase().contains(text)
+    }
+
+    fn convert(self, state: &State) -> v1::EvidenceRecord {
+        match self {
+            Record::Collected(record) => convert::evidence(state, record),
+            Record::HandedIn(record) => convert::handed_in(state, record),
+        }
+    }
+}
 
 impl Operators {
     pub(super) async fn list_evidence(
@@ -42,14 +80,22 @@ impl Operators {
                     records.filter(|record| agent.as_ref().is_none_or(|agent| record.agent == *agent));
                 let view = state.view_of(&operator);
                 let wanted = wanted.filter(|record| view.has_custody(record));
-                let collected = wanted.map(|record| convert::evidence(state, record));
+                let collected = wanted.map(Record::Collected);
                 // Submitted files belong to no run or host.
                 let all = run.is_none() && agent.is_none();
                 let handed_in = state.handed_in().filter(|file| all && view.has_submitted(file));
-                let handed_in = handed_in.map(|record| convert::handed_in(state, record));
-                let all = handed_in.chain(collected).skip(asked.skip as usize);
+                let mut all: Box<dyn Iterator<Item = _>> =
+                    Box::new(handed_in.map(Record::HandedIn).chain(collected));
+                let mut limit = RECORDS_MAX;
+                if let Some(search) = &asked.search {
+                    let text = search.text.to_lowercase();
+                    let mut found = Vec::from_iter(all.filter(|record| record.fits(&text)));
+                    found.sort_by_cached_key(|record| Reverse(record.kept_at()));
+                    (all, limit) = (Box::new(found.into_iter()), page(search.limit));
+                }
+                let rest = all.skip(asked.skip as usize).map(|record| record.convert(state));
                 // A page of the longest paths must fit into an answer.
-                fill(all, RECORDS_MAX, |record| {
+                fill(rest, limit, |record| {
                     (record.path.len() + record.path_bytes.len()) / 8
                 })
             })

@@ -1,6 +1,7 @@
 //! The operator API, with one module per resource. `service` dispatches the calls.
 
 mod active;
+mod agent_search;
 mod agents;
 mod allowlist;
 mod approvals;

@@ -122,7 +122,12 @@ impl Operators {
         let now = self.control.raft().now();
         let found = self.control.query(|state| {
             let run = state.run(&id)?;
-            Some(convert::run(state, run, Detail::Full, now))
+            let detail = if asked.without_targets {
+                Detail::WithoutTargets
+            } else {
+                Detail::Full
+            };
+            Some(convert::run(state, run, detail, now))
         });
         let found = found.await?;
         found.ok_or_else(|| not_found("run", id))

@@ -41,7 +41,7 @@ service! {
 
     async fn cluster_status(&self, request: Request<v1::ClusterStatusRequest>) -> Result<Response<v1::ClusterStatusReply>, Status> {
         let operator = auth::operator(&request)?;
-        Ok(Response::new(Operators::cluster_status(self, &operator).await?))
+        Ok(Response::new(Operators::cluster_status(self, &operator, request.into_inner()).await?))
     }
 
     async fn list_enroll_tokens(&self, request: Request<v1::ListEnrollTokensRequest>) -> Result<Response<v1::ListEnrollTokensReply>, Status> {

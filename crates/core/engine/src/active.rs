@@ -3,6 +3,7 @@
 //! Nothing is stored for this. What was asked comes from the tasks of the runs, and what is observed from the last status
 //! of each agent. Nobody observes a measure behind a connection.
 
+use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
 use catalogue::CONNECTION;
@@ -75,13 +76,31 @@ pub struct Measure {
     pub observed_runs: Vec<String>,
 }
 
-/// The measures that one person may see.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Active {
-    /// By kind, place and subject.
-    pub measures: BTreeMap<Key, Measure>,
-    /// Runs that began measures over a connection, and have lost their tasks. Those measures are missing.
-    pub forgotten_runs: usize,
+/// Narrows a list of measures before they are worked out.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Filter<'a> {
+    /// Empty: all.
+    pub kinds: &'a [Kind],
+    /// Only the measures on this host: see [`Key::is_on`].
+    pub host: Option<&'a Agent>,
+}
+
+/// Measures of different kinds and sites do not affect each other, so each pair is worked out alone. Sorts like
+/// [`Place`].
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum Site<'a> {
+    Host(&'a AgentId),
+    Connections,
+}
+
+/// A step that begins or ends measures.
+struct MeasureStep<'a> {
+    run: &'a Run,
+    step: u16,
+    kind: Kind,
+    begins: bool,
+    /// The parameters that its tasks share.
+    shared: OnceCell<Option<Value>>,
 }
 
 /// The measures behind connections. They are gathered run by run, so the caller need not hold the state throughout.
@@ -118,9 +137,10 @@ impl Key {
 impl ConnectionMeasures {
     /// Notes what a run began and ended. The order of the runs does not matter.
     pub fn add(&mut self, run: &Run) {
-        if steps_of(run).any(|(step, ..)| run.steps[usize::from(step)].is_call()) {
-            let is_remote = |change: &Change| matches!(change.key.place, Place::Connection(_));
-            self.0.extend(changes_of(run).into_iter().filter(is_remote));
+        for step in steps_of(run).filter(MeasureStep::is_call) {
+            for (item, _) in step.sites() {
+                step.add_changes(item, &mut self.0);
+            }
         }
     }
 
@@ -143,53 +163,91 @@ impl Observation {
     }
 }
 
-/// The measures within a person's scope. It walks all runs and agents.
-pub fn active(state: &State, view: View<'_>, now: Timestamp) -> Active {
-    let mut measures = asked(state.runs_newest_first().flat_map(changes_of).collect());
-    measures.retain(|key, measure| {
-        measure.asked.retain(|run, order| {
-            let is_visible = match &key.place {
-                Place::Host(host) => view.has_host(host),
-                Place::Connection(_) => {
-                    view.check_run(*run).is_ok()
-                        || (key.kind == Kind::Isolation && view.has_device(&key.subject))
-                }
-            };
-            is_visible && order.until.is_none_or(|until| until > now)
-        });
-        !measure.asked.is_empty()
-    });
-    let mut reported = BTreeMap::new();
-    for agent in state
-        .agents()
-        .filter(|agent| agent.revoked.is_none() && view.has_host(&agent.id))
-    {
-        add_observed(agent, now, &mut reported);
-    }
-    measures.retain(|key, measure| match &key.place {
-        Place::Host(host) if !reported.contains_key(key) => state
-            .agent(host)
-            .is_some_and(|agent| judge_unlisted(agent, key.kind, measure, now)),
+/// The measures within a person's scope, by kind, place and subject.
+///
+/// It notes where measures may be, which is cheap, and works out only those that are read.
+pub fn active<'a>(
+    state: &'a State,
+    view: View<'a>,
+    filter: Filter<'a>,
+    now: Timestamp,
+) -> impl Iterator<Item = (Key, Measure)> {
+    let wants_kind = |kind: &Kind| filter.kinds.is_empty() || filter.kinds.contains(kind);
+    let wants_site = |site: &Site<'_>| match (site, filter.host) {
+        (Site::Host(id), Some(host)) => **id == host.id,
         _ => true,
+    };
+    let steps = state.runs_newest_first().flat_map(steps_of);
+    let steps = Vec::from_iter(steps.filter(|step| wants_kind(&step.kind)));
+    // A lead names a task by its step and item. Without a task, it comes from the agent.
+    let mut leads = Vec::new();
+    for (at, step) in steps.iter().enumerate() {
+        let sites = step.sites().filter(|(_, site)| wants_site(site));
+        leads.extend(sites.map(|(item, site)| ((step.kind, site), Some((at, item)))));
+    }
+    for agent in state.agents().filter(|agent| wants_site(&Site::Host(&agent.id))) {
+        let kinds = reported(agent).map(|one| one.kind).filter(wants_kind);
+        leads.extend(kinds.map(|kind| ((kind, Site::Host(&agent.id)), None)));
+    }
+    leads.sort_by_key(|(group, _)| *group);
+
+    let mut leads = leads.into_iter().peekable();
+    let groups = std::iter::from_fn(move || {
+        let (group, mut changes) = (leads.peek()?.0, Vec::new());
+        while let Some((_, task)) = leads.next_if(|(next, _)| *next == group) {
+            if let Some((at, item)) = task {
+                steps[at].add_changes(item, &mut changes);
+            }
+        }
+        let mut measures = asked(changes);
+        measures.retain(|key, measure| keep_visible_orders(view, key, measure, now));
+        if let (kind, Site::Host(host)) = group {
+            let agent = state.agent(host).filter(|_| view.has_host(host));
+            measures = agent.map_or_else(BTreeMap::new, |agent| with_observed(measures, agent, kind, now));
+        }
+        Some(measures)
     });
+    groups
+        .flatten()
+        .filter(move |(key, _)| filter.host.is_none_or(|host| key.is_on(host)))
+}
+
+/// The runs that began measures over a connection, and have lost their tasks. [`active`] lacks those measures.
+pub fn forgotten_runs(state: &State, view: View<'_>) -> usize {
+    let is_forgotten = |run: &&Run| {
+        run.trimmed && steps_of(run).any(|step| step.begins && step.is_call()) && view.has_run(run)
+    };
+    state.runs_newest_first().filter(is_forgotten).count()
+}
+
+/// Drops the orders that have run out, or that the person may not see. Returns whether any is left.
+fn keep_visible_orders(view: View<'_>, key: &Key, measure: &mut Measure, now: Timestamp) -> bool {
+    measure.asked.retain(|run, order| {
+        let is_visible = match &key.place {
+            Place::Host(host) => view.has_host(host),
+            Place::Connection(_) => {
+                view.check_run(*run).is_ok() || (key.kind == Kind::Isolation && view.has_device(&key.subject))
+            }
+        };
+        is_visible && order.until.is_none_or(|until| until > now)
+    });
+    !measure.asked.is_empty()
+}
+
+/// Joins the measures of one kind that were asked for on a host with what its agent says.
+fn with_observed(
+    mut measures: BTreeMap<Key, Measure>,
+    agent: &Agent,
+    kind: Kind,
+    now: Timestamp,
+) -> BTreeMap<Key, Measure> {
+    let mut reported = observed(agent, now);
+    reported.retain(|key, _| key.kind == kind && agent.revoked.is_none());
+    measures.retain(|key, measure| reported.contains_key(key) || judge_unlisted(agent, kind, measure, now));
     for (key, observed) in reported {
         let asked = measures.remove(&key).unwrap_or_default().asked;
         measures.insert(key, Measure { asked, ..observed });
     }
-    let is_forgotten = |run: &&Run| {
-        let is_call = |step: u16| run.steps[usize::from(step)].is_call();
-        run.trimmed && steps_of(run).any(|(step, _, begins)| begins && is_call(step)) && view.has_run(run)
-    };
-    Active {
-        measures,
-        forgotten_runs: state.runs_newest_first().filter(is_forgotten).count(),
-    }
-}
-
-/// What one agent last said about the measures on its host.
-pub fn observed(agent: &Agent, now: Timestamp) -> BTreeMap<Key, Measure> {
-    let mut measures = BTreeMap::new();
-    add_observed(agent, now, &mut measures);
     measures
 }
 
@@ -248,62 +306,87 @@ fn asked(mut changes: Vec<Change>) -> BTreeMap<Key, Measure> {
     measures
 }
 
-/// The steps that begin (true) or end measures.
-fn steps_of(run: &Run) -> impl Iterator<Item = (u16, Kind, bool)> {
-    (0..run.steps.len() as u16).filter_map(|step| match run.kind(step) {
+fn steps_of(run: &Run) -> impl Iterator<Item = MeasureStep<'_>> {
+    (0..run.steps.len() as u16).filter_map(move |step| match run.kind(step) {
         ("do", Some(action)) if run.steps[usize::from(step)].shared.is_some() => {
-            Kind::of_action(action).map(|(kind, begins)| (step, kind, begins))
+            Kind::of_action(action).map(|(kind, begins)| MeasureStep {
+                run,
+                step,
+                kind,
+                begins,
+                shared: OnceCell::new(),
+            })
         }
         _ => None,
     })
 }
 
-fn changes_of(run: &Run) -> Vec<Change> {
-    let mut changes = Vec::new();
-    for (step, kind, begins) in steps_of(run) {
-        let shared = run.steps[usize::from(step)].shared.as_ref();
-        let shared = shared.and_then(|shared| shared.parameters.as_deref()).map(parsed);
-        for view in run.tasks(step, 0) {
-            let (task, done) = (view.task, run.has_done(step, view.item));
-            let own = task.parameters.as_deref().map(parsed);
-            let Some(parameters) = own.as_ref().or(shared.as_ref()) else {
-                continue;
+impl<'a> MeasureStep<'a> {
+    fn is_call(&self) -> bool {
+        self.run.steps[usize::from(self.step)].is_call()
+    }
+
+    /// The item of each task, and where it acts.
+    fn sites(&self) -> impl Iterator<Item = (u32, Site<'a>)> + use<'a> {
+        let (run, step) = (self.run, self.step);
+        let items = 0..run.steps[usize::from(step)].tasks.len() as u32;
+        items.map(move |item| {
+            (
+                item,
+                run.agent_of(step, item).map_or(Site::Connections, Site::Host),
+            )
+        })
+    }
+
+    /// Notes what one task began or ended.
+    fn add_changes(&self, item: u32, changes: &mut Vec<Change>) {
+        let (run, step, kind) = (self.run, self.step, self.kind);
+        let done = run.has_done(step, item);
+        let Some(view) = run.tasks(step, item).next() else {
+            return;
+        };
+        let task = view.task;
+        let shared = self.shared.get_or_init(|| {
+            let shared = run.steps[usize::from(step)].shared.as_ref();
+            shared.and_then(|shared| shared.parameters.as_deref()).map(parsed)
+        });
+        let own = task.parameters.as_deref().map(parsed);
+        let Some(parameters) = own.as_ref().or(shared.as_ref()) else {
+            return;
+        };
+        if done == TaskEffect::Nothing || parameters["dry_run"] == true {
+            return;
+        }
+        let at = task.ended_at.unwrap_or(task.queued_at);
+        let place = match view.agent {
+            Some(host) => Place::Host(host.clone()),
+            None => Place::Connection(parameters[CONNECTION].as_str().unwrap_or_default().to_owned()),
+        };
+        for subject in kind.subjects(parameters) {
+            let effect = match (self.begins, &place) {
+                (true, _) => Effect::Begins(Order {
+                    at,
+                    until: end_of(&place, parameters, view.output(), at),
+                    is_in_doubt: done == TaskEffect::Perhaps,
+                }),
+                (false, _) if task.status != TaskStatus::Succeeded => continue,
+                // Only agents know which runs hold a measure.
+                (false, Place::Host(_)) if run.undoes(step).is_some() => Effect::EndsOwnOrder,
+                (false, _) => Effect::EndsAllOrders,
             };
-            if done == TaskEffect::Nothing || parameters["dry_run"] == true {
-                continue;
-            }
-            let at = task.ended_at.unwrap_or(task.queued_at);
-            let place = match view.agent {
-                Some(host) => Place::Host(host.clone()),
-                None => Place::Connection(parameters[CONNECTION].as_str().unwrap_or_default().to_owned()),
-            };
-            for subject in kind.subjects(parameters) {
-                let effect = match (begins, &place) {
-                    (true, _) => Effect::Begins(Order {
-                        at,
-                        until: end_of(&place, parameters, view.output(), at),
-                        is_in_doubt: done == TaskEffect::Perhaps,
-                    }),
-                    (false, _) if task.status != TaskStatus::Succeeded => continue,
-                    // Only agents know which runs hold a measure.
-                    (false, Place::Host(_)) if run.undoes(step).is_some() => Effect::EndsOwnOrder,
-                    (false, _) => Effect::EndsAllOrders,
-                };
-                changes.push(Change {
-                    when: (at, task.token),
-                    key: Key {
-                        kind,
-                        place: place.clone(),
-                        subject,
-                    },
-                    foreign_id: foreign_id(kind, &place, view.output()),
-                    run: run.id,
-                    effect,
-                });
-            }
+            changes.push(Change {
+                when: (at, task.token),
+                key: Key {
+                    kind,
+                    place: place.clone(),
+                    subject,
+                },
+                foreign_id: foreign_id(kind, &place, view.output()),
+                run: run.id,
+                effect,
+            });
         }
     }
-    changes
 }
 
 /// An agent keeps the `ttl`. Another system does so only if it names the end.
@@ -335,44 +418,60 @@ fn is_within(subject: &str, network: IpNet) -> bool {
     other.is_ok_and(|other: IpNet| network.contains(&other))
 }
 
-fn add_observed(agent: &Agent, now: Timestamp, measures: &mut BTreeMap<Key, Measure>) {
-    let isolation = agent.observed.isolation.iter();
-    let isolation = isolation.map(|one| (Kind::Isolation, "", &one.runs, Some(one.until), true));
-    let others = agent
-        .observed
-        .measures
-        .iter()
-        .flat_map(|listed| &listed.measures)
-        .filter_map(|one| {
-            Some((
-                Kind::named(&one.kind)?,
-                one.subject.as_str(),
-                &one.runs,
-                one.until,
-                one.is_in_force,
-            ))
-        });
-    for (kind, subject, runs, until, is_in_force) in isolation.chain(others) {
+/// One measure in an agent's status.
+struct Reported<'a> {
+    kind: Kind,
+    subject: &'a str,
+    runs: &'a [String],
+    until: Option<Timestamp>,
+    is_in_force: bool,
+}
+
+fn reported(agent: &Agent) -> impl Iterator<Item = Reported<'_>> {
+    let isolation = agent.observed.isolation.iter().map(|one| Reported {
+        kind: Kind::Isolation,
+        subject: "",
+        runs: &one.runs,
+        until: Some(one.until),
+        is_in_force: true,
+    });
+    let others = agent.observed.measures.iter().flat_map(|listed| &listed.measures);
+    isolation.chain(others.filter_map(|one| {
+        Some(Reported {
+            kind: Kind::named(&one.kind)?,
+            subject: &one.subject,
+            runs: &one.runs,
+            until: one.until,
+            is_in_force: one.is_in_force,
+        })
+    }))
+}
+
+/// What one agent last said about the measures on its host.
+pub fn observed(agent: &Agent, now: Timestamp) -> BTreeMap<Key, Measure> {
+    let mut measures = BTreeMap::<Key, Measure>::new();
+    for one in reported(agent) {
         // No time counts while a host is off, so its last word stands.
-        if agent.is_online() && until.is_some_and(|until| until <= now) {
+        if agent.is_online() && one.until.is_some_and(|until| until <= now) {
             continue;
         }
         let key = Key {
-            kind,
+            kind: one.kind,
             place: Place::Host(agent.id.clone()),
-            subject: subject.to_owned(),
+            subject: one.subject.to_owned(),
         };
         // One key can be in several files. It is removed only while none has it.
         let measure = measures.entry(key).or_default();
-        measure.observed = match is_in_force && measure.observed != Observation::Absent {
+        measure.observed = match one.is_in_force && measure.observed != Observation::Absent {
             true => Observation::InForce,
             false => Observation::Absent,
         };
-        measure.observed_until = until;
-        measure.observed_runs.extend(runs.iter().cloned());
+        measure.observed_until = one.until;
+        measure.observed_runs.extend(one.runs.iter().cloned());
         measure.observed_runs.sort();
         measure.observed_runs.dedup();
     }
+    measures
 }
 
 /// Judges a measure that was asked for, and that the agent does not list. Returns whether it is still shown.

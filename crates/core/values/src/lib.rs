@@ -238,6 +238,20 @@ pub fn canonical_label(value: &str) -> String {
         .map_or_else(|| value.to_owned(), |parsed| parsed.text)
 }
 
+/// Whether a host has a label. Case is ignored, and without a `value` any will do.
+pub fn has_label<'a>(
+    labels: impl IntoIterator<Item = (&'a String, &'a String)>,
+    key: &str,
+    value: Option<&str>,
+) -> bool {
+    let same = |one: &str, other: &str| match one.is_ascii() && other.is_ascii() {
+        true => one.trim().eq_ignore_ascii_case(other),
+        false => one.trim().to_lowercase() == other.to_lowercase(),
+    };
+    let mut labels = labels.into_iter();
+    labels.any(|(name, text)| same(name, key) && value.is_none_or(|wanted| same(text, wanted)))
+}
+
 /// Removes what copying adds around a value: spaces, line ends, invisible marks and quotes.
 fn trim(mut text: &str) -> &str {
     const QUOTES: [(char, char); 5] = [('"', '"'), ('\'', '\''), ('`', '`'), ('<', '>'), ('“', '”')];

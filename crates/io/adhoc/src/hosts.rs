@@ -147,11 +147,7 @@ impl LabelTest {
 
     /// Whether a host with these labels passes.
     pub fn passes(&self, labels: &Labels) -> bool {
-        let same = |one: &str, other: &str| one.trim().to_lowercase() == other.to_lowercase();
-        let has = labels.iter().any(|(key, value)| {
-            same(key, &self.key) && self.value.as_ref().is_none_or(|wanted| same(value, wanted))
-        });
-        has != self.is_negated
+        values::has_label(labels, &self.key, self.value.as_deref()) != self.is_negated
     }
 }
 
@@ -178,6 +174,7 @@ pub async fn agents(client: &mut Client, online_only: bool, isolated_only: bool)
             limit: PAGE,
             online_only,
             isolated_only,
+            search: None,
         };
         let page = client.call(Api::list_agents, &request).await?;
         agents.extend(page.agents.iter().map(Agent::new));

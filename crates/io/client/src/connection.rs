@@ -168,6 +168,18 @@ impl Client {
         self.call(Api::status, &StatusRequest {}).await
     }
 
+    /// A whole run but for the lists of its hosts, which grow with the fleet.
+    ///
+    /// # Errors
+    /// The call failed.
+    pub async fn run_without_targets(&mut self, id: &str) -> Result<proto::v1::Run> {
+        let request = proto::v1::GetRunRequest {
+            id: id.to_owned(),
+            without_targets: true,
+        };
+        self.call(Api::get_run, &request).await
+    }
+
     /// The status of one endpoint, over a new connection. It is tried only once.
     ///
     /// # Errors

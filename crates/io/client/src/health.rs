@@ -9,7 +9,7 @@ use crate::{Api, Client, Result, view};
 pub struct Health {
     /// With all problems.
     pub status: view::Status,
-    /// None: the members could not be listed, which is one of the problems.
+    /// Without the hash of the state. None: the members could not be listed, which is one of the problems.
     pub cluster: Option<view::Cluster>,
     /// The armed playbooks that lack something.
     pub unready: Vec<view::UnreadyPlaybook>,
@@ -22,7 +22,13 @@ pub struct Health {
 pub async fn check(client: &mut Client) -> Result<Health> {
     let status = client.status().await?;
     let (mut problems, mut unready) = (Vec::new(), Vec::new());
-    let cluster = cluster(client).await;
+    let cluster = ask(
+        client,
+        ClusterStatusRequest {
+            without_state_hash: true,
+        },
+    )
+    .await;
     match &cluster {
         Ok(cluster) => {
             problems.extend(member_problems(&cluster.members));
@@ -67,7 +73,11 @@ pub async fn check(client: &mut Client) -> Result<Health> {
 /// # Errors
 /// The call failed.
 pub async fn cluster(client: &mut Client) -> Result<view::Cluster> {
-    let reply = client.call(Api::cluster_status, &ClusterStatusRequest {}).await?;
+    ask(client, ClusterStatusRequest::default()).await
+}
+
+async fn ask(client: &mut Client, request: ClusterStatusRequest) -> Result<view::Cluster> {
+    let reply = client.call(Api::cluster_status, &request).await?;
     Ok(view::Cluster::new(&reply))
 }
 

@@ -8,13 +8,14 @@ use std::{
 use client::Client;
 use parking_lot::Mutex;
 
-use crate::start::Plans;
+use crate::{pages::LastAnswers, start::Plans};
 
 /// The state of every handler: `State(console): State<Console>`.
 #[derive(Clone)]
 pub struct Console {
     client: Arc<Mutex<Client>>,
     pub plans: Arc<Mutex<Plans>>,
+    pub last_answers: Arc<Mutex<Option<LastAnswers>>>,
 }
 
 impl Console {
@@ -22,6 +23,7 @@ impl Console {
         Console {
             client: Arc::new(Mutex::new(client)),
             plans: Arc::default(),
+            last_answers: Arc::default(),
         }
     }
 

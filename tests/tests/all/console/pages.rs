@@ -32,8 +32,10 @@ fn console_pages_through_hosts_and_names_those_that_do_not_answer() {
         "select=role%3Dweb&state=offline",
         "name=DB-2",
         "state=isolated",
+        "state=revoked",
+        "select=ROLE%21%3Dweb&name=db-1",
     ];
-    assert_eq!(queries.map(rows), [50, 2, 1, 1, 10, 0]);
+    assert_eq!(queries.map(rows), [50, 2, 1, 1, 10, 0, 0, 9]);
     console.get("hosts?select=%3D").has("is not a test of a label");
 
     console.refused("ask", "table=accounts", "No host was chosen");
@@ -95,6 +97,11 @@ fn console_hunts_previews_and_exports_within_an_incident() {
         .get("evidence?text=NOTE")
         .between("href=\"evidence/", "\"")
         .to_owned();
+    console.get(&format!("evidence?text={sha256:.6}")).has(&sha256);
+    for nothing in ["text=letter", "text=NOTE&skip=1"] {
+        let page = console.get(&format!("evidence?{nothing}"));
+        page.has("No evidence fits");
+    }
     console.get(&format!("evidence/{sha256}")).has("&lt;b&gt;pay");
     console
         .get(&format!("evidence/{sha256}?as=hex&offset=3"))

@@ -307,10 +307,10 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
         }
         ["pruned-report", name, record] => pruned_report(state, run(name), record == "stored"),
         ["active", ref hosts @ ..] => {
-            let all = engine::active::active(state, view, state.now()).measures;
+            let all = engine::active::active(state, view, engine::active::Filter::default(), state.now());
             let chosen = Vec::from_iter(state.agents().filter(|one| hosts.contains(&one.id.as_str())));
             joined(
-                all.keys()
+                all.map(|(key, _)| key)
                     .filter(|key| hosts.is_empty() || chosen.iter().any(|one| key.is_on(one)))
                     .map(|key| format!("{}:{}", key.kind.as_str(), key.subject)),
                 " ",

@@ -1,6 +1,7 @@
 //! The measures in force: what was asked, beside what agents observe.
 
-use engine::active::{Place, active};
+use catalogue::measure::Kind;
+use engine::active::{Filter, Place, active};
 use engine::command::{HostStatus, Measure, Measures};
 use engine::id::NodeId;
 use engine::{Actor, Command};
@@ -19,8 +20,13 @@ fn play(world: &mut World, lines: &[&str]) {
 /// Each measure as its subject, its number of orders, and its observation.
 fn shown(world: &World) -> Vec<String> {
     let state = &world.state;
-    let all = active(state, state.view_of("nobody"), state.now()).measures;
-    assert!(all.keys().all(|key| matches!(key.place, Place::Host(_))));
+    let all = Vec::from_iter(active(
+        state,
+        state.view_of("nobody"),
+        Filter::default(),
+        state.now(),
+    ));
+    assert!(all.iter().all(|(key, _)| matches!(key.place, Place::Host(_))));
     all.iter()
         .map(|(key, one)| format!("{} {} {}", key.subject, one.asked.len(), one.observed.as_str()))
         .collect()
@@ -101,4 +107,28 @@ fn active_keeps_asked_and_observed_apart() {
     assert_eq!(shown(world), ["eve 1 in_force"]);
     report(world, &[], 0);
     assert_eq!(shown(world), [""; 0], "the account was deleted");
+}
+
+#[test]
+fn measures_come_in_order_and_a_filter_only_leaves_some_out() {
+    let world = &mut World::with_agents(2);
+    play(
+        world,
+        &["playbook p", BLOCK, "run r p", "playbook d", DISABLE, "run q d"],
+    );
+    for task in ["r/s/1", "r/s/0", "q/s/1", "q/s/0"] {
+        world.line(&format!("ended {task} succeeded"));
+    }
+    report(world, &[("adam", true), ("eve", true)], 0);
+    let state = &world.state;
+    let keys = |filter| {
+        Vec::from_iter(active(state, state.view_of("nobody"), filter, state.now()).map(|(key, _)| key))
+    };
+    let all = keys(Filter::default());
+    let subjects = Vec::from_iter(all.iter().map(|key| key.subject.as_str()));
+    assert_eq!(subjects, ["adam", "eve", "eve", "203.0.113.9", "203.0.113.9"]);
+    assert!(all.is_sorted());
+    let (kinds, host) = (&[Kind::Account][..], state.agents().last());
+    assert_eq!(keys(Filter { kinds, host: None }), all[..3]);
+    assert_eq!(keys(Filter { kinds, host }), all[2..3]);
 }

@@ -8,12 +8,12 @@ use proto::v1::GetApprovalRequest;
 
 use crate::{Api, Client, Error, ErrorKind, Result, compat, view};
 
-/// Fetches an approval with one page of its tasks, starting at `from_item`.
+/// Fetches an approval with one page of its tasks, starting at `from_item`. A `limit` of 0 takes as many as fit.
 ///
 /// # Errors
 /// The call failed.
-pub async fn get(client: &mut Client, id: u64, from_item: u32) -> Result<view::Approval> {
-    let request = GetApprovalRequest { id, from_item };
+pub async fn get(client: &mut Client, id: u64, from_item: u32, limit: u32) -> Result<view::Approval> {
+    let request = GetApprovalRequest { id, from_item, limit };
     Ok(view::Approval::new(
         &client.call(Api::get_approval, &request).await?,
     ))
@@ -24,11 +24,11 @@ pub async fn get(client: &mut Client, id: u64, from_item: u32) -> Result<view::A
 /// # Errors
 /// A call failed, or the request changed between two pages.
 pub async fn whole(client: &mut Client, id: u64) -> Result<view::Approval> {
-    let mut approval = get(client, id, 0).await?;
+    let mut approval = get(client, id, 0, 0).await?;
     while let Some(last) = approval.tasks.last().map(|task| task.item)
         && approval.tasks.len() < approval.tasks_total as usize
     {
-        let more = get(client, id, last.saturating_add(1)).await?;
+        let more = get(client, id, last.saturating_add(1), 0).await?;
         if more.binding != approval.binding {
             let message = format!("approval {id} changed while it was being read");
             return Err(Error::new(ErrorKind::Refused, message).with_hint("run the command again"));

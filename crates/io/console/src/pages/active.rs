@@ -77,10 +77,12 @@ fn state(measure: &view::Measure) -> Markup {
     }
 }
 
-async fn read(console: &Console, params: &Params) -> Result<view::Active> {
+/// A `limit` of 0 reads all.
+async fn read(console: &Console, params: &Params, limit: u32) -> Result<view::Active> {
     let request = v1::ListActiveRequest {
         host: params.text("host").to_owned(),
         run_id: String::new(),
+        limit,
         kinds: params
             .has("kind")
             .then(|| params.text("kind").to_owned())
@@ -93,11 +95,9 @@ async fn read(console: &Console, params: &Params) -> Result<view::Active> {
 }
 
 async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
-    let active = read(&console, &params).await?;
-    let rest = active
-        .measures
-        .get(params.number::<usize>("skip")?..)
-        .unwrap_or_default();
+    let skip = params.number::<u32>("skip")?;
+    let active = read(&console, &params, skip.saturating_add(ui::ROWS + 1)).await?;
+    let rest = active.measures.get(skip as usize..).unwrap_or_default();
     let shown = &rest[..rest.len().min(ui::ROWS as usize)];
     let next = active.measures.len() - rest.len() + shown.len();
     let is_narrowed = params.has("kind") || params.has("host");
@@ -105,10 +105,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
     kinds.extend(Kind::ALL.map(|kind| (kind.as_str(), words(kind.as_str()))));
     let mut warnings = Vec::new();
     if active.left_out > 0 {
-        warnings.push(format!(
-            "{} more are not listed: narrow the list",
-            active.left_out
-        ));
+        warnings.push("the list goes on, but no further page can be shown: narrow it".to_owned());
     }
     if active.forgotten_runs > 0 {
         let runs = plural(active.forgotten_runs, "run");
@@ -158,7 +155,7 @@ async fn measure(console: &Console, params: &Params) -> Result<view::Measure> {
             && measure.host.as_deref().unwrap_or_default() == params.text("host")
             && measure.connection.as_deref().unwrap_or_default() == params.text("connection")
     };
-    let found = read(console, params).await?.measures.into_iter().find(is_it);
+    let found = read(console, params, 0).await?.measures.into_iter().find(is_it);
     found.ok_or_else(|| {
         Error::not_found(
             "this is no longer in force",

@@ -20,7 +20,7 @@ use crate::{
 
 /// The most rows of each list.
 const ROWS: usize = 6;
-/// The most requests and incidents that are counted.
+/// The most requests, incidents and measures that are counted.
 const COUNTED_MAX: u32 = 200;
 
 pub fn routes() -> Router<Console> {
@@ -45,9 +45,11 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         ..v1::ListRunsRequest::default()
     };
     let running = client.call(Api::list_runs, &request).await?.runs;
-    let mut in_force = client
-        .call(Api::list_active, &v1::ListActiveRequest::default())
-        .await?;
+    let request = v1::ListActiveRequest {
+        limit: COUNTED_MAX + 1,
+        ..v1::ListActiveRequest::default()
+    };
+    let mut in_force = client.call(Api::list_active, &request).await?;
     let measures = in_force.measures.len() + in_force.left_out as usize;
     in_force.measures.truncate(ROWS);
     let in_force = view::Active::new(&in_force);
@@ -66,7 +68,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
             (ui::figure(tone(Tone::Warn, !mine.is_empty()), count(mine.len(), waiting.next_before_id > 0), "waiting for you", "approvals"))
             (ui::figure(Tone::Plain, count(incidents.incidents.len(), incidents.more), one_or_more(incidents.incidents.len(), "open incident", "open incidents"), "incidents"))
             (ui::figure(Tone::Plain, status.runs_active, one_or_more(status.runs_active as usize, "active run", "active runs"), "runs?show=active"))
-            (ui::figure(Tone::Plain, measures, "in force", "active"))
+            (ui::figure(Tone::Plain, count(measures.min(COUNTED_MAX as usize), measures > COUNTED_MAX as usize), "in force", "active"))
             (ui::figure(tone(Tone::Warn, status.agents_online < status.agents_total), online, "hosts online", "hosts"))
         }
         @if status.agents_total == 0 {

@@ -15,6 +15,7 @@ mod playbooks;
 mod run;
 mod runs;
 
+pub use ask::LastAnswers;
 use axum::Router;
 
 use crate::state::Console;

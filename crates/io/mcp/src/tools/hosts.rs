@@ -42,6 +42,7 @@ impl Tool for ListHosts {
             limit: PAGE_MAX,
             online_only: self.online_only,
             isolated_only: self.isolated_only,
+            search: None,
         };
         let mut hosts: Vec<Host> = Vec::new();
         loop {
@@ -99,6 +100,7 @@ impl Tool for ListInForce {
             host: self.host,
             run_id: self.run_id,
             kinds: Vec::new(),
+            limit: 0,
         };
         let reply = session.client.call(Api::list_active, &request).await?;
         Ok(json!(view::Active::new(&reply)))

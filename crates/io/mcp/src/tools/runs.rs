@@ -68,7 +68,10 @@ impl Tool for GetRun {
         `list_tasks` has the answers of the hosts.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
-        let request = v1::GetRunRequest { id: self.id };
+        let request = v1::GetRunRequest {
+            id: self.id,
+            without_targets: false,
+        };
         let run = session.client.call(Api::get_run, &request).await?;
         let request = v1::ExplainRunRequest {
             run_id: request.id,

@@ -12,7 +12,7 @@ use client::{
 };
 use expr::ocsf;
 use maud::{Markup, html};
-use proto::v1::{GetRunRequest, SearchEventsRequest, TestEventsRequest};
+use proto::v1::{SearchEventsRequest, TestEventsRequest};
 use serde_json::Value;
 
 use super::{PATH, decisions};
@@ -208,10 +208,7 @@ async fn add_decisions(client: &mut Client, events: &mut [Event]) -> Result<()> 
 
 /// The event that started a run, or those of its group, as they are stored.
 async fn events_of_run(client: &mut Client, id: &str) -> Result<Vec<Value>> {
-    let run = match client
-        .call(Api::get_run, &GetRunRequest { id: id.to_owned() })
-        .await
-    {
+    let run = match client.run_without_targets(id).await {
         Err(error) if matches!(error.kind, ErrorKind::NotFound | ErrorKind::Denied) => return Ok(Vec::new()),
         run => run?,
     };

@@ -142,7 +142,7 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
         request_id,
         ..AnswerApprovalRequest::default()
     };
-    let asked = approvals::get(&mut client, id, 0).await?;
+    let asked = approvals::get(&mut client, id, 0, 1).await?;
     match verdict {
         "answer" => request.output_json = filled_in(&asked, &form)?.to_string(),
         // The key signs only tasks with the digest of those that the page showed. A page without one signs nothing.

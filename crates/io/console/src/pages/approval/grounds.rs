@@ -14,29 +14,22 @@ use crate::{
 /// The most steps, files and fields that are listed.
 const LISTED_MAX: usize = 20;
 
-#[derive(Default)]
-pub struct Grounds {
-    pub markup: Markup,
-    /// The size of the run's target sets.
-    pub hosts: usize,
-}
-
-pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Grounds> {
+pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Markup> {
     if approval.run_id.is_empty() {
-        return Ok(Grounds::default());
+        return Ok(Markup::default());
     }
-    let id = approval.run_id.clone();
-    let run = match client.call(Api::get_run, &v1::GetRunRequest { id }).await {
+    let run = match client.run_without_targets(&approval.run_id).await {
         Ok(run) => run,
         Err(error) if error.kind == ErrorKind::Unavailable => return Err(error.into()),
         // The request can be read although its run was pruned, or reaches beyond the person's scope.
-        Err(error) => {
-            let markup = Error(error).notice();
-            return Ok(Grounds { markup, hosts: 0 });
-        }
+        Err(error) => return Ok(Error(error).notice()),
     };
     let request = v1::ListEvidenceRequest {
         run_id: run.id.clone(),
+        search: Some(v1::EvidenceSearch {
+            text: String::new(),
+            limit: LISTED_MAX as u32,
+        }),
         ..v1::ListEvidenceRequest::default()
     };
     let evidence = client.call(Api::list_evidence, &request).await.map_err(Error);
@@ -48,10 +41,7 @@ pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Grou
             Err(error) => { (error.notice()) }
         }
     };
-    Ok(Grounds {
-        markup: html! { (ui::card("Why", cause(&run, first.as_ref()))) (ui::card("The evidence so far", found)) },
-        hosts: run.targets.iter().map(|set| set.agent_ids.len()).sum(),
-    })
+    Ok(html! { (ui::card("Why", cause(&run, first.as_ref()))) (ui::card("The evidence so far", found)) })
 }
 
 /// The highest run above this one that the person may see. It has the alert.
@@ -61,8 +51,7 @@ async fn first_run(client: &mut Client, run: &v1::Run) -> Result<Option<v1::Run>
         let Some(parent) = &first.as_ref().unwrap_or(run).parent else {
             break;
         };
-        let id = parent.run_id.clone();
-        match client.call(Api::get_run, &v1::GetRunRequest { id }).await {
+        match client.run_without_targets(&parent.run_id).await {
             Ok(above) => first = Some(above),
             Err(error) if matches!(error.kind, ErrorKind::Denied | ErrorKind::NotFound) => break,
             Err(error) => return Err(error.into()),
@@ -142,7 +131,7 @@ fn steps(run: &v1::Run) -> Markup {
 
 fn files(run_id: &str, evidence: &v1::ListEvidenceReply) -> Markup {
     let rows = html! {
-        @for record in evidence.records.iter().take(LISTED_MAX) {
+        @for record in &evidence.records {
             tr {
                 td.wide { a.mono href=(link::evidence(&record.sha256)) { (values::shorten(&record.path, 160).as_ref()) } }
                 td { (ui::host(&record.agent_id)) }
@@ -154,7 +143,7 @@ fn files(run_id: &str, evidence: &v1::ListEvidenceReply) -> Markup {
         @if evidence.records.is_empty() { p.muted { "The run has collected no files." } } @else {
             (ui::table(&["File", "Host", "Size"], rows))
         }
-        @if evidence.records.len() > LISTED_MAX {
+        @if evidence.more {
             p { a href=(link::with("evidence", &[("run", run_id)])) { "All files of the run" } }
         }
     }

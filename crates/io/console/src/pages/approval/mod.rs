@@ -26,8 +26,8 @@ use crate::{
     ui::{self, Tone},
 };
 
-/// A request about more hosts is too costly to read again and again.
-const LIVE_HOSTS_MAX: usize = 1_000;
+/// A signature needs all tasks. More than these are too costly to read again and again.
+const LIVE_TASKS_MAX: usize = 1_000;
 /// A page of tasks ends after this much HTML. No task is cut, because approvers must see all of it.
 const TASKS_BYTES_MAX: usize = 32 << 10;
 
@@ -40,7 +40,7 @@ pub fn routes() -> Router<Console> {
 async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Params) -> Result<Page> {
     let mut client = console.client();
     let from_item = params.number("from")?;
-    let mut approval = approvals::get(&mut client, id, from_item).await?;
+    let mut approval = approvals::get(&mut client, id, from_item, ui::ROWS + 1).await?;
     let is_waiting = approval.status == "waiting";
     if is_waiting && approval.signatures > 0 {
         approval = approvals::whole(&mut client, id).await?;
@@ -75,13 +75,12 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         }
         (answers(&approval))
         (subject(&approval, from_item))
-        (grounds.markup)
+        (grounds)
     };
     let command = format!("cordon approval show {id}");
     let page = Page::new(Section::Approvals, format!("Approval {id}"), command, body)
         .state(super::approvals::state(&approval, me));
-    let is_live =
-        is_waiting && !has_changed && grounds.hosts.max(approval.tasks_total as usize) <= LIVE_HOSTS_MAX;
+    let is_live = is_waiting && !has_changed && approval.tasks.len() <= LIVE_TASKS_MAX;
     Ok(match is_live {
         true => page.live_at(params.link(&link::approval(id), "seen", &seen)),
         false => page,

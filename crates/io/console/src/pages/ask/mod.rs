@@ -3,6 +3,8 @@
 mod hunt;
 mod rows;
 
+pub use rows::LastAnswers;
+
 use adhoc::{
     hosts::{Chosen, LabelTest, Selection},
     job::{Job, WAIT_MS_DEFAULT},
@@ -202,11 +204,21 @@ fn paths(form: &Params, name: &str) -> Vec<String> {
 
 async fn answer(State(console): State<Console>, Path(id): Path<String>, query: Params) -> Result<Page> {
     let client = &mut *console.client();
-    let run = Run::new(&client.call(Api::get_run, &GetRunRequest { id }).await?);
+    let run = Run::new(
+        &client
+            .call(
+                Api::get_run,
+                &GetRunRequest {
+                    id,
+                    without_targets: false,
+                },
+            )
+            .await?,
+    );
     let (is_live, address) = (run.ended_at_ms == 0, link::run(&run.id));
     let mut page = match adhoc::hunt::search_step(&run) {
         Ok(_) => hunt::show(client, &run, &query).await?,
-        Err(_) => rows::show(client, run, &query).await?,
+        Err(_) => rows::show(&console, run, &query).await?,
     };
     page.is_live = is_live;
     Ok(page

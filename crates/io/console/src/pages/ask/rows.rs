@@ -1,5 +1,7 @@
 //! The answer to a question: equal rows grouped, the rarest first, and who has not answered.
 
+use std::sync::Arc;
+
 use adhoc::{
     Row,
     columns::AGENT,
@@ -7,7 +9,7 @@ use adhoc::{
     view::{Group, View, group},
     words,
 };
-use client::{Client, view::Run};
+use client::view::Run;
 use maud::{Markup, html};
 
 use crate::{
@@ -15,6 +17,7 @@ use crate::{
     link,
     page::{Page, Section},
     params::Params,
+    state::Console,
     ui::{self, Tone, chart, form},
 };
 
@@ -23,13 +26,12 @@ const COLUMNS_SHOWN: usize = 12;
 /// The characters of one row, shared among its cells.
 const ROW_CHARS_MAX: usize = 720;
 
-pub(super) async fn show(client: &mut Client, run: Run, query: &Params) -> Result<Page> {
+pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<Page> {
     let (id, path) = (run.id.clone(), link::to("ask", &run.id));
     let title = match run.inputs.value()["table"].as_str() {
         Some(table) => format!("Table {}", ui::short(table, 40)),
         None => format!("Answers to {}", run.playbook),
     };
-    let first = run.steps.first().map(|step| step.name.clone());
     let view = View {
         conditions: super::conditions(query),
         group_by: query.words("group-by"),
@@ -46,7 +48,7 @@ pub(super) async fn show(client: &mut Client, run: Run, query: &Params) -> Resul
             },
         )
     };
-    let results = match Results::load(client, run, first.as_deref(), &view).await {
+    let results = match load(console, run, view).await {
         Err(error) if error.kind == client::ErrorKind::Invalid => {
             let body = html! { (filter(query.text("group-by"))) (Error(error).notice()) };
             return Ok(Page::new(Section::Ask, title, command, body));
@@ -109,6 +111,25 @@ pub(super) async fn show(client: &mut Client, run: Run, query: &Params) -> Resul
         Verdict::Failed => ui::status("failed"),
     };
     Ok(Page::new(Section::Ask, title, command, body).state(state))
+}
+
+/// The answers that were read last, and the view that was asked for.
+pub struct LastAnswers(View, Arc<Results>);
+
+/// Grouping needs the answers of all hosts. Those of an ended run are read once for all its tabs and pages.
+async fn load(console: &Console, run: Run, view: View) -> client::Result<Arc<Results>> {
+    if let Some(LastAnswers(asked, results)) = &*console.last_answers.lock()
+        && (asked, &results.run.id, results.run.revision) == (&view, &run.id, run.revision)
+    {
+        return Ok(results.clone());
+    }
+    let first = run.steps.first().map(|step| step.name.clone());
+    let results = Arc::new(Results::load(&mut console.client(), run, first.as_deref(), &view).await?);
+    // An incomplete result may lack a file that a later read finds.
+    if results.run.ended_at_ms > 0 && results.answers().all(|answer| answer.outcome != Outcome::Partial) {
+        *console.last_answers.lock() = Some(LastAnswers(view, results.clone()));
+    }
+    Ok(results)
 }
 
 fn summary(results: &Results) -> Markup {

@@ -8,9 +8,9 @@ use axum::{
     extract::State,
     routing::{get, post},
 };
-use client::{Client, evidence::records, words::size};
+use client::{Api, Client, words::size};
 use maud::{Markup, html};
-use proto::v1::{EvidenceRecord, ListEvidenceRequest};
+use proto::v1::{EvidenceRecord, EvidenceSearch, ListEvidenceRequest};
 
 pub(super) use self::download::attachment;
 use crate::{
@@ -60,15 +60,22 @@ async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
     let request = ListEvidenceRequest {
         run_id: query.text("run").to_owned(),
         agent_id: query.text("host").to_owned(),
-        skip: 0,
+        skip: query.number(ui::SKIP)?,
+        search: Some(EvidenceSearch {
+            text: query.text("text").to_owned(),
+            limit: ui::ROWS,
+        }),
     };
-    let (mut files, text) = (records(client, request).await?, query.text("text").to_lowercase());
-    files.retain(|file| file.sha256.starts_with(&text) || file.path.to_lowercase().contains(&text));
-    files.sort_by_key(|file| std::cmp::Reverse(file.collected_at_ms));
-    let (shown, links) = ui::window(&files, PATH, query)?;
+    let page = client.call(Api::list_evidence, &request).await?;
+    let next = page
+        .more
+        .then(|| (request.skip as usize + page.records.len()).to_string());
     Ok(html! {
-        @if !files.is_empty() { (table(shown)) (links) }
-        @else if ["text", "host", "run"].iter().any(|field| query.has(field)) {
+        @if !page.records.is_empty() {
+            (table(&page.records))
+            (ui::cursor(PATH, query, ui::SKIP, &next.unwrap_or_default()))
+        }
+        @else if ["text", "host", "run", ui::SKIP].iter().any(|field| query.has(field)) {
             (ui::empty("No evidence fits.", html! { "Search for less, or " a href=(PATH) { "show all evidence" } "." }))
         } @else {
             (ui::empty("There is no evidence yet.", html! { "Keep a file from the page of a " a href="hosts" { "host" } "." }))

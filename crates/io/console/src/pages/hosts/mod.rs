@@ -11,7 +11,7 @@ use axum::{
 };
 use client::{Api, Client, view::Agent};
 use maud::{Markup, html};
-use proto::v1::ListAgentsRequest;
+use proto::v1;
 
 use crate::{
     error::Result,
@@ -23,8 +23,6 @@ use crate::{
 };
 
 const PATH: &str = "hosts";
-/// Hosts per call while a filter looks for fitting ones.
-const SEARCHED_AT_ONCE: u32 = 500;
 const LABELS_SHOWN: usize = 6;
 const STATES: [(&str, &str); 6] = [
     ("", "Any"),
@@ -83,62 +81,30 @@ async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
 
 /// A page of fitting hosts, and the id after which the next page begins.
 async fn search(client: &mut Client, query: &Params) -> Result<(Vec<Agent>, String)> {
-    let (name, state) = (query.text("name").to_lowercase(), query.text("state"));
     let tests = match query.text("select") {
         "" => Vec::new(),
         text => LabelTest::parse_all(text)?,
     };
-    let fits = |agent: &Agent| {
-        tests.iter().all(|test| test.passes(&agent.labels)) && is_in(agent, state) && is_called(agent, &name)
-    };
-    let is_searched = !name.is_empty() || !tests.is_empty() || !matches!(state, "" | "online" | "isolated");
-    let mut request = ListAgentsRequest {
+    let labels = tests.into_iter().map(|test| v1::LabelTest {
+        key: test.key,
+        value: test.value.unwrap_or_default(),
+        is_negated: test.is_negated,
+    });
+    let state = query.text("state");
+    let (online_only, isolated_only) = (state == "online", state == "isolated");
+    let request = v1::ListAgentsRequest {
         after_id: query.text("after").to_owned(),
-        limit: if is_searched {
-            SEARCHED_AT_ONCE
-        } else {
-            ui::ROWS + 1
-        },
-        online_only: state == "online",
-        isolated_only: state == "isolated",
+        limit: ui::ROWS,
+        online_only,
+        isolated_only,
+        search: Some(v1::AgentSearch {
+            name_part: query.text("name").to_owned(),
+            labels: labels.collect(),
+            state: if online_only || isolated_only { "" } else { state }.to_owned(),
+        }),
     };
-    let mut agents = Vec::new();
-    loop {
-        let page = client.call(Api::list_agents, &request).await?;
-        agents.extend(page.agents.iter().map(Agent::new).filter(fits));
-        if agents.len() > ui::ROWS as usize {
-            agents.truncate(ui::ROWS as usize);
-            let next = agents.last().map(|last| last.id.clone());
-            return Ok((agents, next.unwrap_or_default()));
-        }
-        if page.next_after_id.is_empty() {
-            return Ok((agents, String::new()));
-        }
-        request.after_id = page.next_after_id;
-    }
-}
-
-fn is_in(agent: &Agent, state: &str) -> bool {
-    match state {
-        "offline" => !agent.online && !agent.revoked,
-        "problem" => !agent.alarm.is_empty(),
-        "revoked" => agent.revoked,
-        _ => true,
-    }
-}
-
-fn is_called(agent: &Agent, part: &str) -> bool {
-    agent.id.to_lowercase().contains(part) || {
-        let facts = agent.facts.value();
-        let names = facts["addresses"]
-            .as_array()
-            .into_iter()
-            .flatten()
-            .chain([&facts["hostname"]]);
-        names
-            .filter_map(|name| name.as_str())
-            .any(|name| name.to_lowercase().contains(part))
-    }
+    let page = client.call(Api::list_agents, &request).await?;
+    Ok((page.agents.iter().map(Agent::new).collect(), page.next_after_id))
 }
 
 fn row(agent: &Agent) -> Markup {

@@ -81,7 +81,13 @@ async fn show(State(console): State<Console>, Path(id): Path<String>, params: Pa
 async fn data(State(console): State<Console>, Path(id): Path<String>) -> Result<Page> {
     let run = console
         .client()
-        .call(Api::get_run, &v1::GetRunRequest { id })
+        .call(
+            Api::get_run,
+            &v1::GetRunRequest {
+                id,
+                without_targets: false,
+            },
+        )
         .await?;
     let outputs = match run.rollback.is_empty() {
         true => "Outputs",

@@ -50,11 +50,7 @@ async fn step(
     // Only the whole run has the output of a step without tasks. That output is final.
     let is_final = counts.total == 0 && step.status == "succeeded";
     if is_final {
-        step = find(
-            client
-                .call(Api::get_run, &v1::GetRunRequest { id: id.clone() })
-                .await?,
-        )?;
+        step = find(client.run_without_targets(&id).await?)?;
     }
     let page = |after: u32| link::with(&link::step(&id, &name), &[("after", &after.to_string())]);
     let tasks = html! {
