@@ -41,7 +41,9 @@ pub enum Playbook {
         #[arg(long, value_name = "ID")]
         run: Option<String>,
     },
-    /// Show what a run would do, where, who must agree and what can be undone. Nothing is started.
+    /// Show what a run would do, where, who must agree and what can be undone. Nothing is changed.
+    ///
+    /// The plan of a restore starts a run that asks the hosts for their snapshots. Other plans start nothing.
     ///
     /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/plans.md, and for
     /// files docs/guides/hunting.md#lists-as-inputs.

@@ -40,7 +40,13 @@ client::view! {
 
 pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u8> {
     let request = prepare(client, args, false).await?;
-    let plan = fetch(client, &request).await?;
+    let mut plan = fetch(client, &request).await?;
+    Box::pin(adhoc::snapshots::add_to_plan(
+        client,
+        &mut plan,
+        &request.incident_id,
+    ))
+    .await;
     if out.format == Format::Table {
         super::lists::show(&request.notes);
     }
@@ -142,6 +148,7 @@ fn in_words(out: Output, plan: &view::Plan) -> String {
         text.push('\n');
     };
     parameters(plan, &mut say);
+    adhoc::snapshots::say(plan, &mut say);
     people(plan, &mut say);
     policy(plan, &mut say);
     undo(plan, &mut say);

@@ -53,10 +53,16 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     request.break_glass.clone_from(&args.break_glass);
     request.incident_id = super::incident::for_run(client, &args.incident).await?;
     super::lists::show(&request.notes);
-    let plan = plan::fetch(client, &request).await?;
+    let mut plan = plan::fetch(client, &request).await?;
     let asks = !args.confirm && !plan.above_observe.is_empty();
     let shown = asks || out.format == Format::Table;
     if shown {
+        Box::pin(adhoc::snapshots::add_to_plan(
+            client,
+            &mut plan,
+            &request.incident_id,
+        ))
+        .await;
         print_stderr(request.in_words(out, &plan).trim_end());
     }
     agree(&plan, args.plan.as_deref(), asks)?;

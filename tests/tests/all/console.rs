@@ -218,6 +218,34 @@ fn console_starts_exactly_the_plan_that_it_showed_and_only_once() {
 }
 
 #[test]
+fn restore_plan_says_why_snapshots_are_not_known() {
+    let computer = cluster(0);
+    enroll(&computer, &["db-1".to_owned()]);
+    let shown = computer.ok("playbook plan library:ransomware-response --host web-1");
+    assert!(
+        shown.contains("restore: the snapshots are not known: only the run knows"),
+        "{shown}"
+    );
+    assert_eq!(as_json(&computer, "run list"), json!([]));
+
+    let back = json!({"targets": "all", "do": "backup.restore", "with": {"point": "2026-03-01T00:00:00Z"}});
+    let targets = json!({"all": {"hosts": ["db-1", "web-1"]}});
+    publish(
+        &computer,
+        &json!({"playbook": "back", "version": 1, "targets": targets, "steps": {"a": back, "b": back}}),
+    );
+    let console = Console::start(&computer, "");
+    console
+        .get(&console.post("playbooks/back/plan", ""))
+        .has("b: the snapshots as of now")
+        .has("db-1 named no snapshots: offline")
+        .has("web-1 named no snapshots: ");
+    let runs = as_json(&computer, "run list");
+    assert_eq!(runs.as_array().unwrap().len(), 1, "{runs}");
+    assert_ne!(runs[0]["ended_at_ms"], 0);
+}
+
+#[test]
 fn console_follows_and_steers_a_run_over_more_hosts_than_a_page_holds() {
     let computer = cluster(0);
     let mut hosts: Vec<_> = (10..36).map(|number| format!("db-{number}")).collect();

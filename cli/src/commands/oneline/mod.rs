@@ -38,7 +38,7 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
         let hosts = order.choose_hosts(client).await?;
         let order = match command {
             OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
-            OneLine::Do { action, .. } if action == restore::ACTION => {
+            OneLine::Do { action, .. } if action == adhoc::snapshots::RESTORE => {
                 Box::pin(restore::aim(out, client, order, &hosts)).await?
             }
             OneLine::Get { to, .. } => {

@@ -195,6 +195,15 @@ impl Job {
         }
     }
 
+    /// Lets the cluster end each task after this long, whether its host has answered or not. A run that is held up
+    /// otherwise is cancelled after twice as long.
+    pub fn end_tasks_within(&mut self, ms: u64) {
+        self.playbook["limits"]["timeout"] = format_duration(ms.saturating_mul(2)).into();
+        for (_, step) in self.playbook["steps"].as_object_mut().into_iter().flatten() {
+            step["timeout"] = json!({"total": format_duration(ms)});
+        }
+    }
+
     /// The playbook's text. JSON is YAML.
     pub fn yaml(&self) -> String {
         values::escape::json(&format!("{:#}", self.playbook))

@@ -7,6 +7,7 @@
 //! | [`parameters`] | an action's parameters from `KEY=VALUE`, typed by its schema |
 //! | [`job`] | the playbook and inputs of a run |
 //! | [`plan`] | a plan in words, and how it is confirmed |
+//! | [`snapshots`] | the snapshots that a restore would take, as its hosts name them |
 //! | [`results`] | what the tasks of any run answered, and who did not answer |
 //! | [`output`] | the parts of one task's output: rows, long lists and gaps |
 //! | [`columns`] | the columns of an action's rows |
@@ -35,6 +36,7 @@ pub mod output;
 pub mod parameters;
 pub mod plan;
 pub mod results;
+pub mod snapshots;
 pub mod view;
 pub mod words;
 

@@ -5,7 +5,7 @@
 
 use std::{collections::VecDeque, sync::Arc};
 
-use adhoc::{inputs::Inputs, job::NO_UNDO_WARNING, plan as words};
+use adhoc::{inputs::Inputs, job::NO_UNDO_WARNING, plan as words, snapshots};
 use axum::{
     Router,
     extract::{Path, State},
@@ -101,6 +101,12 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
     let mut plan = view::Plan::new(&console.client().call(Api::plan_run, &request).await?);
     // The plan itself says what cannot be undone.
     plan.warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
+    Box::pin(snapshots::add_to_plan(
+        &mut console.client(),
+        &mut plan,
+        &proposal.incident_id,
+    ))
+    .await;
     // A newer coordinator may take a playbook that does not compile here. Its loops are then shown round by round.
     if let Ok(compiled) = playbook::compile(&proposal.playbook_yaml) {
         plan = words::as_written(&plan, &compiled.loops);
@@ -208,6 +214,7 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
         }
         (ui::card("Where", places(plan)))
         (ui::card("What", steps(plan)))
+        (restores(plan))
         (people(plan))
         (ui::card("Start", html! {
             (form::post(&address, html! {
@@ -290,6 +297,22 @@ fn steps(plan: &view::Plan) -> Markup {
             pre tabindex="0" { (parameters.join("\n").trim()) }
         }
     }
+}
+
+fn restores(plan: &view::Plan) -> Markup {
+    let mut lines = Vec::new();
+    snapshots::say(plan, &mut |line| {
+        lines.push(ui::value(&line.into(), LINE_CHARS_MAX));
+    });
+    let body = html! {
+        @for paragraph in lines.split(String::is_empty) {
+            @if let Some((step, hosts)) = paragraph.split_first() {
+                p { (step) }
+                @if !hosts.is_empty() { ul { @for line in hosts { li { (line.trim()) } } } }
+            }
+        }
+    };
+    html! { @if !lines.is_empty() { (ui::card("Snapshots", body)) } }
 }
 
 fn people(plan: &view::Plan) -> Markup {

@@ -7,7 +7,8 @@
 //!
 //! # Invariants
 //! - One tool changes the cluster: `start_run`, which exists only if the operator allows it. It starts only the plan
-//!   whose hash it is given, and never breaks the glass.
+//!   whose hash it is given, and never breaks the glass. With the same permission, `plan_run` starts the read-only run that
+//!   names the snapshots of a restore.
 //! - No tool answers an approval or a question.
 //! - No tool reads a local file. A playbook is a name or a text.
 //! - Every answer and every refusal of a tool passes through `reply`.
@@ -56,7 +57,11 @@ pub enum Error {
 pub async fn serve(client: Client, compile: Compile, allow_start: bool) -> Result<(), Error> {
     let server = Server {
         tools: tools::all(allow_start),
-        session: Mutex::new(Session { client, compile }),
+        session: Mutex::new(Session {
+            client,
+            compile,
+            allow_start,
+        }),
     };
     let running = match Box::pin(server.serve((tokio::io::stdin(), tokio::io::stdout()))).await {
         Ok(running) => running,

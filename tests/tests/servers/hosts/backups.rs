@@ -1,5 +1,8 @@
 //! Restores by restic from a REST server.
 
+use std::time::Duration;
+
+use rustix::process::Signal;
 use serde_json::json;
 use testbed::servers::{Recipe, Server};
 
@@ -216,6 +219,56 @@ fn restore_in_one_line_names_its_snapshots_first() {
             "{said}"
         );
         assert!(!said.contains("does not name its snapshots"), "{said}");
+        assert_eq!(host.shell("cat /home/www/index").await?.trim(), "good");
+        Ok(())
+    });
+}
+
+const RESTORE: &str = r#"playbook: bring-back
+version: 1
+inputs: {point: {type: timestamp, default: "2026-04-01T00:00:00Z"}}
+targets: {web: {hosts: [web-1]}}
+steps:
+  backups: {targets: web, do: backup.plan, with: {point: "${inputs.point}"}}
+  restore:
+    needs: [backups]
+    targets: web
+    do: backup.restore
+    with: {point: "${inputs.point}", snapshots: "${steps.backups.here.output.snapshots}"}
+"#;
+
+#[test]
+fn restore_plan_names_the_snapshots_or_the_host_that_is_silent() {
+    in_real_world(async |mut world| {
+        let host = with_local_repository(&mut world).await?;
+        let jobs = "mkdir /home/www; cd /home/www; echo good >index; backup 03-01 $PWD; echo ruined >index";
+        host.shell(&format!("{RESTIC}; {jobs}")).await?;
+        let file = world.write("restore.yaml", RESTORE)?.display().to_string();
+
+        host.agent.machine.signal("agent", Signal::STOP).await?;
+        let silent = host.cordon.json(&["playbook", "plan", &file])?;
+        host.agent.machine.signal("agent", Signal::CONT).await?;
+        let restores = &silent["steps"][1]["restores"];
+        assert_eq!(
+            restores["hosts"][0]["problem"], "it did not answer within 8s",
+            "{restores}"
+        );
+        let look = restores["run_id"].as_str().unwrap();
+        host.cordon.operator.ended(look, Duration::from_secs(60)).await?;
+
+        let shown = host.cordon.cli(&["playbook", "plan", &file])?;
+        let hash = silent["plan_sha256"].as_str().unwrap();
+        let start = ["run", "start", &file, "--plan", hash, "--confirm", "--watch"];
+        let started = host.cordon.try_cli(&start)?;
+        assert!(started.status.success(), "{started:?}");
+        for said in [shown, String::from_utf8(started.stderr)?] {
+            let named = [
+                "web-1 restores the snapshot ",
+                " of 2026-03-01T03:00:00Z, ",
+                " old: /home/www",
+            ];
+            assert!(named.iter().all(|words| said.contains(words)), "{said}");
+        }
         assert_eq!(host.shell("cat /home/www/index").await?.trim(), "good");
         Ok(())
     });

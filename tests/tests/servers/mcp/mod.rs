@@ -15,6 +15,8 @@ const LOOK: &str = "{playbook: look, version: 1, targets: {web: {hosts: [web-1]}
 /// The policy holds this back, because it destroys.
 const KILL: &str = "{playbook: kill, version: 1, targets: {web: {hosts: [web-1]}}, steps: {kill: \
     {do: process.kill, targets: web, with: {processes: [{pid: 4194000, start_ticks: 1, exe: /none}], signal: KILL}}}}";
+const RESTORE: &str = "{playbook: back, version: 1, targets: {web: {hosts: [web-1]}}, steps: {back: \
+    {do: backup.restore, targets: web, with: {point: '2026-03-01T00:00:00Z'}}}}";
 
 struct Assistant {
     client: Child,
@@ -177,6 +179,18 @@ fn mcp_reads_plans_and_starts_under_the_policy_and_never_approves() {
         assert_eq!(approval["requester"], "bob");
         assert_eq!(approval["missing"], 2);
         assert!(starter.call("approve", &json!({"id": approval["id"]}))["protocol_error"].is_string());
+
+        let restores = |assistant: &mut Assistant| {
+            assistant.ok("plan_run", json!({"playbook": RESTORE}))["plan"]["steps"][0]["restores"].take()
+        };
+        assert!(
+            restores(&mut reader)["unknown"]
+                .to_string()
+                .contains("--allow-start")
+        );
+        assert!(restores(&mut viewer)["unknown"].to_string().contains("responder"));
+        assert_eq!(admin.json("run list").as_array().unwrap().len(), 4);
+        assert_eq!(restores(&mut starter)["hosts"][0]["agent_id"], "web-1");
         Ok(())
     });
 }

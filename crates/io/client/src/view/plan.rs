@@ -1,6 +1,8 @@
 //! What a run would do.
 
 use proto::v1;
+use serde::Serialize;
+use serde_json::Value;
 
 use super::{Json, LeftOut, TargetSet};
 
@@ -24,6 +26,8 @@ crate::view! {
         parameters: Json = Json::new(&step.parameters_json),
         gate: Option<PlannedGate>, undo: String, undo_action: String, policy_gate: Option<PlannedGate>,
         starts: Option<PlannedRun>, left_out: Vec<LeftOut>,
+        /// The cluster does not know it. `adhoc::snapshots` adds it, and it is not part of the plan's hash.
+        #[serde(skip_serializing_if = "Option::is_none")] restores: Option<PlannedRestore> = None,
     }
 
     pub struct PlannedItems(each: &v1::PlannedItems) { name: String, of: Json = Json::new(&each.list_json) }
@@ -37,6 +41,26 @@ crate::view! {
         expires_ms: u64, on_expiry: String, escalate_to: Vec<String>, not_requester: bool,
         people: Vec<String>, people_later: Vec<String>,
     }
+}
+
+/// The snapshots that a step of `backup.restore` would take now.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct PlannedRestore {
+    /// Why nothing is known of any host. Empty if `hosts` has the answers.
+    pub unknown: String,
+    /// The run that asked the hosts. Empty: there was none.
+    pub run_id: String,
+    pub hosts: Vec<HostSnapshots>,
+}
+
+/// One host's answer to `backup.plan`.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct HostSnapshots {
+    pub agent_id: String,
+    pub snapshots: Vec<Value>,
+    pub skipped: Vec<Value>,
+    /// Why the host named no snapshots. Empty if it answered.
+    pub problem: String,
 }
 
 fn target_set(plan: &v1::Plan, set: &v1::PlannedSet) -> TargetSet {

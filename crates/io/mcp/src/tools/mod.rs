@@ -25,6 +25,8 @@ const PAGE_MAX: u32 = 200;
 pub(crate) struct Session {
     pub client: Client,
     pub compile: Compile,
+    /// Without it no tool starts a run, not even one that only observes.
+    pub allow_start: bool,
 }
 
 /// A tool as the server offers it.

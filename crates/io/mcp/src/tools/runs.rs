@@ -1,5 +1,6 @@
 //! Runs: reading, planning and starting them.
 
+use adhoc::snapshots;
 use client::{Api, ErrorKind, Result, request_id, view};
 use proto::v1;
 use schemars::JsonSchema;
@@ -125,7 +126,8 @@ pub struct PlanRun {
 impl Tool for PlanRun {
     const NAME: &str = "plan_run";
     const ABOUT: &str = "Shows what a run would do now: on which hosts, who must approve, and what cannot be undone. \
-        It changes nothing.";
+        It changes nothing. If `start_run` is allowed, the plan of a restore asks the hosts for their snapshots, in a \
+        run that only observes.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
         let request = v1::PlanRunRequest {
@@ -133,8 +135,14 @@ impl Tool for PlanRun {
             inputs_json: Value::Object(self.inputs).to_string(),
             break_glass: None,
         };
-        let plan = session.client.call(Api::plan_run, &request).await?;
-        Ok(json!({"request_id": request_id(), "plan": view::Plan::new(&plan)}))
+        let mut plan = view::Plan::new(&session.client.call(Api::plan_run, &request).await?);
+        if session.allow_start {
+            snapshots::add_to_plan(&mut session.client, &mut plan, "").await;
+        } else {
+            let why = "asking the hosts is a run, which needs `cordon mcp --allow-start`";
+            snapshots::add_without_asking(&mut plan, why);
+        }
+        Ok(json!({"request_id": request_id(), "plan": plan}))
     }
 }
 
