@@ -29,12 +29,14 @@ pub fn left_out(run: &Run, step: u16) -> Vec<LeftOut> {
         .targets
         .get(set)
         .filter(|_| !run.trimmed && run.followed(step).next().is_some());
+    let Some(hosts) = hosts else { return Vec::new() };
     let mut by_reason: BTreeMap<String, Vec<AgentId>> = BTreeMap::new();
-    for (host, id) in (0u32..).zip(hosts.into_iter().flatten()) {
-        if run.item_on(step, host).is_none()
-            && let Some(reason) = why(run, step, host)
-        {
-            by_reason.entry(reason).or_default().push(id.clone());
+    for host in run.hosts_without_item(step, hosts.len()) {
+        if let Some(reason) = why(run, step, host) {
+            by_reason
+                .entry(reason)
+                .or_default()
+                .push(hosts[host as usize].clone());
         }
     }
     let all = by_reason.into_iter();

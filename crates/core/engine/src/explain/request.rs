@@ -3,8 +3,6 @@
 //! Notifications use the sentence, and a channel has more readers than the request. So it has no parameter of a task,
 //! except the name of a device.
 
-use std::collections::BTreeSet;
-
 use super::format::{either, plural};
 use crate::sources::parsed;
 use crate::state::approvals::{Approval, Quorum};
@@ -26,7 +24,7 @@ pub fn request_in_words(state: &State, approval: &Approval) -> String {
                 format!(
                     "{requester} {} to run {playbook}{}",
                     request.text,
-                    on(&hosts.collect())
+                    on(hosts.collect())
                 )
             }
             None => format!("{requester} {}", request.text),
@@ -72,7 +70,7 @@ fn wish(run: &Run, approval: &Approval) -> String {
     let hosts = agents
         .map(|host| host.as_str())
         .chain(devices.iter().map(String::as_str));
-    let place = match (on(&hosts.collect()), approval.tasks()) {
+    let place = match (on(hosts.collect()), approval.tasks()) {
         (place, tasks) if place.is_empty() && tasks > 1 => format!(" {tasks} times"),
         (place, _) => place,
     };
@@ -113,7 +111,10 @@ fn devices(run: &Run, approval: &Approval, action: &str) -> Vec<String> {
 }
 
 /// ` on a, b and c`. Empty without hosts.
-fn on(hosts: &BTreeSet<&str>) -> String {
+fn on(mut hosts: Vec<&str>) -> String {
+    // They mostly come sorted, so this is one pass even over a whole fleet.
+    hosts.sort_unstable();
+    hosts.dedup();
     let mut names: Vec<String> = hosts
         .iter()
         .take(NAMED_MAX)

@@ -133,6 +133,20 @@ impl Run {
         self.item_before(step, host).filter(|item| !anew.contains(item))
     }
 
+    /// The hosts, of a set of `count`, for which `item_on` finds nothing. One pass costs less than asking for each.
+    pub(crate) fn hosts_without_item(&self, step: u16, count: usize) -> impl Iterator<Item = u32> + use<> {
+        let state = &self.steps[usize::from(step)];
+        let mut has_item = vec![false; count];
+        for (item, task) in (0..).zip(&state.tasks) {
+            if let Some(has_item) = has_item.get_mut(task.host as usize) {
+                *has_item = !state.anew.contains(&item);
+            }
+        }
+        (0..)
+            .zip(has_item)
+            .filter_map(|(host, has_item)| (!has_item).then_some(host))
+    }
+
     /// Like `item_on`, but includes a task that is to be recreated.
     pub(super) fn item_before(&self, step: u16, host: u32) -> Option<u32> {
         let state = &self.steps[usize::from(step)];

@@ -251,14 +251,18 @@ impl Run {
         let demand = |item: u32| {
             // An old run has lost its tasks.
             let task = state.tasks.get(item as usize)?;
+            let destroys = self.impact_of(step, item) >= Impact::Destroy;
+            let shares_harmless = task.parameters.is_none()
+                && !destroys
+                && !*shared_asks.get_or_init(|| is_sensitive(self.shared_parameters(step)));
+            // This comes first, because looking up every host of a fleet takes long.
+            if shares_harmless {
+                return None;
+            }
             let demand = agents.get_of(self, step, item)?.observed.signatures;
             let applies = demand > 0
                 && self.probing(step, item).is_none()
-                && (self.impact_of(step, item) >= Impact::Destroy
-                    || match &task.parameters {
-                        Some(own) => is_sensitive(own),
-                        None => *shared_asks.get_or_init(|| is_sensitive(self.shared_parameters(step))),
-                    });
+                && (destroys || task.parameters.as_deref().is_none_or(is_sensitive));
             applies.then_some((item, demand))
         };
         items.filter_map(demand).collect()
