@@ -325,6 +325,7 @@ fn console_retries_a_run_and_rolls_it_back() {
         .get("active")
         .has("Quarantined file")
         .has("until released");
+    console.get("active?skip=1").has("Nothing fits");
     let release = format!("active/release?kind=file&host=web-1&subject={}", file.display());
     console.get(&release).has(&format!("runs/{id}/rollback"));
     let rollback = format!("runs/{id}/rollback");
