@@ -114,7 +114,7 @@ fn measures_come_in_order_and_a_filter_only_leaves_some_out() {
     let world = &mut World::with_agents(2);
     play(
         world,
-        &["playbook p", BLOCK, "run r p", "playbook d", DISABLE, "run q d"],
+        &["playbook p", BLOCK, "run r p", "playbook u", DISABLE, "run q u"],
     );
     for task in ["r/s/1", "r/s/0", "q/s/1", "q/s/0"] {
         world.line(&format!("ended {task} succeeded"));
