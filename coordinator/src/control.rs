@@ -15,7 +15,9 @@ use tokio::sync::broadcast;
 use tokio::time::Instant;
 
 use crate::peers::{ForwardError, PeerClients};
-use crate::raft::{DiskProblem, ENTRY_BYTES_MAX, Problem, ProposeError, RaftHandle, ReadError};
+use crate::raft::{
+    DiskProblem, ENTRY_BYTES_MAX, Problem, ProposeError, RaftHandle, ReadError, explain_held_level,
+};
 use submission::{RETRY_PAUSE_MS, Submission, TryError};
 
 /// How long a linearizable read is tried.
@@ -60,6 +62,9 @@ pub enum SubmitError {
         "the change, with all its inputs and hosts, is over the limit `log entry size` of {ENTRY_BYTES_MAX} bytes"
     )]
     TooLarge,
+    /// Nothing was proposed. The text names the members that hold the level back.
+    #[error("this needs a higher feature level, and {0}")]
+    Level(String),
     /// This node has stopped applying.
     #[error("this node has halted")]
     Halted,
@@ -177,11 +182,13 @@ impl Control {
                 // Every envelope that comes here is harmless to repeat.
                 ProposeError::OutcomeUnknown => TryError::Again(SubmitError::OutcomeUnknown),
                 ProposeError::TooLarge { .. } => TryError::Final(SubmitError::TooLarge),
+                ProposeError::Level(why) => TryError::Final(SubmitError::Level(why)),
                 ProposeError::Halted => TryError::Final(SubmitError::Halted),
             })
     }
 
     async fn forward(&self, leader: NodeId, envelope: &Envelope) -> Result<(u64, Reply), TryError> {
+        self.check_leader_reads(leader, envelope)?;
         self.inner
             .peers
             .forward(leader, envelope)
@@ -196,7 +203,24 @@ impl Control {
                 }
                 ForwardError::OutcomeUnknown(_) => TryError::Again(SubmitError::OutcomeUnknown),
                 ForwardError::TooLarge => TryError::Final(SubmitError::TooLarge),
+                ForwardError::Level(why) => TryError::Final(SubmitError::Level(why)),
             })
+    }
+
+    /// Keeps a new command from an older leader, which would fail to read it, or drop its new fields.
+    fn check_leader_reads(&self, leader: NodeId, envelope: &Envelope) -> Result<(), TryError> {
+        let needed = envelope.command.feature_level();
+        if needed <= self.local(State::feature_level) {
+            return Ok(());
+        }
+        let peers = self.inner.raft.status().peers;
+        let offer = peers.iter().find(|peer| peer.id == leader.0);
+        let offer = offer.and_then(|peer| peer.offered_level);
+        let offer = offer.ok_or(TryError::Again(SubmitError::NoLeader))?;
+        match self.local(|state| explain_held_level(state, needed, &[(leader.0, Some(offer))])) {
+            Some(why) => Err(TryError::Final(SubmitError::Level(why))),
+            None => Ok(()),
+        }
     }
 
     /// Builds the error that names the nodes with full disks.

@@ -342,6 +342,11 @@ fn describe_submit(error: &SubmitError) -> (Code, &'static str, &'static str) {
             "too_large",
             "split it, or pass large content as evidence",
         ),
+        SubmitError::Level(_) => (
+            Code::FailedPrecondition,
+            "feature_level",
+            "the level rises by itself once every coordinator offers it; see docs/guides/upgrade.md",
+        ),
         SubmitError::Halted => HALTED,
     }
 }

@@ -128,6 +128,7 @@ fn not_changed(error: ChangeError) -> MembershipError {
         ChangeError::Proposal(ProposeError::DiskFull { .. }) => SubmitError::Busy.into(),
         ChangeError::Proposal(ProposeError::OutcomeUnknown) => SubmitError::OutcomeUnknown.into(),
         ChangeError::Proposal(ProposeError::TooLarge { .. }) => SubmitError::TooLarge.into(),
+        ChangeError::Proposal(ProposeError::Level(why)) => MembershipError::Refused(why),
         ChangeError::Proposal(ProposeError::Halted) => SubmitError::Halted.into(),
     }
 }
@@ -147,6 +148,7 @@ fn not_asked(error: ForwardError) -> MembershipError {
         }
         ForwardError::Busy | ForwardError::DiskFull(_) => SubmitError::Busy.into(),
         ForwardError::OutcomeUnknown(_) => SubmitError::OutcomeUnknown.into(),
+        ForwardError::Level(why) => MembershipError::Refused(why),
         ForwardError::TooLarge => SubmitError::TooLarge.into(),
     }
 }

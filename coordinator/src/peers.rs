@@ -87,6 +87,9 @@ pub enum ForwardError {
     /// Larger than an entry may be.
     #[error("larger than a log entry may be")]
     TooLarge,
+    /// It needs a higher feature level, for this reason.
+    #[error("{0}")]
+    Level(String),
     /// The node asked has stopped.
     #[error("that node has halted")]
     Halted,
@@ -442,6 +445,7 @@ fn forward_error(error: v1::ForwardError) -> ForwardError {
         "busy" => ForwardError::Busy,
         "disk_full" => ForwardError::DiskFull(error.full),
         "too_large" => ForwardError::TooLarge,
+        "feature_level" => ForwardError::Level(error.message),
         "halted" => ForwardError::Halted,
         _ => ForwardError::OutcomeUnknown(error.message),
     }

@@ -162,7 +162,9 @@ impl Cluster {
                     let leader = self.leader().await;
                     match self.raft(leader).propose(tick()).await {
                         Ok((index, _)) => return index,
-                        Err(ProposeError::Halted | ProposeError::TooLarge { .. }) => {
+                        Err(
+                            ProposeError::Halted | ProposeError::TooLarge { .. } | ProposeError::Level(_),
+                        ) => {
                             panic!("node {leader} halted")
                         }
                         Err(_) => tokio::task::yield_now().await,

@@ -112,6 +112,7 @@ async fn status(out: Output, client: &mut Client) -> Result<()> {
     let head = out.fields(&[
         ("cluster", cluster.cluster_id.clone()),
         ("committed", cluster.committed_index.to_string()),
+        ("feature level", cluster.feature_level.to_string()),
     ]);
     let columns = [
         column::name("name"),

@@ -274,6 +274,7 @@ fn forward_error(error: &ProposeError) -> v1::ForwardError {
         ProposeError::DiskFull { .. } => ("disk_full", 0),
         ProposeError::OutcomeUnknown => ("outcome_unknown", 0),
         ProposeError::TooLarge { .. } => ("too_large", 0),
+        ProposeError::Level(_) => ("feature_level", 0),
         ProposeError::Halted => ("halted", 0),
     };
     let full = match error {
@@ -290,7 +291,7 @@ fn forward_error(error: &ProposeError) -> v1::ForwardError {
 
 fn reshape_error(error: &MembershipError) -> v1::ForwardError {
     let code = match error {
-        MembershipError::Refused(_) => "refused",
+        MembershipError::Refused(_) | MembershipError::Submit(SubmitError::Level(_)) => "refused",
         MembershipError::Pending(_) => "pending",
         MembershipError::NotLeader | MembershipError::Submit(SubmitError::NoLeader) => "not_leader",
         MembershipError::Submit(SubmitError::Busy | SubmitError::DiskFull { .. }) => "busy",

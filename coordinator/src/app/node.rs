@@ -96,6 +96,7 @@ fn raft_config(config: &Config) -> RaftConfig {
         tick_ms: config.raft.tick_ms,
         election_ticks: config.raft.election_ticks,
         heartbeat_ticks: config.raft.heartbeat_ticks,
+        feature_level: config.feature_level,
         disk: config.disk,
         ..RaftConfig::new(
             config.node.0,

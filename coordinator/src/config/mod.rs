@@ -42,6 +42,8 @@ pub struct Config {
     pub name: String,
     /// Starts with an empty raft configuration and waits to be added as a learner.
     pub join: bool,
+    /// The highest feature level that this node offers.
+    pub feature_level: u32,
     /// The cluster's id.
     pub cluster: uuid::Uuid,
     /// The trust domain of every identity.

@@ -13,6 +13,7 @@ use connect::{Connection, Connections};
 use engine::access::APPROVERS_DEFAULT;
 use engine::command::NodeInfo;
 use engine::id::{AgentId, NodeId};
+use engine::level::{FEATURE_LEVEL, FIRST_LEVEL};
 use program::config::Table;
 use serde::Deserialize as _;
 use values::config::{bytes, days, milliseconds, single_entry};
@@ -44,10 +45,14 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
             members(table),
         )
     });
-    let (node, name, join) = top.table("node", |table| {
+    let (node, name, join, feature_level) = top.table("node", |table| {
         let (node, name) = identity(table);
         check_membership(table, node, &name, &members);
-        (node, name, table.optional("join").unwrap_or_default())
+        let join = table.optional("join").unwrap_or_default();
+        let (first, top) = (u64::from(FIRST_LEVEL), u64::from(FEATURE_LEVEL));
+        // A limit above this build's level is allowed, so that it can be set before an upgrade.
+        let limit = table.number("feature_level_max", u64::deserialize, first..=1_000, top);
+        (node, name, join, limit.min(top) as u32)
     });
     let mut inventory = Inventory::default();
     Config {
@@ -56,6 +61,7 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
         node,
         name,
         join,
+        feature_level,
         cluster,
         trust_domain,
         admin,

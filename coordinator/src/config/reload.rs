@@ -20,6 +20,7 @@ impl Config {
             node,
             name,
             join,
+            feature_level,
             cluster,
             trust_domain,
             // These two count only when the cluster is founded, so no restart would apply them.
@@ -54,6 +55,7 @@ impl Config {
             ("node.raft_id", node != self.node),
             ("node.name", name != self.name),
             ("node.join", join != self.join),
+            ("node.feature_level_max", feature_level != self.feature_level),
             ("cluster.id", cluster != self.cluster),
             ("cluster.trust_domain", trust_domain != self.trust_domain),
             ("[[cluster.member]]", members != self.members),

@@ -102,6 +102,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::SetTrigger { .. }
         | Command::Schedule(_)
         | Command::NotFired { .. }
+        | Command::RaiseLevel { .. }
         | Command::Tick => true,
         Command::Incident(command) => !command.is_by_person(),
         // A repeat of these would be refused, or answered otherwise, though the first was carried out.

@@ -12,7 +12,7 @@ use std::time::Duration;
 use engine::effect::Effect;
 use engine::leader::{Input, Leader, Notice, Now, Output, ProposalId, ProposalResult, Settings};
 use engine::lists::{List, ListError, ListRequest};
-use engine::{Actor, Command, Envelope};
+use engine::{Actor, Command, Envelope, Refusal, Reply};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use futures::stream::{FuturesUnordered, StreamExt as _};
@@ -207,6 +207,8 @@ async fn propose(
         Err(ProposeError::Busy | ProposeError::DiskFull { .. } | ProposeError::OutcomeUnknown) => {
             Ok(ProposalResult::Again)
         }
+        // The leader's logic asks the state for the level before it proposes, so this is a bug.
+        Err(ProposeError::Level(why)) => Ok(ProposalResult::Reply(Reply::Refused(Refusal::State(why)))),
         Err(error @ ProposeError::TooLarge { .. }) => Ok(ProposalResult::TooLarge(error.to_string())),
         Err(ProposeError::NotLeader { .. } | ProposeError::Halted) => Err(LeadershipLost),
     };

@@ -1,8 +1,11 @@
 //! Whole clusters of replicas in one thread, with a disk that can crash and a network that can be cut.
 
+mod level;
+
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
 
+use engine::level::{FEATURE_LEVEL, FIRST_LEVEL};
 use engine::time::SetBack;
 use engine::{Actor, Command, Envelope, Timestamp};
 
@@ -45,6 +48,8 @@ struct World {
     rounds: u64,
     /// Nodes whose clock is a day ahead.
     ahead: BTreeSet<u64>,
+    /// Nodes that start with the first feature level.
+    held: BTreeSet<u64>,
 }
 
 impl World {
@@ -65,6 +70,7 @@ impl World {
             reads_failed: BTreeSet::new(),
             rounds: 0,
             ahead: BTreeSet::new(),
+            held: BTreeSet::new(),
         };
         for id in 1..=voters {
             world.add(id, Some(Checkpoint::founding((1..=voters).collect())));
@@ -95,6 +101,9 @@ impl World {
         config.checkpoint_entries = self.checkpoint_entries;
         config.retained_entries = 5;
         config.hash_entries = 4;
+        if self.held.contains(&id) {
+            config.feature_level = FIRST_LEVEL;
+        }
         let boot = Boot::load(&mut node.log, node.checkpoint.clone()).unwrap();
         node.replica = Some(Replica::new(config, boot).unwrap());
     }
@@ -287,6 +296,18 @@ impl World {
         let id = self.next_id;
         self.step(to, Input::Propose { id, envelope });
         id
+    }
+
+    fn found(&mut self) {
+        let founding = Command::Bootstrap {
+            policy: None,
+            admin: None,
+            cluster: uuid::Uuid::nil(),
+            trust_domain: "cordon.test".to_owned(),
+            nodes: Vec::new(),
+        };
+        let leader = self.await_leader();
+        self.propose_command(leader, founding);
     }
 
     fn commit(&mut self, count: usize) {
@@ -741,14 +762,7 @@ fn a_member_whose_clock_is_off_hands_over_and_is_not_elected() {
 fn no_entry_carries_the_old_time_past_a_correction() {
     let mut world = World::new(3, 1_000);
     let leader = world.await_leader();
-    let founding = Command::Bootstrap {
-        policy: None,
-        admin: None,
-        cluster: uuid::Uuid::nil(),
-        trust_domain: "cordon.test".to_owned(),
-        nodes: Vec::new(),
-    };
-    world.propose_command(leader, founding);
+    world.found();
     world.commit(1);
     world.round();
     world.commit(1);

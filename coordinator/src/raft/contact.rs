@@ -1,5 +1,4 @@
-//! Tracks each peer's last contact, in ticks, and its election priority. The lease and the choice of the next leader
-//! depend on both.
+//! Tracks each peer's last contact, in ticks, with the election priority and the feature level that it sent.
 
 use std::collections::BTreeMap;
 
@@ -15,6 +14,7 @@ pub(super) struct Contact {
 struct LastContact {
     at: u64,
     priority: i64,
+    offer: u32,
 }
 
 impl Contact {
@@ -28,14 +28,14 @@ impl Contact {
     }
 
     /// Records a message from a peer. A newer term discards all earlier contacts.
-    pub(super) fn record_contact(&mut self, peer: u64, term: u64, priority: i64) {
+    pub(super) fn record_contact(&mut self, peer: u64, term: u64, priority: i64, offer: u32) {
         if term > self.term {
             self.term = term;
             self.heard.clear();
         }
         if term == self.term {
             let at = self.now;
-            self.heard.insert(peer, LastContact { at, priority });
+            self.heard.insert(peer, LastContact { at, priority, offer });
         }
     }
 
@@ -49,6 +49,12 @@ impl Contact {
     pub(super) fn priority(&self, peer: u64, term: u64) -> Option<i64> {
         (term == self.term).then_some(())?;
         self.heard.get(&peer).map(|heard| heard.priority)
+    }
+
+    /// The feature level that a peer offered last.
+    pub(super) fn offer(&self, peer: u64, term: u64) -> Option<u32> {
+        (term == self.term).then_some(())?;
+        self.heard.get(&peer).map(|heard| heard.offer)
     }
 
     /// The shortest window, in ticks, that contains contact with a majority of `voters`, counting `me`.
@@ -69,9 +75,9 @@ mod tests {
     #[test]
     fn a_quorum_is_as_old_as_its_oldest_member() {
         let mut contact = Contact::default();
-        contact.record_contact(2, 5, 0);
+        contact.record_contact(2, 5, 0, 1);
         contact.tick();
-        contact.record_contact(3, 5, -1);
+        contact.record_contact(3, 5, -1, 1);
         contact.tick();
         assert_eq!(contact.quorum_age(1, &[1, 2, 3], 5), Some(1));
         assert_eq!(contact.quorum_age(1, &[1, 2, 3, 4, 5], 5), Some(2));
@@ -82,7 +88,7 @@ mod tests {
             (contact.priority(3, 5), contact.priority(2, 5)),
             (Some(-1), Some(0))
         );
-        contact.record_contact(2, 6, 0);
+        contact.record_contact(2, 6, 0, 1);
         assert_eq!(contact.age(3, 5), None, "another term");
     }
 }

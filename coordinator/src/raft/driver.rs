@@ -153,6 +153,7 @@ fn open(config: &RaftConfig) -> Result<(Replica, Wal, CheckpointStore, eventstor
             checkpoint_bytes: config.checkpoint_bytes,
             retained_entries: config.retained_entries,
             hash_entries: config.hash_entries,
+            feature_level: config.feature_level,
             ..ReplicaConfig::new(config.node_id, rand::random())
         },
         boot,

@@ -61,6 +61,8 @@ pub struct RaftConfig {
     pub retained_entries: u64,
     /// Entries between two comparisons of the replicas' states; 0: none.
     pub hash_entries: u64,
+    /// The highest feature level that this node offers.
+    pub feature_level: u32,
     /// How full the disk may be.
     pub disk: DiskLimits,
 }
@@ -86,6 +88,7 @@ impl RaftConfig {
             checkpoint_bytes: 64 << 20,
             retained_entries: 10_000,
             hash_entries: 4_096,
+            feature_level: engine::level::FEATURE_LEVEL,
             disk: DiskLimits::default(),
         }
     }
@@ -130,6 +133,9 @@ pub enum ProposeError {
         /// The size limit.
         limit_bytes: usize,
     },
+    /// Not proposed: it needs a higher feature level. The text names the members that hold the level back.
+    #[error("{0}")]
+    Level(String),
     /// This node has stopped.
     #[error("this node has halted")]
     Halted,
@@ -543,6 +549,7 @@ impl From<Refused> for ProposeError {
                 size_bytes,
                 limit_bytes,
             },
+            Refused::Level(why) => ProposeError::Level(why),
             Refused::OutcomeUnknown => ProposeError::OutcomeUnknown,
         }
     }

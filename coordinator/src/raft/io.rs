@@ -193,6 +193,8 @@ pub enum Refused {
         /// The size limit.
         limit_bytes: usize,
     },
+    /// Not in the log: it needs a higher feature level. The text names the members that hold the level back.
+    Level(String),
     /// Leadership was lost while it was under way: it may be applied later, or never.
     OutcomeUnknown,
     /// Not in the log: the change cannot be made.
@@ -288,6 +290,8 @@ pub struct ReplicaConfig {
     pub retained_entries: u64,
     /// Entries between two hashes over the state; 0: none.
     pub hash_entries: u64,
+    /// The highest feature level that this node offers.
+    pub feature_level: u32,
 }
 
 impl ReplicaConfig {
@@ -304,6 +308,7 @@ impl ReplicaConfig {
             checkpoint_bytes: 64 << 20,
             retained_entries: 10_000,
             hash_entries: 4_096,
+            feature_level: engine::level::FEATURE_LEVEL,
         }
     }
 }
@@ -320,6 +325,17 @@ pub enum Halt {
         index: u64,
         /// What is wrong.
         why: String,
+    },
+    /// The cluster's feature level is above this node's.
+    #[error(
+        "the cluster is at feature level {cluster}, and this node offers only level {offered}. The level never falls: \
+         upgrade this node, or remove feature_level_max from its coordinator.toml"
+    )]
+    Level {
+        /// The cluster's level.
+        cluster: u32,
+        /// This node's level.
+        offered: u32,
     },
     /// This node's state is not the leader's.
     #[error(
@@ -398,6 +414,7 @@ impl From<Halt> for Halted {
                 | Halt::Forgot { .. }
                 | Halt::Contradicted { .. }
                 | Halt::Removed
+                | Halt::Level { .. }
                 | Halt::Gap { .. } => true,
                 Halt::Entry { .. } | Halt::Raft(_) => false,
             },

@@ -20,6 +20,16 @@ pub struct PeerMessage {
     pub(super) raft: eraftpb::Message,
     /// The sender's clock report, on messages for which [`PeerMessage::tells_time`] is true.
     pub(super) time: Option<ClockReport>,
+    pub(super) levels: Levels,
+}
+
+/// The feature levels of a message's sender. A version from before the levels sends 0 for both.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) struct Levels {
+    /// The highest level that it can work at.
+    pub offered: u32,
+    /// The level of its state.
+    pub cluster: u32,
 }
 
 /// The reason why a wire message is invalid.
@@ -41,7 +51,11 @@ pub enum BadMessage {
 
 impl PeerMessage {
     pub(super) fn new(raft: eraftpb::Message) -> PeerMessage {
-        PeerMessage { raft, time: None }
+        PeerMessage {
+            raft,
+            time: None,
+            levels: Levels::default(),
+        }
     }
 
     /// Whether this message carries a clock report. Heartbeats and votes do, because they are small and routine.
@@ -117,6 +131,8 @@ impl PeerMessage {
             context: m.context.clone(),
             priority: m.priority,
             time: self.time.as_ref().map(time_to_wire),
+            offered_level: self.levels.offered,
+            cluster_level: self.levels.cluster,
         }
     }
 
@@ -154,7 +170,15 @@ impl PeerMessage {
             }
             _ => {}
         }
-        Ok(PeerMessage { raft: m, time })
+        let levels = Levels {
+            offered: w.offered_level,
+            cluster: w.cluster_level,
+        };
+        Ok(PeerMessage {
+            raft: m,
+            time,
+            levels,
+        })
     }
 }
 

@@ -47,6 +47,7 @@ pub use membership::{Change, ChangeRefused, MEMBERS_MAX};
 pub use message::{BadMessage, PeerMessage};
 pub use peers::PeerDirectory;
 pub use reads::ReadId;
+pub(crate) use replica::explain_held_level;
 pub use replica::{ENTRY_BYTES_MAX, Replica};
 pub use salvage::{Salvaged, salvage};
 pub use status::{PeerStatus, RaftStatus};

@@ -23,6 +23,7 @@
 //! Identical inputs give identical outputs if `election_ticks_fixed` is set.
 
 mod health;
+mod level;
 mod proposals;
 mod time;
 mod view;
@@ -40,6 +41,8 @@ use raft::eraftpb::{Entry, EntryType, Message, MessageType};
 use raft::{RawNode, SnapshotStatus, StateRole};
 
 use health::{LeadershipTransfer, PRIORITY_HEALTHY};
+pub(super) use level::check_level;
+pub(crate) use level::explain_held_level;
 pub use proposals::ENTRY_BYTES_MAX;
 use proposals::Waiter;
 
@@ -76,6 +79,10 @@ pub struct Replica {
     node: RawNode<Cache>,
     state: Arc<RwLock<State>>,
     role: Role,
+    /// The tick at which the role last changed.
+    role_since: u64,
+    /// The term in which this node last proposed a higher feature level, and that level.
+    raised: Option<(u64, u32)>,
     conf_told: ConfState,
 
     /// Proposals since the last round: (id, encoded entry).
@@ -133,6 +140,7 @@ impl Replica {
             checkpoint,
             state,
         } = boot;
+        check_level(state.feature_level(), config.feature_level)?;
         let raft_config = raft::Config {
             id: config.id,
             election_tick: config.election_ticks as usize,
@@ -170,6 +178,8 @@ impl Replica {
             node,
             state: Arc::new(RwLock::new(state)),
             role,
+            role_since: 0,
+            raised: None,
             conf_told: conf,
             proposals: Vec::new(),
             waiters: VecDeque::new(),
@@ -248,6 +258,7 @@ impl Replica {
     pub fn ready(&mut self) -> Result<Option<Output>, Halt> {
         self.settle_waiters();
         self.flush_proposals()?;
+        self.raise_level()?;
         if let Some(context) = self.reads.begin() {
             self.node.read_index(context);
         }
@@ -260,6 +271,7 @@ impl Replica {
         self.note_role(&mut output);
         output.messages.append(&mut self.released);
         self.attach_clock_reports(&mut output.messages);
+        self.attach_levels(&mut output.messages);
         output.refused.append(&mut self.refused);
         self.settle_set_back(&output);
         output.reads = self.reads.take_finished(self.applied_index());
@@ -306,10 +318,11 @@ impl Replica {
         if self.is_installing() {
             return Ok(());
         }
+        check_level(message.levels.cluster, self.config.feature_level)?;
         if message.term() >= self.node.raft.term {
             self.record_clock_report(&message);
         }
-        let message = message.raft;
+        let (offer, message) = (message.levels.offered, message.raft);
         let raft = &self.node.raft;
         match message.msg_type {
             // A peer never sends these; a proposal that raft forwarded would lose its waiter.
@@ -319,13 +332,13 @@ impl Replica {
                 if message.term >= raft.term =>
             {
                 self.contact
-                    .record_contact(message.from, message.term, PRIORITY_HEALTHY);
+                    .record_contact(message.from, message.term, PRIORITY_HEALTHY, offer);
             }
             MessageType::MsgAppendResponse | MessageType::MsgHeartbeatResponse
                 if message.term == raft.term =>
             {
                 self.contact
-                    .record_contact(message.from, message.term, message.priority);
+                    .record_contact(message.from, message.term, message.priority, offer);
             }
             _ => {}
         }
@@ -524,6 +537,10 @@ impl Replica {
                 EntryType::EntryNormal => {
                     let command =
                         super::codec::decode(&entry.data).map_err(|why| Halt::Entry { index, why })?;
+                    check_level(
+                        command.envelope.command.feature_level(),
+                        self.config.feature_level,
+                    )?;
                     let before = state.now();
                     let last_block = state.last_event_block();
                     let applied = state.apply(index, command.at, &command.envelope);
@@ -587,7 +604,7 @@ impl Replica {
             term: self.node.raft.term,
         };
         if role != self.role {
-            self.role = role;
+            (self.role, self.role_since) = (role, self.contact.now());
             output.role = Some(role);
         }
         if self.conf_told != *self.conf() {

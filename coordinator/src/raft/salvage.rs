@@ -3,9 +3,10 @@
 use std::path::Path;
 
 use engine::State;
+use engine::level::FEATURE_LEVEL;
 
 use super::io::Halt;
-use super::replica::accepted_events;
+use super::replica::{accepted_events, check_level};
 use super::{Boot, StartError};
 use crate::storage::{CheckpointStore, EntryKind, Owner, Wal, WalConfig};
 
@@ -36,6 +37,7 @@ pub fn salvage(folder: &Path, owner: Owner) -> Result<Salvaged, StartError> {
             continue;
         }
         let entry = super::codec::decode(&entry.data).map_err(|why| Halt::Entry { index, why })?;
+        check_level(entry.envelope.command.feature_level(), FEATURE_LEVEL)?;
         let last_block = state.last_event_block();
         state.apply(index, entry.at, &entry.envelope);
         if let Some(record) = accepted_events(entry.envelope.command, last_block, &state) {

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use engine::Timestamp;
 use engine::id::{Digest, NodeId};
 use engine::leader::Clocks;
+use engine::level::FIRST_LEVEL;
 
 use super::Replica;
 use super::io::Problem;
@@ -39,6 +40,8 @@ pub struct RaftStatus {
     pub is_stale: bool,
     /// The voters without disk space for new runs. Only the leader knows about other nodes.
     pub voters_with_full_disks: Vec<u64>,
+    /// The highest feature level that all members offer. 0 unless this node leads and hears from all.
+    pub lowest_offer: u32,
     /// Every member but this one.
     pub peers: Vec<PeerStatus>,
 }
@@ -52,10 +55,9 @@ impl RaftStatus {
 
     /// Compares cluster time with the date and the members' clocks.
     pub fn clocks(&self, cluster_time: Timestamp, date: Timestamp) -> Clocks {
-        let mut peers = self.peers.iter();
         Clocks {
             ahead_ms: ahead_ms(cluster_time, date),
-            are_all_known: self.clock_ahead_ms.is_some() && peers.all(|peer| peer.clock_ahead_ms.is_some()),
+            may_correct: self.clock_ahead_ms.is_some() && self.lowest_offer >= FIRST_LEVEL,
         }
     }
 
@@ -85,6 +87,8 @@ pub struct PeerStatus {
     pub recently_active: bool,
     /// As [`RaftStatus::clock_ahead_ms`].
     pub clock_ahead_ms: Option<i64>,
+    /// The feature level that it offers, if it was heard lately. A follower hears only its leader.
+    pub offered_level: Option<u32>,
 }
 
 impl Replica {
@@ -102,6 +106,7 @@ impl Replica {
                 is_learner: !is_voter,
                 recently_active: known.is_some_and(|(_, _, heard)| *heard),
                 clock_ahead_ms: self.clocks().get(&id).copied(),
+                offered_level: self.offer_of(id),
             }
         });
         RaftStatus {
@@ -118,6 +123,7 @@ impl Replica {
             problem: self.problem(),
             is_stale: self.is_stale(),
             voters_with_full_disks: self.voters_with_full_disks(),
+            lowest_offer: self.lowest_offer(),
             peers: peers.collect(),
         }
     }

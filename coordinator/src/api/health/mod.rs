@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use aws_lc_rs::hmac;
 use engine::id::NodeId;
+use engine::level::FEATURE_LEVEL;
 use parking_lot::Mutex;
 use proto::v1;
 
@@ -19,6 +20,7 @@ use crate::actions::{self, announcements};
 use crate::config::Config;
 use crate::error::ApiError;
 use crate::identity::Credentials;
+use crate::raft::explain_held_level;
 use crate::storage::DiskSpace;
 
 /// How often the settings are compared for plans, which must not wait for other coordinators.
@@ -86,6 +88,7 @@ impl Health {
             failing_connections: failing.collect(),
             settings: differences::tags(&self.settings_key, config.shared_settings()),
             certificates: dates.into_iter().map(certificates::to_wire).collect(),
+            offered_level: config.feature_level,
             bad_copies: actions.evidence.copy_figures().bad,
             bad_copies_sha256: bad_copies.iter().map(ToString::to_string).collect(),
         }
@@ -120,6 +123,12 @@ impl Health {
         answers: &HashMap<NodeId, v1::HealthReply>,
         unreachable: &BTreeSet<NodeId>,
     ) -> Result<Diagnosis, ApiError> {
+        let mut offers = Vec::from_iter(
+            answers
+                .iter()
+                .map(|(id, answer)| (id.0, Some(answer.offered_level))),
+        );
+        offers.sort_unstable();
         let (control, answers) = (&self.actions.control, self.by_name(answers));
         let shortfall = self.actions.evidence.shortfall(unreachable).await?;
         let mut diagnosis = Diagnosis {
@@ -134,6 +143,12 @@ impl Health {
         control.local(|state| {
             copies::describe(state.view_of(operator), &answers, &shortfall, &mut diagnosis);
             certificates::describe(state, &answers, now, &mut diagnosis);
+            let next = state.feature_level() + 1;
+            if next <= FEATURE_LEVEL {
+                diagnosis
+                    .warnings
+                    .extend(explain_held_level(state, next, &offers));
+            }
         });
         Ok(diagnosis)
     }

@@ -99,6 +99,7 @@ impl Operators {
                     },
                     self_: is_self,
                     version: health.map(|health| health.version.clone()).unwrap_or_default(),
+                    offered_level: health.map_or(0, |health| health.offered_level),
                     clock_ahead_ms: match is_self {
                         true => raft.clock_ahead_ms,
                         false => peer.and_then(|peer| peer.clock_ahead_ms),
@@ -117,6 +118,7 @@ impl Operators {
         Ok(v1::ClusterStatusReply {
             cluster_id: self.about.cluster.to_string(),
             members,
+            feature_level: self.control.local(engine::State::feature_level),
             committed_index: raft.committed,
             agents_unoptimised: self.control.local(agents_unoptimised),
             failing_connections: raft

@@ -152,6 +152,7 @@ impl<S> Batch<S> for Reports<S> {
                 vec![self, Reports::new(second)]
             }
             Err(SubmitError::TooLarge) => return self.refused("it is larger than a log entry may be"),
+            Err(error @ SubmitError::Level(_)) => return self.refused(&error.to_string()),
             // Agents keep unacknowledged reports and resend them to a healthy node.
             Err(SubmitError::Halted) => Vec::new(),
             // Committing it twice does no harm: retry until it is committed.
@@ -283,7 +284,7 @@ impl<S> Batch<S> for Presence<S> {
                 tracing::warn!(%refusal, "the sessions of this node were refused");
                 self.close_all(&Close::elsewhere(refusal.to_string()))
             }
-            Ok(_) | Err(SubmitError::Halted | SubmitError::TooLarge) => {
+            Ok(_) | Err(SubmitError::Halted | SubmitError::TooLarge | SubmitError::Level(_)) => {
                 self.close_all(&Close::elsewhere("this node cannot record sessions"))
             }
             // Committing it twice does no harm: retry until it is committed.

@@ -25,10 +25,11 @@ impl Replica {
             let leader = self.leader();
             return self.refused.push((id, Refused::NotLeader { leader }));
         }
-        // Cluster time must be continuous. A leader knows it only after applying its predecessors' entries.
-        let knows_time = self.role.ready && self.set_back.is_none();
-        if !knows_time || self.commit_index() - self.applied_index() > APPLY_LAG_MAX {
+        if !self.knows_time() || self.commit_index() - self.applied_index() > APPLY_LAG_MAX {
             return self.refused.push((id, Refused::Busy));
+        }
+        if let Err(refused) = self.admit_level(&envelope.command) {
+            return self.refused.push((id, refused));
         }
         let sets_back = matches!(envelope.command, Command::SetTimeBack(_));
         let limit_bytes = match envelope.command {
@@ -46,6 +47,11 @@ impl Replica {
         }
         self.set_back = sets_back.then_some(id);
         self.proposals.push((id, bytes.into()));
+    }
+
+    /// Cluster time must be continuous. A leader knows it only after applying its predecessors' entries.
+    pub(super) fn knows_time(&self) -> bool {
+        self.role.ready && self.set_back.is_none()
     }
 
     /// Appends the pending proposals, split into messages within the size limit.

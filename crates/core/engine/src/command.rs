@@ -2,7 +2,7 @@
 //!
 //! Times, ids and random values come with the command: `apply` generates none. The encoding is MessagePack with field
 //! names, so an old reader skips unknown fields and a new reader fills in missing ones. An unknown *variant* is an
-//! error, and halts the node that cannot apply it.
+//! error, and halts the node that cannot apply it. So each addition has a [feature level](crate::level).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -390,8 +390,13 @@ pub enum Command {
     },
     /// Advances the time, and fires the deadlines that are due.
     Tick,
-    /// Corrects a cluster time that ran ahead. Proposed only once every member is known to support this command.
+    /// Corrects a cluster time that ran ahead. Proposed only while every member offers a feature level.
     SetTimeBack(SetBack),
+    /// Raises the feature level. The leader appends it once every member offers that level.
+    RaiseLevel {
+        /// The new level. One that is not higher changes nothing.
+        to: u32,
+    },
 }
 
 /// A member of the cluster, for people and for agents.

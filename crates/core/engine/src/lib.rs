@@ -8,6 +8,7 @@
 //! - [`events::match_triggers`] matches external events against triggers and waiting steps.
 //! - [`explain::explain`] explains why a run, step or task is waiting, or ended as it did.
 //! - [`labels::typo_warnings`] finds labels that may be mistyped.
+//! - [`level`] says which commands an older coordinator can apply.
 //! - [`lists`] lets expressions read lists that agents stored as evidence.
 //! - [`names::Names`] resolves names to hosts.
 //! - [`plan::Draft`] previews a run, and identifies the plan by a hash.
@@ -44,6 +45,7 @@ mod hash;
 pub mod id;
 pub mod labels;
 pub mod leader;
+pub mod level;
 pub mod limits;
 pub mod lists;
 pub mod names;

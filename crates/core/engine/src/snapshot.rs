@@ -4,8 +4,8 @@
 //! "CORDONST" | format version, u32 big-endian | SHA-256 of the body, 32 bytes | body: MessagePack
 //! ```
 //! A reader takes its own format and older ones, and refuses newer ones: a node is upgraded before it
-//! reads what an upgraded one wrote. The body has field names; a field that is added gets `#[serde(default)]`. The version grows
-//! with each release that adds something, so that no older reader drops it. What is derived is not written: it is built again here.
+//! reads what an upgraded one wrote. The body has field names; a field that is added gets `#[serde(default)]`. The version follows
+//! the state's feature level, so that no older reader drops what a level adds. What is derived is not written: it is built again here.
 
 use std::sync::Arc;
 
@@ -15,6 +15,7 @@ use sha2::Digest as _;
 
 use crate::command::{Custody, SubmittedEvidence};
 use crate::id::{ApprovalId, Digest, RunId};
+use crate::level::FEATURE_LEVEL;
 use crate::state::access::Access;
 use crate::state::agents::Agent;
 use crate::state::allowlist::Allowlist;
@@ -40,8 +41,13 @@ use crate::time::{SetBack, Timestamp};
 
 const MAGIC: &[u8; 8] = b"CORDONST";
 /// Release 0.1.0 wrote versions 1 to 12, depending on the state's content. All are read the same way.
-const VERSION: u32 = 16;
+const VERSION: u32 = version_at(FEATURE_LEVEL);
 const HEADER_BYTES: usize = 8 + 4 + 32;
+
+/// The version that a state of this feature level is written in: 16 at level 1, 17 at level 2.
+const fn version_at(level: u32) -> u32 {
+    level.saturating_add(15)
+}
 
 /// A snapshot that cannot be read.
 #[derive(Debug, thiserror::Error)]
@@ -65,6 +71,8 @@ struct BodyRef<'a> {
     applied_index: u64,
     now: Timestamp,
     cluster: &'a Option<Cluster>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    feature_level: Option<u32>,
     nodes: &'a Nodes,
     agents: Vec<&'a Agent>,
     tokens: Vec<&'a Token>,
@@ -110,6 +118,8 @@ struct Body {
     applied_index: u64,
     now: Timestamp,
     cluster: Option<Cluster>,
+    #[serde(default)]
+    feature_level: Option<u32>,
     nodes: Nodes,
     agents: Vec<Agent>,
     tokens: Vec<Token>,
@@ -155,7 +165,7 @@ impl State {
         let body = crate::codec::to_bytes(&self.body(Some(&self.audit)));
         let mut bytes = Vec::with_capacity(HEADER_BYTES + body.len());
         bytes.extend_from_slice(MAGIC);
-        bytes.extend_from_slice(&VERSION.to_be_bytes());
+        bytes.extend_from_slice(&version_at(self.feature_level()).to_be_bytes());
         bytes.extend_from_slice(&sha2::Sha256::digest(&body));
         bytes.extend_from_slice(&body);
         bytes
@@ -211,6 +221,7 @@ impl State {
             applied_index: self.applied_index,
             now: self.now,
             cluster: &self.cluster,
+            feature_level: self.raised_level,
             nodes: &self.nodes,
             agents: self.agents.iter().collect(),
             tokens: self.tokens.iter().collect(),
@@ -248,6 +259,7 @@ impl State {
             applied_index: body.applied_index,
             now: body.now,
             cluster: body.cluster,
+            raised_level: body.feature_level,
             nodes: body.nodes,
             audit: body.audit,
             roles: body.roles,

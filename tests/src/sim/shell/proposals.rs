@@ -258,6 +258,7 @@ pub(super) fn refused(why: &Refused) -> TryError {
         Refused::NotLeader { .. } => TryError::Again(SubmitError::NoLeader),
         Refused::Busy | Refused::Change(_) => TryError::Again(SubmitError::Busy),
         Refused::TooLarge { .. } => TryError::Final(SubmitError::TooLarge),
+        Refused::Level(why) => TryError::Final(SubmitError::Level(why.clone())),
         Refused::OutcomeUnknown => TryError::Again(SubmitError::OutcomeUnknown),
     }
 }

@@ -2,8 +2,10 @@
 
 mod certificates;
 mod copies;
+mod load;
 mod settings;
 mod sites;
+mod upgrade;
 
 use std::path::Path;
 

@@ -17,8 +17,9 @@ const CHECK_INTERVAL_MS: u64 = 900;
 pub struct Clocks {
     /// How far cluster time is ahead of the date, if that exceeds the tolerated skew.
     pub ahead_ms: Option<u64>,
-    /// Whether every member reports its clock. Older versions do not, and would halt on the correcting entry.
-    pub are_all_known: bool,
+    /// Whether a majority agrees on the date, and every member offers a feature level. A version from before the levels
+    /// may halt on the correcting entry.
+    pub may_correct: bool,
 }
 
 /// Watches cluster time for one term.
@@ -39,7 +40,7 @@ impl TimeWatch {
             return;
         }
         self.next_check_ms = now.monotonic_ms + CHECK_INTERVAL_MS;
-        self.due = self.check(now.cluster_time, clocks.ahead_ms, clocks.are_all_known);
+        self.due = self.check(now.cluster_time, clocks.ahead_ms, clocks.may_correct);
     }
 
     pub fn step(&mut self, ctx: &mut StepContext<'_>) {
@@ -59,13 +60,13 @@ impl TimeWatch {
     }
 
     /// Returns the correction that is due.
-    fn check(&mut self, now: Timestamp, ahead_ms: Option<u64>, are_clocks_known: bool) -> Option<SetBack> {
+    fn check(&mut self, now: Timestamp, ahead_ms: Option<u64>, may_correct: bool) -> Option<SetBack> {
         let Some(by_ms) = ahead_ms else {
             (self.since, self.checks) = (None, 0);
             return None;
         };
         let since = *self.since.get_or_insert(now);
-        self.checks = if are_clocks_known { self.checks + 1 } else { 0 };
+        self.checks = if may_correct { self.checks + 1 } else { 0 };
         if self.checks < CHECKS_BEFORE_CORRECTION {
             return None;
         }

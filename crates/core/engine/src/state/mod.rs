@@ -26,6 +26,7 @@ pub mod hooks;
 mod identities;
 pub mod incidents;
 mod invariants;
+mod level;
 pub mod machines;
 pub mod nodes;
 mod outbox;
@@ -87,6 +88,8 @@ pub struct State {
     pub(crate) applied_index: u64,
     pub(crate) now: Timestamp,
     pub(crate) cluster: Option<Cluster>,
+    /// None: the feature level was never raised.
+    pub(crate) raised_level: Option<u32>,
     pub(crate) nodes: nodes::Nodes,
     pub(crate) agents: agents::Agents,
     pub(crate) tokens: tokens::Tokens,
@@ -302,6 +305,7 @@ impl State {
             Command::SetDocument(set) => self.set_document(set, ctx),
             Command::Incident(command) => self.apply_incident(command, ctx),
             Command::SetAllowed { values, reason } => self.set_allowed(values, reason.as_deref(), ctx),
+            Command::RaiseLevel { to } => self.raise_level(*to, ctx),
             Command::SetTimeBack(correction) => self.set_time_back(*correction, ctx),
             Command::Tick => {
                 self.fire(ctx);
@@ -430,6 +434,7 @@ impl Command {
             Command::SetAllowed { reason: Some(_), .. } => ("allowlist.add", String::new()),
             Command::SetAllowed { reason: None, .. } => ("allowlist.remove", String::new()),
             Command::Tick => ("cluster.tick", String::new()),
+            Command::RaiseLevel { .. } => ("cluster.level", String::new()),
             Command::SetTimeBack(_) => ("cluster.time", String::new()),
             Command::PutNode(node) => ("node.put", node.name.clone()),
             Command::NodeLeaves { node, .. } => ("node.leave", node.0.to_string()),

@@ -1,8 +1,9 @@
 //! Snapshots hold the whole state, and say which version wrote them.
 
 use crate::world::World;
-use engine::State;
+use engine::id::NodeId;
 use engine::snapshot::SnapshotError;
+use engine::{Actor, Command, Reply, State};
 
 /// States that hold what others do not: what it is, and the script that makes it.
 const STATES: [(&str, &str); 9] = [
@@ -127,5 +128,22 @@ fn a_snapshot_of_a_newer_version_is_refused_and_of_an_older_one_is_read() {
     match State::decode(&bytes) {
         Err(SnapshotError::Version { found, supported }) => assert!(found == 1_000 && supported < found),
         other => panic!("it is of a newer version: {other:?}"),
+    }
+}
+
+#[test]
+fn snapshot_version_follows_the_feature_level() {
+    let mut world = World::with_agents(1);
+    let version = |state: &State| u32::from_be_bytes(state.encode()[8..12].try_into().expect("four bytes"));
+    assert_eq!((world.state.feature_level(), version(&world.state)), (1, 16));
+    let by_node = world.apply(Actor::Node(NodeId(1)), Command::RaiseLevel { to: 2 });
+    assert!(matches!(by_node, Reply::Refused(_)), "{by_node:?}");
+    for to in [2, 2, 1] {
+        assert_eq!(
+            world.apply(Actor::Leader, Command::RaiseLevel { to }),
+            Reply::Done
+        );
+        let read = State::decode(&world.state.encode()).expect("it can be read");
+        assert_eq!((read.feature_level(), version(&read)), (2, 17));
     }
 }

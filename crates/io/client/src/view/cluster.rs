@@ -24,7 +24,7 @@ crate::view! {
         failing_connections: Vec<FailingConnection>,
         /// Besides those of each member.
         problems: Vec<String>,
-        warnings: Vec<String>, short_evidence: Vec<String>,
+        warnings: Vec<String>, short_evidence: Vec<String>, feature_level: u32,
     }
 
     pub struct FailingConnection(failing: &v1::FailingConnection) { name: String, error_code: String, tested_at_ms: u64 }
@@ -43,7 +43,7 @@ crate::view! {
         node_id: String, raft_id: u64, peer_endpoint: String, role: String,
         matched_index: u64, applied_index: u64, state_hash: String,
         #[serde(rename = "self")] is_self: bool = member.self_,
-        problems: Vec<String>, clock_ahead_ms: Option<i64>, version: String,
+        problems: Vec<String>, clock_ahead_ms: Option<i64>, version: String, offered_level: u32,
     }
 
     pub struct Stop(stop: &v1::EmergencyStop) { by: String, reason: String, at_ms: u64 }

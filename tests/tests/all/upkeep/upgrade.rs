@@ -1,0 +1,118 @@
+//! A rolling upgrade, as docs/guides/upgrade.md describes it.
+//!
+//! The old version is this build with `feature_level_max`. To test a real one, name its `cordon-coordinator` in
+//! `CORDON_PREVIOUS_COORDINATOR`.
+
+use anyhow::Result;
+use engine::level::FEATURE_LEVEL;
+use testbed::{AgentProcess, Cluster, Launch, Node, all_online, level};
+
+use super::load::Load;
+use super::{json, reconfigure, status_shows};
+use crate::support::{RUN_MAX, in_world, same_state_everywhere};
+
+const PREVIOUS: u32 = FEATURE_LEVEL - 1;
+
+#[derive(Clone, Copy)]
+enum Version {
+    Old,
+    /// The new version, with the level held.
+    Held,
+    New,
+}
+
+#[test]
+fn upgrade_goes_member_by_member_and_back_without_losing_work() {
+    in_world(async |mut world| {
+        let cluster = Cluster::prepare(&mut world, 3).await?;
+        for node in &cluster.nodes {
+            start(node, Version::Old).await?;
+        }
+        for node in &cluster.nodes {
+            node.ready().await?;
+        }
+        let (operator, mut agents) = (cluster.operator()?, Vec::new());
+        for id in ["host-1", "host-2"] {
+            let agent = AgentProcess::prepare(&mut world, &cluster, id, "").await?;
+            agent.enroll(&cluster, &operator).await?;
+            agent.start().await?;
+            agents.push(agent);
+        }
+        all_online(&operator, &agents).await?;
+
+        let load = Load::default();
+        let [c1, c2, c3] = &cluster.nodes[..] else {
+            unreachable!("there are three")
+        };
+        let replace = async |node: &Node, version| {
+            assert_eq!(node.stop().await?.code, Some(0));
+            start(node, version).await?;
+            node.ready().await?;
+            load.goes_on().await
+        };
+        let upgrade = async {
+            replace(c1, Version::Held).await?;
+            replace(c2, Version::New).await?;
+            replace(c3, Version::New).await?;
+            let held = format!("stays at feature level {PREVIOUS}, because c1 offers level {PREVIOUS}");
+            status_shows(&cluster, "warnings", &[&held]).await?;
+
+            // The old version reads all that the new one wrote, and leads again.
+            replace(c2, Version::Old).await?;
+            replace(c1, Version::New).await?;
+            json(&cluster, "cluster transfer 2");
+            load.goes_on().await?;
+            same_state_everywhere(&cluster).await?;
+            assert_eq!(
+                cluster.operator_at(c1)?.cluster_status().await?.feature_level,
+                PREVIOUS
+            );
+
+            replace(c2, Version::New).await?;
+            level("the new level", RUN_MAX, async || {
+                let status = json(&cluster, "cluster status");
+                let is_raised = status["feature_level"] == FEATURE_LEVEL;
+                Ok(is_raised.then_some(()).ok_or(status.to_string()))
+            })
+            .await?;
+            status_shows(&cluster, "warnings", &[]).await
+        };
+        load.during(|| Ok(cluster.operator()?), upgrade).await?;
+        load.check(&operator, &agents).await?;
+        let audit = operator.audit("", 0).await?;
+        assert_eq!(
+            audit
+                .iter()
+                .filter(|record| record.verb == "cluster.level")
+                .count(),
+            1
+        );
+
+        // Now there is no way back, and trying it does no harm.
+        c3.stop().await?;
+        start(c3, Version::Held).await?;
+        let exit = c3.machine.wait(c3.name(), RUN_MAX).await?;
+        let log = testbed::tail(&c3.machine.log_path(c3.name()));
+        let refusal = format!("at feature level {FEATURE_LEVEL}, and this node offers only level {PREVIOUS}");
+        assert!(exit.code != Some(0) && log.contains(&refusal), "{exit}: {log}");
+        start(c3, Version::New).await?;
+        c3.ready().await?;
+        same_state_everywhere(&cluster).await?;
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+async fn start(node: &Node, version: Version) -> Result<()> {
+    let file = node.home().join("coordinator.toml");
+    let hold = format!("[node]\nfeature_level_max = {PREVIOUS}\n");
+    std::fs::write(&file, std::fs::read_to_string(&file)?.replace(&hold, "[node]\n"))?;
+    match (version, std::env::var_os("CORDON_PREVIOUS_COORDINATOR")) {
+        (Version::Old, Some(program)) => {
+            let launch = Launch::program(program, ["--config", &file.to_string_lossy()]);
+            return Ok(node.start_with(|_| launch).await?);
+        }
+        (Version::Old | Version::Held, _) => reconfigure(node, "[node]\n", &hold)?,
+        (Version::New, _) => {}
+    }
+    Ok(node.start().await?)
+}
