@@ -14,6 +14,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "incidents",
         "operator",
         "peer",
+        "retention",
     ]
     .map(|name| format!("cordon/v1/{name}.proto"));
     for file in &files {

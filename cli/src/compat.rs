@@ -1,7 +1,7 @@
 //! What only older coordinators, and programs that were written for older versions, need.
 
 use catalogue::RunsOn;
-use proto::v1::ListAuditReply;
+use proto::v1::{GetPolicyReply, ListAuditReply};
 
 use crate::{error::CliError, exit_codes};
 
@@ -28,6 +28,12 @@ pub fn hunt_refusal(error: CliError) -> CliError {
 /// A coordinator that does not say where the audit begins ignores all filters but the run.
 pub fn ignores_audit_filters(reply: &ListAuditReply) -> bool {
     reply.first_sequence == 0 && !reply.records.is_empty()
+}
+
+/// A coordinator that reports no rollback window drops the retention times of a change.
+pub fn ignores_retention(reply: &GetPolicyReply) -> bool {
+    let policy = reply.policy.as_ref();
+    policy.is_none_or(|policy| policy.rollback_window_ms.is_none())
 }
 
 /// An older coordinator refuses a call that it does not know.

@@ -398,6 +398,9 @@ unasked! {
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply;
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply;
     list_active(ListActiveRequest) -> ListActiveReply;
+    add_hold(AddHoldRequest) -> Hold;
+    remove_hold(RemoveHoldRequest) -> RemoveHoldReply;
+    list_holds(ListHoldsRequest) -> ListHoldsReply;
     list_allowed(ListAllowedRequest) -> ListAllowedReply;
     set_allowed(SetAllowedRequest) -> SetAllowedReply;
     lift_stop(LiftStopRequest) -> LiftStopReply;

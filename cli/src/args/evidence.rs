@@ -66,6 +66,6 @@ pub struct ExportEvidence {
 }
 
 /// The canonical spelling. Each command refuses other text itself, with its own exit code.
-fn sha256(text: &str) -> Result<String, Infallible> {
+pub(super) fn sha256(text: &str) -> Result<String, Infallible> {
     Ok(values::parse(Kind::Sha256, text).map_or_else(|_| text.to_owned(), |parsed| parsed.text))
 }

@@ -10,6 +10,7 @@ mod connection;
 mod event;
 mod evidence;
 mod guards;
+mod hold;
 mod hook;
 mod hosts;
 mod hunt;
@@ -33,8 +34,8 @@ use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
     active::*, agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*,
-    evidence::*, guards::*, hook::*, hosts::*, hunt::*, incident::*, integration::*, oneline::*, playbook::*,
-    policy::*, report::*, ruleset::*, run::*, source::*, ui::*, up::*, user::*,
+    evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*, integration::*, oneline::*,
+    playbook::*, policy::*, report::*, ruleset::*, run::*, source::*, ui::*, up::*, user::*,
 };
 use crate::output::Choice;
 
@@ -172,6 +173,9 @@ pub enum Command {
     /// Read the evidence that runs collected.
     #[command(subcommand)]
     Evidence(Evidence),
+    /// Keep incidents, runs and evidence from being deleted.
+    #[command(subcommand)]
+    Hold(Hold),
     /// Publish the rules and artifacts that playbooks name as `ruleset://NAME`.
     #[command(subcommand)]
     Ruleset(Ruleset),

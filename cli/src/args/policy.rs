@@ -73,6 +73,15 @@ pub struct SetPolicy {
     /// Cap on the hosts that are isolated at once.
     #[arg(long, value_name = "N")]
     pub hosts_isolated: Option<u32>,
+    /// How long evidence stays after it was stored, or `forever`.
+    #[arg(long, value_name = "DURATION", value_parser = retention)]
+    pub evidence_retention: Option<u64>,
+    /// How long the archive keeps finished runs and closed incidents, or `forever`.
+    #[arg(long, value_name = "DURATION", value_parser = retention)]
+    pub archive_retention: Option<u64>,
+    /// How long a finished run can be rolled back or retried.
+    #[arg(long, value_name = "DURATION", value_parser = catalogue::parse_duration)]
+    pub rollback_window: Option<u64>,
     #[command(flatten)]
     pub guards: super::SetGuards,
     /// Why, for the approvers and the audit.
@@ -91,6 +100,15 @@ pub struct Stop {
     /// Why. Everybody sees it in `cordon status`.
     #[arg(long, required_unless_present = "lift")]
     pub reason: Option<String>,
+}
+
+/// Milliseconds, or 0 for `forever`. A typed 0 is refused, because it could mean "keep nothing".
+fn retention(text: &str) -> Result<u64, String> {
+    if text.trim().eq_ignore_ascii_case("forever") {
+        return Ok(0);
+    }
+    let ms = catalogue::parse_duration(text).ok().filter(|ms| *ms > 0);
+    ms.ok_or_else(|| "expected a duration such as 90d, or `forever`".to_owned())
 }
 
 pub(super) fn approvers(text: &str) -> Result<u32, String> {

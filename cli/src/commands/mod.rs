@@ -24,6 +24,7 @@ mod evidence;
 mod explain;
 mod figures;
 mod guards;
+mod hold;
 mod hook;
 mod hosts;
 mod hunt;
@@ -122,6 +123,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Mapping(command) => mapping::run(out, global, command),
         Command::Trigger(command) => online_with_ids(global, trigger::run, command),
         Command::Evidence(command) => online_with_ids(global, evidence::run, command),
+        Command::Hold(command) => online_with_ids(global, hold::run, command),
         Command::Ruleset(command) => online(global, ruleset::run, command),
         Command::Cluster(Cluster::Members(command)) => online(global, cluster::run, command),
         Command::Cluster(Cluster::Backup(args)) => online(global, backup::save, args),

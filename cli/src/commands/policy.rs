@@ -7,6 +7,7 @@ use proto::v1::{GetPolicyRequest, Policy, SetPolicyRequest};
 use super::{guards, online, policy_signed, policy_test, user::ROLES_OFF, warn, with_client};
 use crate::{
     args::{self, Global, SetPolicy},
+    compat,
     error::{CliError, Result},
     exit_codes,
     output::Output,
@@ -39,6 +40,9 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
         hosts_per_hour: args.hosts_per_hour,
         hosts_isolated: args.hosts_isolated,
         guards: guards::change(args.guards),
+        evidence_retention_ms: args.evidence_retention,
+        archive_retention_ms: args.archive_retention,
+        rollback_window_ms: args.rollback_window,
     };
     if change == Policy::default() {
         return Err(CliError::new(exit_codes::USAGE, "no setting to change was given")
@@ -50,6 +54,11 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
 async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let (change, reason) = change_of(args)?;
     let sets_guards = change.guards.is_some();
+    let times = [
+        change.evidence_retention_ms,
+        change.archive_retention_ms,
+        change.rollback_window_ms,
+    ];
     let request = SetPolicyRequest {
         change: Some(change),
         reason,
@@ -59,6 +68,13 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let reply = client.call(Api::set_policy, &request).await?;
     if sets_guards {
         guards::applied(&reply)?;
+    }
+    if times.iter().any(Option::is_some) && compat::ignores_retention(&reply) {
+        let what = format!(
+            "{} knows no retention times, so they were not set",
+            client.endpoint()
+        );
+        return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade all coordinators"));
     }
     print(out, &view::Policy::new(&reply))
 }
@@ -80,6 +96,7 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
         false => policy.approvers.join(", "),
     };
     let [accounts, mailboxes, addresses, protected, connections] = guards::fields(policy);
+    let kept = |ms: Option<u64>| ms.map_or_else(|| "forever".to_owned(), catalogue::format_duration);
     let fields = out.fields(&[
         (
             "fleet percent",
@@ -125,6 +142,9 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
                 catalogue::format_duration(settings.expires_ms.unwrap_or(0))
             ),
         ),
+        ("evidence retention", kept(settings.evidence_retention_ms)),
+        ("archive retention", kept(settings.archive_retention_ms)),
+        ("rollback window", kept(settings.rollback_window_ms)),
     ]);
     let needed = settings.approvers_needed.unwrap_or(APPROVERS_DEFAULT);
     format!("{}\n\n{fields}", meaning_of(needed))

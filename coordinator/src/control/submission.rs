@@ -123,6 +123,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::GrantRole { .. }
         | Command::RevokeRole { .. }
         | Command::SetConstant { .. }
+        | Command::Retention(_)
         | Command::SetAllowed { .. }
         | Command::Hook(_)
         | Command::SetDocument(_)

@@ -191,7 +191,7 @@ impl Evidence {
     }
 
     /// Returns the size and the recorded holders that are still members, from a linearizable read.
-    async fn holders(&self, digest: &Digest) -> Result<(u64, Vec<NodeId>), EvidenceError> {
+    pub(crate) async fn holders(&self, digest: &Digest) -> Result<(u64, Vec<NodeId>), EvidenceError> {
         let found = self
             .inner
             .control

@@ -37,7 +37,8 @@ fn holds(expression: &str, allowed: &BTreeSet<String>) -> bool {
     // Old manifests write `A/B` for `A OR B`.
     let expression =
         spdx::Expression::parse_mode(expression, spdx::ParseMode::LAX).expect("an SPDX expression");
-    expression.evaluate(|requirement| allowed.contains(&requirement.to_string()))
+    // `A+` offers A or any later version of it.
+    expression.evaluate(|requirement| allowed.contains(requirement.to_string().trim_end_matches('+')))
 }
 
 #[test]

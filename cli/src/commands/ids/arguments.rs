@@ -6,7 +6,7 @@ use client::Client;
 use proto::v1::TestPolicyRequest;
 
 use crate::{
-    args::{Active, Agent, Approval, Audit, EnrollToken, Evidence, Incident, Run, RunCommand, Trigger},
+    args::{Active, Agent, Approval, Audit, EnrollToken, Evidence, Hold, Incident, Run, RunCommand, Trigger},
     commands::{ids, incident},
     error::Result,
 };
@@ -78,6 +78,20 @@ impl HasIds for Evidence {
                 (None, None) => Ok(()),
             },
             Evidence::Get { sha256, .. } | Evidence::Verify { sha256 } => ids::evidence(client, sha256).await,
+        }
+    }
+}
+
+impl HasIds for Hold {
+    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
+        let (Hold::Add(args) | Hold::Remove(args)) = self else {
+            return Ok(());
+        };
+        match (&mut args.incident, &mut args.run, &mut args.sha256) {
+            (Some(incident), ..) => ids::incident(client, incident).await,
+            (_, Some(run), _) => ids::run(client, run).await,
+            (.., Some(sha256)) => ids::evidence(client, sha256).await,
+            (None, None, None) => Ok(()),
         }
     }
 }

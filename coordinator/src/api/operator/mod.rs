@@ -23,6 +23,7 @@ mod explain;
 mod export;
 mod figures;
 mod guards;
+mod holds;
 mod hooks;
 mod hosts;
 mod ids;

@@ -1,6 +1,6 @@
 //! The cluster's policy, and dry runs of authorization.
 
-use engine::access::{Permission, PolicyChange};
+use engine::access::{Permission, PolicyChange, RetentionChange};
 use engine::command::AccessCommand;
 use engine::id::ApprovalId;
 use engine::{Refusal, State};
@@ -42,6 +42,9 @@ impl Operators {
                     hosts_per_hour: Some(policy.hosts_per_hour),
                     hosts_isolated: Some(policy.hosts_isolated),
                     guards: Some(guards::to_wire(&policy.guards)),
+                    evidence_retention_ms: Some(policy.retention.evidence_ms.unwrap_or(0)),
+                    archive_retention_ms: Some(policy.retention.archive_ms.unwrap_or(0)),
+                    rollback_window_ms: Some(policy.retention.rollback_window_ms),
                 }),
             }
         };
@@ -86,6 +89,11 @@ impl Operators {
             hosts_per_hour: wire.hosts_per_hour,
             hosts_isolated: wire.hosts_isolated,
             guards,
+            retention: RetentionChange {
+                evidence_ms: wire.evidence_retention_ms,
+                archive_ms: wire.archive_retention_ms,
+                rollback_window_ms: wire.rollback_window_ms,
+            },
         })
     }
 
@@ -241,6 +249,7 @@ fn general_note(state: &State, rpc: &str) -> Option<String> {
         }
         "SetAgentLabels" => under_policy(&format!("removing the critical label waits for {who}")),
         "LinkAccount" => under_policy("a link waits for the policy's approvers"),
+        "RemoveHold" => under_policy(&format!("it waits for {who}")),
         "SetPolicy" => under_policy(&format!("every change but a lower cap waits for {who}")),
         _ => None,
     }

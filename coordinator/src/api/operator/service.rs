@@ -147,6 +147,9 @@ service! {
     list_evidence(ListEvidenceRequest) -> ListEvidenceReply, [Run(run_id), Host(agent_id)];
     plan_export(PlanExportRequest) -> PlanExportReply, [Run(run_id)];
     verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply, [Evidence(sha256)];
+    add_hold(AddHoldRequest) -> Hold, [];
+    remove_hold(RemoveHoldRequest) -> RemoveHoldReply, [];
+    list_holds(ListHoldsRequest) -> ListHoldsReply, [];
     list_audit(ListAuditRequest) -> ListAuditReply, [Run(run_id), Host(host)];
     list_approvals(ListApprovalsRequest) -> ListApprovalsReply, [Run(run_id)];
     get_approval(GetApprovalRequest) -> Approval, [Approval(id)];

@@ -24,6 +24,7 @@ mod hosts;
 pub mod incidents;
 mod plan_metadata;
 mod report;
+mod retention;
 mod start;
 
 pub use crate::compat::LabelRule;
@@ -41,6 +42,7 @@ pub use hosts::{
 pub use plan_metadata::{PlanMetadata, StepMetadata};
 pub(crate) use report::FOUND_DONE;
 pub use report::{CallEnded, CallResponse, Outcome, OutcomeStatus, Report, ReportBody, TaskError};
+pub use retention::{Kept, RetentionCommand};
 pub use start::{FiringOrigin, Publish, Rollback, StartChild, StartRun};
 
 /// A log entry: an envelope, stamped by the leader that proposed it.
@@ -343,6 +345,8 @@ pub enum Command {
         /// The change.
         change: QuarantineChange,
     },
+    /// Legal holds, and the deletion of evidence.
+    Retention(Box<RetentionCommand>),
     /// A person answers an approval request or a question.
     Answer(Box<GiveAnswer>),
     /// An operator gets a role.

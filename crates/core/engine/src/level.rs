@@ -7,7 +7,7 @@
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
-use crate::command::Command;
+use crate::command::{AccessCommand, Command, SignedPolicyChange};
 
 /// The highest level that this build supports.
 pub const FEATURE_LEVEL: u32 = 2;
@@ -20,7 +20,32 @@ impl Command {
     pub fn feature_level(&self) -> u32 {
         match self {
             Command::RaiseLevel { to } => *to,
+            Command::Retention(_) => 2,
+            Command::Access(command) if sets_retention(command) => 2,
             _ => FIRST_LEVEL,
         }
+    }
+}
+
+fn sets_retention(command: &AccessCommand) -> bool {
+    match command {
+        AccessCommand::SetPolicy { change, .. }
+        | AccessCommand::SetSignedPolicy(SignedPolicyChange { change, .. }) => !change.retention.is_unused(),
+        _ => false,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_change_of_the_policy_needs_level_2_only_for_retention() {
+        let level_of = |change| {
+            let (change, reason) = (serde_json::from_str(change).unwrap(), String::new());
+            Command::Access(Box::new(AccessCommand::SetPolicy { change, reason })).feature_level()
+        };
+        assert_eq!(level_of(r#"{"approvers": 1}"#), 1);
+        assert_eq!(level_of(r#"{"retention": {"archive_ms": 0}}"#), 2);
     }
 }

@@ -125,6 +125,8 @@ pub const CRITICAL_LABEL: (&str, &str) = ("criticality", "critical");
 pub(crate) const FLEET_PERCENT_MAX: usize = 5;
 /// Custody records. At the bound new evidence is refused.
 pub(crate) const CUSTODY_RECORDS_MAX: usize = 1_000_000;
+/// Legal holds.
+pub(crate) const HOLDS_MAX: usize = 5_000;
 /// Each text field of a submitted file: its name, its media type, the submission's name.
 pub(crate) const HANDED_IN_TEXT_BYTES_MAX: usize = 256;
 

@@ -25,6 +25,7 @@ use crate::state::constants::Constants;
 use crate::state::dedup::Dedup;
 use crate::state::documents::Documents;
 use crate::state::event_log::EventLog;
+use crate::state::holds::Holds;
 use crate::state::hooks::Hooks;
 use crate::state::incidents::Incidents;
 use crate::state::nodes::{Cluster, Nodes};
@@ -99,6 +100,8 @@ struct BodyRef<'a> {
     handed_in: Vec<&'a SubmittedEvidence>,
     #[serde(skip_serializing_if = "Quarantine::is_empty")]
     quarantine: &'a Quarantine,
+    #[serde(skip_serializing_if = "Holds::is_empty")]
+    holds: &'a Holds,
     playbooks: Vec<&'a Published>,
     #[serde(skip_serializing_if = "Option::is_none")]
     triggers: Option<TriggersSnapshotRef<'a>>,
@@ -147,6 +150,8 @@ struct Body {
     handed_in: Vec<SubmittedEvidence>,
     #[serde(default)]
     quarantine: Quarantine,
+    #[serde(default)]
+    holds: Holds,
     #[serde(default)]
     playbooks: Vec<Published>,
     #[serde(default)]
@@ -244,6 +249,7 @@ impl State {
             evidence: self.evidence.iter().collect(),
             handed_in: self.evidence.handed_in().collect(),
             quarantine: &self.evidence.quarantine,
+            holds: &self.holds,
             playbooks: self.playbooks.iter().collect(),
             triggers: (!self.triggers.is_nothing()).then(|| self.triggers.writing()),
             event_log: &self.event_log,
@@ -268,6 +274,7 @@ impl State {
             incidents: body.incidents.indexed(),
             allowlist: body.allowlist.indexed(),
             documents: body.documents,
+            holds: body.holds,
             triggers: Triggers::read(body.triggers),
             event_log: body.event_log,
             dedup: body.dedup,

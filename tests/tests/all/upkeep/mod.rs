@@ -3,6 +3,7 @@
 mod certificates;
 mod copies;
 mod load;
+mod retention;
 mod settings;
 mod sites;
 mod upgrade;

@@ -7,6 +7,7 @@ mod guards;
 mod identity;
 mod permission;
 mod policy;
+mod retention;
 mod revocation;
 mod scope;
 
@@ -17,5 +18,6 @@ pub use permission::{ADMIN, Denial, Permission};
 pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, RESPONDER, VIEWER};
 pub use policy::{APPROVERS_DEFAULT, Policy, PolicyChange};
 pub(crate) use policy::{Footprint, ISOLATE, RELEASE, is_containment};
+pub use retention::{Retention, RetentionChange};
 pub use revocation::{Certificate, Certificates, Party, Revocation};
 pub use scope::Scope;

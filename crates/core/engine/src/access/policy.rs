@@ -3,7 +3,7 @@
 use catalogue::{Impact, format_duration};
 use serde::{Deserialize, Serialize};
 
-use super::{APPROVER, Guards, GuardsChange, RESPONDER};
+use super::{APPROVER, Guards, GuardsChange, RESPONDER, Retention, RetentionChange};
 use crate::limits::{APPROVAL_MS_MAX, CRITICAL_LABEL, FLEET_PERCENT_MAX};
 
 /// The default of [`Policy::approvers`], and its maximum.
@@ -37,6 +37,9 @@ pub struct Policy {
     /// The rules for accounts, mailboxes, addresses and connections.
     #[serde(default, skip_serializing_if = "Guards::is_unused")]
     pub guards: Guards,
+    /// How long evidence, the archive and finished runs stay.
+    #[serde(default, skip_serializing_if = "Retention::is_default")]
+    pub retention: Retention,
 }
 
 fn approvers_default() -> u32 {
@@ -62,6 +65,7 @@ impl Default for Policy {
             hosts_per_hour: 100,
             hosts_isolated: 200,
             guards: Guards::default(),
+            retention: Retention::default(),
         }
     }
 }
@@ -172,6 +176,7 @@ impl Policy {
             hosts_per_hour: change.hosts_per_hour.unwrap_or(self.hosts_per_hour),
             hosts_isolated: change.hosts_isolated.unwrap_or(self.hosts_isolated),
             guards: self.guards.with(&change.guards),
+            retention: self.retention.with(change.retention),
         }
     }
 
@@ -190,6 +195,12 @@ impl Policy {
     /// How the next policy differs, in words.
     pub(crate) fn differences(&self, next: &Policy) -> String {
         let pairs = self.settings().into_iter().zip(next.settings());
+        let pairs = pairs.chain(
+            self.retention
+                .settings()
+                .into_iter()
+                .zip(next.retention.settings()),
+        );
         let changed = pairs.filter(|(old, new)| old != new);
         let changed: Vec<String> = changed
             .map(|((name, old), (_, new))| format!("{name} from {old} to {new}"))
@@ -244,6 +255,9 @@ pub struct PolicyChange {
     /// See [`Policy::guards`].
     #[serde(default, skip_serializing_if = "GuardsChange::is_unused")]
     pub guards: GuardsChange,
+    /// See [`Policy::retention`].
+    #[serde(default, skip_serializing_if = "RetentionChange::is_unused")]
+    pub retention: RetentionChange,
 }
 
 impl PolicyChange {

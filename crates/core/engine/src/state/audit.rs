@@ -31,7 +31,7 @@ pub const VERBS: &[&str] = &[
     "cluster.stop", "cluster.time", "constant.set",
     "constant.unset", "document.publish", "document.remove",
     "evidence.custody", "evidence.handed_in", "evidence.quarantine", "evidence.read",
-    "evidence.release", "hook.create", "hook.delete", "hook.rotate",
+    "evidence.release", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",
     "incident.attach", "incident.close", "incident.join", "incident.open", "incident.update", "node.leave",
     "node.put", "node.remove", "playbook.publish", "policy.begin", "policy.override", "policy.set", "refused", "role.grant",
     "role.revoke", "run.break_glass", "run.cancel", "run.end", "run.pause", "run.resume", "run.retry", "run.rollback",

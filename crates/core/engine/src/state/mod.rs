@@ -22,6 +22,7 @@ mod follow;
 pub(crate) mod former_keys;
 mod gates;
 pub(crate) mod groups;
+pub mod holds;
 pub mod hooks;
 mod identities;
 pub mod incidents;
@@ -37,6 +38,7 @@ mod questions;
 mod read;
 mod reports;
 pub mod restore;
+mod retention;
 mod rewind;
 pub mod roles;
 mod rulesets;
@@ -100,6 +102,7 @@ pub struct State {
     pub(crate) runs: runs::Runs,
     pub(crate) approvals: approvals::Approvals,
     pub(crate) evidence: evidence::Evidence,
+    pub(crate) holds: holds::Holds,
     pub(crate) playbooks: playbooks::Playbooks,
     pub(crate) triggers: triggers::Triggers,
     pub(crate) hooks: hooks::Hooks,
@@ -160,6 +163,7 @@ impl State {
             });
         self.cascade(&mut ctx);
         self.pause_for_stop(&mut ctx);
+        self.cover_children(&ctx.out.runs);
         self.note_unarchived(&ctx.out.runs);
         // `Stale` and `Full` accept nothing, and the caller retries under the same id, so do not store these replies.
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));
@@ -293,6 +297,7 @@ impl State {
             Command::Quarantine { sha256, run, change } => {
                 self.change_quarantine(*sha256, *run, *change, ctx)
             }
+            Command::Retention(command) => self.apply_retention(command, ctx),
             Command::Answer(answer) => self.answer(answer, ctx),
             Command::GrantRole { operator, role } => self.grant_role(operator, role, ctx),
             Command::RevokeRole { operator, role } => self.revoke_role(operator, role, ctx),
@@ -428,6 +433,7 @@ impl Command {
             Command::SubmitEvidence(handed_in) => ("evidence.hand_in", handed_in.sha256.to_string()),
             Command::Quarantine { sha256, .. } => ("evidence.quarantine", sha256.to_string()),
             Command::Answer(answer) => ("approval.answer", answer.approval.to_string()),
+            Command::Retention(command) => command.name_and_subject(),
             Command::Access(command) => command.name_and_subject(),
             Command::Hook(command) => (command.verb(), command.name.clone()),
             Command::Incident(command) => command.name_and_subject(),

@@ -126,6 +126,12 @@ fn incidents_and_the_allow_list_hold() {
 }
 
 #[test]
+fn retention_and_legal_holds_follow_the_policy() {
+    let cases = include_str!("../access/retention.txt").replace("FILE_F", &digest("f").to_string());
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn only_closed_incidents_make_room() {
     let fitting = engine::limits::INCIDENTS_BYTES_MAX / 2_000_000;
     check(&format!(

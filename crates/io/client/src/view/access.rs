@@ -37,6 +37,11 @@ crate::view! {
         approvers_needed: Option<u32> = policy.approvers, break_glass: Option<bool>,
         approver_roles: Vec<String>, fleet_percent: Option<u32>, expires_ms: Option<u64>,
         hosts_per_run: Option<u32>, hosts_per_hour: Option<u32>, hosts_isolated: Option<u32>,
+        /// None: for ever.
+        evidence_retention_ms: Option<u64> = policy.evidence_retention_ms.filter(|ms| *ms > 0),
+        /// None: for ever.
+        archive_retention_ms: Option<u64> = policy.archive_retention_ms.filter(|ms| *ms > 0),
+        rollback_window_ms: Option<u64>,
         #[serde(flatten)] guards: Guards = Guards::new(&policy.guards.clone().unwrap_or_default()),
     }
 

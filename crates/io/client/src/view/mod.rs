@@ -18,6 +18,7 @@ mod guards;
 mod hook;
 mod incident;
 mod plan;
+mod retention;
 mod rollback;
 mod run;
 mod source;
@@ -30,8 +31,8 @@ use serde_json::Value;
 
 pub use self::{
     access::*, active::*, agent::*, approval::*, audit::*, cluster::*, connection::*, document::*, event::*,
-    evidence::*, figures::*, guards::*, hook::*, incident::*, plan::*, rollback::*, run::*, source::*,
-    trigger::*,
+    evidence::*, figures::*, guards::*, hook::*, incident::*, plan::*, retention::*, rollback::*, run::*,
+    source::*, trigger::*,
 };
 
 /// Declares structs that implement `Serialize`, each with a function `new` that takes the arguments after its name.

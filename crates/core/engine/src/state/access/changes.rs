@@ -1,5 +1,5 @@
-//! Changes that would weaken the two-person rule, and so need approvers themselves: removing the critical label,
-//! changing the policy, and publishing an integration. Each waits as an approval request without a run.
+//! Changes that need approvers. Some would weaken the two-person rule: removing the critical label, changing the policy,
+//! and publishing an integration. Others destroy history. Each waits as an approval request without a run.
 
 use std::collections::BTreeMap;
 
@@ -8,7 +8,7 @@ use serde_json::json;
 
 use super::{acting_person, check_reason};
 use crate::access::{APPROVERS_DEFAULT, Account, Policy, PolicyChange, VIEWER};
-use crate::command::SetDocument;
+use crate::command::{Kept, SetDocument};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::hash::FieldHasher;
@@ -50,6 +50,8 @@ pub enum Change {
     Review(Option<RunId>),
     /// A person, and the account that is to sign in as that person.
     Link(String, Account),
+    /// A legal hold to end, and why.
+    RemoveHold(Kept, String),
 }
 
 impl ChangeRequest {
@@ -57,7 +59,7 @@ impl ChangeRequest {
     pub fn host(&self) -> Option<&AgentId> {
         match &self.change {
             Change::Labels(host, _) => Some(host),
-            Change::Policy(_) | Change::Document(_) | Change::Review(_) | Change::Link(..) => None,
+            _ => None,
         }
     }
 
@@ -73,7 +75,7 @@ impl ChangeRequest {
     pub fn document_text(&self) -> Option<&str> {
         match &self.change {
             Change::Document(set) => set.text.as_deref(),
-            Change::Labels(..) | Change::Policy(_) | Change::Review(_) | Change::Link(..) => None,
+            _ => None,
         }
     }
 
@@ -85,6 +87,7 @@ impl ChangeRequest {
             Change::Review(Some(run)) => run.to_string(),
             Change::Document(set) => set.name_and_subject().1,
             Change::Link(operator, _) => operator.clone(),
+            Change::RemoveHold(on, _) => on.id(),
         }
     }
 }
@@ -160,6 +163,7 @@ impl State {
             Change::Document(set) => self.store_document(&set, requester, ctx),
             Change::Policy(policy) => self.replace_policy(policy, reason, ctx),
             Change::Link(operator, account) => self.link(&operator, &account, ctx),
+            Change::RemoveHold(on, why) => self.remove_hold(on, &why, requester, ctx),
             Change::Review(_) => {}
         }
     }
@@ -206,6 +210,20 @@ impl State {
         }
         self.approvals.close(id, status, self.now);
         ctx.out.approvals = true;
+    }
+
+    /// As [`State::ask_for_change`]. With roles off everybody may destroy, so the change is made at once.
+    pub(in crate::state) fn ask_for_destruction(
+        &mut self,
+        change: Change,
+        text: String,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        if self.policy().is_some() {
+            return self.ask_for_change(change, text, ctx);
+        }
+        self.make_change(change, &acting_person(ctx)?, &text, ctx);
+        Ok(Reply::Done)
     }
 
     /// Opens an approval request, or returns the open one for the same change by the same admin. Without approvers, it
@@ -310,6 +328,9 @@ impl State {
         if !(APPROVAL_MS_MIN..=APPROVAL_MS_MAX).contains(&policy.expires_ms) {
             return invalid("approvers have at least a minute and at most an hour");
         }
-        Ok(())
+        policy
+            .retention
+            .problem()
+            .map_or(Ok(()), |problem| invalid(&problem))
     }
 }

@@ -232,7 +232,7 @@ impl State {
     }
 }
 
-fn acting_person(ctx: &ApplyContext<'_>) -> Result<String, Refusal> {
+pub(super) fn acting_person(ctx: &ApplyContext<'_>) -> Result<String, Refusal> {
     ctx.actor
         .person()
         .ok_or_else(|| Refusal::Invalid("only people give this command".into()))
@@ -246,7 +246,7 @@ fn check_not_person(ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
     }
 }
 
-fn check_reason(reason: &str) -> Result<(), Refusal> {
+pub(super) fn check_reason(reason: &str) -> Result<(), Refusal> {
     if reason.trim().is_empty() {
         return Err(Refusal::Invalid("this needs a reason, for the audit".into()));
     }

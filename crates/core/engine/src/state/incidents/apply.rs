@@ -8,6 +8,7 @@ use sha2::Digest as _;
 use values::first_bytes;
 
 use super::{Incident, Mirror, TimelineEntry, count_verdict};
+use crate::command::Kept;
 use crate::command::StartRun;
 use crate::command::incidents::{IncidentChange, IncidentCommand, IncidentId, NewIncident, OpenIncident};
 use crate::effect::Reply;
@@ -52,6 +53,7 @@ impl State {
                     .is_none_or(|old| old.revision < archive.revision);
                 if is_newer && self.belongs_to_incident(*run) {
                     self.incidents.archives.insert(*run, *archive);
+                    self.holds.extend(Kept::Run(*run), Kept::File(archive.sha256));
                 }
                 self.note_unarchived(&BTreeSet::from([*run]));
             }
@@ -272,7 +274,9 @@ impl State {
         if let Some((verb, detail)) = prepared.record {
             self.record(ctx, verb, prepared.incident.id.to_string(), &detail);
         }
+        let id = prepared.incident.id;
         self.incidents.put(prepared.incident);
+        self.cover_incident(id);
         self.note_unarchived(&self.ids_with_descendants(&prepared.runs));
     }
 
@@ -330,7 +334,7 @@ impl State {
         }
     }
 
-    pub(super) fn ids_with_descendants(&self, runs: &[RunId]) -> BTreeSet<RunId> {
+    pub(in crate::state) fn ids_with_descendants(&self, runs: &[RunId]) -> BTreeSet<RunId> {
         self.with_descendants(runs).iter().map(|run| run.id).collect()
     }
 

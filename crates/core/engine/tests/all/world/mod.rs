@@ -11,6 +11,7 @@ mod leader;
 mod people;
 mod plan;
 mod reports;
+mod retention;
 mod runs;
 mod show;
 mod signing;
@@ -315,6 +316,7 @@ impl World {
             || self.people(&words)
             || self.access(&words)
             || self.incidents(&words)
+            || self.retention(&words)
             || self.reports(&words)
             || self.itself(&words);
         assert!(known, "no verb {}", words.verb);

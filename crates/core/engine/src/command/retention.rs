@@ -1,0 +1,78 @@
+//! Commands about what the cluster keeps.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::incidents::IncidentId;
+use crate::id::{Digest, RunId};
+
+/// A command about what the cluster keeps.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RetentionCommand {
+    /// A person puts something under legal hold. It need not be in the state, so the coordinator checks that it exists.
+    AddHold {
+        /// What is held.
+        on: Kept,
+        /// The runs and files that belong to it, as the coordinator has found them.
+        covers: Vec<Kept>,
+        /// Why, for the audit.
+        reason: String,
+    },
+    /// A person ends a legal hold, or asks approvers to.
+    RemoveHold {
+        /// What is held.
+        on: Kept,
+        /// Why, for approvers and the audit.
+        reason: String,
+    },
+}
+
+/// Something that the cluster keeps, and that a legal hold can cover.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Kept {
+    /// An incident.
+    Incident(IncidentId),
+    /// A run, with the evidence that it collected.
+    Run(RunId),
+    /// A file of evidence, with all its custody records.
+    File(Digest),
+}
+
+impl Kept {
+    /// `incident`, `run` or `file`.
+    pub fn kind(self) -> &'static str {
+        match self {
+            Kept::Incident(_) => "incident",
+            Kept::Run(_) => "run",
+            Kept::File(_) => "file",
+        }
+    }
+
+    /// The id, as people write it.
+    pub fn id(self) -> String {
+        match self {
+            Kept::Incident(id) => id.to_string(),
+            Kept::Run(id) => id.to_string(),
+            Kept::File(sha256) => sha256.to_string(),
+        }
+    }
+}
+
+impl fmt::Display for Kept {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{} {}", self.kind(), self.id())
+    }
+}
+
+impl RetentionCommand {
+    /// The audit's verb and subject.
+    pub(crate) fn name_and_subject(&self) -> (&'static str, String) {
+        match self {
+            RetentionCommand::AddHold { on, .. } => ("hold.add", on.id()),
+            RetentionCommand::RemoveHold { on, .. } => ("hold.remove", on.id()),
+        }
+    }
+}
