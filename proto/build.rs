@@ -15,6 +15,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "operator",
         "peer",
         "retention",
+        "rotation",
     ]
     .map(|name| format!("cordon/v1/{name}.proto"));
     for file in &files {

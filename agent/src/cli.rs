@@ -201,6 +201,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         endpoints: config.coordinators.clone(),
         endpoints_file: (!config.names_coordinators).then(|| config.coordinators_file()),
         tls,
+        roots_file: Some(config.roots_file()),
         renewal: Some(Renewal::new(identity, Some(config.identity_dir()), seed)),
         policy: config.policy.clone(),
         isolation: config.isolation,

@@ -77,6 +77,11 @@ impl Renewal {
         self.due
     }
 
+    /// Brings the next renewal request forward to `now`.
+    pub(crate) fn make_due(&mut self, now: SystemTime) {
+        self.due = now;
+    }
+
     /// The identity that new sessions show.
     pub fn identity(&self) -> &Identity {
         &self.identity

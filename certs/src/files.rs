@@ -156,6 +156,12 @@ pub(crate) fn move_aside_into_place(path: &Path) -> Result<(), FileError> {
     sync_folder(parent(path))
 }
 
+/// Renames a file or a folder within its folder, durably.
+pub(crate) fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
+    fs::rename(from, to).map_err(|source| FileError::io("rename", from, source))?;
+    sync_folder(parent(to))
+}
+
 fn write_exclusive(path: &Path, bytes: &[u8], mode: u32) -> Result<(), FileError> {
     let mut file = OpenOptions::new()
         .write(true)

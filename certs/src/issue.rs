@@ -87,7 +87,7 @@ impl From<Duration> for Validity {
 pub struct IssuingCa {
     role: Role,
     trust_domain: String,
-    certificate: CertificateDer<'static>,
+    pub(crate) certificate: CertificateDer<'static>,
     issuer: Issuer<'static, KeyPair>,
 }
 
@@ -330,7 +330,7 @@ impl IssuingCa {
     /// # Errors
     /// Never for a CA that was created or loaded here.
     pub fn roots(&self) -> Result<Roots, RootsError> {
-        Roots::from_der(vec![self.certificate.to_vec()])
+        Roots::of([self])
     }
 }
 

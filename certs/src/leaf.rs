@@ -80,6 +80,8 @@ pub struct Leaf {
     pub not_after: SystemTime,
     /// The issuer has marked the holder as an [approver](crate::approver).
     pub is_approver: bool,
+    /// SHA-256 of the DER name of its issuer. Our CAs have the hash of their key in their names.
+    pub(crate) issuer: [u8; 32],
     for_client: bool,
     for_server: bool,
 }
@@ -118,6 +120,7 @@ impl Leaf {
                 .other
                 .iter()
                 .any(|usage| usage.iter().is_some_and(|arcs| arcs.eq(crate::approver::MARK))),
+            issuer: Sha256::digest(certificate.issuer().as_raw()).into(),
             for_client: extended.value.client_auth,
             for_server: extended.value.server_auth,
         })

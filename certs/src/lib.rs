@@ -14,6 +14,7 @@
 //! | `document` | signatures of documents by foreign keys |
 //! | `files` | key files with mode 0600 in folders with mode 0700, replaced in one step |
 //! | `init` | creates a cluster's keys offline, which is the only way to make the first operator |
+//! | `rotation` | the files with which a coordinator changes to new CAs |
 //! | `person` | an operator's key, which stays on that person's machine: its request, and the signer's answer |
 //! | `policy_change` | a change of the cluster's policy, signed by the operators' offline CA |
 //! | `tls` | TLS 1.3, both sides |
@@ -39,6 +40,7 @@ pub mod passphrase;
 pub mod person;
 pub mod policy_change;
 pub mod roots;
+pub mod rotation;
 pub mod spiffe;
 pub mod text;
 pub mod tls;

@@ -8,7 +8,8 @@ use sha2::{Digest, Sha256};
 
 use crate::{
     files::{self, FileError},
-    leaf::parse_x509,
+    issue::IssuingCa,
+    leaf::{Leaf, parse_x509},
 };
 
 /// Most certificates in one set. A rotation needs two.
@@ -18,6 +19,8 @@ pub(crate) const ROOTS_MAX: usize = 16;
 #[derive(Clone)]
 pub struct Roots {
     certificates: Arc<[CertificateDer<'static>]>,
+    /// SHA-256 of each one's DER name.
+    names: Arc<[[u8; 32]]>,
 }
 
 impl Roots {
@@ -38,10 +41,19 @@ impl Roots {
         Roots::from_certificates(der.into_iter().map(CertificateDer::from).collect())
     }
 
+    /// The certificates of these CAs, in this order.
+    ///
+    /// # Errors
+    /// When there is none, or too many.
+    pub fn of<'a>(cas: impl IntoIterator<Item = &'a IssuingCa>) -> Result<Roots, RootsError> {
+        Roots::from_certificates(cas.into_iter().map(|ca| ca.certificate.clone()).collect())
+    }
+
     fn from_certificates(certificates: Vec<CertificateDer<'static>>) -> Result<Roots, RootsError> {
         if !(1..=ROOTS_MAX).contains(&certificates.len()) {
             return Err(RootsError::Count(certificates.len()));
         }
+        let mut names = Vec::new();
         for der in &certificates {
             let certificate = parse_x509(der).map_err(|_| RootsError::Malformed)?;
             let basic = certificate
@@ -50,9 +62,11 @@ impl Roots {
             if !basic.is_some_and(|basic| basic.value.ca) {
                 return Err(RootsError::NotAuthority);
             }
+            names.push(Sha256::digest(certificate.subject().as_raw()).into());
         }
         Ok(Roots {
             certificates: certificates.into(),
+            names: names.into(),
         })
     }
 
@@ -84,6 +98,16 @@ impl Roots {
     /// The SHA-256 of the first certificate's key, for `--ca-sha256`.
     pub fn pin(&self) -> [u8; 32] {
         spki_sha256_of(&self.certificates[0]).unwrap_or_default()
+    }
+
+    /// The SHA-256 of each certificate's key.
+    pub fn pins(&self) -> Vec<[u8; 32]> {
+        self.certificates.iter().filter_map(spki_sha256_of).collect()
+    }
+
+    /// Whether one of them is the issuer of a certificate that was verified without intermediates. It checks no signature.
+    pub fn has_issued(&self, verified: &Leaf) -> bool {
+        self.names.contains(&verified.issuer)
     }
 
     pub(crate) fn store(&self) -> RootCertStore {

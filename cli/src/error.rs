@@ -177,10 +177,11 @@ impl From<certs::init::InitError> for CliError {
     fn from(error: certs::init::InitError) -> CliError {
         use certs::init::InitError;
         let exit_code = match error {
-            InitError::NotEmpty { .. } | InitError::NotAFolder { .. } | InitError::FolderThere { .. } => {
-                exit_codes::REFUSED
-            }
-            InitError::NoSuchMember { .. } => exit_codes::NOT_FOUND,
+            InitError::NotEmpty { .. }
+            | InitError::NotAFolder { .. }
+            | InitError::FolderThere { .. }
+            | InitError::RotationBegun { .. } => exit_codes::REFUSED,
+            InitError::NoSuchMember { .. } | InitError::NoNextCas { .. } => exit_codes::NOT_FOUND,
             _ => exit_codes::INVALID,
         };
         let hint = match error {

@@ -46,7 +46,7 @@ const GROUPS: [Group; 8] = [
     },
     Group {
         title: "Run the cluster",
-        commands: "status doctor agent enroll-token cluster coordinator",
+        commands: "status doctor agent enroll-token cluster coordinator ca",
         examples: &["agent list"],
     },
     Group {

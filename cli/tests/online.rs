@@ -344,6 +344,9 @@ unasked! {
     add_member(AddMemberRequest) -> AddMemberReply;
     remove_member(RemoveMemberRequest) -> RemoveMemberReply;
     transfer_leader(TransferLeaderRequest) -> TransferLeaderReply;
+    get_rotation(GetRotationRequest) -> Rotation;
+    rotate_cas(RotateCasRequest) -> Rotation;
+    sync_roots(SyncRootsRequest) -> SyncRootsReply;
     find_ids(FindIdsRequest) -> FindIdsReply;
     get_agent(GetAgentRequest) -> Agent;
     set_agent_labels(SetAgentLabelsRequest) -> Agent;

@@ -33,6 +33,9 @@ pub enum ApiError {
     /// The coordinator's configuration names no provider.
     #[error("this coordinator has no identity provider")]
     NoProvider,
+    /// The state is at a later stage of a rotation of CAs than this node's files.
+    #[error("this coordinator has not yet followed the rotation of CAs")]
+    BehindRotation,
     /// The identity provider cannot be reached, or refuses.
     #[error("the identity provider failed: {0}")]
     Provider(connect::CallError),
@@ -193,6 +196,11 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             Code::FailedPrecondition,
             "no_provider",
             "add [login] to the configuration of every coordinator: see docs/guides/credentials.md",
+        ),
+        ApiError::BehindRotation => (
+            Code::Unavailable,
+            "behind_rotation",
+            "try again, or ask another node; if it lasts, the log of this one says why",
         ),
         ApiError::Provider(error) => describe_provider(error),
         ApiError::NotLinked(_) => (

@@ -1,20 +1,20 @@
-//! This node's credentials: its certificate, the trusted roots for each role, and the issuing CAs.
+//! This node's credentials: its certificate, and the TLS of its listeners and clients.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, SystemTime};
 
-use aws_lc_rs::hmac;
 use certs::issue::{BACK_DATED, Validity};
 use certs::tls::{ClientTls, DenialHook, ServerTls};
 use certs::{Identity, IssuingCa, Leaf, Role, Roots, SpiffeId};
 use engine::access::{Certificate, Party};
+use engine::command::RotationStage;
 use engine::id::Digest;
 use parking_lot::Mutex;
 
+use crate::authorities::{Authorities, LiveAuthorities};
 use crate::config::Config;
 use crate::expiry::{CertificateDates, CertificateKind, first_to_end};
-use crate::hooks::credentials::Sealer;
 use crate::hooks::tls::ListenerCertificate;
 use crate::raft::RaftHandle;
 
@@ -33,19 +33,8 @@ pub struct Credentials {
     hook_hosts: Vec<String>,
     /// Set once the state is there, before anything is served.
     denies: Arc<OnceLock<DenialHook>>,
-    /// The CA that issues agent certificates at enrolment and renewal.
-    pub agent_issuer: Arc<IssuingCa>,
-    coordinator_issuer: IssuingCa,
-    /// The CA for people who sign in. Only the operators' listener trusts it.
-    pub login_issuer: Arc<IssuingCa>,
-    /// The CA for programs. Only the operators' listener trusts it.
-    pub program_issuer: Arc<IssuingCa>,
-    /// The trusted roots for agent certificates.
-    pub agent_roots: Roots,
-    /// The roots with which agents and operators verify coordinators.
-    pub coordinator_roots: Roots,
-    /// The roots of the operators' offline CA, whose key is on no coordinator.
-    pub offline_roots: Roots,
+    /// The CAs that it issues with and trusts.
+    pub(crate) authorities: LiveAuthorities,
     /// The operators' listener.
     pub operator: ServerTls,
     /// The agents' listener.
@@ -114,9 +103,9 @@ impl Credentials {
     /// Loads and checks everything below the configuration's folder. Loose permissions are refused.
     pub fn load(config: &Config) -> Result<Credentials, CredentialsError> {
         let folder = config.home.join("identity");
-        let identity = Identity::load(&folder).map_err(|error| file(&folder, &error))?;
-        let expected = SpiffeId::new(&config.trust_domain, Role::Coordinator, &config.name)
-            .map_err(|error| CredentialsError::Tls(error.to_string()))?;
+        let identity = Identity::load(&folder).map_err(|error| file_error(&folder, &error))?;
+        let expected =
+            SpiffeId::new(&config.trust_domain, Role::Coordinator, &config.name).map_err(tls_error)?;
         if *identity.spiffe() != expected {
             return Err(CredentialsError::Other {
                 folder,
@@ -124,36 +113,31 @@ impl Credentials {
                 expected: expected.to_string(),
             });
         }
-        let issuers = config.home.join("issuers");
-        let issuer = |role| IssuingCa::load(&issuers, role).map_err(|error| file(&issuers, &error));
-        let coordinator_issuer = issuer(Role::Coordinator)?;
-        // Reissue the certificate if it expired while the node was down.
+        let live = LiveAuthorities::load(&config.home, &config.trust_domain)?;
+        let authorities = live.get();
+        // Reissue the certificate if it expired while the node was down, or a crash interrupted a rotation.
         let date = SystemTime::now();
-        let identity = match identity.not_after() > date {
-            true => identity,
-            false => reissue(&coordinator_issuer, &identity, &folder, date).map_err(|problem| {
-                CredentialsError::Expired {
-                    folder: folder.clone(),
-                    problem,
-                }
-            })?,
-        };
-        let roots = |name: &str| {
-            let path = config.home.join("roots").join(format!("{name}.pem"));
-            Roots::load(&path).map_err(|error| file(&path, &error))
-        };
-        let (coordinator_roots, agent_roots) = (roots("coordinator")?, roots("agent")?);
+        let is_of_old_ca = authorities.stage(authorities.pin()) == Some(RotationStage::Active)
+            && !authorities.is_current(identity.leaf());
+        let identity =
+            match identity.not_after() > date && !is_of_old_ca {
+                true => identity,
+                false => reissue(&authorities.issuers.coordinator, &identity, &folder, date).map_err(
+                    |problem| CredentialsError::Expired {
+                        folder: folder.clone(),
+                        problem,
+                    },
+                )?,
+            };
         let denies = Arc::new(OnceLock::<DenialHook>::new());
         let hook: DenialHook = {
             let denies = denies.clone();
             Arc::new(move |leaf| denies.get().is_none_or(|denies| denies(leaf)))
         };
-        let (login_issuer, login_roots) = derive(&coordinator_issuer, Role::Login)?;
-        let (program_issuer, program_roots) = derive(&coordinator_issuer, Role::Program)?;
         let operators = [
-            (Role::Operator, roots("operator")?),
-            (Role::Login, login_roots),
-            (Role::Program, program_roots),
+            (Role::Operator, authorities.offline_roots.clone()),
+            (Role::Login, authorities.login_roots.clone()),
+            (Role::Program, authorities.program_roots.clone()),
         ];
         let server = |roots: Option<Roots>, role: Option<Role>| {
             ServerTls::with_denial(
@@ -163,23 +147,24 @@ impl Credentials {
                 &config.trust_domain,
                 Some(hook.clone()),
             )
-            .map_err(|error| CredentialsError::Tls(error.to_string()))
+            .map_err(tls_error)
         };
         let mut credentials = Credentials {
             operator: ServerTls::for_roles(&identity, &operators, &config.trust_domain, hook.clone())
-                .map_err(|error| CredentialsError::Tls(error.to_string()))?,
-            agent: server(Some(agent_roots.clone()), Some(Role::Agent))?,
-            peer: server(Some(coordinator_roots.clone()), Some(Role::Coordinator))?,
+                .map_err(tls_error)?,
+            agent: server(Some(authorities.agent_roots.clone()), Some(Role::Agent))?,
+            peer: server(
+                Some(authorities.coordinator_roots.clone()),
+                Some(Role::Coordinator),
+            )?,
             enroll: server(None, None)?,
-            client: ClientTls::new(Some(identity.clone()), &coordinator_roots, &config.trust_domain)
-                .map_err(|error| CredentialsError::Tls(error.to_string()))?,
-            agent_issuer: Arc::new(issuer(Role::Agent)?),
-            coordinator_issuer,
-            login_issuer,
-            program_issuer,
-            agent_roots,
-            offline_roots: roots("operator")?,
-            coordinator_roots,
+            client: ClientTls::new(
+                Some(identity.clone()),
+                &authorities.coordinator_roots,
+                &config.trust_domain,
+            )
+            .map_err(tls_error)?,
+            authorities: live,
             identity,
             folder,
             hosts: own_hosts(config),
@@ -188,7 +173,7 @@ impl Credentials {
             denies,
         };
         let for_operators = credentials
-            .issue_for(&credentials.hosts)
+            .issue_for(&authorities, &credentials.hosts)
             .map_err(CredentialsError::Tls)?;
         credentials.operator.replace_with_hosts(&for_operators);
         credentials.configure_hooks(config)?;
@@ -200,17 +185,6 @@ impl Credentials {
         self.denies.get_or_init(|| hook);
     }
 
-    /// The cipher for the HMAC keys of hooks.
-    pub(crate) fn hook_sealer(&self) -> Sealer {
-        Sealer::new(&self.coordinator_issuer)
-    }
-
-    /// The key by which coordinators compare their settings.
-    pub(crate) fn settings_key(&self) -> hmac::Key {
-        let key = self.coordinator_issuer.derive_key("cordon: the tags of settings");
-        hmac::Key::new(hmac::HMAC_SHA256, &key)
-    }
-
     /// All certificates that this node depends on. The CAs of logins and programs are made anew at each start.
     pub(crate) fn certificate_dates(&self, config: &Config) -> Vec<CertificateDates> {
         use CertificateKind::{Ca, Coordinator, File};
@@ -218,10 +192,15 @@ impl Credentials {
             not_before: self.identity.not_before(),
             not_after: self.identity.not_after(),
         };
+        let authorities = self.authorities.get();
         let all = [
-            (Ca, "coordinator", first_to_end(self.coordinator_roots.der())),
-            (Ca, "agent", first_to_end(self.agent_roots.der())),
-            (Ca, "operator", first_to_end(self.offline_roots.der())),
+            (
+                Ca,
+                "coordinator",
+                first_to_end(authorities.coordinator_roots.der()),
+            ),
+            (Ca, "agent", first_to_end(authorities.agent_roots.der())),
+            (Ca, "operator", first_to_end(authorities.offline_roots.der())),
             (Coordinator, config.name.as_str(), Some(own)),
             (File, "hooks.cert_file", self.hooks.configured_validity()),
         ];
@@ -238,8 +217,11 @@ impl Credentials {
     /// Sets the certificate of the listener for hooks. An error changes nothing.
     pub(crate) fn configure_hooks(&mut self, config: &Config) -> Result<(), CredentialsError> {
         let hosts = config.hook_hosts();
-        self.hooks
-            .offer(&self.issue_for(&hosts).map_err(CredentialsError::Tls)?);
+        self.hooks.offer(
+            &self
+                .issue_for(&self.authorities.get(), &hosts)
+                .map_err(CredentialsError::Tls)?,
+        );
         self.hooks
             .configure(config.hooks.as_ref().and_then(|hooks| hooks.certificate.clone()));
         self.hook_hosts = hosts;
@@ -247,12 +229,17 @@ impl Credentials {
     }
 
     /// Makes a certificate for ordinary TLS clients. It stays in memory, and has the dates of the node's own.
-    fn issue_for(&self, hosts: &[String]) -> Result<Identity, String> {
+    fn issue_for(&self, authorities: &Authorities, hosts: &[String]) -> Result<Identity, String> {
         let validity = Validity {
             not_before: self.identity.not_before(),
             not_after: self.identity.not_after(),
         };
-        issue(&self.coordinator_issuer, self.identity.spiffe(), hosts, validity)
+        issue(
+            &authorities.issuers.coordinator,
+            self.identity.spiffe(),
+            hosts,
+            validity,
+        )
     }
 
     /// Whether this certificate is revoked but the node's name is not, so that a new key restores access.
@@ -268,7 +255,7 @@ impl Credentials {
         // majority confirms the date, renew only an unusable certificate.
         let is_confirmed = raft.status().clock_ahead_ms.is_some();
         if self.has_ended(date) || self.is_revoked(raft) || (is_confirmed && self.should_be_renewed(date)) {
-            self.renew(date)?;
+            self.renew(&self.authorities.get(), date)?;
             tracing::info!("renewed this node's certificate");
         }
         Ok(())
@@ -285,15 +272,52 @@ impl Credentials {
         date < from || date >= from + half
     }
 
-    fn renew(&mut self, date: SystemTime) -> Result<(), String> {
-        let identity = reissue(&self.coordinator_issuer, &self.identity, &self.folder, date)?;
+    /// Enters a stage of the rotation to `ca`. After an error, call it again.
+    pub(crate) fn rotate(
+        &mut self,
+        ca: Digest,
+        stage: RotationStage,
+        date: SystemTime,
+    ) -> Result<(), String> {
+        let authorities = self.authorities.rotate_files(ca, stage)?;
+        if authorities.stage(ca) < Some(stage) {
+            return Err(
+                "the folders of the CAs do not fit each other: remove issuers.old if no rotation is active"
+                    .to_owned(),
+            );
+        }
+        for (listener, role, roots) in [
+            (&self.operator, Role::Login, &authorities.login_roots),
+            (&self.operator, Role::Program, &authorities.program_roots),
+            (&self.agent, Role::Agent, &authorities.agent_roots),
+            (&self.peer, Role::Coordinator, &authorities.coordinator_roots),
+        ] {
+            listener.trust(role, roots).map_err(|error| error.to_string())?;
+        }
+        self.client.trust(&authorities.coordinator_roots);
+        if authorities.pin() != self.authorities.get().pin() {
+            self.renew(&authorities, date)?;
+        }
+        // This comes last, because the node then counts as having followed.
+        self.authorities.set(authorities);
+        Ok(())
+    }
+
+    fn renew(&mut self, authorities: &Authorities, date: SystemTime) -> Result<(), String> {
+        let identity = reissue(
+            &authorities.issuers.coordinator,
+            &self.identity,
+            &self.folder,
+            date,
+        )?;
         for server in [&self.operator, &self.agent, &self.peer, &self.enroll] {
             server.replace(&identity);
         }
         self.client.replace(&identity);
         self.identity = identity;
-        self.operator.replace_with_hosts(&self.issue_for(&self.hosts)?);
-        self.hooks.offer(&self.issue_for(&self.hook_hosts)?);
+        self.operator
+            .replace_with_hosts(&self.issue_for(authorities, &self.hosts)?);
+        self.hooks.offer(&self.issue_for(authorities, &self.hook_hosts)?);
         Ok(())
     }
 }
@@ -308,17 +332,6 @@ pub(crate) async fn keep_renewed(credentials: Arc<Mutex<Credentials>>, raft: Raf
         }
         tokio::time::sleep(RENEWAL_POLL).await;
     }
-}
-
-/// The CA that every coordinator derives for a role, and its roots.
-fn derive(source: &IssuingCa, role: Role) -> Result<(Arc<IssuingCa>, Roots), CredentialsError> {
-    let issuer = source
-        .derive(role)
-        .map_err(|error| CredentialsError::Tls(error.to_string()))?;
-    let roots = issuer
-        .roots()
-        .map_err(|error| CredentialsError::Tls(error.to_string()))?;
-    Ok((Arc::new(issuer), roots))
 }
 
 /// Issues and saves a new key and certificate, replacing the old ones.
@@ -375,7 +388,11 @@ pub(crate) fn for_denylist(leaf: &Leaf) -> Option<Certificate> {
     })
 }
 
-fn file(path: &Path, error: &dyn std::error::Error) -> CredentialsError {
+pub(crate) fn tls_error(error: impl ToString) -> CredentialsError {
+    CredentialsError::Tls(error.to_string())
+}
+
+pub(crate) fn file_error(path: &Path, error: &dyn std::error::Error) -> CredentialsError {
     CredentialsError::File {
         path: path.to_owned(),
         problem: error.to_string(),

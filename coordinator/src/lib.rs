@@ -3,7 +3,7 @@
 //! ```text
 //! api, hub --Envelope--> control --> raft (fsync, majority) --> engine::State --effects--> hub, leader, watchers
 //! ```
-//! - `cli`, `app`, `config`, `identity`: the process. Config -> App -> run; SIGHUP reloads the Config.
+//! - `cli`, `app`, `config`, `identity`, `authorities`: the process. Config -> App -> run; SIGHUP reloads the Config.
 //! - `control`: proposals, reads and watches. `peers`: clients for other nodes. `attempt`, `clock`,
 //!   `protocol`: shared types and limits. `expiry`: when certificates end. `compat`: what older versions need.
 //! - `api`: operators, agents, enrolment, peers; who may call (`api::auth`); conversion at the edge.
@@ -23,6 +23,7 @@ mod actions;
 mod api;
 mod app;
 mod attempt;
+mod authorities;
 pub mod cli;
 mod clock;
 mod compat;

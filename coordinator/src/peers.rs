@@ -144,6 +144,11 @@ impl PeerClients {
         *self.inner.book.lock() = members.map(|member| (member.node, member)).collect();
     }
 
+    /// Makes new connections for all further calls.
+    pub(crate) fn reconnect(&self) {
+        self.inner.channels.lock().clear();
+    }
+
     /// The other members in ring order by id, starting after this node, so that copies spread evenly.
     pub fn others(&self) -> Vec<NodeId> {
         let this = self.inner.node;

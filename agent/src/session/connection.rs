@@ -39,6 +39,11 @@ pub enum Event {
         reply: v1::EnrollReply,
         kept: oneshot::Sender<Result<(), String>>,
     },
+    /// A coordinator has said which roots to trust.
+    Roots {
+        connection: u64,
+        reply: v1::SyncRootsReply,
+    },
     /// The session ended or could not be established.
     Lost { connection: u64, ended: Ended },
     /// A message arrived from the coordinator.

@@ -5,6 +5,7 @@ mod identity;
 mod journal;
 mod members;
 mod messages;
+mod roots;
 
 use std::collections::BTreeMap;
 use std::path::PathBuf;
@@ -61,6 +62,8 @@ pub struct Parts {
     pub endpoints_file: Option<PathBuf>,
     /// The certificate and the trusted roots for connections.
     pub tls: ClientTls,
+    /// Where to store the roots when the cluster rotates its CAs. None: they are kept in memory only.
+    pub roots_file: Option<PathBuf>,
     /// The identity; None when `tls` is kept fresh by someone else.
     pub renewal: Option<Renewal>,
     /// The host's local policy.
@@ -129,6 +132,11 @@ struct Driver {
     last: LastCoordinator,
     addresses: Addresses,
     tls: ClientTls,
+    roots_file: Option<PathBuf>,
+    /// The call that asks for the coordinators' roots.
+    syncing_roots: Option<AbortOnDropHandle<()>>,
+    /// Whether a rotation of CAs waits for a session with the next certificate.
+    reconnects_when_renewed: bool,
     connect_within: Duration,
     renewal: Option<Renewal>,
     /// Whether a coordinator rejected the identity.
@@ -249,6 +257,9 @@ impl Driver {
             last: parts.last,
             addresses: parts.addresses,
             tls,
+            roots_file: parts.roots_file,
+            syncing_roots: None,
+            reconnects_when_renewed: false,
             // Slightly shorter than the state machine's timeout, so that it receives the actual error.
             connect_within: Duration::from_millis(settings.times.connect_ms_max).mul_f32(0.9),
             renewal: parts.renewal,
@@ -409,6 +420,7 @@ impl Driver {
                 // The connection that asked may have been given up meanwhile. The identity is kept all the same.
                 let _given_up = kept.send(self.renewed_without_session(reply));
             }
+            Event::Roots { connection, reply } => self.roots_received(connection, &reply),
             Event::Lost { connection, ended } => {
                 self.is_identity_refused |= ended.is_identity_refused;
                 self.lost(connection, ended);

@@ -51,8 +51,8 @@ pub fn incoming(message: v1::CoordinatorMessage, policy: &Policy) -> Incoming {
             retry_elsewhere: goodbye.retry_elsewhere,
         },
         Some(Body::Renewed(reply)) => return Incoming::Renewed(reply),
-        // The driver stores the mark.
-        Some(Body::Mark(_)) | None => Received::Other,
+        // The driver stores the mark, and asks for the roots.
+        Some(Body::Mark(_) | Body::RootsChanged(_)) | None => Received::Other,
     })
 }
 

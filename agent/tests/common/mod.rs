@@ -269,6 +269,7 @@ pub fn parts(
         seed: 1,
         reloads: None,
         endpoints_file: None,
+        roots_file: None,
     }
 }
 
@@ -306,6 +307,13 @@ impl AgentService for Service {
         Ok(Response::new(
             messages.take_until(self.stop.clone().cancelled_owned()).boxed(),
         ))
+    }
+
+    async fn sync_roots(
+        &self,
+        _: Request<v1::SyncRootsRequest>,
+    ) -> Result<Response<v1::SyncRootsReply>, Status> {
+        Err(Status::unimplemented("this node rotates no CAs"))
     }
 
     type GetNamedEvidenceStream = futures::stream::Empty<Result<v1::NamedEvidenceData, Status>>;

@@ -34,6 +34,12 @@ pub enum InitError {
         "{folder} exists, and keys are never overwritten: move it away if that coordinator is gone, or choose another name"
     )]
     FolderThere { folder: PathBuf },
+    #[error(
+        "{folder} exists, and keys are never overwritten: finish that rotation, or move the folder away if it was never activated"
+    )]
+    RotationBegun { folder: PathBuf },
+    #[error("{folder} is missing: its CAs were adopted already, or `cordon ca create` has not made any")]
+    NoNextCas { folder: PathBuf },
     #[error(transparent)]
     Name(#[from] SpiffeError),
     #[error(transparent)]

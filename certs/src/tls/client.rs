@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use parking_lot::Mutex;
+use parking_lot::{Mutex, RwLock};
 use rustls::{ClientConfig, client::Resumption, version::TLS13};
 
 use super::{
@@ -18,6 +18,7 @@ use crate::{identity::Identity, roots::Roots};
 pub struct ClientTls {
     pub(super) config: Arc<ClientConfig>,
     certificate: Arc<CertificateCell>,
+    trust: Arc<RwLock<Trust>>,
     pub(super) refusal: Arc<Mutex<Option<Refusal>>>,
 }
 
@@ -72,13 +73,13 @@ impl ClientTls {
         trust: Trust,
         clock: Option<Arc<dyn CertificateClock>>,
     ) -> Result<ClientTls, rustls::Error> {
-        let provider = provider();
+        let (provider, trust) = (provider(), Arc::new(RwLock::new(trust)));
         let certificate = CertificateCell::new(identity.map(|identity| identity.certified().clone()));
         let mut config = ClientConfig::builder_with_provider(provider.clone())
             .with_protocol_versions(&[&TLS13])?
             .dangerous()
             .with_custom_certificate_verifier(Arc::new(ServerVerifier {
-                trust,
+                trust: trust.clone(),
                 clock,
                 provider,
             }))
@@ -90,6 +91,7 @@ impl ClientTls {
         Ok(ClientTls {
             config: Arc::new(config),
             certificate,
+            trust,
             refusal: Arc::default(),
         })
     }
@@ -97,6 +99,21 @@ impl ClientTls {
     /// Uses another identity from the next handshake on.
     pub fn replace(&self, identity: &Identity) {
         self.certificate.replace(identity.certified().clone());
+    }
+
+    /// Trusts these CAs from the next handshake on, and no others. A pin stays as it is.
+    pub fn trust(&self, server_roots: &Roots) {
+        if let Trust::Roots { store, pins, .. } = &mut *self.trust.write() {
+            (*store, *pins) = (server_roots.store(), server_roots.pins());
+        }
+    }
+
+    /// The SHA-256 of the key of each CA that it trusts.
+    pub fn trusted_pins(&self) -> Vec<[u8; 32]> {
+        match &*self.trust.read() {
+            Trust::Roots { pins, .. } => pins.clone(),
+            Trust::Pin(pin) => vec![*pin],
+        }
     }
 
     /// Why the server ended the latest connection, if TLS says so. None after a new connection was begun.

@@ -21,6 +21,8 @@ pub type DenialHook = Arc<dyn Fn(&Leaf) -> bool + Send + Sync>;
 pub struct ServerTls {
     pub(super) config: Arc<ServerConfig>,
     certificates: Arc<ServerCertificates>,
+    /// None: clients need no certificate.
+    clients: Option<Arc<ClientVerifier>>,
 }
 
 /// The certificates that a listener shows.
@@ -98,14 +100,22 @@ impl ServerTls {
         denies: Option<DenialHook>,
     ) -> Result<ServerTls, ServerTlsError> {
         let builder = ServerConfig::builder_with_provider(provider()).with_protocol_versions(&[&TLS13])?;
-        let builder = match clients {
-            [] => builder.with_no_client_auth(),
+        let (builder, clients) = match clients {
+            [] => (builder.with_no_client_auth(), None),
             [(role, roots), further @ ..] => {
-                let mut verifier = ClientVerifier::new(roots, *role, trust_domain.to_owned(), denies)?;
+                let verifier = Arc::new(ClientVerifier::new(
+                    roots,
+                    *role,
+                    trust_domain.to_owned(),
+                    denies,
+                )?);
                 for (role, roots) in further {
-                    verifier.add_role(*role, roots)?;
+                    verifier.trust(*role, roots)?;
                 }
-                builder.with_client_cert_verifier(Arc::new(verifier))
+                (
+                    builder.with_client_cert_verifier(verifier.clone()),
+                    Some(verifier),
+                )
             }
         };
         let certificates = Arc::new(ServerCertificates {
@@ -122,7 +132,17 @@ impl ServerTls {
         Ok(ServerTls {
             config: Arc::new(config),
             certificates,
+            clients,
         })
+    }
+
+    /// Accepts a role from these CAs from the next handshake on, and from no others.
+    ///
+    /// # Errors
+    /// When the listener asks for no certificates, or the roots cannot be used.
+    pub fn trust(&self, role: Role, roots: &Roots) -> Result<(), ServerTlsError> {
+        let clients = self.clients.as_ref().ok_or(ServerTlsError::HalfTrust)?;
+        Ok(clients.trust(role, roots)?)
     }
 
     /// Uses another identity from the next handshake on. Open connections keep the old one.

@@ -1,7 +1,8 @@
 //! The verifiers of clients and servers: webpki checks the chain, then our own rules apply to the leaf.
 
-use std::{fmt, sync::Arc, time::SystemTime};
+use std::{collections::BTreeMap, fmt, sync::Arc, time::SystemTime};
 
+use parking_lot::RwLock;
 use rustls::{
     CertificateError, DigitallySignedStruct, DistinguishedName, Error, OtherError, PeerIncompatible,
     RootCertStore, SignatureScheme,
@@ -49,10 +50,9 @@ pub(crate) enum RefusedPeer {
 
 /// Verifies an operator's, an agent's or a peer's certificate on the listener of that role.
 pub(crate) struct ClientVerifier {
-    chain: Arc<dyn ClientCertVerifier>,
     role: Role,
-    /// Further roles of the listener. The CAs of one role never vouch for another.
-    further: Vec<(Role, Arc<dyn ClientCertVerifier>)>,
+    /// The CAs of `role`, and of further roles of the listener. The CAs of one role never vouch for another.
+    chains: RwLock<BTreeMap<Role, Arc<dyn ClientCertVerifier>>>,
     trust_domain: String,
     provider: Arc<CryptoProvider>,
     denies: Option<DenialHook>,
@@ -66,32 +66,36 @@ impl ClientVerifier {
         denies: Option<DenialHook>,
     ) -> Result<ClientVerifier, rustls::server::VerifierBuilderError> {
         Ok(ClientVerifier {
-            chain: chain_verifier(roots)?,
             role,
-            further: Vec::new(),
+            chains: RwLock::new(BTreeMap::from([(role, chain_verifier(roots)?)])),
             trust_domain,
             provider: provider(),
             denies,
         })
     }
 
-    /// Also accepts this role, from these CAs only.
-    pub(super) fn add_role(
-        &mut self,
+    /// Accepts this role from these CAs, and no longer from others.
+    pub(super) fn trust(
+        &self,
         role: Role,
         roots: &Roots,
     ) -> Result<(), rustls::server::VerifierBuilderError> {
-        self.further.push((role, chain_verifier(roots)?));
+        let chain = chain_verifier(roots)?;
+        self.chains.write().insert(role, chain);
         Ok(())
     }
 
     /// The role that a certificate must have, and the CAs for it. The unverified name only chooses among them.
-    fn expected_for(&self, certificate: &CertificateDer<'_>) -> (Role, &dyn ClientCertVerifier) {
-        let claims = |role: Role| Leaf::parse(certificate).is_ok_and(|leaf| leaf.spiffe.role() == role);
-        match self.further.iter().find(|(role, _)| claims(*role)) {
-            Some((role, chain)) => (*role, chain.as_ref()),
-            None => (self.role, self.chain.as_ref()),
-        }
+    fn expected_for(&self, certificate: &CertificateDer<'_>) -> (Role, Arc<dyn ClientCertVerifier>) {
+        let chains = self.chains.read();
+        let claimed = (chains.len() > 1)
+            .then(|| Leaf::parse(certificate).ok())
+            .flatten();
+        let claimed = claimed.map(|leaf| leaf.spiffe.role());
+        let role = claimed
+            .filter(|role| chains.contains_key(role))
+            .unwrap_or(self.role);
+        (role, chains[&role].clone())
     }
 }
 
@@ -115,6 +119,13 @@ impl ClientCertVerifier for ClientVerifier {
     ) -> Result<ClientCertVerified, Error> {
         check_length(intermediates)?;
         let (role, chain) = self.expected_for(end_entity);
+        // The CAs on coordinators issue directly. Through an intermediate, the thief of an old CA could make a
+        // certificate that names the new CA as its issuer, and keep its connection beyond a rotation.
+        let intermediates = if role == Role::Operator {
+            intermediates
+        } else {
+            &[]
+        };
         chain.verify_client_cert(end_entity, intermediates, now)?;
         let leaf = check_leaf(end_entity, Purpose::Client, role, Some(&self.trust_domain))?;
         if self.denies.as_ref().is_some_and(|denies| denies(&leaf)) {
@@ -162,6 +173,7 @@ pub(super) enum Trust {
     /// Servers of this trust domain, with a certificate from these CAs.
     Roots {
         store: RootCertStore,
+        pins: Vec<[u8; 32]>,
         trust_domain: String,
     },
     /// Servers whose chain contains a CA with a key of this SHA-256. The trust domain is not known before the
@@ -173,6 +185,7 @@ impl Trust {
     pub(super) fn of(roots: &Roots, trust_domain: &str) -> Trust {
         Trust::Roots {
             store: roots.store(),
+            pins: roots.pins(),
             trust_domain: trust_domain.to_owned(),
         }
     }
@@ -186,7 +199,7 @@ pub trait CertificateClock: Send + Sync {
 
 /// Verifies a server by its role. Its DNS name or address is not checked.
 pub(super) struct ServerVerifier {
-    pub(super) trust: Trust,
+    pub(super) trust: Arc<RwLock<Trust>>,
     /// None: the machine's clock.
     pub(super) clock: Option<Arc<dyn CertificateClock>>,
     pub(super) provider: Arc<CryptoProvider>,
@@ -215,9 +228,12 @@ impl ServerCertVerifier for ServerVerifier {
                 UnixTime::since_unix_epoch(at.duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default())
             }
         };
+        let trust = self.trust.read();
         let pinned;
-        let (store, trust_domain) = match &self.trust {
-            Trust::Roots { store, trust_domain } => (store, Some(trust_domain.as_str())),
+        let (store, trust_domain) = match &*trust {
+            Trust::Roots {
+                store, trust_domain, ..
+            } => (store, Some(trust_domain.as_str())),
             Trust::Pin(pin) => {
                 pinned = pinned_store(intermediates, pin)?;
                 (&pinned, None)
@@ -264,7 +280,7 @@ impl ServerCertVerifier for ServerVerifier {
 
 impl fmt::Debug for ServerVerifier {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match &self.trust {
+        match &*self.trust.read() {
             Trust::Roots { trust_domain, .. } => write!(f, "ServerVerifier({trust_domain})"),
             Trust::Pin(pin) => write!(f, "ServerVerifier(pinned to {})", hex::encode(pin)),
         }

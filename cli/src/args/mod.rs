@@ -4,6 +4,7 @@ mod active;
 mod agent;
 mod approval;
 mod audit;
+mod ca;
 mod certificate;
 mod cluster;
 mod connection;
@@ -33,7 +34,7 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
-    active::*, agent::*, approval::*, audit::*, certificate::*, cluster::*, connection::*, event::*,
+    active::*, agent::*, approval::*, audit::*, ca::*, certificate::*, cluster::*, connection::*, event::*,
     evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*, integration::*, oneline::*,
     playbook::*, policy::*, report::*, ruleset::*, run::*, source::*, ui::*, up::*, user::*,
 };
@@ -87,6 +88,9 @@ pub enum Command {
     /// Issue or renew a coordinator's certificate, offline, or revoke it.
     #[command(subcommand)]
     Coordinator(Coordinator),
+    /// Replace the CAs of coordinators and agents while the cluster works.
+    #[command(subcommand)]
+    Ca(Ca),
     /// Sign in or get a certificate for your own key, and see who you are.
     #[command(subcommand)]
     Auth(Auth),

@@ -9,6 +9,7 @@ mod approval;
 mod audit;
 mod backtest;
 mod backup;
+mod ca;
 mod cacao;
 mod certificate;
 mod cluster;
@@ -100,6 +101,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Init(args) => offline::init(out, &args),
         Command::Operator(command) => certificate::operator(out, global, command),
         Command::Coordinator(command) => certificate::coordinator(out, global, command),
+        Command::Ca(command) => ca::run(out, global, command),
         Command::Auth(command) => certificate::auth(out, global, command),
         Command::Program(command) => online(global, keys::program, command),
         Command::User(command) => online(global, user::run, command),

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use bytes::Bytes;
+use engine::command::Follower;
 use engine::id::{AgentId, Digest};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
@@ -11,6 +12,8 @@ use proto::v1::agent_service_server::AgentService;
 use tonic::{Request, Response, Status, Streaming};
 
 use super::auth::{self, Share};
+use super::roots;
+use crate::authorities::LiveAuthorities;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
@@ -23,15 +26,17 @@ pub struct Agents {
     hub: Hub,
     evidence: Evidence,
     control: Control,
+    authorities: LiveAuthorities,
 }
 
 impl Agents {
     /// Creates the service.
-    pub fn new(hub: Hub, evidence: Evidence, control: Control) -> Agents {
+    pub fn new(hub: Hub, evidence: Evidence, control: Control, authorities: LiveAuthorities) -> Agents {
         Agents {
             hub,
             evidence,
             control,
+            authorities,
         }
     }
 }
@@ -64,6 +69,16 @@ impl AgentService for Agents {
         let share = request.extensions().get::<Arc<Share>>().cloned();
         let inbound = paced(request.into_inner(), share.ok_or(ApiError::NotAllowed)?);
         Ok(Response::new(self.hub.serve(agent, key, &peer, inbound).boxed()))
+    }
+
+    async fn sync_roots(
+        &self,
+        request: Request<v1::SyncRootsRequest>,
+    ) -> Result<Response<v1::SyncRootsReply>, Status> {
+        let who = Follower::Host(enrolled(&self.control, &request).await?);
+        let leaf = auth::certificate(&request)?;
+        let reply = roots::sync(&self.control, &self.authorities, who, &leaf, request.get_ref());
+        Ok(Response::new(reply.await?))
     }
 
     type GetNamedEvidenceStream = BoxStream<'static, Result<v1::NamedEvidenceData, Status>>;

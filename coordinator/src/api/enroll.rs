@@ -2,12 +2,10 @@
 //! only port without client certificates.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use certs::expired_renewal::{LapsedError, LapsedVerifier};
+use certs::expired_renewal::LapsedError;
 use certs::issue::{BACK_DATED, Validity};
-use certs::{IssuingCa, Roots};
 use engine::command::RenewIdentity;
 use engine::id::{Digest, InvalidId};
 use engine::{Actor, Command, Envelope, Reply};
@@ -18,10 +16,10 @@ use tonic::{Request, Response, Status};
 
 use super::auth::{self, Caller};
 use super::refusal_limit::Refusals;
+use crate::authorities::LiveAuthorities;
 use crate::control::Control;
 use crate::error::ApiError;
 use crate::hub::wire;
-use crate::identity::{Credentials, CredentialsError};
 
 /// A host name is at most this long.
 const HOSTNAME_BYTES_MAX: usize = 253;
@@ -31,10 +29,7 @@ const TOKEN_BYTES_MAX: usize = 256;
 /// The enrolment service.
 pub struct Enroll {
     control: Control,
-    issuer: Arc<IssuingCa>,
-    /// The roots that enrolled agents will trust.
-    coordinator_roots: Roots,
-    lapsed: LapsedVerifier,
+    authorities: LiveAuthorities,
     /// How long after expiry a certificate can still be renewed.
     grace: Duration,
     refusals: Refusals,
@@ -42,29 +37,13 @@ pub struct Enroll {
 
 impl Enroll {
     /// Creates the service. `grace` is how long after expiry a certificate can still be renewed.
-    ///
-    /// # Errors
-    /// When the agents' roots cannot be used.
-    pub fn new(
-        control: Control,
-        credentials: &Credentials,
-        grace: Duration,
-    ) -> Result<Enroll, CredentialsError> {
-        let issuer = credentials.agent_issuer.clone();
-        let lapsed = LapsedVerifier::new(
-            &credentials.agent_roots,
-            certs::Role::Agent,
-            issuer.trust_domain(),
-        )
-        .map_err(|error| CredentialsError::Tls(error.to_string()))?;
-        Ok(Enroll {
+    pub fn new(control: Control, authorities: LiveAuthorities, grace: Duration) -> Enroll {
+        Enroll {
             control,
-            issuer,
-            coordinator_roots: credentials.coordinator_roots.clone(),
-            lapsed,
+            authorities,
             grace,
             refusals: Refusals::default(),
-        })
+        }
     }
 
     async fn enroll(&self, asked: v1::EnrollRequest) -> Result<v1::EnrollReply, ApiError> {
@@ -111,7 +90,7 @@ impl Enroll {
         let next = certs::key_sha256_of_csr(&asked.csr_der)
             .map_err(|error| invalid("csr_der", error.to_string()))?;
         let certificate = asked.chain_der.first().map_or(&[][..], AsRef::as_ref);
-        let proved = self.lapsed.verify(
+        let proved = self.authorities.get().lapsed_agents.verify(
             certificate,
             &asked.csr_der,
             &asked.signature,
@@ -165,12 +144,13 @@ impl Enroll {
                 )));
             }
         };
-        let trust_domain = self.issuer.trust_domain().to_owned();
+        let authorities = self.authorities.get();
+        let issuer = &authorities.issuers.agent;
+        let trust_domain = issuer.trust_domain().to_owned();
         let name = certs::SpiffeId::new(&trust_domain, certs::Role::Agent, agent.as_str())
             .map_err(|error| ApiError::Issue(error.to_string()))?;
         let date = self.control.raft().date();
-        let chain = self
-            .issuer
+        let chain = issuer
             .issue_from_csr(
                 csr_der,
                 &name,
@@ -187,7 +167,7 @@ impl Enroll {
             agent_id: agent.to_string(),
             trust_domain,
             chain_der: chain.into_iter().map(Into::into).collect(),
-            coordinator_roots_der: self
+            coordinator_roots_der: authorities
                 .coordinator_roots
                 .der()
                 .map(|der| der.to_vec().into())

@@ -13,6 +13,7 @@ pub mod operator;
 pub mod peers;
 mod plan;
 pub mod refusal_limit;
+mod roots;
 pub(crate) mod sizes;
 pub(crate) mod sources;
 pub mod standard;

@@ -1,7 +1,7 @@
 //! Assembles a running node from its configuration.
 //!
 //! `listeners` binds the ports, `node` builds the parts, `servers` joins the two, and `reload` applies a changed
-//! configuration.
+//! configuration. `members` and `rotation` follow the replicated state.
 
 mod error;
 mod listeners;
@@ -9,6 +9,7 @@ mod members;
 mod node;
 pub(crate) mod offline_backup;
 mod reload;
+mod rotation;
 mod servers;
 
 use std::net::SocketAddr;

@@ -15,6 +15,7 @@ use crate::control::Control;
 use crate::evidence::Evidence;
 use crate::evidence::store::Store;
 use crate::hooks::Hooks;
+use crate::hooks::credentials::Sealer;
 use crate::hub::Hub;
 use crate::hub::presence::{self, Presence};
 use crate::hub::reports::{self, Reports};
@@ -46,13 +47,17 @@ impl Node {
     pub async fn start(config: &Arc<Config>, tasks: &mut Tasks) -> Result<(Node, RaftService), StartError> {
         let (reloads, live) = watch::channel(config.clone());
         let credentials = Credentials::load(config)?;
-        let (control, replication) = start_replication(config, &credentials, tasks).await?;
+        let (control, directory, replication) = start_replication(config, &credentials, tasks).await?;
         let authorizer = start_authorizer(&control, &credentials, tasks);
         let evidence = start_evidence(config, &control, tasks)?;
         let (hooks, sources) = start_intake(&live, &control, &credentials, tasks);
         let actions = start_leader(&live, &control, &evidence, tasks);
         let hub = start_hub(config, &control, &credentials, tasks);
         let credentials = start_renewal(credentials, &control, tasks);
+        tasks.spawn(
+            "the rotation of CAs",
+            super::rotation::follow(credentials.clone(), control.clone(), directory),
+        );
         let health = Health::new(actions.clone(), credentials.clone());
         tasks.spawn("the comparison of settings", health.clone().keep_comparing());
         let node = Node {
@@ -75,7 +80,7 @@ async fn start_replication(
     config: &Config,
     credentials: &Credentials,
     tasks: &mut Tasks,
-) -> Result<(Control, RaftService), StartError> {
+) -> Result<(Control, PeerDirectory, RaftService), StartError> {
     let tls = &credentials.client;
     let directory = PeerDirectory::new(tls.clone(), raft_members(&config.members));
     let raft_config = raft_config(config);
@@ -86,8 +91,11 @@ async fn start_replication(
     first_start.spend().map_err(StartError::data)?;
     let peers = PeerClients::new(config.node, config.cluster, tls.clone(), &config.members);
     let control = Control::new(config.node, raft, peers);
-    tasks.spawn("the address book", sync_address_book(control.clone(), directory));
-    Ok((control, service))
+    tasks.spawn(
+        "the address book",
+        sync_address_book(control.clone(), directory.clone()),
+    );
+    Ok((control, directory, service))
 }
 
 fn raft_config(config: &Config) -> RaftConfig {
@@ -108,7 +116,7 @@ fn raft_config(config: &Config) -> RaftConfig {
 }
 
 fn start_authorizer(control: &Control, credentials: &Credentials, tasks: &mut Tasks) -> Authorizer {
-    let authorizer = Authorizer::new(control.clone());
+    let authorizer = Authorizer::new(control.clone(), credentials.authorities.clone());
     credentials.deny_by(authorizer.denial_hook());
     tasks.spawn("authorisation", authorizer.clone().run());
     authorizer
@@ -136,7 +144,7 @@ fn start_intake(
     let hooks = Hooks::new(
         control.clone(),
         intake.clone(),
-        credentials.hook_sealer(),
+        Sealer(credentials.authorities.clone()),
         config.clone(),
     );
     tasks.spawn(
@@ -178,8 +186,15 @@ fn start_hub(config: &Config, control: &Control, credentials: &Credentials, task
     tasks.spawn("presence", presence::run(queue, control.clone()));
     let (reports, queue) = Reports::new();
     tasks.spawn("reports", reports::run(queue, control.clone()));
-    let (issuer, name) = (credentials.agent_issuer.clone(), config.name.clone());
-    let hub = Hub::new(control.clone(), presence, reports, issuer, name, config.agents);
+    let (authorities, name) = (credentials.authorities.clone(), config.name.clone());
+    let hub = Hub::new(
+        control.clone(),
+        presence,
+        reports,
+        authorities,
+        name,
+        config.agents,
+    );
     tasks.spawn("the hub", hub.clone().run());
     hub
 }

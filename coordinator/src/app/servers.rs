@@ -18,7 +18,7 @@ use tonic::service::Routes;
 use super::node::Node;
 use super::{Listeners, StartError, Tasks};
 use crate::api::agents::Agents;
-use crate::api::credentials::{Certifier, Issuer};
+use crate::api::credentials::Certifier;
 use crate::api::enroll::Enroll;
 use crate::api::limits::{self, Party};
 use crate::api::operator::{NodeMetadata, Operators};
@@ -40,8 +40,8 @@ pub(super) fn start(
 ) -> Result<CancellationToken, StartError> {
     let tls = node.credentials.lock();
     let operator = operator_routes(node, config, &tls, tasks)?;
-    let (agent, peer) = (agent_routes(node), peer_routes(node, config, replication));
-    let enroll = enroll_routes(node, config, &tls)?;
+    let (agent, peer) = (agent_routes(node, &tls), peer_routes(node, config, replication));
+    let enroll = enroll_routes(node, config, &tls);
     let closing = CancellationToken::new();
     for (party, routes, listener, tls) in [
         (Party::Operator, operator, listeners.operator, &tls.operator),
@@ -73,23 +73,11 @@ fn operator_routes(
     let (standard, health) =
         crate::api::standard::services(node.control.raft().clone()).map_err(StartError::internal)?;
     tasks.spawn("the health service", health);
-    let mut operator_roots_pem = credentials.offline_roots.to_pem();
-    for issuer in [&credentials.login_issuer, &credentials.program_issuer] {
-        operator_roots_pem += &issuer.roots().map_err(StartError::internal)?.to_pem();
-    }
     let about = NodeMetadata {
         cluster: config.cluster,
         trust_domain: config.trust_domain.clone(),
         node_name: config.name.clone(),
-        ca_sha256: credentials.coordinator_roots.pin(),
-        offline_roots: credentials.offline_roots.clone(),
-        host_roots_pem: credentials.agent_roots.to_pem(),
-        operator_roots_pem,
-        backup_key: backup::SealKey::load(&config.home.join("issuers")).map_err(StartError::internal)?,
-        programs: Issuer {
-            ca: credentials.program_issuer.clone(),
-            coordinator_roots: credentials.coordinator_roots.clone(),
-        },
+        authorities: credentials.authorities.clone(),
     };
     let operators = Operators::new(
         node.control.clone(),
@@ -105,8 +93,13 @@ fn operator_routes(
     Ok(standard.add_service(NamedLimit(operators)))
 }
 
-fn agent_routes(node: &Node) -> Routes {
-    let agents = Agents::new(node.hub.clone(), node.evidence.clone(), node.control.clone());
+fn agent_routes(node: &Node, credentials: &Credentials) -> Routes {
+    let agents = Agents::new(
+        node.hub.clone(),
+        node.evidence.clone(),
+        node.control.clone(),
+        credentials.authorities.clone(),
+    );
     let agents = AgentServiceServer::new(agents).max_decoding_message_size(protocol::CHUNK_MESSAGE_BYTES_MAX);
     let sources = SourceServiceServer::new(HostSources {
         control: node.control.clone(),
@@ -132,18 +125,16 @@ fn peer_routes(node: &Node, config: &Config, replication: RaftService) -> Routes
     Routes::new(peers).add_service(events).add_service(replication)
 }
 
-fn enroll_routes(node: &Node, config: &Config, credentials: &Credentials) -> Result<Routes, StartError> {
+fn enroll_routes(node: &Node, config: &Config, credentials: &Credentials) -> Routes {
+    let authorities = &credentials.authorities;
     let grace = Duration::from_secs(config.agents.renewal_grace_days * 86_400);
-    let enroll = EnrollServiceServer::new(Enroll::new(node.control.clone(), credentials, grace)?);
+    let enroll = EnrollServiceServer::new(Enroll::new(node.control.clone(), authorities.clone(), grace));
     let certifier = Certifier::new(
         node.control.clone(),
         node.authorizer.clone(),
         node.config.subscribe(),
-        credentials,
-    )?;
+        authorities.clone(),
+    );
     let certifier = CredentialServiceServer::new(certifier).max_decoding_message_size(64 << 10);
-    Ok(
-        Routes::new(NamedLimit(enroll.max_decoding_message_size(64 << 10)))
-            .add_service(NamedLimit(certifier)),
-    )
+    Routes::new(NamedLimit(enroll.max_decoding_message_size(64 << 10))).add_service(NamedLimit(certifier))
 }

@@ -3,6 +3,7 @@
 //! A command is retried until a deadline. Retrying after an unknown outcome is safe: either the command is idempotent,
 //! or it has a request id and the state returns the first reply.
 
+use engine::command::RotationCommand;
 use engine::id::RequestId;
 use engine::{Command, Envelope, Reply};
 
@@ -104,6 +105,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::NotFired { .. }
         | Command::RaiseLevel { .. }
         | Command::Tick => true,
+        Command::Rotation(command) => matches!(**command, RotationCommand::Reached { .. }),
         Command::Incident(command) => !command.is_by_person(),
         // A repeat of these would be refused, or answered otherwise, though the first was carried out.
         Command::SetTimeBack(_)

@@ -15,6 +15,7 @@ use rustls::server::{ParsedCertificate, WebPkiClientVerifier};
 use sha2::{Digest as _, Sha256};
 
 use super::{Hook, signature, tls};
+use crate::authorities::LiveAuthorities;
 
 /// The length of a token or an HMAC key.
 const HOOK_SECRET_BYTES: RangeInclusive<usize> = 16..=1_024;
@@ -25,17 +26,9 @@ const HOOK_PEM_BYTES_MAX: usize = 64 << 10;
 ///
 /// The nonce is fixed, so that a repeated request gives the same command. GCM-SIV then reveals only whether one hook
 /// got the same secret twice.
-pub(crate) struct Sealer(LessSafeKey);
+pub(crate) struct Sealer(pub LiveAuthorities);
 
 impl Sealer {
-    pub(crate) fn new(coordinator_ca: &certs::IssuingCa) -> Sealer {
-        let key = UnboundKey::new(
-            &AES_256_GCM_SIV,
-            &coordinator_ca.derive_key("cordon hook secrets"),
-        );
-        Sealer(LessSafeKey::new(key.expect("a derived key has 256 bits")))
-    }
-
     /// The stored form of a token or, for a hook with signatures, of a key.
     pub(crate) fn credential(
         &self,
@@ -58,7 +51,7 @@ impl Sealer {
         }
         if is_hmac_key {
             let mut sealed = secret.as_bytes().to_vec();
-            self.0
+            key_of(&self.0.get().issuers.coordinator)
                 .seal_in_place_append_tag(nonce(), Aad::from(hook), &mut sealed)
                 .map_err(|_| "it cannot be encrypted")?;
             return Ok(HookCredential::SealedKey(sealed));
@@ -69,14 +62,30 @@ impl Sealer {
         }
     }
 
-    fn open(&self, hook: &str, sealed: &[u8]) -> Option<Vec<u8>> {
-        Some(
-            self.0
-                .open_in_place(nonce(), Aad::from(hook), &mut sealed.to_vec())
-                .ok()?
-                .to_vec(),
-        )
+    /// Whether a key is sealed under the CA that issues, and so outlives a rotation.
+    pub(crate) fn is_current(&self, hook: &str, sealed: &[u8]) -> bool {
+        open_with(&self.0.get().issuers.coordinator, hook, sealed).is_some()
     }
+
+    fn open(&self, hook: &str, sealed: &[u8]) -> Option<Vec<u8>> {
+        let authorities = self.0.get();
+        let mut cas = authorities.coordinator_cas();
+        cas.find_map(|ca| open_with(ca, hook, sealed))
+    }
+}
+
+fn key_of(coordinator_ca: &certs::IssuingCa) -> LessSafeKey {
+    let key = UnboundKey::new(
+        &AES_256_GCM_SIV,
+        &coordinator_ca.derive_key("cordon hook secrets"),
+    );
+    LessSafeKey::new(key.expect("a derived key has 256 bits"))
+}
+
+fn open_with(coordinator_ca: &certs::IssuingCa, hook: &str, sealed: &[u8]) -> Option<Vec<u8>> {
+    let mut bytes = sealed.to_vec();
+    let opened = key_of(coordinator_ca).open_in_place(nonce(), Aad::from(hook), &mut bytes);
+    opened.ok().map(|key| key.to_vec())
 }
 
 fn nonce() -> Nonce {

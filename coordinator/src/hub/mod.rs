@@ -18,7 +18,6 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use certs::IssuingCa;
 use engine::command::SessionClosed;
 use engine::id::AgentId;
 use engine::leader::Now;
@@ -32,6 +31,7 @@ use self::core::batches::Batch;
 use self::core::sessions::Sessions;
 use self::core::updates::{Close, Update};
 use self::core::upkeep::Upkeep;
+use crate::authorities::LiveAuthorities;
 use crate::clock;
 use crate::config;
 use crate::control::Control;
@@ -52,7 +52,7 @@ struct Inner {
     control: Control,
     presence: Presence,
     reports: Reports,
-    issuer: Arc<IssuingCa>,
+    authorities: LiveAuthorities,
     node_name: String,
     settings: config::Agents,
     began: Instant,
@@ -104,7 +104,7 @@ impl Hub {
         control: Control,
         presence: Presence,
         reports: Reports,
-        issuer: Arc<IssuingCa>,
+        authorities: LiveAuthorities,
         node_name: String,
         settings: config::Agents,
     ) -> Hub {
@@ -115,7 +115,7 @@ impl Hub {
                 control,
                 presence,
                 reports,
-                issuer,
+                authorities,
                 node_name,
                 settings,
                 began: Instant::now(),

@@ -30,14 +30,12 @@ impl Hub {
             Ok(_) => {}
             Err(error) => return Err(error.to_string()),
         }
-        let name = certs::SpiffeId::new(
-            self.inner.issuer.trust_domain(),
-            certs::Role::Agent,
-            agent.as_str(),
-        )
-        .map_err(|error| error.to_string())?;
+        let authorities = self.inner.authorities.get();
+        let issuer = &authorities.issuers.agent;
+        let name = certs::SpiffeId::new(issuer.trust_domain(), certs::Role::Agent, agent.as_str())
+            .map_err(|error| error.to_string())?;
         let date = self.inner.control.raft().date();
-        let issued = self.inner.issuer.issue_from_csr(
+        let issued = issuer.issue_from_csr(
             csr_der,
             &name,
             Validity::lasting_from(date, certs::AGENT_VALIDITY),

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
 use bytes::Bytes;
@@ -45,6 +46,8 @@ pub struct PeerDirectory {
     /// Peers that contacted this node but are not listed, because they joined while it was down. Their messages bring
     /// the list up to date, so they are accepted and answered. Their certificates identify them.
     heard: Arc<RwLock<BTreeMap<u64, Member>>>,
+    /// Counts the calls of [`PeerDirectory::reconnect`].
+    generation: Arc<AtomicU64>,
 }
 
 #[derive(Clone)]
@@ -60,6 +63,7 @@ impl PeerDirectory {
             tls,
             members: Arc::default(),
             heard: Arc::default(),
+            generation: Arc::default(),
         };
         directory.set(members);
         directory
@@ -72,6 +76,15 @@ impl PeerDirectory {
             .map(|(id, name, endpoint)| (id, Member { name, endpoint }));
         *self.members.write() = members.collect();
         self.heard.write().clear();
+    }
+
+    /// Ends all streams to peers, so that new handshakes verify them again.
+    pub(crate) fn reconnect(&self) {
+        self.generation.fetch_add(1, Ordering::AcqRel);
+    }
+
+    fn generation(&self) -> u64 {
+        self.generation.load(Ordering::Acquire)
     }
 
     /// Records a coordinator that claims an id that is not listed yet. Returns false if the id is already listed or the
@@ -232,11 +245,15 @@ impl Peer {
         let mut backoff = BACKOFF_MIN;
         let mut reported = false;
         loop {
+            let generation = self.directory.generation();
             let error = match self.directory.connect(self.to).await {
                 Ok(client) => {
                     tracing::debug!(peer = self.to, "connected");
                     let connected = Instant::now();
-                    let error = self.stream(client, Arc::clone(&batches)).await;
+                    let error = self.stream(client, generation, Arc::clone(&batches)).await;
+                    if generation != self.directory.generation() {
+                        continue;
+                    }
                     // Reset the backoff only if the stream lasted. An immediate rejection counts as a failed
                     // connection.
                     if connected.elapsed() >= BACKOFF_MAX {
@@ -263,6 +280,7 @@ impl Peer {
     async fn stream(
         &self,
         client: RaftServiceClient<Channel>,
+        generation: u64,
         batches: Arc<Mutex<mpsc::Receiver<Batch>>>,
     ) -> String {
         let (cluster_id, from, to) = (self.config.cluster_id.to_string(), self.config.node_id, self.to);
@@ -270,7 +288,7 @@ impl Peer {
         let was_listed = directory.is_listed(to);
         let frames = futures::stream::unfold(batches, move |batches| {
             // A member that is revoked leaves the list, and must get no more of the log over its open stream.
-            let is_dropped = was_listed && !directory.is_listed(to);
+            let is_dropped = (was_listed && !directory.is_listed(to)) || generation != directory.generation();
             let cluster_id = cluster_id.clone();
             let from_endpoint = directory.endpoint_of(from).unwrap_or_default();
             async move {

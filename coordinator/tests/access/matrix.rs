@@ -28,7 +28,9 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ("AgentService", "Session" | "EvidenceOffset" | "PutEvidence" | "GetNamedEvidence") => {
             return ("agent", "agent-itself");
         }
-        ("SourceService", "WatchSources" | "SendLines") => return ("agent", "agent-itself other-agent"),
+        ("SourceService", "WatchSources" | "SendLines") | ("AgentService", "SyncRoots") => {
+            return ("agent", "agent-itself other-agent");
+        }
         ("EventStoreService", "FetchBlocks") => return ("peer", "coordinator"),
         ("RaftService", "Messages" | "Snapshot")
         | (
@@ -37,7 +39,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ) => {
             return ("peer", "coordinator");
         }
-        ("Health" | "ServerReflection", _) | (_, "Status" | "WhoAmI") => {
+        ("Health" | "ServerReflection", _) | (_, "Status" | "WhoAmI" | "SyncRoots") => {
             "no-role viewer responder scoped approver admin"
         }
         (
@@ -59,7 +61,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             | "SearchEvents",
         ) => "responder scoped",
         (_, "PublishPlaybook" | "BacktestPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
-        (_, "CreateHook" | "RotateHook" | "DeleteHook") => "admin",
+        (_, "CreateHook" | "RotateHook" | "DeleteHook" | "GetRotation" | "RotateCas") => "admin",
         (_, "ListHooks" | "FindIds") => "viewer responder scoped approver admin",
         (_, "AddHold" | "RemoveHold") => "admin",
         (_, "ListHolds") => "viewer responder scoped approver admin",

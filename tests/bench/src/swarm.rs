@@ -193,6 +193,7 @@ impl Swarm {
                 status: agent::status::HostStatus::default(),
                 reloads: None,
                 endpoints_file: None,
+                roots_file: None,
                 seed: number as u64,
             };
             self.running.spawn(driver::run(parts, self.stop.clone()));

@@ -11,7 +11,7 @@ use tonic::transport::Channel;
 
 /// What became of a call.
 #[derive(Debug, PartialEq, Eq)]
-enum Seen {
+pub enum Seen {
     /// The server spoke to us: with an answer, or with a refusal of its own above TLS.
     Answered,
     /// The connection was refused.
@@ -19,7 +19,7 @@ enum Seen {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum Port {
+pub enum Port {
     Operator,
     Agent,
     Peer,
@@ -118,7 +118,7 @@ fn issue(folder: &Path, role: Role, domain: &str, id: &str, validity: Validity) 
     issue_by(&IssuingCa::load(folder, role)?, role, domain, id, validity)
 }
 
-fn issue_by(
+pub fn issue_by(
     ca: &IssuingCa,
     role: Role,
     domain: &str,
@@ -130,7 +130,7 @@ fn issue_by(
     Ok(Identity::new(key, ca.issue_from_csr(&request, &name, validity)?)?)
 }
 
-async fn call(node: &Node, port: Port, identity: Option<Identity>, roots: &Roots, domain: &str) -> Seen {
+pub async fn call(node: &Node, port: Port, identity: Option<Identity>, roots: &Roots, domain: &str) -> Seen {
     let member = &node.member;
     let endpoint = member.endpoint(match port {
         Port::Operator => member.operator_port,
@@ -149,7 +149,7 @@ async fn call(node: &Node, port: Port, identity: Option<Identity>, roots: &Roots
     }
 }
 
-async fn ask(port: Port, channel: Channel) -> Result<(), tonic::Status> {
+pub async fn ask(port: Port, channel: Channel) -> Result<(), tonic::Status> {
     match port {
         Port::Operator => {
             let mut client = v1::operator_service_client::OperatorServiceClient::new(channel);

@@ -12,6 +12,7 @@ impl Driver {
             Ok(identity) => {
                 self.tls.replace(&identity);
                 tracing::info!("the certificate is renewed");
+                self.reconnect_after_renewal();
             }
             Err(error) => tracing::error!(%error, "cannot renew the certificate"),
         }

@@ -68,6 +68,7 @@ impl Driver {
         if let Some(connection) = self.connection.take() {
             connection.task.abort();
         }
+        self.syncing_roots = None;
         self.current.set(None);
         self.recorded.set(None);
     }
@@ -88,6 +89,7 @@ impl Driver {
                 self.cluster.machine.marked(mark.mark.clone());
                 self.recorded.set(self.current.peek());
             }
+            Some(CoordinatorBody::RootsChanged(_)) => self.sync_roots(),
             _ => {}
         }
     }

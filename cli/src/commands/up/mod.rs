@@ -122,9 +122,7 @@ fn folder(args: &UpFolder) -> Result<PathBuf> {
 
 /// The identity for another cluster must never be overwritten.
 fn refuse_other_cluster(location: &IdentityLocation, dir: &Path) -> Result<()> {
-    let pin = |path: &Path| Roots::load(path).ok().map(|roots| roots.pin());
-    let own = pin(&dir.join("ca/coordinator.crt"));
-    if location.endpoints.is_empty() || (own.is_some() && own == pin(&location.roots)) {
+    if location.endpoints.is_empty() || trusts_cluster(location, dir) {
         return Ok(());
     }
     let what = format!(
@@ -134,6 +132,13 @@ fn refuse_other_cluster(location: &IdentityLocation, dir: &Path) -> Result<()> {
     );
     Err(CliError::new(exit_codes::REFUSED, what)
         .with_hint("name that cluster's folder, or add a context for this one: `cordon up --context lab`"))
+}
+
+/// During a rotation the context trusts two CAs, and after it only one that the folder may not have adopted yet.
+fn trusts_cluster(location: &IdentityLocation, dir: &Path) -> bool {
+    let cas = ["ca", certs::rotation::NEXT].map(|name| Roots::load(&dir.join(name).join("coordinator.crt")));
+    Roots::load(&location.roots)
+        .is_ok_and(|trusted| cas.iter().flatten().any(|ca| trusted.contains_key(&ca.pin())))
 }
 
 fn create(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
@@ -195,7 +200,9 @@ fn set_up_operator(dir: &Path, cluster: &Cluster, name: &str, location: &mut Ide
     if let Some(folder) = location.roots.parent() {
         std::fs::create_dir_all(folder).map_err(|error| CliError::file("make", folder, &error))?;
     }
-    roots.save(&location.roots).map_err(invalid)?;
+    if !trusts_cluster(location, dir) {
+        roots.save(&location.roots).map_err(invalid)?;
+    }
     let endpoints: Vec<String> = cluster
         .members
         .iter()

@@ -27,6 +27,7 @@ use engine::command::AccessCommand;
 use engine::id::Digest;
 use engine::{Actor, Command, Envelope, State};
 
+use crate::authorities::LiveAuthorities;
 use crate::control::Control;
 use crate::error::ApiError;
 use crate::identity::for_denylist;
@@ -43,6 +44,7 @@ const CLUSTER_STATUS: &str = "ClusterStatus";
 #[derive(Clone)]
 pub(crate) struct Authorizer {
     control: Control,
+    authorities: LiveAuthorities,
     connections: Arc<connections::Connections>,
     refusals: Arc<refusals::Refusals>,
     shares: Arc<shares::Shares>,
@@ -50,9 +52,10 @@ pub(crate) struct Authorizer {
 
 impl Authorizer {
     /// Creates an authorizer that reads this node's state.
-    pub fn new(control: Control) -> Authorizer {
+    pub fn new(control: Control, authorities: LiveAuthorities) -> Authorizer {
         Authorizer {
             control,
+            authorities,
             connections: Arc::default(),
             refusals: Arc::default(),
             shares: Arc::default(),
@@ -166,7 +169,8 @@ impl Authorizer {
 
     /// A connection outlives its handshake, so the certificate is checked again.
     fn check_certificate(&self, leaf: &Leaf) -> Result<(), ApiError> {
-        if leaf.not_after <= self.control.raft().date() {
+        // The retirement of a CA ends all its certificates.
+        if leaf.not_after <= self.control.raft().date() || !self.authorities.get().trusts(leaf) {
             return Err(ApiError::CertificateExpired);
         }
         if !self.control.local(|state| is_key_accepted(state, leaf)) {

@@ -27,6 +27,9 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/RemoveMember", Person(Administer)),
     ("/cordon.v1.OperatorService/TransferLeader", Person(Administer)),
     ("/cordon.v1.OperatorService/Backup", Person(Administer)),
+    ("/cordon.v1.OperatorService/GetRotation", Person(Administer)),
+    ("/cordon.v1.OperatorService/RotateCas", Person(Administer)),
+    ("/cordon.v1.OperatorService/SyncRoots", Person(Connect)),
     // The handler asks for more to find tokens.
     ("/cordon.v1.OperatorService/FindIds", Person(View)),
     ("/cordon.v1.OperatorService/ListAgents", Person(View)),
@@ -128,6 +131,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.AgentService/EvidenceOffset", Agent),
     ("/cordon.v1.AgentService/PutEvidence", Agent),
     ("/cordon.v1.AgentService/GetNamedEvidence", Agent),
+    ("/cordon.v1.AgentService/SyncRoots", Agent),
     ("/cordon.v1.SourceService/WatchSources", Agent),
     ("/cordon.v1.SourceService/SendLines", Agent),
     ("/cordon.v1.EnrollService/Enroll", Anyone),

@@ -6,8 +6,7 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use certs::Role;
-use certs::expired_renewal::{LapsedError, LapsedVerifier};
+use certs::expired_renewal::LapsedError;
 use connect::http::oidc::{Grant, Provider, Redeemed};
 use engine::access::Account;
 use engine::command::{AccessCommand, CredentialCommand};
@@ -17,14 +16,15 @@ use proto::v1::credential_service_server::CredentialService;
 use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
-pub(crate) use self::issuer::{Issuer, proven_key};
+pub(crate) use self::issuer::{issue, proven_key};
 use super::auth::Authorizer;
 use super::enroll::source;
 use super::refusal_limit::Refusals;
+use crate::authorities::LiveAuthorities;
 use crate::config::LiveConfig;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
-use crate::identity::{Credentials, CredentialsError, for_denylist};
+use crate::identity::for_denylist;
 
 /// Logins for which one node talks to the provider at once.
 const CONCURRENT_LOGINS_MAX: usize = 8;
@@ -36,9 +36,7 @@ pub(crate) struct Certifier {
     control: Control,
     authorizer: Authorizer,
     config: LiveConfig,
-    logins: Issuer,
-    programs: Issuer,
-    lapsed: LapsedVerifier,
+    authorities: LiveAuthorities,
     /// Anybody may call, so each address may make the provider do only so much in vain.
     refusals: Refusals,
     provider_calls: Semaphore,
@@ -50,28 +48,16 @@ impl Certifier {
         control: Control,
         authorizer: Authorizer,
         config: LiveConfig,
-        credentials: &Credentials,
-    ) -> Result<Certifier, CredentialsError> {
-        let ca = &credentials.program_issuer;
-        let roots = ca
-            .roots()
-            .map_err(|error| CredentialsError::Tls(error.to_string()))?;
-        let lapsed = LapsedVerifier::new(&roots, Role::Program, ca.trust_domain())
-            .map_err(|error| CredentialsError::Tls(error.to_string()))?;
-        let issuer = |ca| Issuer {
-            ca,
-            coordinator_roots: credentials.coordinator_roots.clone(),
-        };
-        Ok(Certifier {
+        authorities: LiveAuthorities,
+    ) -> Certifier {
+        Certifier {
             control,
             authorizer,
             config,
-            logins: issuer(credentials.login_issuer.clone()),
-            programs: issuer(ca.clone()),
-            lapsed,
+            authorities,
             refusals: Refusals::default(),
             provider_calls: Semaphore::new(CONCURRENT_LOGINS_MAX),
-        })
+        }
     }
 
     fn provider(&self) -> Result<Arc<Provider>, ApiError> {
@@ -169,8 +155,15 @@ impl Certifier {
             key,
         })
         .await?;
+        let authorities = self.authorities.get();
         Ok(v1::FinishLoginReply {
-            certificate: Some(self.logins.issue(&self.control, &person, &asked.csr_der)?),
+            certificate: Some(issue(
+                &self.control,
+                &authorities,
+                &authorities.login_issuer,
+                &person,
+                &asked.csr_der,
+            )?),
             slow_down: false,
         })
     }
@@ -179,7 +172,7 @@ impl Certifier {
         let next = proven_key(&asked.csr_der)?;
         let grace = Duration::from_secs(self.config.borrow().agents.renewal_grace_days * 86_400);
         let date = self.control.raft().date();
-        let proved = self.lapsed.verify(
+        let proved = self.authorities.get().lapsed_programs.verify(
             &asked.certificate_der,
             &asked.csr_der,
             &asked.signature,
@@ -208,7 +201,14 @@ impl Certifier {
                     .audit_refusal(&leaf, "RenewProgram", &refusal.to_string());
             }
         })?;
-        self.programs.issue(&self.control, id, &asked.csr_der)
+        let authorities = self.authorities.get();
+        issue(
+            &self.control,
+            &authorities,
+            &authorities.program_issuer,
+            id,
+            &asked.csr_der,
+        )
     }
 
     async fn commit(&self, command: CredentialCommand) -> Result<(), ApiError> {

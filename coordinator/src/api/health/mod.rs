@@ -17,6 +17,7 @@ use parking_lot::Mutex;
 use proto::v1;
 
 use crate::actions::{self, announcements};
+use crate::authorities::LiveAuthorities;
 use crate::config::Config;
 use crate::error::ApiError;
 use crate::identity::Credentials;
@@ -36,7 +37,7 @@ type Answers<'a> = [(String, &'a v1::HealthReply)];
 pub(crate) struct Health {
     actions: actions::Context,
     credentials: Arc<Mutex<Credentials>>,
-    settings_key: hmac::Key,
+    authorities: LiveAuthorities,
     /// The differences between the coordinators, as of the last comparison.
     differences: Arc<Mutex<Vec<String>>>,
 }
@@ -52,11 +53,11 @@ pub(crate) struct Diagnosis {
 
 impl Health {
     pub fn new(actions: actions::Context, credentials: Arc<Mutex<Credentials>>) -> Health {
-        let settings_key = credentials.lock().settings_key();
+        let authorities = credentials.lock().authorities.clone();
         Health {
             actions,
             credentials,
-            settings_key,
+            authorities,
             differences: Arc::default(),
         }
     }
@@ -81,12 +82,27 @@ impl Health {
         });
         let dates = self.credentials.lock().certificate_dates(&config);
         let bad_copies = actions.evidence.bad_copies(copies::LISTED_MAX);
+        let (authorities, next_ca) = (self.authorities.get(), self.authorities.next_pin());
+        let settings_key = authorities
+            .issuers
+            .coordinator
+            .derive_key("cordon: the tags of settings");
+        let settings_key = hmac::Key::new(hmac::HMAC_SHA256, &settings_key);
+        let rotation = actions
+            .control
+            .local(|state| state.rotation().map(|rotation| (rotation.ca, rotation.stage)));
+        let followed = rotation.and_then(|(ca, stage)| Some(authorities.stage(ca)?.min(stage)));
         v1::HealthReply {
+            rotation_stage: followed
+                .map(|stage| stage.as_str().to_owned())
+                .unwrap_or_default(),
+            next_ca_sha256: next_ca.as_ref().map(ToString::to_string).unwrap_or_default(),
+            next_ca_problem: next_ca.err().unwrap_or_default(),
             problems,
             warnings,
             version: env!("CORDON_VERSION").into(),
             failing_connections: failing.collect(),
-            settings: differences::tags(&self.settings_key, config.shared_settings()),
+            settings: differences::tags(&settings_key, config.shared_settings()),
             certificates: dates.into_iter().map(certificates::to_wire).collect(),
             offered_level: config.feature_level,
             bad_copies: actions.evidence.copy_figures().bad,
@@ -143,6 +159,15 @@ impl Health {
         control.local(|state| {
             copies::describe(state.view_of(operator), &answers, &shortfall, &mut diagnosis);
             certificates::describe(state, &answers, now, &mut diagnosis);
+            if let Some(rotation) = state
+                .rotation()
+                .filter(|rotation| rotation.next_stage().is_some())
+            {
+                let stage = rotation.stage.as_str();
+                diagnosis.warnings.push(format!(
+                    "a rotation of CAs is {stage}, and not finished: see `cordon ca status`"
+                ));
+            }
             let next = state.feature_level() + 1;
             if next <= FEATURE_LEVEL {
                 diagnosis

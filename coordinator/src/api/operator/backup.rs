@@ -38,7 +38,10 @@ impl Operators {
 
         let (chunks, stream) = mpsc::channel(CHUNKS_QUEUED_MAX);
         let (control, evidence, runtime) = (self.control.clone(), self.evidence.clone(), Handle::current());
-        let (name, key) = (self.about.node_name.clone(), self.about.backup_key.clone());
+        let (name, key) = (
+            self.about.node_name.clone(),
+            self.about.authorities.get().backup_key.clone(),
+        );
         let writing = tokio::task::spawn_blocking(move || {
             let _turn = turn;
             let open_copy = |sha256: &Digest, size_bytes, node: NodeId| -> io::Result<Box<dyn Read>> {

@@ -6,7 +6,7 @@ use proto::v1;
 
 use super::Operators;
 use super::users::name;
-use crate::api::credentials::proven_key;
+use crate::api::credentials::{issue, proven_key};
 use crate::error::ApiError;
 
 impl Operators {
@@ -56,6 +56,13 @@ impl Operators {
         };
         self.submit_access(operator, &asked.request_id, AccessCommand::Credential(command))
             .await?;
-        self.about.programs.issue(&self.control, &id, &asked.csr_der)
+        let authorities = self.about.authorities.get();
+        issue(
+            &self.control,
+            &authorities,
+            &authorities.program_issuer,
+            &id,
+            &asked.csr_der,
+        )
     }
 }

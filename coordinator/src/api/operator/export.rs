@@ -38,6 +38,19 @@ impl Operators {
                 });
             let attached = report.attached_files(state, Some(&operator)).into_iter();
             let submitted = report.submitted_files(state, Some(&operator)).into_iter();
+            let authorities = self.about.authorities.get();
+            let mut host_roots_pem = authorities.agent_roots.to_pem();
+            host_roots_pem.extend(
+                state
+                    .rotation()
+                    .into_iter()
+                    .flat_map(|last| last.former_host_roots.clone()),
+            );
+            let operator_roots = [
+                &authorities.offline_roots,
+                &authorities.login_roots,
+                &authorities.program_roots,
+            ];
             v1::PlanExportReply {
                 name,
                 cluster_id: self.about.cluster.to_string(),
@@ -46,8 +59,8 @@ impl Operators {
                     .map(|record| convert::evidence(state, record))
                     .chain(submitted.map(|file| convert::handed_in(state, file)))
                     .collect(),
-                host_roots_pem: self.about.host_roots_pem.clone(),
-                operator_roots_pem: self.about.operator_roots_pem.clone(),
+                host_roots_pem,
+                operator_roots_pem: operator_roots.map(certs::Roots::to_pem).concat(),
             }
         };
         Ok(self.control.local(reply))

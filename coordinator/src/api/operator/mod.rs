@@ -36,6 +36,7 @@ mod replay;
 mod revocations;
 mod roles;
 mod rollback;
+mod rotation;
 mod rules;
 mod run_commands;
 mod runs;
@@ -60,9 +61,9 @@ use engine::{Actor, Command, Envelope, Reply};
 use tokio::sync::Semaphore;
 
 use super::auth::Authorizer;
-use super::credentials::Issuer;
 use super::health::Health;
 use crate::actions;
+use crate::authorities::LiveAuthorities;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
@@ -107,7 +108,7 @@ pub(crate) struct Operators {
     backing_up: Arc<Semaphore>,
 }
 
-/// Node information that is constant for the life of the process.
+/// What this node knows without the state.
 pub(crate) struct NodeMetadata {
     /// The cluster's id.
     pub cluster: uuid::Uuid,
@@ -115,18 +116,8 @@ pub(crate) struct NodeMetadata {
     pub trust_domain: String,
     /// This node's name.
     pub node_name: String,
-    /// SHA-256 of the coordinators' CA key: what enrolling agents pin.
-    pub ca_sha256: [u8; 32],
-    /// The CAs that may sign a change of the policy.
-    pub offline_roots: certs::Roots,
-    /// The CAs of agents, as PEM.
-    pub host_roots_pem: String,
-    /// The CAs of people and programs, as PEM.
-    pub operator_roots_pem: String,
-    /// Issues the certificates of programs.
-    pub programs: Issuer,
-    /// Seals backups.
-    pub backup_key: ::backup::SealKey,
+    /// The CAs.
+    pub authorities: LiveAuthorities,
 }
 
 impl Operators {

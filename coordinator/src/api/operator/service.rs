@@ -1,5 +1,6 @@
 //! The list of the operators' calls. Each row names the fields of its request that must be within the caller's scope.
 
+use engine::command::Follower;
 use futures::stream::BoxStream;
 use proto::v1;
 use proto::v1::operator_service_server::OperatorService;
@@ -7,8 +8,8 @@ use tonic::{Request, Response, Status, Streaming};
 
 use super::Operators;
 use super::scope::Object;
-use crate::api::auth;
 use crate::api::sizes::checked_answer;
+use crate::api::{auth, roots};
 
 /// The service: first the calls that are written out, then a row for each call that is only checked and handed on.
 macro_rules! service {
@@ -95,6 +96,11 @@ service! {
         Ok(Response::new(guard.around(Operators::backup(self, auth::operator(&request)?).await?)))
     }
 
+    async fn sync_roots(&self, request: Request<v1::SyncRootsRequest>) -> Result<Response<v1::SyncRootsReply>, Status> {
+        let (who, leaf) = (Follower::Operator(auth::operator(&request)?), auth::certificate(&request)?);
+        Ok(Response::new(roots::sync(&self.control, &self.about.authorities, who, &leaf, request.get_ref()).await?))
+    }
+
     async fn who_am_i(&self, request: Request<v1::WhoAmIRequest>) -> Result<Response<v1::WhoAmIReply>, Status> {
         Ok(Response::new(Operators::who_am_i(self, &*auth::certificate(&request)?).await?))
     }
@@ -102,6 +108,8 @@ service! {
     add_member(AddMemberRequest) -> AddMemberReply, [];
     remove_member(RemoveMemberRequest) -> RemoveMemberReply, [];
     transfer_leader(TransferLeaderRequest) -> TransferLeaderReply, [];
+    get_rotation(GetRotationRequest) -> Rotation, [];
+    rotate_cas(RotateCasRequest) -> Rotation, [];
     find_ids(FindIdsRequest) -> FindIdsReply, [];
     list_agents(ListAgentsRequest) -> ListAgentsReply, [];
     get_agent(GetAgentRequest) -> Agent, [Host(id)];

@@ -38,7 +38,7 @@ impl Operators {
             )));
         }
         let (domain, message) = (&self.about.trust_domain, envelope.signed_bytes());
-        let signer = Verifier::new(&self.about.offline_roots, domain)
+        let signer = Verifier::new(&self.about.authorities.get().offline_roots, domain)
             .and_then(|verifier| {
                 verifier.verify(&envelope.certificate, &message, &envelope.signature, not_after.0)
             })

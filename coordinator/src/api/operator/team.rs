@@ -24,7 +24,7 @@ impl Operators {
             statement: signed.statement.into(),
             signature: signed.signature.into(),
         };
-        if !signed.is_signed_by(&self.about.offline_roots) {
+        if !signed.is_signed_by(&self.about.authorities.get().offline_roots) {
             return Err(invalid(
                 "the change was not signed by this cluster's offline CA: run `cordon policy sign` on the folder of \
                  `cordon init`",

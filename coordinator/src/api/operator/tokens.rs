@@ -74,9 +74,11 @@ impl Operators {
         Ok(v1::CreateEnrollTokenReply {
             id,
             token: secret,
-            ca_sha256: hex::encode(self.about.ca_sha256),
+            ca_sha256: self.about.authorities.get().pin().to_string(),
             operator_roots_der: self
                 .about
+                .authorities
+                .get()
                 .offline_roots
                 .der()
                 .map(|der| der.to_vec().into())

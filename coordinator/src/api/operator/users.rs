@@ -23,7 +23,7 @@ impl Operators {
             key_sha256: hex::encode(leaf.key_sha256),
             serial: leaf.serial.to_string(),
             expires_at_ms: program::unix_ms(leaf.not_after),
-            ca_sha256: hex::encode(self.about.ca_sha256),
+            ca_sha256: self.about.authorities.get().pin().to_string(),
         }))
     }
 

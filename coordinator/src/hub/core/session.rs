@@ -335,6 +335,9 @@ impl Session {
                 if agent_endpoints(node) != self.members_sent {
                     self.welcome(node);
                 }
+                if is_behind_rotation(node, &self.caller.agent) {
+                    self.send(Body::RootsChanged(v1::RootsChanged {}));
+                }
                 if !heartbeat.facts_json.is_empty() {
                     hello::check_facts(&heartbeat.facts_json)?;
                     self.outputs.push_back(Output::Facts(heartbeat.facts_json));
@@ -471,6 +474,17 @@ pub(in crate::hub) fn too_large() -> ApiError {
         "message",
         format!("a message is larger than the {CONTROL_MESSAGE_BYTES_MAX} bytes that Welcome names"),
     )
+}
+
+fn is_behind_rotation(node: &impl Node, agent: &AgentId) -> bool {
+    node.local(|state| {
+        let rotation = state.rotation();
+        rotation.is_some_and(|rotation| {
+            state
+                .agent(agent)
+                .is_some_and(|agent| rotation.is_host_behind(agent))
+        })
+    })
 }
 
 fn agent_endpoints(node: &impl Node) -> Vec<String> {

@@ -25,6 +25,7 @@ pub mod incidents;
 mod plan_metadata;
 mod report;
 mod retention;
+mod rotation;
 mod start;
 
 pub use crate::compat::LabelRule;
@@ -43,6 +44,7 @@ pub use plan_metadata::{PlanMetadata, StepMetadata};
 pub(crate) use report::FOUND_DONE;
 pub use report::{CallEnded, CallResponse, Outcome, OutcomeStatus, Report, ReportBody, TaskError};
 pub use retention::{Kept, RetentionCommand};
+pub use rotation::{Follower, RotationCommand, RotationStage};
 pub use start::{FiringOrigin, Publish, Rollback, StartChild, StartRun};
 
 /// A log entry: an envelope, stamped by the leader that proposed it.
@@ -365,6 +367,8 @@ pub enum Command {
     },
     /// People, the policy, revocations and the emergency stop.
     Access(Box<AccessCommand>),
+    /// A step of a rotation of CAs, or somebody who has caught up with it.
+    Rotation(Box<RotationCommand>),
     /// A constant of the cluster is set, or removed.
     SetConstant {
         /// As in `config.NAME`.

@@ -20,7 +20,7 @@ impl Command {
     pub fn feature_level(&self) -> u32 {
         match self {
             Command::RaiseLevel { to } => *to,
-            Command::Retention(_) => 2,
+            Command::Retention(_) | Command::Rotation(_) => 2,
             Command::Access(command) if sets_retention(command) => 2,
             _ => FIRST_LEVEL,
         }

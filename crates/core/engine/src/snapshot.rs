@@ -32,6 +32,7 @@ use crate::state::nodes::{Cluster, Nodes};
 use crate::state::playbooks::Published;
 use crate::state::quarantine::Quarantine;
 use crate::state::roles::Roles;
+use crate::state::rotation::Rotation;
 use crate::state::runs::Run;
 use crate::state::tasks::TaskStatus;
 use crate::state::timers::Timer;
@@ -85,6 +86,8 @@ struct BodyRef<'a> {
     roles: &'a Roles,
     #[serde(skip_serializing_if = "Access::is_unused")]
     access: &'a Access,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    rotation: Option<&'a Rotation>,
     #[serde(skip_serializing_if = "Constants::is_empty")]
     constants: &'a Constants,
     #[serde(skip_serializing_if = "Documents::is_unused")]
@@ -133,6 +136,8 @@ struct Body {
     roles: Roles,
     #[serde(default)]
     access: Access,
+    #[serde(default)]
+    rotation: Option<Rotation>,
     #[serde(default)]
     constants: Constants,
     #[serde(default)]
@@ -240,6 +245,7 @@ impl State {
             finished: self.runs.finished.iter().collect(),
             roles: &self.roles,
             access: &self.access,
+            rotation: self.rotation.as_ref(),
             constants: &self.constants,
             incidents: &self.incidents,
             allowlist: &self.allowlist,
@@ -270,6 +276,7 @@ impl State {
             audit: body.audit,
             roles: body.roles,
             access: body.access,
+            rotation: body.rotation,
             constants: body.constants,
             incidents: body.incidents.indexed(),
             allowlist: body.allowlist.indexed(),

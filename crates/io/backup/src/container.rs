@@ -39,7 +39,14 @@ impl SealKey {
     /// # Errors
     /// The CA cannot be read.
     pub fn load(folder: &std::path::Path) -> Result<SealKey, certs::init::InitError> {
-        let ca = certs::IssuingCa::load(folder, certs::Role::Coordinator)?;
+        SealKey::of(&certs::IssuingCa::load(folder, certs::Role::Coordinator)?)
+    }
+
+    /// Derives the key from the coordinators' CA.
+    ///
+    /// # Errors
+    /// The CA's certificate is not usable.
+    pub fn of(ca: &certs::IssuingCa) -> Result<SealKey, certs::init::InitError> {
         Ok(SealKey {
             key: hmac::Key::new(hmac::HMAC_SHA256, &ca.derive_key("cordon backup seal")),
             ca_sha256: Digest(ca.roots()?.pin()),

@@ -7,7 +7,7 @@ use std::time::{Duration, SystemTime};
 
 use certs::{Identity, Role, Roots, tls::ClientTls};
 use proto::v1::{
-    BackupRequest, GetEvidenceRequest, StatusReply, StatusRequest,
+    BackupRequest, GetEvidenceRequest, StatusReply, StatusRequest, SyncRootsRequest,
     operator_service_client::OperatorServiceClient,
 };
 use tokio::time::{Instant, sleep, timeout};
@@ -32,10 +32,20 @@ const OPEN_TIMEOUT: Duration = Duration::from_secs(10);
 const BACKUP_OPEN_TIMEOUT: Duration = Duration::from_secs(60);
 /// The most failovers in a row during which a download receives no data.
 const STALLS_MAX: u32 = 8;
+/// The most calls to catch up with a rotation of CAs. New roots, a renewal and the confirmation take three.
+const SYNC_CALLS_MAX: u32 = 6;
 /// How long to wait after every endpoint was tried once.
 const PAUSE: Duration = Duration::from_millis(300);
 /// How long to wait for an election. After that, the request goes to a member without a leader.
 const ELECTION: Duration = Duration::from_secs(2);
+
+/// The result of [`Client::sync_roots`].
+pub struct SyncedRoots {
+    /// The SHA-256 of the key of each CA that is trusted now.
+    pub pins: Vec<[u8; 32]>,
+    /// The certificate is a login's of the old CA, so the person must sign in again.
+    pub needs_login: bool,
+}
 
 /// A connection to the cluster that moves from endpoint to endpoint.
 #[derive(Clone)]
@@ -93,6 +103,39 @@ impl Client {
         self.tls.replace(&self.identity);
         self.api = None;
         Ok(())
+    }
+
+    /// Catches up with a rotation of CAs: stores the coordinators' roots in the place of the context's, and renews a
+    /// program's certificate of the old CA.
+    ///
+    /// # Errors
+    /// The cluster's answer, why no endpoint could be reached, or why a file cannot be written.
+    pub async fn sync_roots(&mut self) -> Result<SyncedRoots> {
+        let invalid = |error: &dyn std::error::Error| Error::new(ErrorKind::Invalid, error.to_string());
+        for _ in 0..SYNC_CALLS_MAX {
+            let pins = self.tls.trusted_pins();
+            let request = SyncRootsRequest {
+                trusted_sha256: pins.iter().map(|pin| pin.to_vec().into()).collect(),
+            };
+            let reply = self.call(Api::sync_roots, &request).await?;
+            let roots = Roots::from_der(reply.roots_der.iter().map(|der| der.to_vec()).collect());
+            let roots = roots.map_err(|error| invalid(&error))?;
+            if roots.pins() != pins {
+                roots.save(&self.context.roots).map_err(|error| invalid(&error))?;
+                self.tls.trust(&roots);
+            } else if reply.renew && self.identity.spiffe().role() == Role::Program {
+                self.renew().await?;
+            } else {
+                return Ok(SyncedRoots {
+                    pins,
+                    needs_login: reply.renew,
+                });
+            }
+        }
+        Err(Error::new(
+            ErrorKind::Unavailable,
+            "the coordinators disagree about their CAs: try again",
+        ))
     }
 
     /// Makes a call, with failover until a node replies or the deadline passes. The request may be sent several times.

@@ -32,7 +32,7 @@ pub mod view;
 pub mod words;
 
 pub use self::{
-    connection::{Api, Client, request_id},
+    connection::{Api, Client, SyncedRoots, request_id},
     context::{Context, ContextError},
     error::{Error, ErrorKind, Result},
 };

@@ -1,4 +1,4 @@
-//! Runs on all hosts, one after another, while a test changes the cluster.
+//! Runs on host-1 and host-2, one after another, while a test changes the cluster.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeSet;
@@ -7,7 +7,10 @@ use anyhow::{Result, ensure};
 use serde_json::json;
 use testbed::{AgentProcess, OperatorClient, level, run_summary_line};
 
-use crate::support::{RUN_MAX, one_step};
+use crate::support::RUN_MAX;
+
+const PLAYBOOK: &str = "playbook: load\nversion: 1\ntargets: {both: {hosts: [host-1, host-2]}}\n\
+    steps: {info: {do: host.info, targets: both}}\n";
 
 /// The runs that have succeeded so far.
 #[derive(Default)]
@@ -23,11 +26,10 @@ impl Load {
         operator: impl Fn() -> Result<OperatorClient>,
         change: impl Future<Output = Result<()>>,
     ) -> Result<()> {
-        let playbook = one_step("load", "host.info", json!({}));
         let running = async {
             while !self.is_over.get() {
                 let operator = operator()?;
-                let started = operator.start_run(&playbook, &json!({})).await?;
+                let started = operator.start_run(PLAYBOOK, &json!({})).await?;
                 let run = operator.ended(&started.run_id, RUN_MAX).await?;
                 ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
                 self.runs.borrow_mut().push(run.id);

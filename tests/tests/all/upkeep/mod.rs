@@ -4,6 +4,7 @@ mod certificates;
 mod copies;
 mod load;
 mod retention;
+mod rotation;
 mod settings;
 mod sites;
 mod upgrade;

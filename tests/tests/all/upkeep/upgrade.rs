@@ -77,7 +77,7 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
             .await?;
             status_shows(&cluster, "warnings", &[]).await
         };
-        load.during(|| Ok(cluster.operator()?), upgrade).await?;
+        load.during(|| Ok(cluster.operator()?), Box::pin(upgrade)).await?;
         load.check(&operator, &agents).await?;
         let audit = operator.audit("", 0).await?;
         assert_eq!(

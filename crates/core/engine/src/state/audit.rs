@@ -28,7 +28,7 @@ pub const VERBS: &[&str] = &[
     "approval.approve", "approval.ask", "approval.deny", "approval.end", "approval.escalate", "approval.void",
     "approval.withdraw",
     "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.level", "cluster.lift", "cluster.restore",
-    "cluster.stop", "cluster.time", "constant.set",
+    "cluster.rotate", "cluster.stop", "cluster.time", "constant.set",
     "constant.unset", "document.publish", "document.remove",
     "evidence.custody", "evidence.handed_in", "evidence.quarantine", "evidence.read",
     "evidence.release", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",

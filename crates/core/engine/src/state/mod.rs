@@ -41,6 +41,7 @@ pub mod restore;
 mod retention;
 mod rewind;
 pub mod roles;
+pub mod rotation;
 mod rulesets;
 mod run_commands;
 pub(crate) mod running;
@@ -97,6 +98,7 @@ pub struct State {
     pub(crate) tokens: tokens::Tokens,
     pub(crate) roles: roles::Roles,
     pub(crate) access: access::Access,
+    pub(crate) rotation: Option<rotation::Rotation>,
     pub(crate) constants: constants::Constants,
     pub(crate) documents: documents::Documents,
     pub(crate) runs: runs::Runs,
@@ -201,6 +203,7 @@ impl State {
                 ctx,
             ),
             Command::Access(command) => self.apply_access(command, ctx),
+            Command::Rotation(command) => self.apply_rotation(command, ctx),
             Command::PutNode(node) => self.put_node(node, ctx),
             Command::NodeLeaves { node, lose_evidence } => self.node_leaves(*node, *lose_evidence, ctx),
             Command::RemoveNode { node } => self.remove_node(*node, ctx),
@@ -435,6 +438,7 @@ impl Command {
             Command::Answer(answer) => ("approval.answer", answer.approval.to_string()),
             Command::Retention(command) => command.name_and_subject(),
             Command::Access(command) => command.name_and_subject(),
+            Command::Rotation(command) => command.name_and_subject(),
             Command::Hook(command) => (command.verb(), command.name.clone()),
             Command::Incident(command) => command.name_and_subject(),
             Command::SetAllowed { reason: Some(_), .. } => ("allowlist.add", String::new()),

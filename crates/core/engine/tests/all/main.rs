@@ -15,6 +15,7 @@ mod properties;
 mod replay;
 mod restore;
 mod rollback;
+mod rotation;
 mod scale;
 mod scripts;
 mod snapshots;
