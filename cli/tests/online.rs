@@ -401,6 +401,7 @@ unasked! {
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply;
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply;
     list_active(ListActiveRequest) -> ListActiveReply;
+    delete_evidence(DeleteEvidenceRequest) -> DeleteEvidenceReply;
     add_hold(AddHoldRequest) -> Hold;
     remove_hold(RemoveHoldRequest) -> RemoveHoldReply;
     list_holds(ListHoldsRequest) -> ListHoldsReply;

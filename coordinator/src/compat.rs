@@ -1,6 +1,9 @@
 //! What only agents, members and configurations of older versions need.
 
+use engine::command::{Custody, SubmittedEvidence};
+use engine::id::{Digest, NodeId};
 use engine::state::machines::BOOT;
+use engine::{Command, State};
 use program::config::Table;
 
 /// The `life` of an agent's machine. An older agent sends none, so its boot id stands in.
@@ -43,3 +46,22 @@ pub(crate) fn next_mark(mark: String, describes_machine: bool) -> String {
 
 /// How long every operator's certificate lasted before the state recorded its end.
 pub(crate) const OPERATOR_VALIDITY_MS: u64 = 12 * 60 * 60 * 1000;
+
+/// At feature level 1, new holders of a file are recorded by repeating each of its records. None: the level is higher.
+pub(crate) fn copy_commands(state: &State, sha256: Digest, nodes: &[NodeId]) -> Option<Vec<Command>> {
+    let collected = state.custody(&sha256).map(|record| {
+        let nodes = nodes.to_vec();
+        Command::Custody(Box::new(Custody {
+            nodes,
+            ..record.clone()
+        }))
+    });
+    let submitted = state.submitted_as(&sha256).map(|record| {
+        let nodes = nodes.to_vec();
+        Command::SubmitEvidence(Box::new(SubmittedEvidence {
+            nodes,
+            ..record.clone()
+        }))
+    });
+    (state.feature_level() < 2).then(|| collected.chain(submitted).collect())
+}

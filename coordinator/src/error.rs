@@ -573,6 +573,11 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
             "not_found",
             "`cordon evidence list` shows the stored evidence",
         ),
+        EvidenceError::Deleted(_) => (
+            Code::NotFound,
+            "deleted",
+            "only a backup from before the deletion has it",
+        ),
         EvidenceError::Unreachable(_) => (
             Code::Unavailable,
             "unreachable",

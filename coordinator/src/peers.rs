@@ -314,6 +314,18 @@ impl PeerClients {
         })
     }
 
+    /// Whether a peer has an object. The content is not read.
+    pub(crate) async fn has_blob(&self, node: NodeId, digest: &Digest) -> Result<bool, PeerError> {
+        let mut client = self.client(node).await?;
+        let mut request = tonic::Request::new(v1::StatBlobRequest {
+            cluster_id: self.inner.cluster.to_string(),
+            sha256: digest.to_string(),
+            verify: false,
+        });
+        request.set_timeout(STAT_TIMEOUT);
+        Ok(self.answered(node, client.stat_blob(request).await)?.present)
+    }
+
     /// Streams an object from a peer, starting at an offset. The content is not verified.
     pub(crate) async fn get_blob(
         &self,

@@ -3,7 +3,7 @@
 use std::convert::Infallible;
 use std::path::PathBuf;
 
-use clap::{Args, Subcommand};
+use clap::{Args, Subcommand, builder::NonEmptyStringValueParser};
 use values::Kind;
 
 use super::{HostFlags, example};
@@ -50,6 +50,27 @@ pub enum Evidence {
         #[arg(value_parser = sha256)]
         sha256: String,
     },
+    /// Delete a file, or what a run collected, for good. It waits for the policy's approvers, with exit code 6.
+    ///
+    /// The audit keeps the custody records. See docs/guides/retention.md.
+    #[command(after_help = example(r#"cordon evidence delete $SHA256 --reason "a private file""#))]
+    Delete(DeleteEvidence),
+}
+
+#[derive(Debug, Args)]
+pub struct DeleteEvidence {
+    /// The file. All its custody records go with it.
+    #[arg(value_parser = sha256, required_unless_present = "run", conflicts_with = "run")]
+    pub sha256: Option<String>,
+    /// Delete what this run collected. A file that has other custody records stays.
+    #[arg(long, value_name = "ID")]
+    pub run: Option<String>,
+    /// Why, for the approvers and the audit.
+    #[arg(long, value_parser = NonEmptyStringValueParser::new())]
+    pub reason: String,
+    /// Do not ask. Required without a terminal.
+    #[arg(long)]
+    pub confirm: bool,
 }
 
 #[derive(Debug, Args)]

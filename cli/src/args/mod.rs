@@ -174,7 +174,7 @@ pub enum Command {
     /// List, disable and enable the triggers that start playbooks automatically.
     #[command(subcommand)]
     Trigger(Trigger),
-    /// Read the evidence that runs collected.
+    /// Read and delete the evidence that runs collected.
     #[command(subcommand)]
     Evidence(Evidence),
     /// Keep incidents, runs and evidence from being deleted.

@@ -1,5 +1,6 @@
-//! `evidence list|get|verify|export`.
+//! `evidence list|get|verify|export|delete`.
 
+mod delete;
 mod export;
 
 use std::{
@@ -42,6 +43,7 @@ pub async fn run(out: Output, client: &mut Client, command: Evidence) -> Result<
         }
         Evidence::Get { sha256, to, zip } => get(out, client, &sha256, &to, zip).await,
         Evidence::Export(args) => export::run(out, client, args).await,
+        Evidence::Delete(args) => delete::run(out, client, args).await,
         Evidence::Verify { sha256 } => verify(out, client, sha256).await,
     }
 }

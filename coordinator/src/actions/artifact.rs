@@ -89,7 +89,7 @@ pub(super) fn require_access(
             .ok_or_else(|| internal("the run no longer exists"))?;
         let checked = state.view_of(&run.requester).check_evidence(&artifact);
         checked.map_err(|denial| CallError::failed(codes::DENIED, denial.to_string()))?;
-        match state.held().any(|(sha256, ..)| *sha256 == artifact) {
+        match state.file(&artifact).is_some() {
             true => Ok(run.requester.clone()),
             false => Err(failure(&EvidenceError::NotFound(artifact))),
         }

@@ -168,8 +168,8 @@ async fn with_yara(
 /// The name in a custody record, for rules that test `filename` or `extension`.
 fn file_name(state: &engine::State, artifact: Digest) -> String {
     let handed_in = state
-        .handed_in()
-        .rfind(|record| record.sha256 == artifact)
+        .submitted_as(&artifact)
+        .next_back()
         .map(|record| record.file.clone());
     let collected = || Some(String::from_utf8_lossy(&state.custody(&artifact).next()?.path).into_owned());
     handed_in.or_else(collected).unwrap_or_default()

@@ -109,9 +109,8 @@ async fn keep_polling(context: &Context, connection: &str) {
 /// Whether this mail came from a report mailbox.
 pub(super) fn is_report(state: &State, mail: Digest) -> bool {
     state
-        .handed_in()
-        .rev()
-        .any(|record| record.sha256 == mail && record.operator.starts_with(OPERATOR_PREFIX))
+        .submitted_as(&mail)
+        .any(|record| record.operator.starts_with(OPERATOR_PREFIX))
 }
 
 impl Poller<'_> {

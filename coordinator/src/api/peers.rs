@@ -188,8 +188,7 @@ impl PeerService for Peers {
         let (size, damage) = match request.get_ref().verify {
             false => (
                 self.evidence
-                    .store()
-                    .size(&digest)
+                    .lasting_size(&digest)
                     .await
                     .map_err(ApiError::from)?,
                 None,

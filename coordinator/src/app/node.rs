@@ -127,6 +127,7 @@ fn start_evidence(config: &Config, control: &Control, tasks: &mut Tasks) -> Resu
     let (peers, size_bytes_max) = (control.peers().clone(), config.evidence.size_bytes_max);
     let evidence = Evidence::new(config.node, store, control.clone(), peers, size_bytes_max);
     tasks.spawn("evidence upkeep", evidence.clone().run_repairs());
+    tasks.spawn("the removal of evidence", evidence.clone().run_removals());
     tasks.spawn(
         "the scrub",
         evidence.clone().run_scrubs(config.evidence.scrub_every_ms),

@@ -107,6 +107,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::Tick => true,
         Command::Rotation(command) => matches!(**command, RotationCommand::Reached { .. }),
         Command::Incident(command) => !command.is_by_person(),
+        Command::Retention(command) => !command.is_by_person(),
         // A repeat of these would be refused, or answered otherwise, though the first was carried out.
         Command::SetTimeBack(_)
         | Command::Access(_)
@@ -125,7 +126,6 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::GrantRole { .. }
         | Command::RevokeRole { .. }
         | Command::SetConstant { .. }
-        | Command::Retention(_)
         | Command::SetAllowed { .. }
         | Command::Hook(_)
         | Command::SetDocument(_)

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use engine::Command;
-use engine::command::{Custody, SubmittedEvidence};
+use engine::command::RetentionCommand;
 use engine::id::{Digest, NodeId};
 use futures::{StreamExt, TryStreamExt};
 
-use super::partial::partial_name;
+use super::partial::{Partial, partial_name};
 use super::scrub::Fault;
 use super::{Evidence, EvidenceError};
 use crate::peers::PeerError;
@@ -26,13 +26,39 @@ const REPAIRS_MAX: usize = 16;
 type Held = BTreeMap<Digest, BTreeSet<NodeId>>;
 
 impl Evidence {
+    /// Makes a finished partial file evidence: publishes it, copies it, and commits the record that `custody` makes of
+    /// its holders. Then it removes the partial file. Returns the holders.
+    pub(super) async fn keep(
+        &self,
+        partial: &Partial,
+        digest: &Digest,
+        custody: impl FnOnce(Vec<NodeId>) -> Command,
+    ) -> Result<Vec<NodeId>, EvidenceError> {
+        let (inner, size_bytes) = (&self.inner, partial.size_bytes());
+        // An upload that is retried only for its receipt is already published.
+        if !partial.is_sealed() {
+            inner.store.publish(partial.name(), digest).await?;
+        }
+        let nodes = self.make_copy(digest, size_bytes).await?;
+        self.commit(custody(nodes.clone())).await?;
+        // An earlier deletion of the same content may have taken the copies before the commit.
+        if self.lasting_size(digest).await?.is_none() {
+            inner.store.publish(partial.name(), digest).await?;
+        }
+        for &node in nodes.iter().filter(|node| **node != inner.node) {
+            // A holder that does not answer finds a missing copy by itself.
+            if let Ok(false) = inner.peers.has_blob(node, digest).await {
+                let copied = self.copy_to(node, digest, size_bytes).await;
+                copied.map_err(|error| EvidenceError::NoSecondCopy(format!("node {}: {error}", node.0)))?;
+            }
+        }
+        inner.store.partials().remove(partial.name()).await?;
+        Ok(nodes)
+    }
+
     /// Copies a local object to one other node and returns the holders, this node first. A single-node cluster makes no
     /// copy.
-    pub(crate) async fn make_copy(
-        &self,
-        digest: &Digest,
-        size_bytes: u64,
-    ) -> Result<Vec<NodeId>, EvidenceError> {
+    async fn make_copy(&self, digest: &Digest, size_bytes: u64) -> Result<Vec<NodeId>, EvidenceError> {
         let inner = &self.inner;
         let mut others = inner.peers.others();
         // Try nodes that are being removed last.
@@ -159,17 +185,32 @@ impl Evidence {
 
     /// The objects that custody records place on this node, from a linearizable read.
     pub(super) async fn held_here(&self) -> Result<Held, EvidenceError> {
-        let mine = |state: &engine::State| -> Vec<(Digest, Vec<NodeId>)> {
+        let mine = |state: &engine::State| {
             let mine = state
-                .held()
-                .filter(|(.., nodes)| nodes.contains(&self.inner.node));
-            mine.map(|(sha256, _, nodes)| (*sha256, nodes.to_vec())).collect()
+                .files_by_holders()
+                .filter(|(holders, _)| holders.contains(&self.inner.node));
+            Vec::from_iter(mine.map(|(holders, files)| (holders.to_vec(), files.clone())))
         };
+        let groups = self.inner.control.query(mine).await?;
         let mut held = Held::new();
-        for (digest, nodes) in self.inner.control.query(mine).await? {
-            held.entry(digest).or_default().extend(nodes);
+        for (holders, files) in &groups {
+            held.extend(
+                files
+                    .iter()
+                    .map(|digest| (*digest, BTreeSet::from_iter(holders.iter().copied()))),
+            );
         }
         Ok(held)
+    }
+
+    /// Whether a custody record places a file on this node, by the state that is applied here.
+    pub(super) fn is_holder(&self, digest: &Digest) -> bool {
+        let inner = &self.inner;
+        inner.control.local(|state| {
+            state
+                .file(digest)
+                .is_some_and(|(_, holders)| holders.contains(&inner.node))
+        })
     }
 
     /// Notes the copies that are missing here, and replicates those that no other member holds.
@@ -189,7 +230,7 @@ impl Evidence {
                 Ok(None) => Fault::Missing,
                 Err(error) => Fault::Damaged(error.to_string()),
             };
-            inner.findings.note(*digest, Some(&fault));
+            self.note(*digest, Some(&fault));
         }
         repair_all("a second copy", alone, |digest| self.add_holder(digest)).await;
     }
@@ -205,14 +246,18 @@ impl Evidence {
 
     /// A damaged copy stays until a good one takes its place, because it may be all that is left.
     async fn replace(&self, digest: Digest, held: &Held) -> Result<(), EvidenceError> {
-        if self.inspect(digest).await.is_ok() {
+        if self.inspect(digest).await.is_ok() || !self.is_holder(&digest) {
             return Ok(());
         }
         // A record that is newer than `held` has its turn in the next round.
         let holders = Vec::from_iter(held.get(&digest).into_iter().flatten().copied());
         self.fetch(&digest, &holders).await?;
         self.inner.findings.note(digest, None);
-        Ok(())
+        match self.is_holder(&digest) {
+            true => Ok(()),
+            // The file was deleted during the fetch.
+            false => self.record_copies(digest, vec![self.inner.node]).await,
+        }
     }
 
     /// Copies an object whose other holder has left the cluster, and adds the new holder to its records.
@@ -221,22 +266,18 @@ impl Evidence {
         let size = inner.store.size(digest).await?;
         let size_bytes = size.ok_or(EvidenceError::Unreachable(*digest))?;
         let nodes = self.make_copy(digest, size_bytes).await?;
-        let (collected, handed_in) = inner.control.local(|state| {
-            let handed_in = state.handed_in().filter(|record| record.sha256 == *digest);
-            let handed_in: Vec<SubmittedEvidence> = handed_in.cloned().collect();
-            let collected: Vec<Custody> = state.custody(digest).cloned().collect();
-            (collected, handed_in)
-        });
-        for record in collected {
-            let nodes = nodes.clone();
-            let custody = Custody { nodes, ..record };
-            self.record_custody(Command::Custody(Box::new(custody))).await?;
-        }
-        for record in handed_in {
-            let nodes = nodes.clone();
-            let handed_in = SubmittedEvidence { nodes, ..record };
-            self.record_custody(Command::SubmitEvidence(Box::new(handed_in)))
-                .await?;
+        self.record_copies(*digest, nodes).await
+    }
+
+    async fn record_copies(&self, sha256: Digest, nodes: Vec<NodeId>) -> Result<(), EvidenceError> {
+        let copied = |state: &engine::State| crate::compat::copy_commands(state, sha256, &nodes);
+        let Some(commands) = self.inner.control.local(copied) else {
+            return self
+                .record_retention(RetentionCommand::Copied { sha256, nodes })
+                .await;
+        };
+        for command in commands {
+            self.commit(command).await?;
         }
         Ok(())
     }

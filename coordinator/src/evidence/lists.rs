@@ -57,8 +57,7 @@ impl Evidence {
         let mut partial = store.partials().open_partial(&file).await?;
         partial.append(content, self.inner.size_bytes_max).await?;
         let sha256 = partial.finish().await?;
-        store.publish(&file, &sha256).await?;
-        let custody = Custody {
+        let custody = |nodes| Custody {
             sha256,
             size_bytes,
             agent: Custody::no_host(),
@@ -67,10 +66,13 @@ impl Evidence {
             collected_at: self.inner.control.raft().now(),
             changed_during_read: false,
             metadata: None,
-            nodes: self.make_copy(&sha256, size_bytes).await?,
+            stored_at: None,
+            nodes,
         };
-        self.record_custody(Command::Custody(Box::new(custody))).await?;
-        store.partials().remove(&file).await?;
+        self.keep(&partial, &sha256, |nodes| {
+            Command::Custody(Box::new(custody(nodes)))
+        })
+        .await?;
         Ok(sha256)
     }
 

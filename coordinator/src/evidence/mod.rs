@@ -5,13 +5,16 @@
 //! custody record in the log and its receipt (`upload`). Reading (`read`) verifies while it streams.
 //! What an operator hands in (`submitted`) goes the same way. `lists` loads long lists for expressions.
 //! `scrub` finds bad copies, `copies` replaces them, and `shortfall` counts what has too few.
+//! `expiry` is the leader's part of retention, and `removal` takes the copies of deleted files from the disk.
 //! What an agent sends never becomes a path: partial files are named by hashes, objects by digests.
 
 mod backup;
 pub mod copies;
+mod expiry;
 mod lists;
 pub mod partial;
 pub mod read;
+mod removal;
 pub mod scrub;
 pub mod shortfall;
 pub mod store;
@@ -20,7 +23,9 @@ pub mod upload;
 
 use std::sync::Arc;
 
+use engine::command::RetentionCommand;
 use engine::id::{Digest, NodeId};
+use engine::state::evidence::Deleted;
 use engine::{Actor, Command, Envelope, Refusal, Reply};
 
 use crate::control::{Control, QueryError, SubmitError};
@@ -41,6 +46,7 @@ struct Inner {
     size_bytes_max: u64,
     lists: lists::ListPermits,
     findings: scrub::Findings,
+    removal: removal::Removal,
 }
 
 impl Evidence {
@@ -61,12 +67,13 @@ impl Evidence {
                 peers,
                 size_bytes_max,
                 lists: lists::ListPermits::default(),
+                removal: removal::Removal::default(),
             }),
         }
     }
 
-    /// Commits a custody record. An existing record gains the new holders.
-    async fn record_custody(&self, command: Command) -> Result<(), EvidenceError> {
+    /// Commits a command of this node.
+    async fn commit(&self, command: Command) -> Result<(), EvidenceError> {
         let envelope = Envelope {
             request: None,
             actor: Actor::Node(self.inner.node),
@@ -76,6 +83,10 @@ impl Evidence {
             Reply::Refused(refusal) => Err(refusal.into()),
             _ => Ok(()),
         }
+    }
+
+    async fn record_retention(&self, command: RetentionCommand) -> Result<(), EvidenceError> {
+        self.commit(Command::Retention(Box::new(command))).await
     }
 
     /// This node's objects.
@@ -145,6 +156,12 @@ pub enum EvidenceError {
     /// No custody record has this digest.
     #[error("there is no evidence {0}")]
     NotFound(Digest),
+    /// The evidence had a custody record until lately.
+    #[error(
+        "the evidence {} was deleted at {} by {}; the audit has it in record {}",
+        .0.sha256, .0.at, .0.by.as_deref().unwrap_or("retention"), .0.sequence
+    )]
+    Deleted(Deleted),
     /// There is a record, but no node that answers holds it.
     #[error("no reachable node holds {0}")]
     Unreachable(Digest),

@@ -125,7 +125,7 @@ impl Evidence {
         let is_handed_in = |state: &engine::State| {
             state.run(&attempt.run).is_some_and(|run| {
                 let view = state.view_of(&run.requester);
-                let mut records = state.handed_in().filter(|record| record.sha256 == digest);
+                let mut records = state.submitted_as(&digest);
                 records.any(|record| {
                     record.submission == playbook::YaraRules::SUBMISSION || view.has_submitted(record)
                 })
@@ -192,23 +192,15 @@ impl Evidence {
 
     /// Returns the size and the recorded holders that are still members, from a linearizable read.
     pub(crate) async fn holders(&self, digest: &Digest) -> Result<(u64, Vec<NodeId>), EvidenceError> {
-        let found = self
-            .inner
-            .control
-            .query(|state| {
-                let mut size = None;
-                let mut nodes = Vec::new();
-                for (_, size_bytes, holders) in state.held().filter(|(sha256, ..)| *sha256 == digest) {
-                    size = Some(size_bytes);
-                    nodes.extend(holders.iter().filter(|node| state.node(**node).is_some()));
-                }
-                size.map(|size| (size, nodes))
-            })
-            .await?;
-        let (size, mut nodes) = found.ok_or(EvidenceError::NotFound(*digest))?;
-        nodes.sort_unstable();
-        nodes.dedup();
-        Ok((size, nodes))
+        let find = |state: &engine::State| {
+            let Some((size_bytes, holders)) = state.file(digest) else {
+                let deleted = state.deletion_of(digest).cloned();
+                return Err(deleted.map_or(EvidenceError::NotFound(*digest), EvidenceError::Deleted));
+            };
+            let members = holders.iter().filter(|node| state.node(**node).is_some());
+            Ok((size_bytes, members.copied().collect()))
+        };
+        self.inner.control.query(find).await?
     }
 }
 

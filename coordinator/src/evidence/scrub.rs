@@ -150,16 +150,15 @@ impl Evidence {
     /// Reads this node's copy, and returns its size if it is good. A bad copy is queued for repair.
     pub(crate) async fn inspect(&self, digest: Digest) -> Result<u64, Fault> {
         let found = self.read_own(&digest).await;
-        let is_holder = |state: &engine::State| {
-            let node = &self.inner.node;
-            let mut submitted = state.handed_in().filter(|record| record.sha256 == digest);
-            state.custody(&digest).any(|record| record.nodes.contains(node))
-                || submitted.any(|record| record.nodes.contains(node))
-        };
-        let fault = found.as_ref().err();
-        let fault = fault.filter(|_| self.inner.control.local(is_holder));
-        self.inner.findings.note(digest, fault);
+        self.note(digest, found.as_ref().err());
         found
+    }
+
+    /// Records what a check of a copy found. The copy of a file that was deleted meanwhile has no fault.
+    pub(super) fn note(&self, digest: Digest, fault: Option<&Fault>) {
+        self.inner
+            .findings
+            .note(digest, fault.filter(|_| self.is_holder(&digest)));
     }
 
     async fn read_own(&self, digest: &Digest) -> Result<u64, Fault> {
@@ -193,7 +192,7 @@ impl Evidence {
         let mut reads = futures::stream::iter(left).map(read).buffered(READS_MAX);
         let mut saved_at = Instant::now();
         while let Some((digest, found)) = reads.next().await {
-            findings.note(digest, found.as_ref().err());
+            self.note(digest, found.as_ref().err());
             findings.record.lock().scrubbed_up_to = Some(digest);
             if saved_at.elapsed() >= SAVE_EVERY {
                 findings.save().await;

@@ -1,9 +1,10 @@
 //! Counts the evidence that has too few copies, by the custody records and the members that answer.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use engine::State;
 use engine::id::{Digest, NodeId};
+use engine::state::evidence::FileGroup;
 
 use super::{Evidence, EvidenceError, blocking};
 
@@ -28,40 +29,24 @@ pub(super) fn copies_wanted(state: &State) -> usize {
 impl Evidence {
     /// The evidence with too few copies while these members do not answer. It needs no leader.
     pub async fn shortfall(&self, unreachable: &BTreeSet<NodeId>) -> Result<Shortfall, EvidenceError> {
-        // Sets of members are bit masks, so that the state is held only for a plain copy, even of a million records.
-        let (wanted, counting, records) = self.inner.control.local(|state| {
-            let members: Vec<NodeId> = state.nodes().map(|node| node.node).collect();
-            let mask_of = |nodes: &[NodeId]| {
-                let bits = members.iter().zip(0..u64::BITS);
-                bits.fold(0u64, |mask, (node, bit)| {
-                    mask | (u64::from(nodes.contains(node)) << bit)
-                })
-            };
-            let counts = |node: &NodeId| state.is_staying_member(*node) && !unreachable.contains(node);
-            let counting = mask_of(&Vec::from_iter(members.iter().copied().filter(counts)));
-            let wanted = copies_wanted(state) as u32;
-            let records = || state.held().map(|(digest, _, nodes)| (*digest, mask_of(nodes)));
-            let is_any_short = records().any(|(_, holders)| (holders & counting).count_ones() < wanted);
-            (wanted, counting, is_any_short.then(|| Vec::from_iter(records())))
-        });
-        let Some(records) = records else {
-            return Ok(Shortfall::default());
-        };
-        let count = move || {
-            // Several records may name the same content, each with other holders.
-            let mut by_content: BTreeMap<Digest, u64> = BTreeMap::new();
-            for (digest, holders) in records {
-                *by_content.entry(digest).or_default() |= holders;
-            }
-            let mut shortfall = Shortfall::default();
-            for (digest, holders) in by_content {
-                if holders == 0 {
-                    shortfall.lost.push(digest);
-                } else if (holders & counting).count_ones() < wanted {
-                    shortfall.short.push(digest);
+        let (mut short, mut lost) = (Vec::new(), Vec::new());
+        self.inner.control.local(|state| {
+            for (holders, files) in state.files_by_holders() {
+                let counts = |node: &&NodeId| state.is_staying_member(**node) && !unreachable.contains(node);
+                if holders.iter().all(|node| state.node(*node).is_none()) {
+                    lost.push(files.clone());
+                } else if holders.iter().filter(counts).count() < copies_wanted(state) {
+                    short.push(files.clone());
                 }
             }
-            Ok(shortfall)
+        });
+        let list =
+            |groups: Vec<FileGroup>| Vec::from_iter(BTreeSet::from_iter(groups.iter().flatten().copied()));
+        let count = move || {
+            Ok(Shortfall {
+                short: list(short),
+                lost: list(lost),
+            })
         };
         blocking("count the copies of evidence", count).await
     }

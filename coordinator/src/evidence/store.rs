@@ -70,6 +70,17 @@ impl Store {
         Ok(())
     }
 
+    /// Removes an object for good, if it is here.
+    pub async fn remove(&self, digest: &Digest) -> Result<(), EvidenceError> {
+        let file = self.folder.join(object_path(digest).as_ref());
+        let remove = move || match std::fs::remove_file(&file) {
+            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
+            // Without the sync, a power cut could bring back a copy that the log calls removed.
+            removed => removed.and_then(|()| std::fs::File::open(file.with_file_name("."))?.sync_all()),
+        };
+        super::blocking("remove a copy of evidence", remove).await
+    }
+
     /// An object's bytes from an offset, unverified, in pieces of at most [`READ_BYTES`].
     pub fn read(
         &self,

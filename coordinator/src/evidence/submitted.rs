@@ -56,6 +56,7 @@ impl Evidence {
             file: origin.file.to_owned(),
             received_at: self.inner.control.raft().now(),
             nodes: Vec::new(),
+            stored_at: None,
         };
         handed.keep(record).await?;
         Ok(sha256)
@@ -109,16 +110,9 @@ impl ReceivedFile {
 
     /// Stores and replicates the file, then commits `record` with the holders filled in. Returns the number of copies.
     pub async fn keep(self, record: SubmittedEvidence) -> Result<u32, EvidenceError> {
-        let store = &self.evidence.inner.store;
-        store.publish(self.partial.name(), &self.sha256).await?;
-        let nodes = self.evidence.make_copy(&self.sha256, self.size_bytes).await?;
-        let copies = nodes.len() as u32;
-        let record = SubmittedEvidence { nodes, ..record };
-        self.evidence
-            .record_custody(Command::SubmitEvidence(Box::new(record)))
-            .await?;
-        store.partials().remove(self.partial.name()).await?;
-        Ok(copies)
+        let custody = |nodes| Command::SubmitEvidence(Box::new(SubmittedEvidence { nodes, ..record }));
+        let nodes = self.evidence.keep(&self.partial, &self.sha256, custody).await?;
+        Ok(nodes.len() as u32)
     }
 
     /// Discards the file.

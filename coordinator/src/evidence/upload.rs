@@ -164,13 +164,8 @@ impl Upload {
                 expected,
             });
         }
-        // An upload that is retried only for its receipt is already published.
-        if !self.partial.is_sealed() {
-            store.publish(self.partial.name(), &digest).await?;
-        }
-        let nodes = self.evidence.make_copy(&digest, size_bytes).await?;
-        self.commit(&trailer, nodes.clone()).await?;
-        store.partials().remove(self.partial.name()).await?;
+        let custody = |nodes| Command::Custody(Box::new(self.custody(&trailer, nodes)));
+        let nodes = self.evidence.keep(&self.partial, &digest, custody).await?;
         Ok(Receipt {
             sha256: digest,
             size_bytes,
@@ -178,8 +173,8 @@ impl Upload {
         })
     }
 
-    async fn commit(&self, trailer: &UploadTrailer, nodes: Vec<NodeId>) -> Result<(), EvidenceError> {
-        let custody = Custody {
+    fn custody(&self, trailer: &UploadTrailer, nodes: Vec<NodeId>) -> Custody {
+        Custody {
             sha256: trailer.sha256,
             size_bytes: trailer.size_bytes,
             agent: self.agent.clone(),
@@ -188,11 +183,9 @@ impl Upload {
             collected_at: trailer.read_at,
             changed_during_read: trailer.changed_during_read,
             metadata: trailer.metadata,
+            stored_at: None,
             nodes,
-        };
-        self.evidence
-            .record_custody(Command::Custody(Box::new(custody)))
-            .await
+        }
     }
 }
 

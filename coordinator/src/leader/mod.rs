@@ -75,6 +75,7 @@ impl LeaderShell {
                 () = Box::pin(actions::connection_tests::test_regularly(&self.actions)) => {}
                 () = actions::mailbox::poll_all(&self.actions) => {}
                 () = Box::pin(actions::incident::maintain(&self.actions)) => {}
+                () = Box::pin(self.actions.evidence.run_expiry()) => {}
                 _gone = role.wait_for(|role| !role.is_leader || role.term != term) => {}
             }
             tracing::info!(term, "this node no longer leads");

@@ -8,7 +8,8 @@ use proto::v1::TestPolicyRequest;
 use crate::{
     args::{Active, Agent, Approval, Audit, EnrollToken, Evidence, Hold, Incident, Run, RunCommand, Trigger},
     commands::{ids, incident},
-    error::Result,
+    error::{CliError, Result},
+    exit_codes,
 };
 
 pub trait HasIds {
@@ -75,6 +76,16 @@ impl HasIds for Evidence {
             Evidence::Export(args) => match (&mut args.run, &mut args.incident) {
                 (Some(run), _) => ids::run(client, run).await,
                 (None, Some(incident)) => ids::incident(client, incident).await,
+                (None, None) => Ok(()),
+            },
+            Evidence::Delete(args) => match (&mut args.run, &mut args.sha256) {
+                (Some(run), _) => ids::run_to_change(client, run).await,
+                (None, Some(sha256)) if sha256.trim().eq_ignore_ascii_case("last") => Err(CliError::new(
+                    exit_codes::USAGE,
+                    "`last` does not name a file to delete, because a new one may come at any moment",
+                )
+                .with_hint("`cordon evidence list` shows the hashes")),
+                (None, Some(sha256)) => ids::evidence(client, sha256).await,
                 (None, None) => Ok(()),
             },
             Evidence::Get { sha256, .. } | Evidence::Verify { sha256 } => ids::evidence(client, sha256).await,

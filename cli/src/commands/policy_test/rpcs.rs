@@ -109,6 +109,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("evidence get", Some("GetEvidence")),
     ("evidence export", Some("PlanExport")),
     ("evidence verify", Some("VerifyEvidence")),
+    ("evidence delete", Some("DeleteEvidence")),
     ("hold add", Some("AddHold")),
     ("hold remove", Some("RemoveHold")),
     ("hold list", Some("ListHolds")),

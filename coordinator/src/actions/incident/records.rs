@@ -148,6 +148,7 @@ pub(super) async fn store(context: &Context, file: File, content: Vec<u8>) -> Re
             file: format!("{}.{extension}", file.stem),
             received_at: context.control.raft().now(),
             nodes: Vec::new(),
+            stored_at: None,
         };
         handed.keep(record).await.map(|_| sha256)
     };

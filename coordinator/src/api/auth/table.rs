@@ -83,6 +83,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/PlanExport", Person(Respond)),
     ("/cordon.v1.OperatorService/GetEvidence", Person(Respond)),
     ("/cordon.v1.OperatorService/VerifyEvidence", Person(View)),
+    ("/cordon.v1.OperatorService/DeleteEvidence", Person(Administer)),
     ("/cordon.v1.OperatorService/AddHold", Person(Administer)),
     ("/cordon.v1.OperatorService/RemoveHold", Person(Administer)),
     ("/cordon.v1.OperatorService/ListHolds", Person(View)),

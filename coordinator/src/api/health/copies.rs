@@ -2,7 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use engine::id::Digest;
+use engine::State;
+use engine::id::{Digest, NodeId};
 use engine::state::access::View;
 
 use super::{Answers, Diagnosis};
@@ -50,4 +51,18 @@ pub(super) fn describe(view: View<'_>, answers: &Answers<'_>, shortfall: &Shortf
         ));
     }
     to.short_evidence = named.into_iter().collect();
+}
+
+/// A member that answers removes its copies within seconds, or says why not.
+pub(super) fn describe_removals(state: &State, unreachable: &BTreeSet<NodeId>, to: &mut Diagnosis) {
+    for (node, count) in state
+        .removals_owed()
+        .filter(|(node, _)| unreachable.contains(node))
+    {
+        let name = state.node(node).map_or("", |node| &node.name);
+        let files = if count == 1 { "file" } else { "files" };
+        to.warnings.push(format!(
+            "{name}: it may still have copies of {count} deleted {files}, until it is back"
+        ));
+    }
 }

@@ -74,6 +74,8 @@ impl Health {
             );
         }
         problems.extend(announcements::unreachable_recipients(actions));
+        let failure = actions.evidence.removal_failure();
+        problems.extend(failure.map(|why| format!("it cannot remove deleted evidence: {why}")));
         let failing = actions.connection_tests.failing().into_iter();
         let failing = failing.map(|failing| v1::FailingConnection {
             name: failing.name,
@@ -158,6 +160,7 @@ impl Health {
         let now = control.raft().date();
         control.local(|state| {
             copies::describe(state.view_of(operator), &answers, &shortfall, &mut diagnosis);
+            copies::describe_removals(state, unreachable, &mut diagnosis);
             certificates::describe(state, &answers, now, &mut diagnosis);
             if let Some(rotation) = state
                 .rotation()

@@ -1,10 +1,10 @@
-//! Evidence, as operators list, read and verify it.
+//! Evidence, as operators list, read, verify and delete it.
 
 use std::cmp::Reverse;
 
-use engine::command::{AccessCommand, Custody, SubmittedEvidence};
+use engine::command::{AccessCommand, Custody, Kept, RetentionCommand, SubmittedEvidence};
 use engine::id::{AgentId, Digest, RunId};
-use engine::{State, Timestamp};
+use engine::{Command, State, Timestamp};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use proto::v1;
@@ -13,7 +13,7 @@ use tonic::Status;
 use super::hosts::LookupPurpose;
 use super::{Operators, fill, page, parse};
 use crate::api::convert;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 use crate::evidence::EvidenceError;
 
 /// The maximum number of records in one reply.
@@ -127,6 +127,23 @@ impl Operators {
         let data = data.map_err(|error| Status::from(ApiError::from(error)));
         // The first message carries the size, even for an empty file.
         Ok(futures::stream::once(async { Ok(first) }).chain(data).boxed())
+    }
+
+    pub(super) async fn delete_evidence(
+        &self,
+        operator: String,
+        asked: v1::DeleteEvidenceRequest,
+    ) -> Result<v1::DeleteEvidenceReply, ApiError> {
+        let of = match (asked.sha256.as_str(), asked.run_id.as_str()) {
+            (sha256, "") => Kept::File(parse("sha256", sha256)?),
+            ("", run) => Kept::Run(parse("run_id", run)?),
+            _ => return Err(invalid("run_id", "name a file or a run, not both")),
+        };
+        let reason = asked.reason;
+        let command = Command::Retention(Box::new(RetentionCommand::Delete { of, reason }));
+        self.submit(operator, &asked.request_id, command).await?;
+        let records_left = self.control.query(|state| state.custody_count(of)).await? as u64;
+        Ok(v1::DeleteEvidenceReply { records_left })
     }
 
     pub(super) async fn verify_evidence(

@@ -249,7 +249,7 @@ fn general_note(state: &State, rpc: &str) -> Option<String> {
         }
         "SetAgentLabels" => under_policy(&format!("removing the critical label waits for {who}")),
         "LinkAccount" => under_policy("a link waits for the policy's approvers"),
-        "RemoveHold" => under_policy(&format!("it waits for {who}")),
+        "RemoveHold" | "DeleteEvidence" => under_policy(&format!("it waits for {who}")),
         "SetPolicy" => under_policy(&format!("every change but a lower cap waits for {who}")),
         _ => None,
     }

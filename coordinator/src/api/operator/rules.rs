@@ -62,8 +62,8 @@ impl Operators {
             .control
             .query(|state| {
                 let is_stored = state
-                    .handed_in()
-                    .any(|file| file.sha256 == sha256 && file.submission == YaraRules::SUBMISSION);
+                    .submitted_as(&sha256)
+                    .any(|file| file.submission == YaraRules::SUBMISSION);
                 (
                     is_stored,
                     state
@@ -112,8 +112,8 @@ impl Operators {
         self.control.local(|state| {
             // Stored rules are part of playbooks, which everybody may plan.
             if state
-                .handed_in()
-                .any(|file| file.sha256 == sha256 && file.submission == YaraRules::SUBMISSION)
+                .submitted_as(&sha256)
+                .any(|file| file.submission == YaraRules::SUBMISSION)
             {
                 return Ok(());
             }

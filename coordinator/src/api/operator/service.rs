@@ -155,6 +155,7 @@ service! {
     list_evidence(ListEvidenceRequest) -> ListEvidenceReply, [Run(run_id), Host(agent_id)];
     plan_export(PlanExportRequest) -> PlanExportReply, [Run(run_id)];
     verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply, [Evidence(sha256)];
+    delete_evidence(DeleteEvidenceRequest) -> DeleteEvidenceReply, [];
     add_hold(AddHoldRequest) -> Hold, [];
     remove_hold(RemoveHoldRequest) -> RemoveHoldReply, [];
     list_holds(ListHoldsRequest) -> ListHoldsReply, [];

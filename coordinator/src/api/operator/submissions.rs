@@ -96,6 +96,7 @@ impl Operators {
             file: header.file,
             received_at: self.control.raft().now(),
             nodes: Vec::new(),
+            stored_at: None,
         };
         let copies = handed.keep(record).await.map_err(ApiError::from)?;
         if header.keep_only {

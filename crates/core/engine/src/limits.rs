@@ -125,6 +125,12 @@ pub const CRITICAL_LABEL: (&str, &str) = ("criticality", "critical");
 pub(crate) const FLEET_PERCENT_MAX: usize = 5;
 /// Custody records. At the bound new evidence is refused.
 pub(crate) const CUSTODY_RECORDS_MAX: usize = 1_000_000;
+/// Custody records that one request of a person deletes.
+pub(crate) const DELETED_AT_ONCE_MAX: usize = 10_000;
+/// Deleted files that are known as such. The audit has all.
+pub(crate) const DELETIONS_REMEMBERED_MAX: usize = 10_000;
+/// Copies of deleted files that one holder has still to remove. At the bound nothing more is deleted.
+pub(crate) const REMOVALS_OWED_MAX: usize = 1_000_000;
 /// Legal holds.
 pub(crate) const HOLDS_MAX: usize = 5_000;
 /// Each text field of a submitted file: its name, its media type, the submission's name.

@@ -25,6 +25,7 @@ use crate::state::constants::Constants;
 use crate::state::dedup::Dedup;
 use crate::state::documents::Documents;
 use crate::state::event_log::EventLog;
+use crate::state::evidence::Removals;
 use crate::state::holds::Holds;
 use crate::state::hooks::Hooks;
 use crate::state::incidents::Incidents;
@@ -105,6 +106,8 @@ struct BodyRef<'a> {
     quarantine: &'a Quarantine,
     #[serde(skip_serializing_if = "Holds::is_empty")]
     holds: &'a Holds,
+    #[serde(skip_serializing_if = "Removals::is_unused")]
+    removals: &'a Removals,
     playbooks: Vec<&'a Published>,
     #[serde(skip_serializing_if = "Option::is_none")]
     triggers: Option<TriggersSnapshotRef<'a>>,
@@ -157,6 +160,8 @@ struct Body {
     quarantine: Quarantine,
     #[serde(default)]
     holds: Holds,
+    #[serde(default)]
+    removals: Removals,
     #[serde(default)]
     playbooks: Vec<Published>,
     #[serde(default)]
@@ -256,6 +261,7 @@ impl State {
             handed_in: self.evidence.handed_in().collect(),
             quarantine: &self.evidence.quarantine,
             holds: &self.holds,
+            removals: &self.evidence.removals,
             playbooks: self.playbooks.iter().collect(),
             triggers: (!self.triggers.is_nothing()).then(|| self.triggers.writing()),
             event_log: &self.event_log,
@@ -302,6 +308,7 @@ impl State {
             state.evidence.push(custody);
         }
         state.evidence.quarantine = body.quarantine;
+        state.evidence.removals = body.removals;
         for handed_in in body.handed_in {
             state.evidence.push_submitted(handed_in);
         }

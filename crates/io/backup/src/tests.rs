@@ -105,6 +105,7 @@ fn state() -> State {
     };
     let evidence = ["good", "lost"].map(|text| {
         Command::SubmitEvidence(Box::new(SubmittedEvidence {
+            stored_at: None,
             sha256: digest(text),
             size_bytes: 4,
             operator: "alice".into(),

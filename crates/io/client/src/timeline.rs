@@ -219,6 +219,7 @@ fn describe(verb: &str, detail: &Value, on: &str) -> Option<String> {
             because("reason")
         ),
         "approval.end" => format!("approval {approval} ended: {}", text("status")),
+        "evidence.delete" => format!("{} deleted: {}", text("sha256"), text("reason")),
         "evidence.custody" => format!("{} kept from {}: {}", text("sha256"), text("agent"), text("path")),
         "refused" => format!("was refused {}{}", text("verb"), because("why")),
         _ => return None,

@@ -32,7 +32,7 @@ pub(super) async fn store(cluster: &Cluster, content: &str) -> anyhow::Result<St
     Ok(reply.await?.sha256)
 }
 
-fn copy_on(node: &Node, sha256: &str) -> PathBuf {
+pub(super) fn copy_on(node: &Node, sha256: &str) -> PathBuf {
     let folder = node.home().join("data/evidence/sha256");
     folder.join(&sha256[..2]).join(sha256)
 }

@@ -1,8 +1,12 @@
-//! Retention times and legal holds, as docs/guides/retention.md describes them.
+//! Retention times, legal holds and deletion, as docs/guides/retention.md describes them.
+
+use std::time::Duration;
 
 use serde_json::json;
+use testbed::{Node, level};
 
-use super::copies::store;
+use super::copies::{copy_on, store};
+use super::status_shows;
 use crate::support::desk::Desk;
 use crate::support::in_world;
 
@@ -64,6 +68,88 @@ fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
         approved(&admin, &approvers, "hold remove --incident INC-1 --reason closed");
         let holds = approvers[0].json("hold list");
         assert_eq!((&holds[0]["id"], holds.get(1)), (&json!(sha256), None));
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+async fn removed_from(nodes: &[Node], sha256: &str) -> anyhow::Result<()> {
+    level("no copy", Duration::from_secs(180), async || {
+        let left = nodes
+            .iter()
+            .map(|node| copy_on(node, sha256))
+            .find(|copy| copy.exists());
+        Ok(left.map_or(Ok(()), |copy| Err(format!("{} exists", copy.display()))))
+    })
+    .await?;
+    Ok(())
+}
+
+#[test]
+fn deleted_evidence_leaves_every_disk_and_can_be_stored_again() {
+    in_world(async |mut world| {
+        let (cluster, admin) = Desk::with_cluster(&mut world, 3, "[evidence]\nscrub_every_ms = 1000").await?;
+        let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
+        let (sha256, kept) = (
+            store(&cluster, "private").await?,
+            store(&cluster, "a note").await?,
+        );
+        let (delete, away) = (
+            format!("evidence delete {sha256} --reason private"),
+            &cluster.nodes[1],
+        );
+        admin.check(&delete, 6, "add --confirm");
+        admin.ok(&format!("hold add --file {kept} --reason court"));
+        admin.check(
+            &format!("evidence delete {kept} --reason x --confirm"),
+            6,
+            "legal hold",
+        );
+
+        away.stop().await?;
+        approved(&admin, &approvers, &format!("{delete} --confirm"));
+        removed_from(&cluster.nodes[..1], &sha256).await?;
+        admin.check(&format!("evidence get {sha256} --to got"), 3, "was deleted at");
+        let audit = admin.json("audit list --action evidence.delete --newest --limit 1");
+        assert_eq!(
+            (&audit[0]["detail"]["sha256"], &audit[0]["detail"]["file"]),
+            (&json!(sha256), &json!("sample"))
+        );
+        admin.check(
+            "cluster status",
+            0,
+            "c2: it may still have copies of 1 deleted file",
+        );
+        assert!(copy_on(away, &sha256).exists());
+
+        away.start().await?;
+        away.ready().await?;
+        removed_from(&cluster.nodes, &sha256).await?;
+        status_shows(&cluster, "problems", &[]).await?;
+        assert_eq!(admin.json("cluster backup all.backup")["evidence"], 1);
+
+        store(&cluster, "private").await?;
+        for sha256 in [&sha256, &kept] {
+            admin.check(&format!("evidence verify {sha256}"), 0, "Every copy verifies");
+        }
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+#[test]
+fn retention_deletes_old_evidence_that_is_not_held() {
+    in_world(async |mut world| {
+        let (cluster, admin) = Desk::with_cluster(&mut world, 1, "").await?;
+        let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
+        approved(
+            &admin,
+            &approvers,
+            "policy set --evidence-retention 1m --reason test",
+        );
+        let (held, free) = (store(&cluster, "held").await?, store(&cluster, "free").await?);
+        admin.ok(&format!("hold add --file {held} --reason court"));
+        removed_from(&cluster.nodes, &free).await?;
+        admin.check(&format!("evidence get {free} --to got"), 3, "by retention");
+        admin.ok(&format!("evidence get {held} --to got"));
         Ok(cluster.shut_down().await?)
     });
 }

@@ -27,6 +27,9 @@ pub struct Custody {
     pub metadata: Option<FileMetadata>,
     /// The nodes that hold it durably.
     pub nodes: Vec<NodeId>,
+    /// When the cluster stored it, by the cluster's time. `apply` sets it, from feature level 2 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored_at: Option<Timestamp>,
 }
 
 /// What the host's file system said of a file before it was read. Times are by the host's clock, and may be before 1970.
@@ -70,6 +73,9 @@ pub struct SubmittedEvidence {
     pub received_at: Timestamp,
     /// The nodes that hold it durably.
     pub nodes: Vec<NodeId>,
+    /// When the cluster last received it, by the cluster's time. `apply` sets it, from feature level 2 on.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stored_at: Option<Timestamp>,
 }
 
 /// How a run changes the quarantine of a file.

@@ -5,7 +5,7 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use super::incidents::IncidentId;
-use crate::id::{Digest, RunId};
+use crate::id::{Digest, NodeId, RunId, TaskKey};
 
 /// A command about what the cluster keeps.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -27,6 +27,41 @@ pub enum RetentionCommand {
         /// Why, for approvers and the audit.
         reason: String,
     },
+    /// A person deletes evidence, or asks approvers to.
+    Delete {
+        /// A file with all its custody records, or the records of a run.
+        of: Kept,
+        /// Why, for approvers and the audit.
+        reason: String,
+    },
+    /// The leader deletes records whose retention time has passed. Those that are needed again stay.
+    Expire(Vec<RecordKey>),
+    /// These members have made good copies of a file.
+    Copied {
+        /// The file.
+        sha256: Digest,
+        /// The members.
+        nodes: Vec<NodeId>,
+    },
+    /// A holder has removed copies that it had to remove.
+    Removed {
+        /// The holder.
+        node: NodeId,
+        /// The files.
+        files: Vec<Digest>,
+        /// The index of the last entry that was applied before it began.
+        seen_index: u64,
+    },
+}
+
+/// Names the custody records of one content and origin.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum RecordKey {
+    /// Those that this task collected.
+    Collected(TaskKey, Digest),
+    /// Those that were submitted.
+    Submitted(Digest),
 }
 
 /// Something that the cluster keeps, and that a legal hold can cover.
@@ -73,6 +108,21 @@ impl RetentionCommand {
         match self {
             RetentionCommand::AddHold { on, .. } => ("hold.add", on.id()),
             RetentionCommand::RemoveHold { on, .. } => ("hold.remove", on.id()),
+            RetentionCommand::Delete { of, .. } => ("evidence.delete", of.id()),
+            RetentionCommand::Expire(_) | RetentionCommand::Removed { .. } => {
+                ("evidence.delete", String::new())
+            }
+            RetentionCommand::Copied { sha256, .. } => ("evidence.copy", sha256.to_string()),
         }
+    }
+
+    /// Whether people give this command. Coordinators give the others, which are harmless to repeat.
+    pub fn is_by_person(&self) -> bool {
+        matches!(
+            self,
+            RetentionCommand::AddHold { .. }
+                | RetentionCommand::RemoveHold { .. }
+                | RetentionCommand::Delete { .. }
+        )
     }
 }

@@ -110,20 +110,16 @@ impl State {
         };
         let name = info.name.clone();
         if !lose_evidence {
-            let mut held: BTreeMap<Digest, (bool, bool)> = BTreeMap::new();
-            for (sha256, _, nodes) in self.held() {
-                let (here, elsewhere) = held.entry(*sha256).or_default();
-                *here |= nodes.contains(&node);
-                *elsewhere |= nodes
-                    .iter()
-                    .any(|other| *other != node && self.is_staying_member(*other));
-            }
-            held.retain(|_, (here, elsewhere)| *here && !*elsewhere);
-            if let Some((first, _)) = held.first_key_value() {
+            let stays = |other: &NodeId| *other != node && self.is_staying_member(*other);
+            let groups = self.files_by_holders();
+            let only_here =
+                groups.filter(|(holders, _)| holders.contains(&node) && !holders.iter().any(stays));
+            let only_here = Vec::from_iter(only_here.map(|(_, files)| files));
+            if let Some(first) = only_here.iter().filter_map(|files| files.get_min()).min() {
                 return Err(Refusal::State(format!(
                     "no other member holds {} pieces of evidence that {name} holds, {first} among them: while both run, a second \
                      copy is made within a minute, try again then; if its disk is gone, --lose-evidence goes on",
-                    held.len()
+                    only_here.iter().map(|files| files.len()).sum::<usize>()
                 )));
             }
         }
@@ -140,6 +136,7 @@ impl State {
         };
         self.nodes.leaving.remove(&node);
         self.nodes.removed.insert(node);
+        self.evidence.removals.release(node);
         let lost: Vec<_> = self.sessions_of(node).map(|(id, _)| id.clone()).collect();
         for agent in &lost {
             self.close_session(agent, "its node was removed", ctx);

@@ -1,38 +1,117 @@
 //! Custody records: what was collected, where, by which task, and who holds it.
+//!
+//! `files` sums the records up by content, `deletion` removes records, `expiry` decides which are due, and `removals`
+//! tracks the copies that must still leave the disks.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod deletion;
+mod expiry;
+mod files;
+mod removals;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+
+use imbl::{OrdMap, OrdSet};
 
 use crate::command::{Custody, SubmittedEvidence};
-use crate::id::{AgentId, Digest, NodeId, RunId};
+use crate::id::{AgentId, Digest, NodeId, RunId, TaskKey};
 use crate::state::quarantine::Quarantine;
+use crate::time::Timestamp;
 
-/// All custody records in order of arrival, with derived indexes.
-#[derive(Clone, Debug, Default, PartialEq)]
+pub use deletion::Deletion;
+pub use files::FileGroup;
+pub use removals::Deleted;
+pub(crate) use removals::Removals;
+
+/// All custody records in order of arrival, with derived indexes. A clone takes constant time.
+///
+/// A record's number only orders it here. It differs between nodes, so it must never enter a command or the audit.
+#[derive(Clone, Debug, Default)]
 pub struct Evidence {
-    records: Vec<Custody>,
-    by_digest: BTreeMap<Digest, Vec<u32>>,
-    by_run: BTreeMap<RunId, Vec<u32>>,
-    by_agent: BTreeMap<AgentId, Vec<u32>>,
-    handed_in: Vec<SubmittedEvidence>,
-    /// Index into `handed_in` by content, submission and operator, to detect duplicates.
-    same_handed_in: BTreeMap<(Digest, String, String), u32>,
+    collected: OrdMap<u64, Arc<Custody>>,
+    submitted: OrdMap<u64, Arc<SubmittedEvidence>>,
+    next_number: u64,
+    by_digest: OrdSet<(Digest, u64)>,
+    by_run: OrdSet<(RunId, u64)>,
+    by_task: OrdSet<((TaskKey, Digest), u64)>,
+    by_agent: OrdSet<(AgentId, u64)>,
+    submitted_by_digest: OrdSet<(Digest, u64)>,
+    /// Records of both kinds, by [`Record::kept_since`].
+    by_age: OrdSet<(Timestamp, u64)>,
+    pub(super) files: files::Files,
     pub(crate) quarantine: Quarantine,
+    pub(crate) removals: Removals,
+}
+
+impl PartialEq for Evidence {
+    fn eq(&self, other: &Evidence) -> bool {
+        self.iter().eq(other.iter())
+            && self.handed_in().eq(other.handed_in())
+            && self.by_age.len() == other.by_age.len()
+            && (&self.files, &self.quarantine, &self.removals)
+                == (&other.files, &other.quarantine, &other.removals)
+    }
+}
+
+/// A record of either kind.
+#[derive(Clone, Debug)]
+enum Record {
+    Collected(Arc<Custody>),
+    Submitted(Arc<SubmittedEvidence>),
+}
+
+impl Record {
+    fn sha256(&self) -> Digest {
+        self.file().0
+    }
+
+    /// The content's hash and size, and its holders by this record.
+    fn file(&self) -> (Digest, u64, &[NodeId]) {
+        match self {
+            Record::Collected(record) => (record.sha256, record.size_bytes, &record.nodes),
+            Record::Submitted(record) => (record.sha256, record.size_bytes, &record.nodes),
+        }
+    }
+
+    fn run(&self) -> Option<RunId> {
+        match self {
+            Record::Collected(record) => Some(record.task.run),
+            Record::Submitted(_) => None,
+        }
+    }
+
+    fn nodes_mut(&mut self) -> &mut Vec<NodeId> {
+        match self {
+            Record::Collected(record) => &mut Arc::make_mut(record).nodes,
+            Record::Submitted(record) => &mut Arc::make_mut(record).nodes,
+        }
+    }
+
+    /// The time from which retention counts.
+    fn kept_since(&self) -> Timestamp {
+        match self {
+            Record::Collected(record) => record
+                .stored_at
+                .unwrap_or_else(|| crate::compat::stored_at(record)),
+            Record::Submitted(record) => record.stored_at.unwrap_or(record.received_at),
+        }
+    }
 }
 
 impl Evidence {
     /// All records of collected files.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Custody> {
-        self.records.iter()
+        self.collected.values().map(Arc::as_ref)
     }
 
     /// The records of files that people submitted.
     pub fn handed_in(&self) -> impl DoubleEndedIterator<Item = &SubmittedEvidence> {
-        self.handed_in.iter()
+        self.submitted.values().map(Arc::as_ref)
     }
 
     /// How many records there are of both kinds.
     pub fn len(&self) -> usize {
-        self.records.len() + self.handed_in.len()
+        self.collected.len() + self.submitted.len()
     }
 
     /// Whether there are no records.
@@ -40,104 +119,164 @@ impl Evidence {
         self.len() == 0
     }
 
-    /// The records of this content.
-    pub(crate) fn of_digest(&self, digest: &Digest) -> impl Iterator<Item = &Custody> {
-        self.pick(self.by_digest.get(digest))
+    /// The records of collected files with this content.
+    pub(crate) fn of_digest(&self, digest: &Digest) -> impl Iterator<Item = &Custody> + use<'_> {
+        numbers(&self.by_digest, *digest).map(|number| &*self.collected[&number])
+    }
+
+    /// The records of submitted files with this content.
+    pub(crate) fn submitted_as(
+        &self,
+        digest: &Digest,
+    ) -> impl DoubleEndedIterator<Item = &SubmittedEvidence> + use<'_> {
+        numbers(&self.submitted_by_digest, *digest).map(|number| &*self.submitted[&number])
     }
 
     /// The records of files collected by this run.
-    pub fn of_run(&self, run: &RunId) -> impl Iterator<Item = &Custody> {
-        self.pick(self.by_run.get(run))
+    pub fn of_run(&self, run: &RunId) -> impl Iterator<Item = &Custody> + use<'_> {
+        numbers(&self.by_run, *run).map(|number| &*self.collected[&number])
     }
 
     /// The records of files read on this host.
-    pub(crate) fn of_agent(&self, agent: &AgentId) -> impl Iterator<Item = &Custody> {
-        self.pick(self.by_agent.get(agent))
-    }
-
-    fn pick<'a>(&'a self, at: Option<&'a Vec<u32>>) -> impl Iterator<Item = &'a Custody> {
-        at.into_iter().flatten().map(|&i| &self.records[i as usize])
+    pub(crate) fn of_agent(&self, agent: &AgentId) -> impl Iterator<Item = &Custody> + use<'_> {
+        numbers(&self.by_agent, agent.clone()).map(|number| &*self.collected[&number])
     }
 
     /// Adds a record. A duplicate (same content, task and path) only adds the nodes that hold it. Returns whether
     /// anything changed.
-    pub(crate) fn take(&mut self, custody: &Custody) -> bool {
-        let same = self.by_digest.get(&custody.sha256).and_then(|at| {
-            at.iter().copied().find(|&i| {
-                let record = &self.records[i as usize];
-                record.task == custody.task && record.path == custody.path
-            })
-        });
-        match same {
-            Some(i) => merge_nodes(&mut self.records[i as usize].nodes, &custody.nodes),
-            None => {
-                let mut nodes = Vec::new();
-                merge_nodes(&mut nodes, &custody.nodes);
-                self.push(Custody {
-                    nodes,
-                    ..custody.clone()
-                });
-                true
-            }
+    pub(crate) fn take(&mut self, custody: &Custody, stored_at: Option<Timestamp>) -> bool {
+        self.removals.cancel(&custody.sha256, &custody.nodes);
+        let same = numbers(&self.by_task, (custody.task, custody.sha256))
+            .find(|number| self.collected[number].path == custody.path);
+        if let Some(number) = same {
+            return self.change(number, |record| merge_nodes(record.nodes_mut(), &custody.nodes));
         }
+        self.push(Custody {
+            nodes: sorted(&custody.nodes),
+            stored_at,
+            ..custody.clone()
+        });
+        true
     }
 
-    /// Adds the record of a submitted file. A duplicate (same content, person and submission) only adds the nodes that
-    /// hold it. Returns whether anything changed.
-    pub(crate) fn take_submitted(&mut self, handed_in: &SubmittedEvidence) -> bool {
-        match self.same_handed_in.get(&key_of(handed_in)) {
-            Some(&i) => merge_nodes(&mut self.handed_in[i as usize].nodes, &handed_in.nodes),
-            None => {
-                let mut nodes = Vec::new();
-                merge_nodes(&mut nodes, &handed_in.nodes);
-                self.push_submitted(SubmittedEvidence {
-                    nodes,
-                    ..handed_in.clone()
-                });
-                true
-            }
+    /// Adds the record of a submitted file. A duplicate (same content, person and submission) adds the nodes that hold
+    /// it, and its retention begins anew. Returns whether the record or a holder is new.
+    pub(crate) fn take_submitted(&mut self, file: &SubmittedEvidence, stored_at: Option<Timestamp>) -> bool {
+        self.removals.cancel(&file.sha256, &file.nodes);
+        let same = numbers(&self.submitted_by_digest, file.sha256).find(|number| {
+            let record = &self.submitted[number];
+            record.submission == file.submission && record.operator == file.operator
+        });
+        if let Some(number) = same {
+            return self.change(number, |record| {
+                if let Record::Submitted(record) = record {
+                    Arc::make_mut(record).stored_at = stored_at;
+                }
+                merge_nodes(record.nodes_mut(), &file.nodes)
+            });
         }
+        self.push_submitted(SubmittedEvidence {
+            nodes: sorted(&file.nodes),
+            stored_at,
+            ..file.clone()
+        });
+        true
     }
 
     /// Replaces the holders in every record.
     pub(crate) fn move_to(&mut self, holders: &dyn Fn(&Digest) -> Vec<NodeId>) {
-        let collected = self.records.iter_mut().map(|one| (&one.sha256, &mut one.nodes));
-        let handed_in = self.handed_in.iter_mut().map(|one| (&one.sha256, &mut one.nodes));
-        for (sha256, nodes) in collected.chain(handed_in) {
-            nodes.clear();
-            merge_nodes(nodes, &holders(sha256));
+        for number in Vec::from_iter(self.by_age.iter().map(|(_, number)| *number)) {
+            self.change(number, |record| {
+                *record.nodes_mut() = sorted(&holders(&record.sha256()));
+            });
         }
     }
 
     pub(crate) fn push_submitted(&mut self, handed_in: SubmittedEvidence) {
-        let i = self.handed_in.len() as u32;
-        self.same_handed_in.insert(key_of(&handed_in), i);
-        self.handed_in.push(handed_in);
+        self.next_number += 1;
+        self.insert(self.next_number, Record::Submitted(Arc::new(handed_in)));
     }
 
     pub(crate) fn push(&mut self, custody: Custody) {
-        let i = self.records.len() as u32;
-        self.by_digest.entry(custody.sha256).or_default().push(i);
-        self.by_run.entry(custody.task.run).or_default().push(i);
-        self.by_agent.entry(custody.agent.clone()).or_default().push(i);
-        self.records.push(custody);
+        self.next_number += 1;
+        self.insert(self.next_number, Record::Collected(Arc::new(custody)));
+    }
+
+    /// The records of both kinds with this content, the collected ones first.
+    fn numbers_of_file(&self, sha256: Digest) -> impl Iterator<Item = u64> {
+        numbers(&self.by_digest, sha256).chain(numbers(&self.submitted_by_digest, sha256))
+    }
+
+    fn record(&self, number: u64) -> Record {
+        match self.collected.get(&number) {
+            Some(custody) => Record::Collected(Arc::clone(custody)),
+            None => Record::Submitted(Arc::clone(&self.submitted[&number])),
+        }
+    }
+
+    fn change<R>(&mut self, number: u64, change: impl FnOnce(&mut Record) -> R) -> R {
+        let mut record = self.remove(number);
+        let result = change(&mut record);
+        self.insert(number, record);
+        result
+    }
+
+    fn insert(&mut self, number: u64, record: Record) {
+        self.files.add(record.file());
+        self.by_age.insert((record.kept_since(), number));
+        match record {
+            Record::Collected(custody) => {
+                self.by_digest.insert((custody.sha256, number));
+                self.by_run.insert((custody.task.run, number));
+                self.by_task.insert(((custody.task, custody.sha256), number));
+                self.by_agent.insert((custody.agent.clone(), number));
+                self.collected.insert(number, custody);
+            }
+            Record::Submitted(file) => {
+                self.submitted_by_digest.insert((file.sha256, number));
+                self.submitted.insert(number, file);
+            }
+        }
+    }
+
+    fn remove(&mut self, number: u64) -> Record {
+        let record = self.record(number);
+        self.files.subtract(record.file());
+        self.by_age.remove(&(record.kept_since(), number));
+        match &record {
+            Record::Collected(custody) => {
+                self.by_digest.remove(&(custody.sha256, number));
+                self.by_run.remove(&(custody.task.run, number));
+                self.by_task.remove(&((custody.task, custody.sha256), number));
+                self.by_agent.remove(&(custody.agent.clone(), number));
+                self.collected.remove(&number);
+            }
+            Record::Submitted(file) => {
+                self.submitted_by_digest.remove(&(file.sha256, number));
+                self.submitted.remove(&number);
+            }
+        }
+        record
     }
 }
 
-fn key_of(handed_in: &SubmittedEvidence) -> (Digest, String, String) {
-    let SubmittedEvidence {
-        sha256,
-        submission,
-        operator,
-        ..
-    } = handed_in;
-    (*sha256, submission.clone(), operator.clone())
+/// The numbers of the records that an index has under a key.
+fn numbers<K: Ord + Clone>(
+    index: &OrdSet<(K, u64)>,
+    key: K,
+) -> impl DoubleEndedIterator<Item = u64> + use<'_, K> {
+    index
+        .range((key.clone(), 0)..=(key, u64::MAX))
+        .map(|(_, number)| *number)
+}
+
+fn sorted(nodes: &[NodeId]) -> Vec<NodeId> {
+    Vec::from_iter(BTreeSet::from_iter(nodes.iter().copied()))
 }
 
 /// Merges `more` into `nodes`, sorted and without duplicates. Returns whether `nodes` changed.
 fn merge_nodes(nodes: &mut Vec<NodeId>, more: &[NodeId]) -> bool {
-    let all: BTreeSet<_> = nodes.iter().chain(more).copied().collect();
-    let all: Vec<_> = all.into_iter().collect();
+    let all = sorted(&[nodes, more].concat());
     let new = all != *nodes;
     *nodes = all;
     new

@@ -1,7 +1,8 @@
 //! Evidence that runs have marked as dangerous.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use imbl::OrdMap;
 use serde_json::json;
 
 use crate::command::QuarantineChange;
@@ -12,7 +13,7 @@ use crate::state::enrolment::not_found;
 use crate::state::{ApplyContext, State};
 
 /// The runs that hold each file in quarantine. No set is empty.
-pub(crate) type Quarantine = BTreeMap<Digest, BTreeSet<RunId>>;
+pub(crate) type Quarantine = OrdMap<Digest, BTreeSet<RunId>>;
 
 impl State {
     /// Whether this evidence is in quarantine.
@@ -37,7 +38,7 @@ impl State {
         change: QuarantineChange,
         ctx: &ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
-        if !self.held().any(|(held, ..)| *held == sha256) {
+        if self.file(&sha256).is_none() {
             return Err(not_found("evidence", &sha256.to_string()));
         }
         let mut holders = self.evidence.quarantine.remove(&sha256).unwrap_or_default();

@@ -235,12 +235,12 @@ impl State {
         self.evidence.handed_in()
     }
 
-    /// The digest, size and holding nodes of every evidence record, collected or submitted.
-    pub fn held(&self) -> impl Iterator<Item = (&Digest, u64, &[NodeId])> {
-        let collected = self.evidence.iter();
-        let collected = collected.map(|record| (&record.sha256, record.size_bytes, record.nodes.as_slice()));
-        let handed_in = self.evidence.handed_in();
-        collected.chain(handed_in.map(|record| (&record.sha256, record.size_bytes, record.nodes.as_slice())))
+    /// The records of submitted files with this content, in order of arrival.
+    pub fn submitted_as(
+        &self,
+        sha256: &Digest,
+    ) -> impl DoubleEndedIterator<Item = &SubmittedEvidence> + use<'_> {
+        self.evidence.submitted_as(sha256)
     }
 
     /// The custody records of a run.

@@ -4,6 +4,7 @@ use crate::access::Retention;
 use crate::command::RetentionCommand;
 use crate::effect::Reply;
 use crate::error::Refusal;
+use crate::state::access::check_not_person;
 use crate::state::{ApplyContext, State};
 
 impl State {
@@ -17,9 +18,23 @@ impl State {
         command: &RetentionCommand,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
+        if !command.is_by_person() {
+            check_not_person(ctx)?;
+        }
         match command {
             RetentionCommand::AddHold { on, covers, reason } => self.add_hold(*on, covers, reason, ctx),
             RetentionCommand::RemoveHold { on, reason } => self.ask_to_remove_hold(*on, reason, ctx),
+            RetentionCommand::Delete { of, reason } => self.ask_to_delete(*of, reason, ctx),
+            RetentionCommand::Expire(keys) => match self.emergency_stop() {
+                Some(stop) => Err(stop.refusal()),
+                None => self.expire_evidence(keys, ctx),
+            },
+            RetentionCommand::Copied { sha256, nodes } => Ok(self.copies_made(*sha256, nodes, ctx)),
+            RetentionCommand::Removed {
+                node,
+                files,
+                seen_index,
+            } => Ok(self.copies_removed(*node, files, *seen_index)),
         }
     }
 }

@@ -282,6 +282,11 @@ impl State {
         Ok(run)
     }
 
+    /// The time for a new custody record. A member of feature level 1 would not record it.
+    fn stored_at(&self) -> Option<crate::Timestamp> {
+        (self.feature_level() >= 2).then_some(self.now)
+    }
+
     pub(super) fn take_custody(
         &mut self,
         custody: &Custody,
@@ -303,7 +308,7 @@ impl State {
         }
         within("custody records", self.evidence.len() + 1, CUSTODY_RECORDS_MAX)?;
         let name = run.declared(key.step).name.clone();
-        if self.evidence.take(custody) {
+        if self.evidence.take(custody, self.stored_at()) {
             ctx.out.runs.insert(key.run);
             let index = self.applied_index;
             if let Some(run) = self.runs.get_mut(&key.run) {
@@ -338,7 +343,7 @@ impl State {
             }
         }
         within("custody records", self.evidence.len() + 1, CUSTODY_RECORDS_MAX)?;
-        if self.evidence.take_submitted(handed_in) {
+        if self.evidence.take_submitted(handed_in, self.stored_at()) {
             let detail = json!({
                 "sha256": handed_in.sha256, "size_bytes": handed_in.size_bytes, "operator": handed_in.operator,
                 "media": handed_in.media, "file": handed_in.file, "nodes": handed_in.nodes,

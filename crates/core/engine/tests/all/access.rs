@@ -126,8 +126,13 @@ fn incidents_and_the_allow_list_hold() {
 }
 
 #[test]
-fn retention_and_legal_holds_follow_the_policy() {
-    let cases = include_str!("../access/retention.txt").replace("FILE_F", &digest("f").to_string());
+fn retention_holds_and_deletion_follow_the_policy() {
+    let cases = include_str!("../access/retention.txt")
+        .replace(
+            "ALONE",
+            "policy {\"approvers\":0} => awaits\nann: approve 1\nben: approve 1",
+        )
+        .replace("FILE_F", &digest("f").to_string());
     assert!(check(&cases) > 0);
 }
 

@@ -17,6 +17,7 @@ use crate::limits::{APPROVAL_MS_MAX, APPROVAL_MS_MIN, APPROVER_ROLES_MAX, CHANGE
 use crate::names::DEVICE_LABEL;
 use crate::state::approvals::{Answer, Approval, ApprovalStatus};
 use crate::state::enrolment::within;
+use crate::state::evidence::Deletion;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
 use crate::two_people::is_critical;
@@ -52,6 +53,8 @@ pub enum Change {
     Link(String, Account),
     /// A legal hold to end, and why.
     RemoveHold(Kept, String),
+    /// Evidence to delete.
+    DeleteEvidence(Deletion),
 }
 
 impl ChangeRequest {
@@ -88,6 +91,7 @@ impl ChangeRequest {
             Change::Document(set) => set.name_and_subject().1,
             Change::Link(operator, _) => operator.clone(),
             Change::RemoveHold(on, _) => on.id(),
+            Change::DeleteEvidence(deletion) => deletion.of.id(),
         }
     }
 }
@@ -152,6 +156,14 @@ impl State {
         if !yes {
             self.end_change(id, ApprovalStatus::Denied, ctx);
         } else if let Some(request) = request.filter(|_| missing == 0) {
+            if let Change::DeleteEvidence(deletion) = &request.change
+                && let Err(refusal) = self.check_deletion(deletion)
+            {
+                if let Some(approval) = self.approvals.get_mut(id) {
+                    approval.add_note(&format!("cancelled, because {refusal}"));
+                }
+                return self.end_change(id, ApprovalStatus::Cancelled, ctx);
+            }
             self.end_change(id, ApprovalStatus::Approved, ctx);
             self.make_change(request.change, &request.requester, &format!("approval {id}"), ctx);
         }
@@ -164,6 +176,7 @@ impl State {
             Change::Policy(policy) => self.replace_policy(policy, reason, ctx),
             Change::Link(operator, account) => self.link(&operator, &account, ctx),
             Change::RemoveHold(on, why) => self.remove_hold(on, &why, requester, ctx),
+            Change::DeleteEvidence(deletion) => self.delete_evidence(&deletion, requester, ctx),
             Change::Review(_) => {}
         }
     }

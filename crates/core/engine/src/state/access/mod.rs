@@ -239,7 +239,7 @@ pub(super) fn acting_person(ctx: &ApplyContext<'_>) -> Result<String, Refusal> {
 }
 
 /// Only a coordinator can have checked a proof.
-fn check_not_person(ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+pub(super) fn check_not_person(ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
     match ctx.actor.person() {
         None => Ok(()),
         Some(_) => Err(Refusal::Invalid("only coordinators give this command".into())),

@@ -178,7 +178,7 @@ impl View<'_> {
 
     /// Whether a file came from a host within the scope, or from the person.
     pub(super) fn has_file(&self, sha256: &Digest) -> bool {
-        let mut submitted = self.state.handed_in().filter(|file| file.sha256 == *sha256);
+        let mut submitted = self.state.submitted_as(sha256);
         self.state
             .custody(sha256)
             .any(|record| self.has_host(&record.agent))

@@ -281,19 +281,16 @@ impl State {
     }
 
     fn check_attachments(&self, change: &IncidentChange, person: Option<&str>) -> Result<(), Refusal> {
-        let mut missing = BTreeSet::new();
         for sha256 in &change.evidence {
             person.map_or(Ok(()), |person| self.view_of(person).check_evidence(sha256))?;
-            missing.insert(sha256);
         }
-        let mut held = self.held();
-        while let Some(&first) = missing.first() {
-            let (sha256, ..) = held
-                .next()
-                .ok_or_else(|| not_found("evidence", &first.to_string()))?;
-            missing.remove(sha256);
-        }
-        Ok(())
+        let missing = change
+            .evidence
+            .iter()
+            .filter(|sha256| self.file(sha256).is_none());
+        missing
+            .min()
+            .map_or(Ok(()), |first| Err(not_found("evidence", &first.to_string())))
     }
 
     /// The oldest closed incidents that must leave for this one to fit. An open incident is never dropped.

@@ -60,6 +60,11 @@ impl Incidents {
         self.by_id.range(..id).rev().map(|(_, incident)| incident)
     }
 
+    /// The open incidents.
+    pub fn open(&self) -> impl Iterator<Item = &Incident> {
+        self.index.open.iter().filter_map(|(_, _, id)| self.get(*id))
+    }
+
     /// The incidents that this run opened, joined or updated, or was attached to.
     pub fn of_run(&self, run: RunId) -> impl Iterator<Item = &Incident> {
         let links = self

@@ -79,6 +79,7 @@ impl Fleet {
             collected_at: Timestamp(self.world.now),
             changed_during_read: false,
             metadata: None,
+            stored_at: None,
             nodes: vec![NodeId(1), NodeId(2)],
         };
         self.world

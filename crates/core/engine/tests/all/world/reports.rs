@@ -82,6 +82,7 @@ impl World {
                         collected_at: Timestamp(self.now),
                         changed_during_read: false,
                         metadata: None,
+                        stored_at: None,
                         nodes: plain[2]
                             .split(',')
                             .map(|n| NodeId(n.parse().expect("a node")))
@@ -113,6 +114,7 @@ impl World {
                         media: "message/rfc822".to_owned(),
                         file: plain.get(3).copied().unwrap_or("a.eml").to_owned(),
                         received_at: Timestamp(self.now),
+                        stored_at: None,
                         nodes: plain[2]
                             .split(',')
                             .map(|n| NodeId(n.parse().expect("a node")))

@@ -1,10 +1,10 @@
-//! Legal holds.
+//! Legal holds, and the deletion of evidence.
 
 use std::fmt::Write as _;
 
-use engine::Command;
-use engine::command::{Kept, RetentionCommand};
-use engine::id::RunId;
+use engine::command::{Kept, RecordKey, RetentionCommand};
+use engine::id::{NodeId, RunId};
+use engine::{Actor, Command, Timestamp};
 
 use super::{Words, World, digest, uuid};
 
@@ -40,9 +40,64 @@ impl World {
                 let _ = writeln!(self.out, "  {}", held.count());
                 return true;
             }
+            "delete" => RetentionCommand::Delete {
+                of: kept(plain[0]),
+                reason,
+            },
+            // expire [SUBMITTED-FILE...]: what the leader finds, or what it had found earlier
+            "expire" if plain.is_empty() => {
+                RetentionCommand::Expire(self.state.expired_evidence(Timestamp(self.now), usize::MAX))
+            }
+            "expire" => RetentionCommand::Expire(
+                plain
+                    .iter()
+                    .map(|name| RecordKey::Submitted(digest(name)))
+                    .collect(),
+            ),
+            // copied FILE NODE
+            "copied" => RetentionCommand::Copied {
+                sha256: digest(plain[0]),
+                nodes: vec![NodeId(plain[1].parse().expect("a node"))],
+            },
+            // removed FILE NODE [behind=ENTRIES]
+            "removed" => RetentionCommand::Removed {
+                node: NodeId(plain[1].parse().expect("a node")),
+                files: vec![digest(plain[0])],
+                seen_index: self.state.applied_index() - words.number("behind", 0),
+            },
+            "level" => {
+                self.ask(Actor::Leader, Command::RaiseLevel { to: 2 });
+                return true;
+            }
+            // files NAME...: prints how many records each has, or that it was deleted, and who must remove a copy
+            "files" => {
+                let describe = |name: &&str| {
+                    let sha256 = digest(name);
+                    let owes = |node: &NodeId| {
+                        self.state
+                            .removals_owed_by(*node, None)
+                            .any(|owed| owed == sha256)
+                    };
+                    let owing = self.state.removals_owed().map(|(node, _)| node).filter(owes);
+                    let records = match self.state.deletion_of(&sha256) {
+                        Some(_) => "deleted".to_owned(),
+                        None => self.state.custody_count(Kept::File(sha256)).to_string(),
+                    };
+                    owing.fold(format!("{name}:{records}"), |text, node| {
+                        format!("{text}-{}", node.0)
+                    })
+                };
+                let all = Vec::from_iter(plain.iter().map(describe));
+                let _ = writeln!(self.out, "  {}", all.join(" "));
+                return true;
+            }
             _ => return false,
         };
-        self.ask(self.actor.clone(), Command::Retention(Box::new(command)));
+        let actor = match command.is_by_person() {
+            true => self.actor.clone(),
+            false => Actor::Node(NodeId(1)),
+        };
+        self.ask(actor, Command::Retention(Box::new(command)));
         true
     }
 }
