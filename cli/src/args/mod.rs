@@ -186,7 +186,7 @@ pub enum Command {
     /// See and change the cluster's members, back it up, or restore it.
     #[command(subcommand)]
     Cluster(Cluster),
-    /// Read the audit record.
+    /// Read, export and verify the audit.
     #[command(subcommand)]
     Audit(Audit),
     /// List and answer pending approvals and questions.

@@ -1,10 +1,14 @@
-//! `audit list`.
+//! `audit list|export|verify`.
+
+mod export;
+pub mod heads;
+mod verify;
 
 use client::{Client, audit, view};
 use proto::v1::{ListAuditReply, ListAuditRequest};
 
 use crate::{
-    args::Audit,
+    args::{Audit, Global, ListAudit},
     compat,
     error::{CliError, Result},
     exit_codes,
@@ -14,18 +18,29 @@ use crate::{
 /// Hosts that a row names; `-o json` has more.
 const HOSTS_SHOWN: usize = 3;
 
-pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8> {
-    let Audit::List {
+pub fn run(out: Output, global: &Global, command: Audit) -> Result<u8> {
+    match command {
+        Audit::List(args) => super::with_client(global, async |client| list(out, global, client, args).await),
+        Audit::Export { to } => {
+            super::with_client(global, async |client| export::run(out, global, client, &to).await)
+        }
+        Audit::Verify { file } => verify::run(out, global, &file),
+    }
+}
+
+async fn list(out: Output, global: &Global, client: &mut Client, args: ListAudit) -> Result<u8> {
+    let ListAudit {
         after,
         newest,
         limit,
-        run,
+        mut run,
         person,
         chosen,
         action,
         since,
         until,
-    } = command;
+    } = args;
+    super::ids::run(client, &mut run).await?;
     super::check_span(since, until)?;
     let is_filtered = person.is_some() || chosen.is_given() || action.is_some() || since.or(until).is_some();
     let filter = ListAuditRequest {
@@ -52,6 +67,7 @@ pub async fn run(out: Output, client: &mut Client, command: Audit) -> Result<u8>
         };
         found = merge(found, more, limit as usize, newest);
     }
+    heads::remember(global, found.head.as_ref());
     if is_filtered && compat::ignores_audit_filters(&found) {
         let what = format!("{} can filter the audit only by --run", client.endpoint());
         return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade that coordinator"));

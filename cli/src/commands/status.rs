@@ -8,6 +8,7 @@ use client::{
 
 use super::{cluster, guards, published, stop, user::ROLES_OFF};
 use crate::{
+    args::Global,
     error::Result,
     exit_codes,
     output::{Output, clean, plural},
@@ -20,8 +21,9 @@ client::view! {
     }
 }
 
-pub async fn run(out: Output, client: &mut Client) -> Result<u8> {
+pub async fn run(out: Output, global: &Global, client: &mut Client) -> Result<u8> {
     let Health { status, unready, .. } = health::check(client).await?;
+    super::audit::heads::remember(global, status.audit_head.as_ref());
     let leader = match status.leader_id.as_str() {
         "" => "none known".to_owned(),
         leader => format!("{leader} (term {})", status.term),

@@ -6,7 +6,7 @@ use client::Client;
 use proto::v1::TestPolicyRequest;
 
 use crate::{
-    args::{Active, Agent, Approval, Audit, EnrollToken, Evidence, Hold, Incident, Run, RunCommand, Trigger},
+    args::{Active, Agent, Approval, EnrollToken, Evidence, Hold, Incident, Run, RunCommand, Trigger},
     commands::{ids, incident},
     error::{CliError, Result},
     exit_codes,
@@ -118,13 +118,6 @@ impl HasIds for Approval {
                 ids::approval_to_grant(client, &mut say.id).await
             }
         }
-    }
-}
-
-impl HasIds for Audit {
-    async fn expand_ids(&mut self, client: &mut Client) -> Result<()> {
-        let Audit::List { run, .. } = self;
-        ids::run(client, run).await
     }
 }
 

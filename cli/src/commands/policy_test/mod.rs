@@ -184,6 +184,7 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
             .unwrap_or_default(),
         break_glass: line.text("break_glass"),
         names_connections: line.text("connection").is_some(),
+        whole_audit: line.name == "audit export",
         ..TestPolicyRequest::default()
     };
     match line.name.split(' ').next() {

@@ -123,6 +123,8 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("cluster backup", Some("Backup")),
     ("cluster restore", None),
     ("audit list", Some("ListAudit")),
+    ("audit export", Some("ListAudit")),
+    ("audit verify", None),
     ("approval list", Some("ListApprovals")),
     ("approval show", Some("GetApproval")),
     ("approval approve", Some("AnswerApproval")),

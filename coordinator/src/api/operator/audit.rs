@@ -1,5 +1,6 @@
 //! The audit, filtered and page by page.
 
+use engine::access::{Denial, Permission};
 use engine::audit::{Search, Summary};
 use engine::state::audit::{AuditRecord, VERBS};
 use engine::{State, Timestamp};
@@ -30,6 +31,10 @@ impl Operators {
         reader: String,
         asked: v1::ListAuditRequest,
     ) -> Result<v1::ListAuditReply, ApiError> {
+        if asked.whole {
+            self.control
+                .local(|state| check_sees_whole_audit(state, &reader))?;
+        }
         let text = |typed: &str| Some(name(typed)).filter(|text| !text.is_empty());
         let time = |ms: u64| (ms > 0).then_some(Timestamp(ms));
         let search = Search {
@@ -91,6 +96,7 @@ fn read_page(control: &Control, search: &Search, start: Cursor, limit: usize) ->
         records,
         next_after,
         head_hash: head.to_string(),
+        head: control.local(|state| head_for(state, &search.reader)),
         first_sequence: first.0,
         first_at_ms: first.1,
     }
@@ -121,6 +127,25 @@ fn search_part(
         Some(to_wire(record, detail_json, &summary, search))
     };
     Some(records.into_iter().filter_map(found).collect())
+}
+
+/// The newest record, for a person who may read the audit.
+pub(super) fn head_for(state: &State, operator: &str) -> Option<v1::AuditHead> {
+    state.permits(operator, Permission::View).ok()?;
+    Some(v1::AuditHead {
+        cluster_id: state.cluster()?.id.to_string(),
+        sequence: state.audit_sequence(),
+        hash: state.audit_head().to_string(),
+    })
+}
+
+/// A part of the audit has gaps in its chain, so nobody could verify its export.
+pub(super) fn check_sees_whole_audit(state: &State, operator: &str) -> Result<(), Denial> {
+    let view = state.view_of(operator);
+    match view.is_whole_fleet() {
+        true => Ok(()),
+        false => Err(view.deny("the whole audit".to_owned(), None)),
+    }
 }
 
 /// Refuses a name that no record can have, and suggests those that end in the same word.

@@ -29,6 +29,7 @@ impl Operators {
             version: env!("CORDON_VERSION").into(),
             team_warnings: self.team_warnings(state, &operator),
             reviews: super::team::reviews(state, &operator),
+            audit_head: super::audit::head_for(state, &operator),
             operator_id: operator,
             stale: raft.is_stale || is_unheard,
             roles_off: state.cluster().is_some() && state.policy().is_none(),

@@ -6,6 +6,7 @@ use engine::id::ApprovalId;
 use engine::{Refusal, State};
 use proto::v1;
 
+use super::audit::check_sees_whole_audit;
 use super::event_search::check_may_search_elsewhere;
 use super::event_test::check_may_test;
 use super::scope::Object;
@@ -196,6 +197,7 @@ fn check_particulars(state: &State, person: &str, asked: &v1::TestPolicyRequest)
     let about = name(&asked.person);
     match asked.rpc.as_str() {
         "SearchEvents" if asked.names_connections => Ok(check_may_search_elsewhere(state, person)?),
+        "ListAudit" if asked.whole_audit => Ok(check_sees_whole_audit(state, person)?),
         "TestEvents" => Ok(check_may_test(state, person)?),
         "TestPolicy" if !about.is_empty() => check_may_ask(state, person, &about),
         // The first grant turns roles on, and may name its giver.

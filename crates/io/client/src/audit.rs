@@ -59,6 +59,7 @@ pub async fn newest(client: &mut Client, limit: u32, filter: &ListAuditRequest) 
         };
         let page = client.call(Api::list_audit, &request).await?;
         (found.first_sequence, found.first_at_ms) = (page.first_sequence, page.first_at_ms);
+        found.head.clone_from(&page.head);
         if page.records.is_empty() || repeats_page(&page, before_sequence) {
             break;
         }

@@ -106,6 +106,14 @@ pub fn load(config: Option<&Path>, context: Option<&str>) -> Result<Context> {
     pick(parse(&read(&path)?, &path)?, &path, context)
 }
 
+/// The path of a file or folder beside the configuration file that [`load`] reads.
+///
+/// # Errors
+/// The place of the configuration is not known.
+pub fn beside(config: Option<&Path>, name: &str) -> Result<PathBuf> {
+    Ok(path_of(config)?.with_file_name(name))
+}
+
 /// Where a person's identity is, or will be once the context exists.
 pub struct IdentityLocation {
     pub config: PathBuf,

@@ -65,7 +65,7 @@ pub struct AuditRecord {
 
 impl AuditRecord {
     /// Computes this record's hash from the hash of the previous record.
-    pub(crate) fn chain_hash(&self, previous: &Digest) -> Digest {
+    pub fn chain_hash(&self, previous: &Digest) -> Digest {
         let mut hash = sha2::Sha256::new();
         hash.update(previous.0);
         for number in [self.sequence, self.index, self.at.0] {

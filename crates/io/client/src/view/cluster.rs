@@ -16,6 +16,7 @@ crate::view! {
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
         unoptimised: Unoptimised = unoptimised,
         uncapped: Vec<String>,
+        #[serde(skip)] audit_head: Option<v1::AuditHead> = status.audit_head.clone(),
     }
 
     pub struct Cluster(reply: &v1::ClusterStatusReply) {
