@@ -3,7 +3,7 @@
 //! | level | adds |
 //! |---|---|
 //! | 1 | all that came before there were levels |
-//! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
+//! | 2 | retention, holds and deletion of evidence; rotation of CAs |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -46,6 +46,6 @@ mod tests {
             Command::Access(Box::new(AccessCommand::SetPolicy { change, reason })).feature_level()
         };
         assert_eq!(level_of(r#"{"approvers": 1}"#), 1);
-        assert_eq!(level_of(r#"{"retention": {"archive_ms": 0}}"#), 2);
+        assert_eq!(level_of(r#"{"retention": {"evidence_ms": 0}}"#), 2);
     }
 }
