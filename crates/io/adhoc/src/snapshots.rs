@@ -140,6 +140,9 @@ pub fn say(plan: &Plan, say: &mut impl FnMut(String)) {
         for (problem, hosts) in missing {
             say(format!("  {} named no snapshots: {problem}", named(&hosts)));
         }
+        if restore.hosts.iter().any(|host| !host.snapshots.is_empty()) {
+            say("  The run chooses again: a newer backup from before `point` takes their place.".to_owned());
+        }
     }
 }
 

@@ -42,7 +42,7 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
     let found = found(&mut console.client(), &query).await;
     let body = html! {
         (form::filter(PATH, "Search", html! {
-            (form::text("Part of a path or a hash", "text", query.text("text"), ""))
+            (form::text("Part of a path, or start of a hash", "text", query.text("text"), ""))
             (form::text("Host", "host", query.text("host"), ""))
             @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
         }))
