@@ -578,10 +578,15 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
             "deleted",
             "only a backup from before the deletion has it",
         ),
-        EvidenceError::Unreachable(_) => (
+        EvidenceError::Unreachable(_) | EvidenceError::Peer(_) => (
             Code::Unavailable,
             "unreachable",
             "start the nodes that hold it; `cordon evidence list` names them",
+        ),
+        EvidenceError::NoBucket | EvidenceError::Bucket(_) => (
+            Code::Unavailable,
+            "bucket",
+            "check [evidence.s3] of this coordinator, and the S3 service",
         ),
         EvidenceError::Damaged { .. } => (
             Code::DataLoss,

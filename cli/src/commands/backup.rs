@@ -19,6 +19,7 @@ client::view! {
         file: String = file.display().to_string(), cluster_id: String = saved.about.cluster.to_string(),
         at_ms: u64 = saved.about.at.0, index: u64 = saved.about.index, checksum: String = saved.checksum.to_string(),
         evidence: u64 = saved.contents.evidence,
+        evidence_in_bucket: u64 = saved.contents.evidence_in_bucket,
         evidence_missing: Vec<String> = saved.contents.evidence_missing.iter().map(ToString::to_string).collect(),
         event_blocks: u64 = saved.contents.event_blocks, event_blocks_missing: u64 = saved.contents.event_blocks_missing,
     }
@@ -54,13 +55,17 @@ pub async fn save(out: Output, client: &mut Client, args: Backup) -> Result<u8> 
         .with_hint("run the command again"),
         error => error.into(),
     })?;
-    let text = format!(
+    let mut text = format!(
         "Wrote {}: the cluster as of {}, with its stored events and {} of evidence.\nChecksum: {}\n",
         args.file.display(),
         moment(saved.about.at.0),
         plural(saved.contents.evidence as u32, "piece"),
         saved.checksum,
     );
+    if saved.contents.evidence_in_bucket > 0 {
+        let pieces = plural(saved.contents.evidence_in_bucket as u32, "piece");
+        text += &format!("Not in this file, but in the S3 bucket: {pieces} of evidence.\n");
+    }
     out.one(&text, &Saved::new(&saved, &args.file))?;
     let gaps = saved.contents.gaps();
     warn(&gaps);

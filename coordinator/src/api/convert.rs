@@ -495,11 +495,7 @@ pub fn evidence(state: &State, custody: &Custody) -> v1::EvidenceRecord {
             .step(custody.task.step)
             .map(|step| step.name.clone())
     });
-    let name = |node: &engine::id::NodeId| {
-        state
-            .node(*node)
-            .map_or_else(|| node.0.to_string(), |node| node.name.clone())
-    };
+    let name = |node: &engine::id::NodeId| state.holder_name(*node);
     v1::EvidenceRecord {
         sha256: custody.sha256.to_string(),
         size_bytes: custody.size_bytes,
@@ -529,11 +525,7 @@ pub fn evidence(state: &State, custody: &Custody) -> v1::EvidenceRecord {
 
 /// The custody record of a file that an operator submitted.
 pub fn handed_in(state: &State, record: &SubmittedEvidence) -> v1::EvidenceRecord {
-    let name = |node: &engine::id::NodeId| {
-        state
-            .node(*node)
-            .map_or_else(|| node.0.to_string(), |node| node.name.clone())
-    };
+    let name = |node: &engine::id::NodeId| state.holder_name(*node);
     v1::EvidenceRecord {
         sha256: record.sha256.to_string(),
         size_bytes: record.size_bytes,

@@ -124,8 +124,8 @@ fn start_authorizer(control: &Control, credentials: &Credentials, tasks: &mut Ta
 
 fn start_evidence(config: &Config, control: &Control, tasks: &mut Tasks) -> Result<Evidence, StartError> {
     let store = Store::open(&config.data.join("evidence"), config.disk).map_err(StartError::data)?;
-    let (peers, size_bytes_max) = (control.peers().clone(), config.evidence.size_bytes_max);
-    let evidence = Evidence::new(config.node, store, control.clone(), peers, size_bytes_max);
+    let peers = control.peers().clone();
+    let evidence = Evidence::new(config.node, store, control.clone(), peers, &config.evidence);
     tasks.spawn("evidence upkeep", evidence.clone().run_repairs());
     tasks.spawn("the removal of evidence", evidence.clone().run_removals());
     tasks.spawn(

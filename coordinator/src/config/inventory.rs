@@ -112,6 +112,11 @@ impl Config {
         let mut recipients = self.approvals.notify.clone();
         recipients.sort();
         all.add("approvals", "notify", recipients.join("\n"));
+        if let Some(s3) = &self.evidence.s3 {
+            all.add("evidence.s3", "", "");
+            all.add("evidence.s3", "url, bucket or prefix", s3.bucket.location());
+            all.add("evidence.s3", "move_after_ms", s3.move_after_ms);
+        }
         if self.traces.is_some() {
             all.add("traces", "", "");
         }

@@ -122,12 +122,23 @@ pub struct Agents {
 }
 
 /// Bounds of evidence.
-#[derive(Clone, Copy, Debug, PartialEq)]
+#[derive(Clone, Debug, PartialEq)]
 pub struct Evidence {
     /// The size limit of one object, even if a task allows more.
     pub size_bytes_max: u64,
     /// The pause between two scrubs, which read every copy on this node.
     pub scrub_every_ms: u64,
+    /// Where evidence moves from the disks, if anywhere.
+    pub s3: Option<S3>,
+}
+
+/// A bucket for evidence.
+#[derive(Clone, Debug, PartialEq)]
+pub struct S3 {
+    /// The bucket.
+    pub bucket: connect::http::s3::Bucket,
+    /// How long a file stays on the disks first.
+    pub move_after_ms: u64,
 }
 
 /// The bounds of this node's event store.

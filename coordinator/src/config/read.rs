@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use connect::http::oidc::{self, Provider};
 use connect::http::otlp::Collector;
+use connect::http::s3::{self, Bucket};
 use connect::{Connection, Connections};
 use engine::access::APPROVERS_DEFAULT;
 use engine::command::NodeInfo;
@@ -19,7 +20,7 @@ use serde::Deserialize as _;
 use values::config::{bytes, days, milliseconds, single_entry};
 
 use super::inventory::Inventory;
-use super::{Agents, Approvals, Config, EventLimits, Evidence, Leader, Listen, Raft, STORE_BYTES_MIN};
+use super::{Agents, Approvals, Config, EventLimits, Evidence, Leader, Listen, Raft, S3, STORE_BYTES_MIN};
 use crate::actions::notify::CHANNELS;
 use crate::storage::DiskLimits;
 
@@ -92,6 +93,7 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
                     1_000..=365 * DAY_MS,
                     7 * DAY_MS,
                 ),
+                s3: table.optional_table("s3", |table| s3(table, &home)).flatten(),
             }
         }),
         events: top.table("events", |table| EventLimits {
@@ -269,6 +271,32 @@ fn login(table: &mut Table<'_>, home: &Path, inventory: &mut Inventory) -> Optio
         .map_err(|error| table.refuse_key(&error.key, &error.problem))
         .ok()
         .map(Arc::new)
+}
+
+fn s3(table: &mut Table<'_>, home: &Path) -> Option<S3> {
+    let required = ["url", "bucket", "access_key_id", "secret_access_key_file"];
+    let is_complete = required.iter().all(|key| table.has(key));
+    let config = s3::Config {
+        url: table.required("url"),
+        bucket: table.required("bucket"),
+        prefix: table.optional("prefix").unwrap_or_default(),
+        region: table.optional("region").unwrap_or_else(|| "us-east-1".to_owned()),
+        access_key_id: table.required("access_key_id"),
+        secret_access_key_file: table.required("secret_access_key_file"),
+        ca_file: table.optional("ca_file"),
+        allow_plain: table.optional("allow_plain").unwrap_or_default(),
+        proxy: table.optional("proxy"),
+    };
+    let move_after_ms = table.number("move_after_ms", milliseconds, 0..=365 * DAY_MS, HOUR_MS);
+    // A missing key is reported already.
+    let opened = is_complete.then(|| Bucket::open(home, config))?;
+    let bucket = opened
+        .map_err(|error| table.refuse_key(&error.key, &error.problem))
+        .ok()?;
+    Some(S3 {
+        bucket,
+        move_after_ms,
+    })
 }
 
 fn traces(table: &mut Table<'_>, home: &Path) -> Option<Collector> {

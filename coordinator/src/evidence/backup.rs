@@ -3,7 +3,6 @@
 use bytes::Bytes;
 use engine::id::{Digest, NodeId};
 use futures::stream::BoxStream;
-use futures::{StreamExt, TryStreamExt};
 
 use super::{Evidence, EvidenceError};
 
@@ -15,15 +14,14 @@ impl Evidence {
         size_bytes: u64,
         node: NodeId,
     ) -> Result<BoxStream<'static, Result<Bytes, EvidenceError>>, EvidenceError> {
-        let (inner, digest) = (&self.inner, *digest);
-        if node == inner.node {
-            return match inner.store.size(&digest).await? == Some(size_bytes) {
-                true => Ok(inner.store.read(&digest, 0, size_bytes).boxed()),
-                false => Err(EvidenceError::Unreachable(digest)),
-            };
+        let inner = &self.inner;
+        // The file may have moved since the backup took its state.
+        if inner.control.local(|state| state.is_in_bucket(digest)) {
+            return self.open(NodeId::BUCKET, digest, 0..size_bytes).await;
         }
-        let data = inner.peers.get_blob(node, &digest, 0).await;
-        let data = data.map_err(|_| EvidenceError::Unreachable(digest))?;
-        Ok(data.map_err(move |_| EvidenceError::Unreachable(digest)).boxed())
+        if node == inner.node && inner.store.size(digest).await? != Some(size_bytes) {
+            return Err(EvidenceError::Unreachable(*digest));
+        }
+        self.open(node, digest, 0..size_bytes).await
     }
 }

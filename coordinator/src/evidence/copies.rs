@@ -110,23 +110,10 @@ impl Evidence {
         let name = partial_name(&["fetch", &digest.to_string()]);
         let mut partial = inner.store.partials().open_partial(&name).await?;
         let offset = partial.size_bytes();
-        let damaged = |problem: String| EvidenceError::Damaged {
-            digest: *digest,
-            node: node.0.to_string(),
-            problem,
-        };
-        let mut data = std::pin::pin!(
-            inner
-                .peers
-                .get_blob(node, digest, offset)
-                .await
-                .map_err(|error| damaged(error.to_string()))?
-        );
-        while let Some(chunk) = data
-            .try_next()
-            .await
-            .map_err(|error| damaged(error.to_string()))?
-        {
+        let size_bytes = inner.control.local(|state| Some(state.file(digest)?.0));
+        let size_bytes = size_bytes.ok_or(EvidenceError::NotFound(*digest))?;
+        let mut data = self.open(node, digest, offset..size_bytes).await?;
+        while let Some(chunk) = data.try_next().await? {
             partial.append(chunk, inner.size_bytes_max).await?;
         }
         let found = partial.finish().await?;
@@ -136,7 +123,11 @@ impl Evidence {
         inner.store.partials().remove(&name).await?;
         match found == *digest {
             true => Ok(()),
-            false => Err(damaged(format!("its content hashes to {found}"))),
+            false => Err(EvidenceError::Damaged {
+                digest: *digest,
+                node: node.0.to_string(),
+                problem: format!("its content hashes to {found}"),
+            }),
         }
     }
 
@@ -224,7 +215,7 @@ impl Evidence {
             let fault = match inner.store.size(digest).await {
                 Ok(Some(_)) => {
                     let is_alone = members.len() > 1 && holders.intersection(members).eq([&inner.node]);
-                    alone.extend(is_alone.then_some(*digest));
+                    alone.extend((is_alone && !holders.contains(&NodeId::BUCKET)).then_some(*digest));
                     continue;
                 }
                 Ok(None) => Fault::Missing,

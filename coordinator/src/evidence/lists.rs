@@ -1,6 +1,5 @@
 //! Long lists: storing that of a call, and loading one for the leader or for a replay.
 
-use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::time::Duration;
 
@@ -118,11 +117,14 @@ impl Evidence {
     /// The members that hold a list: this node first, then those that are not known to be silent.
     fn list_holders(&self, request: &ListRequest) -> Vec<NodeId> {
         let control = &self.inner.control;
-        let holders: BTreeSet<NodeId> = control.local(|state| {
-            let nodes = state.custody(&request.id.sha256).flat_map(|record| &record.nodes);
+        let mut holders: Vec<NodeId> = control.local(|state| {
+            let nodes = state
+                .file(&request.id.sha256)
+                .into_iter()
+                .flat_map(|(_, nodes)| nodes);
             nodes
                 .copied()
-                .filter(|node| state.node(*node).is_some())
+                .filter(|node| *node == NodeId::BUCKET || state.node(*node).is_some())
                 .collect()
         });
         let status = control.raft().status();
@@ -132,8 +134,7 @@ impl Evidence {
                 .iter()
                 .any(|peer| peer.id == node.0 && !peer.recently_active)
         };
-        let mut holders: Vec<_> = holders.into_iter().collect();
-        holders.sort_by_key(|node| (*node != self.inner.node, is_silent(node)));
+        holders.sort_by_key(|node| (*node != self.inner.node, is_silent(node), *node == NodeId::BUCKET));
         holders
     }
 
@@ -146,10 +147,7 @@ impl Evidence {
             .await
             .map_err(|error| error.to_string())?;
         let fetched = timeout(NODE_MAX, async {
-            if node == inner.node {
-                return read_verified(inner.store.read(sha256, 0, request.size_bytes), request).await;
-            }
-            let data = inner.peers.get_blob(node, sha256, 0).await;
+            let data = self.open(node, sha256, 0..request.size_bytes).await;
             read_verified(data.map_err(|error| error.to_string())?, request).await
         });
         fetched

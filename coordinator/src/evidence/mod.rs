@@ -6,9 +6,11 @@
 //! What an operator hands in (`submitted`) goes the same way. `lists` loads long lists for expressions.
 //! `scrub` finds bad copies, `copies` replaces them, and `shortfall` counts what has too few.
 //! `expiry` is the leader's part of retention, and `removal` takes the copies of deleted files from the disk.
+//! `bucket` is the leader's work on an S3 bucket, to which files may move from the disks.
 //! What an agent sends never becomes a path: partial files are named by hashes, objects by digests.
 
 mod backup;
+mod bucket;
 pub mod copies;
 mod expiry;
 mod lists;
@@ -29,7 +31,7 @@ use engine::state::evidence::Deleted;
 use engine::{Actor, Command, Envelope, Refusal, Reply};
 
 use crate::control::{Control, QueryError, SubmitError};
-use crate::peers::PeerClients;
+use crate::peers::{PeerClients, PeerError};
 use store::Store;
 
 /// Access to evidence on this node and its peers.
@@ -47,6 +49,9 @@ struct Inner {
     lists: lists::ListPermits,
     findings: scrub::Findings,
     removal: removal::Removal,
+    s3: Option<crate::config::S3>,
+    scrub_every_ms: u64,
+    bucket_findings: parking_lot::Mutex<bucket::Findings>,
 }
 
 impl Evidence {
@@ -56,7 +61,7 @@ impl Evidence {
         store: Store,
         control: Control,
         peers: PeerClients,
-        size_bytes_max: u64,
+        config: &crate::config::Evidence,
     ) -> Evidence {
         Evidence {
             inner: Arc::new(Inner {
@@ -65,7 +70,10 @@ impl Evidence {
                 store,
                 control,
                 peers,
-                size_bytes_max,
+                size_bytes_max: config.size_bytes_max,
+                s3: config.s3.clone(),
+                scrub_every_ms: config.scrub_every_ms,
+                bucket_findings: parking_lot::Mutex::default(),
                 lists: lists::ListPermits::default(),
                 removal: removal::Removal::default(),
             }),
@@ -192,6 +200,15 @@ pub enum EvidenceError {
         /// The underlying error.
         source: std::io::Error,
     },
+    /// The evidence is in a bucket, and this node's configuration names none.
+    #[error("the evidence is in an S3 bucket, and this coordinator has no [evidence.s3]")]
+    NoBucket,
+    /// A request to the bucket failed.
+    #[error("the S3 bucket failed: {0}")]
+    Bucket(#[from] connect::http::s3::BucketError),
+    /// A peer did not answer.
+    #[error(transparent)]
+    Peer(#[from] PeerError),
     /// The object store failed.
     #[error("the evidence store failed: {0}")]
     Store(#[from] object_store::Error),

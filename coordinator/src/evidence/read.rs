@@ -1,6 +1,7 @@
 //! Reading evidence back through any node, from any good copy, verified while it streams.
 
 use std::collections::BTreeMap;
+use std::ops::Range;
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -79,20 +80,16 @@ impl Evidence {
         offset: u64,
     ) -> Result<BoxStream<'static, Result<Bytes, EvidenceError>>, EvidenceError> {
         let inner = &self.inner;
-        holders.sort_by_key(|node| *node != inner.node);
+        holders.sort_by_key(|node| (*node != inner.node, *node == NodeId::BUCKET));
         let mut failure = EvidenceError::Unreachable(digest);
         for node in holders {
             let damaged = move |problem: String| EvidenceError::Damaged {
                 digest,
-                node: node.0.to_string(),
+                node: label(node),
                 problem,
             };
             let opened = match self.check(node, digest, size_bytes).await {
-                Ok(Ok(())) if node == inner.node => Ok(inner.store.read(&digest, 0, size_bytes).boxed()),
-                Ok(Ok(())) => {
-                    let data = inner.peers.get_blob(node, &digest, 0).await;
-                    data.map(|data| data.map_err(move |error| damaged(error.to_string())).boxed())
-                }
+                Ok(Ok(())) => self.open(node, &digest, 0..size_bytes).await,
                 Ok(Err(Fault::Damaged(problem))) => {
                     failure = damaged(problem);
                     continue;
@@ -104,10 +101,36 @@ impl Evidence {
                 Ok(data) => return Ok(verified(digest, node, offset, data)),
                 Err(error) => {
                     tracing::info!(%digest, node = node.0, %error, "could not read evidence from a node");
+                    if node == NodeId::BUCKET {
+                        failure = error;
+                    }
                 }
             }
         }
         Err(failure)
+    }
+
+    /// The bytes of one holder's copy, unverified. The range ends at the file's size.
+    pub(super) async fn open(
+        &self,
+        node: NodeId,
+        digest: &Digest,
+        range: Range<u64>,
+    ) -> Result<BoxStream<'static, Result<Bytes, EvidenceError>>, EvidenceError> {
+        let (inner, digest) = (&self.inner, *digest);
+        if node == NodeId::BUCKET {
+            return Ok(self.read_from_bucket(&digest, range)?.boxed());
+        }
+        if node == inner.node {
+            return Ok(inner.store.read(&digest, range.start, range.end).boxed());
+        }
+        let broken = move |error: PeerError| EvidenceError::Damaged {
+            digest,
+            node: label(node),
+            problem: error.to_string(),
+        };
+        let data = inner.peers.get_blob(node, &digest, range.start).await?;
+        Ok(data.map_err(broken).boxed())
     }
 
     /// Reads an operator-submitted file that the parameters of this agent's attempt name. Agents can read nothing else,
@@ -155,8 +178,11 @@ impl Evidence {
             }
         };
         Ok(Verification {
+            copies_wanted: match holders.contains(&NodeId::BUCKET) {
+                true => 1,
+                false => self.inner.control.local(copies_wanted),
+            },
             copies: futures::future::join_all(holders.into_iter().map(check)).await,
-            copies_wanted: self.inner.control.local(copies_wanted),
         })
     }
 
@@ -166,10 +192,11 @@ impl Evidence {
         node: NodeId,
         digest: Digest,
         size_bytes: u64,
-    ) -> Result<Result<(), Fault>, PeerError> {
-        match node == self.inner.node {
-            true => Ok(self.inspect(digest).await.map(drop)),
-            false => self.check_remote(node, digest, size_bytes).await,
+    ) -> Result<Result<(), Fault>, EvidenceError> {
+        match node {
+            NodeId::BUCKET => self.check_bucket(digest).await,
+            _ if node == self.inner.node => Ok(self.inspect(digest).await.map(drop)),
+            _ => Ok(self.check_remote(node, digest, size_bytes).await?),
         }
     }
 
@@ -197,10 +224,19 @@ impl Evidence {
                 let deleted = state.deletion_of(digest).cloned();
                 return Err(deleted.map_or(EvidenceError::NotFound(*digest), EvidenceError::Deleted));
             };
-            let members = holders.iter().filter(|node| state.node(**node).is_some());
+            let members = holders
+                .iter()
+                .filter(|node| **node == NodeId::BUCKET || state.node(**node).is_some());
             Ok((size_bytes, members.copied().collect()))
         };
         self.inner.control.query(find).await?
+    }
+}
+
+fn label(node: NodeId) -> String {
+    match node {
+        NodeId::BUCKET => "s3".to_owned(),
+        NodeId(id) => id.to_string(),
     }
 }
 
@@ -260,7 +296,7 @@ fn verified(
         }
         Err(EvidenceError::Damaged {
             digest,
-            node: node.0.to_string(),
+            node: label(node),
             problem: format!("its content hashes to {found}"),
         })
     })

@@ -31,7 +31,10 @@ impl Evidence {
     pub async fn shortfall(&self, unreachable: &BTreeSet<NodeId>) -> Result<Shortfall, EvidenceError> {
         let (mut short, mut lost) = (Vec::new(), Vec::new());
         self.inner.control.local(|state| {
-            for (holders, files) in state.files_by_holders() {
+            for (holders, files) in state
+                .files_by_holders()
+                .filter(|(holders, _)| !holders.contains(&NodeId::BUCKET))
+            {
                 let counts = |node: &&NodeId| state.is_staying_member(**node) && !unreachable.contains(node);
                 if holders.iter().all(|node| state.node(*node).is_none()) {
                     lost.push(files.clone());

@@ -119,7 +119,7 @@ impl Store {
     }
 }
 
-fn object_path(digest: &Digest) -> ObjectPath {
+pub(super) fn object_path(digest: &Digest) -> ObjectPath {
     let hex = digest.to_string();
     ObjectPath::from(format!("sha256/{}/{hex}", &hex[..2]))
 }

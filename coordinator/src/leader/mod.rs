@@ -76,6 +76,7 @@ impl LeaderShell {
                 () = actions::mailbox::poll_all(&self.actions) => {}
                 () = Box::pin(actions::incident::maintain(&self.actions)) => {}
                 () = Box::pin(self.actions.evidence.run_expiry()) => {}
+                () = Box::pin(self.actions.evidence.run_bucket()) => {}
                 _gone = role.wait_for(|role| !role.is_leader || role.term != term) => {}
             }
             tracing::info!(term, "this node no longer leads");

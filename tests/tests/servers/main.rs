@@ -20,6 +20,7 @@ mod mail_servers;
 mod mailboxes;
 mod mcp;
 mod monitoring;
+mod s3;
 mod shells;
 mod stories;
 mod table_formats;

@@ -139,6 +139,16 @@ impl Desk {
         serde_json::from_slice(&output.stdout).unwrap()
     }
 
+    /// Gives a command that waits for approvers, and has these people approve it.
+    #[track_caller]
+    pub fn approved_by(&self, approvers: &[Desk], line: &str) {
+        self.check(line, 6, "approval");
+        let id = self.json("approval list")[0]["id"].to_string();
+        for approver in approvers {
+            approver.ok(&format!("approval approve {id} --reason checked"));
+        }
+    }
+
     /// The hours for which the certificate is still valid, rounded.
     #[track_caller]
     pub fn hours_left(&self) -> u64 {

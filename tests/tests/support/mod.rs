@@ -3,6 +3,7 @@
 #![allow(dead_code, reason = "each test file uses its own part of this")]
 
 pub mod desk;
+pub mod evidence;
 pub mod needs;
 
 use std::future::Future;

@@ -76,6 +76,7 @@ impl Health {
         problems.extend(announcements::unreachable_recipients(actions));
         let failure = actions.evidence.removal_failure();
         problems.extend(failure.map(|why| format!("it cannot remove deleted evidence: {why}")));
+        actions.evidence.describe_bucket(&mut problems, &mut warnings);
         let failing = actions.connection_tests.failing().into_iter();
         let failing = failing.map(|failing| v1::FailingConnection {
             name: failing.name,

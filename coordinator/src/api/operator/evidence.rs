@@ -155,9 +155,7 @@ impl Operators {
         let (ok, copies_wanted) = (found.is_ok(), found.copies_wanted as u32);
         let copies = self.control.local(|state| {
             let copy = |check: crate::evidence::read::CopyCheck| v1::EvidenceCopy {
-                node_id: state
-                    .node(check.node)
-                    .map_or_else(|| check.node.0.to_string(), |node| node.name.clone()),
+                node_id: state.holder_name(check.node),
                 present: check.present,
                 verified: check.verified,
                 problem: check.problem.unwrap_or_default(),

@@ -55,6 +55,11 @@ pub struct AgentId {
 #[serde(transparent)]
 pub struct NodeId(pub u64);
 
+impl NodeId {
+    /// Among the holders of evidence, stands for the S3 bucket. No member has this raft id.
+    pub const BUCKET: NodeId = NodeId(0);
+}
+
 /// One step on one host or one item. Encoded as a bare tuple: there are many of them in the log.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(from = "(RunId, u16, u32)", into = "(RunId, u16, u32)")]

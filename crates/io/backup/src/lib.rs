@@ -69,6 +69,9 @@ pub struct Contents {
     pub evidence: u64,
     /// The evidence of which no good copy could be read.
     pub evidence_missing: Vec<Digest>,
+    /// The pieces of evidence that are in the S3 bucket. They stay there, and a restored cluster reads them there.
+    #[serde(default)]
+    pub evidence_in_bucket: u64,
 }
 
 /// A backup that was read to its end, and has the right checksum.

@@ -3,7 +3,7 @@ use std::io::{self, Read, Write as _};
 use std::path::PathBuf;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use engine::command::{NodeInfo, SubmittedEvidence};
+use engine::command::{Kept, NodeInfo, RetentionCommand, SubmittedEvidence};
 use engine::id::{Digest, NodeId};
 use engine::{Actor, Command, Envelope, Reply, State, Timestamp};
 use eventstore::{Retention, Store};
@@ -39,6 +39,10 @@ impl Desk {
 
     /// A backup with the evidence `good`, whose copy on node 1 is damaged, and `lost`, which no node has.
     fn back_up(&self, passphrase: Option<Passphrase>) -> (Summary, Vec<u8>) {
+        self.back_up_state(state(), passphrase)
+    }
+
+    fn back_up_state(&self, state: State, passphrase: Option<Passphrase>) -> (Summary, Vec<u8>) {
         let open_copy = |sha256: &Digest, _, node: NodeId| -> io::Result<Box<dyn Read>> {
             match (*sha256 == digest("good"), node.0) {
                 (true, 1) => Ok(Box::new(&b"evil"[..])),
@@ -50,7 +54,7 @@ impl Desk {
             node: NodeId(1),
             name: "c1",
             version: "test",
-            state: state(),
+            state,
             events: &Store::open(&self.path("events")).unwrap(),
             retention: Retention {
                 since_ms: 0,
@@ -164,6 +168,54 @@ fn backup_takes_a_good_copy_and_names_what_is_lost() {
         NewFile::create(&desk.path("backup"), None),
         Err(Error::Exists(_))
     ));
+}
+
+#[test]
+fn restore_keeps_what_is_in_the_bucket_and_what_was_deleted() {
+    let (desk, mut state) = (Desk::new(), state());
+    let (deleted, moved, at) = (digest("good"), digest("lost"), Timestamp(1_000_000));
+    let delete = RetentionCommand::Delete {
+        of: Kept::File(deleted),
+        reason: "private".into(),
+    };
+    for (actor, command) in [
+        (
+            Actor::Node(NodeId(8)),
+            RetentionCommand::Moved {
+                files: vec![moved],
+                stored_by: at,
+            },
+        ),
+        (Actor::Operator("alice".into()), delete),
+    ] {
+        let command = Command::Retention(Box::new(command));
+        let envelope = Envelope {
+            request: None,
+            actor,
+            command,
+        };
+        assert_eq!(
+            state.apply(state.applied_index() + 1, at, &envelope).reply,
+            Reply::Done
+        );
+    }
+    // No holder has removed its copy yet.
+    let (summary, bytes) = desk.back_up_state(state, None);
+    let contents = &summary.contents;
+    assert_eq!((contents.evidence, contents.evidence_in_bucket), (0, 1));
+    assert_eq!(contents.evidence_missing, []);
+
+    desk.restore(&bytes, None).unwrap();
+    let data = |name: &str| desk.path(&format!("new/coordinators/{name}/data"));
+    let state = State::decode(&fs::read(data("c1").join("raft/restored.state")).unwrap()).unwrap();
+    assert_eq!(Vec::from_iter(state.held()), [(&moved, 4, &[NodeId::BUCKET][..])]);
+    assert_eq!(state.deletion_of(&deleted).unwrap().by.as_deref(), Some("alice"));
+    assert_eq!(Vec::from_iter(state.removals_owed()), [(NodeId::BUCKET, 1)]);
+    assert!(
+        state
+            .nodes()
+            .all(|node| !evidence_path(&data(&node.name), &deleted).exists())
+    );
 }
 
 #[test]

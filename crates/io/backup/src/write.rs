@@ -91,6 +91,10 @@ impl Source<'_> {
     fn write_evidence(&self, writer: &mut Writer<impl Write>, contents: &mut Contents) -> io::Result<()> {
         let mut held: BTreeMap<Digest, (u64, BTreeSet<NodeId>)> = BTreeMap::new();
         for (sha256, size_bytes, nodes) in self.state.held() {
+            if nodes.contains(&NodeId::BUCKET) {
+                contents.evidence_in_bucket += 1;
+                continue;
+            }
             let (_, others) = held.entry(*sha256).or_insert((size_bytes, BTreeSet::new()));
             others.extend(nodes.iter().filter(|node| **node != self.node));
         }

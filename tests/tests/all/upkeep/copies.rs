@@ -1,41 +1,14 @@
 //! Copies of evidence that are damaged, missing or out of reach.
 
 use std::fs;
-use std::path::PathBuf;
 
 use futures::future::try_join_all;
-use proto::v1;
-use testbed::{Cluster, Node, level};
+use testbed::{Node, level};
 
 use super::{json, reconfigure, status_shows};
 use crate::support::desk::Desk;
+use crate::support::evidence::{copy_on, store};
 use crate::support::{RUN_MAX, in_world};
-
-/// Stores a file through c1, so that c1 and c2 hold it. Returns its SHA-256.
-pub(super) async fn store(cluster: &Cluster, content: &str) -> anyhow::Result<String> {
-    let header = v1::SubmitHeader {
-        submission: "sample".into(),
-        file: "sample".into(),
-        size_bytes: content.len() as u64,
-        request_id: testbed::request_id(),
-        keep_only: true,
-        ..Default::default()
-    };
-    let chunks = [(Some(header), ""), (None, content)].map(|(header, data)| v1::SubmitChunk {
-        header,
-        data: data.to_owned().into(),
-    });
-    let operator = cluster.operator_at(&cluster.nodes[0])?;
-    let reply = operator.call("Submit", async |mut api| {
-        api.submit(tokio_stream::iter(chunks.clone())).await
-    });
-    Ok(reply.await?.sha256)
-}
-
-pub(super) fn copy_on(node: &Node, sha256: &str) -> PathBuf {
-    let folder = node.home().join("data/evidence/sha256");
-    folder.join(&sha256[..2]).join(sha256)
-}
 
 async fn restored(node: &Node, sha256: &str, content: &str) -> anyhow::Result<()> {
     level("a good copy", RUN_MAX, async || {

@@ -5,19 +5,10 @@ use std::time::Duration;
 use serde_json::json;
 use testbed::{Node, level};
 
-use super::copies::{copy_on, store};
 use super::status_shows;
 use crate::support::desk::Desk;
+use crate::support::evidence::{copy_on, store};
 use crate::support::in_world;
-
-/// Gives a command that waits for approvers, and has both approve it.
-fn approved(admin: &Desk, approvers: &[Desk], line: &str) {
-    admin.check(line, 6, "approval");
-    let id = admin.json("approval list")[0]["id"].to_string();
-    for approver in approvers {
-        approver.ok(&format!("approval approve {id} --reason checked"));
-    }
-}
 
 #[test]
 fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
@@ -31,10 +22,9 @@ fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
         assert_eq!(times(&admin), json!([null, 604_800_000]));
         admin.check("policy set --evidence-retention 0s --reason x", 2, "forever");
         let set = "policy set --evidence-retention 180d --reason records";
-        approved(&admin, &approvers, set);
+        admin.approved_by(&approvers, set);
         assert_eq!(times(&admin), json!([15_552_000_000u64, 604_800_000]));
-        approved(
-            &admin,
+        admin.approved_by(
             &approvers,
             "policy set --evidence-retention forever --reason records",
         );
@@ -55,7 +45,7 @@ fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
             "INC-1 is under legal hold",
         );
         admin.ok(&format!("hold add --file {} --reason court", &sha256[..12]));
-        approved(&admin, &approvers, "hold remove --incident INC-1 --reason closed");
+        admin.approved_by(&approvers, "hold remove --incident INC-1 --reason closed");
         let holds = approvers[0].json("hold list");
         assert_eq!((&holds[0]["id"], holds.get(1)), (&json!(sha256), None));
         Ok(cluster.shut_down().await?)
@@ -96,7 +86,7 @@ fn deleted_evidence_leaves_every_disk_and_can_be_stored_again() {
         );
 
         away.stop().await?;
-        approved(&admin, &approvers, &format!("{delete} --confirm"));
+        admin.approved_by(&approvers, &format!("{delete} --confirm"));
         removed_from(&cluster.nodes[..1], &sha256).await?;
         admin.check(&format!("evidence get {sha256} --to got"), 3, "was deleted at");
         let audit = admin.json("audit list --action evidence.delete --newest --limit 1");
@@ -130,11 +120,7 @@ fn retention_deletes_old_evidence_that_is_not_held() {
     in_world(async |mut world| {
         let (cluster, admin) = Desk::with_cluster(&mut world, 1, "").await?;
         let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
-        approved(
-            &admin,
-            &approvers,
-            "policy set --evidence-retention 1m --reason test",
-        );
+        admin.approved_by(&approvers, "policy set --evidence-retention 1m --reason test");
         let (held, free) = (store(&cluster, "held").await?, store(&cluster, "free").await?);
         admin.ok(&format!("hold add --file {held} --reason court"));
         removed_from(&cluster.nodes, &free).await?;

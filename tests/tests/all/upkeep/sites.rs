@@ -11,7 +11,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::{copies, reconfigure};
+use super::reconfigure;
+use crate::support::evidence::store;
 use crate::support::{RUN_MAX, on_loopback, one_step};
 
 /// In each direction, so a round trip takes twice as long.
@@ -91,7 +92,7 @@ fn three_distant_sites_work_and_outlive_the_loss_of_one() {
             anyhow::Ok(())
         };
         works().await?;
-        let sha256 = copies::store(&cluster, "a note").await?;
+        let sha256 = store(&cluster, "a note").await?;
         assert!(operator.verify_evidence(&sha256).await?.ok);
 
         // All stop, and the site of the agent's coordinator stays cut off.

@@ -6,6 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::incidents::IncidentId;
 use crate::id::{Digest, NodeId, RunId, TaskKey};
+use crate::time::Timestamp;
 
 /// A command about what the cluster keeps.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -42,6 +43,13 @@ pub enum RetentionCommand {
         sha256: Digest,
         /// The members.
         nodes: Vec<NodeId>,
+    },
+    /// The leader has read good copies of these files from the bucket. They leave the members' disks.
+    Moved {
+        /// The files.
+        files: Vec<Digest>,
+        /// A file that was stored after this time stays. A deletion may have removed its object since the reading.
+        stored_by: Timestamp,
     },
     /// A holder has removed copies that it had to remove.
     Removed {
@@ -112,6 +120,7 @@ impl RetentionCommand {
             RetentionCommand::Expire(_) | RetentionCommand::Removed { .. } => {
                 ("evidence.delete", String::new())
             }
+            RetentionCommand::Moved { .. } => ("evidence.move", String::new()),
             RetentionCommand::Copied { sha256, .. } => ("evidence.copy", sha256.to_string()),
         }
     }

@@ -30,7 +30,7 @@ pub const VERBS: &[&str] = &[
     "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.level", "cluster.lift", "cluster.restore",
     "cluster.rotate", "cluster.stop", "cluster.time", "constant.set",
     "constant.unset", "document.publish", "document.remove",
-    "evidence.copy", "evidence.custody", "evidence.delete", "evidence.handed_in", "evidence.quarantine", "evidence.read",
+    "evidence.copy", "evidence.custody", "evidence.delete", "evidence.handed_in", "evidence.move", "evidence.quarantine", "evidence.read",
     "evidence.release", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",
     "incident.attach", "incident.close", "incident.join", "incident.open", "incident.update", "node.leave",
     "node.put", "node.remove", "playbook.publish", "policy.begin", "policy.override", "policy.set", "refused", "role.grant",

@@ -110,7 +110,8 @@ impl State {
         };
         let name = info.name.clone();
         if !lose_evidence {
-            let stays = |other: &NodeId| *other != node && self.is_staying_member(*other);
+            let stays =
+                |other: &NodeId| *other == NodeId::BUCKET || *other != node && self.is_staying_member(*other);
             let groups = self.files_by_holders();
             let only_here =
                 groups.filter(|(holders, _)| holders.contains(&node) && !holders.iter().any(stays));

@@ -1,8 +1,9 @@
 //! Custody records: what was collected, where, by which task, and who holds it.
 //!
 //! `files` sums the records up by content, `deletion` removes records, `expiry` decides which are due, and `removals`
-//! tracks the copies that must still leave the disks.
+//! tracks the copies that must still leave the disks. `bucket` records the move to S3.
 
+mod bucket;
 mod deletion;
 mod expiry;
 mod files;
@@ -183,11 +184,16 @@ impl Evidence {
         true
     }
 
-    /// Replaces the holders in every record.
+    /// Replaces the holders in every record. What is in the bucket stays there.
     pub(crate) fn move_to(&mut self, holders: &dyn Fn(&Digest) -> Vec<NodeId>) {
+        let before = self.files.clone();
         for number in Vec::from_iter(self.by_age.iter().map(|(_, number)| *number)) {
             self.change(number, |record| {
-                *record.nodes_mut() = sorted(&holders(&record.sha256()));
+                let sha256 = record.sha256();
+                *record.nodes_mut() = match before.is_in_bucket(&sha256) {
+                    true => vec![NodeId::BUCKET],
+                    false => sorted(&holders(&sha256)),
+                };
             });
         }
     }

@@ -148,7 +148,7 @@ impl UrlRules {
 }
 
 /// Errors do not quote the text, which may be a secret.
-fn parse_url(key: &str, text: &str) -> Result<Url, ConfigError> {
+pub(super) fn parse_url(key: &str, text: &str) -> Result<Url, ConfigError> {
     let invalid = |problem: &str| ConfigError::new(key, format!("the URL in {key} {problem}"));
     let url = Url::parse(text)
         .map_err(|error| invalid(&format!("is not a valid URL such as https://host/path: {error}")))?;

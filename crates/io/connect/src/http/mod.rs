@@ -12,6 +12,7 @@ pub mod otlp;
 mod path;
 mod rate;
 mod response;
+pub mod s3;
 #[cfg(test)]
 pub(crate) mod tests;
 mod tokens;

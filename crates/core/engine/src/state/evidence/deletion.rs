@@ -7,6 +7,7 @@ use super::{Deleted, Record, numbers};
 use crate::command::Kept;
 use crate::effect::Reply;
 use crate::error::Refusal;
+use crate::id::NodeId;
 use crate::limits::DELETED_AT_ONCE_MAX;
 use crate::state::access::{Change, check_reason};
 use crate::state::holds::Hold;
@@ -121,6 +122,13 @@ impl State {
         let record = self.evidence.remove(number);
         let sha256 = record.sha256();
         let is_last = self.file(&sha256).is_none();
+        let has_left_bucket = record.file().2.contains(&NodeId::BUCKET) && !self.is_in_bucket(&sha256);
+        // An interrupted move may have left an object that no record names.
+        if has_left_bucket || is_last && self.uses_bucket() {
+            self.evidence
+                .removals
+                .demand(sha256, NodeId::BUCKET, self.applied_index);
+        }
         let (subject, mut detail) = self.describe(&record);
         (detail["by"], detail["reason"], detail["file_deleted"]) = (json!(by), json!(reason), json!(is_last));
         if is_last && let Some(runs) = self.evidence.quarantine.remove(&sha256) {

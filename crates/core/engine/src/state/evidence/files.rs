@@ -23,6 +23,11 @@ struct File {
 }
 
 impl Files {
+    pub(super) fn is_in_bucket(&self, sha256: &Digest) -> bool {
+        let file = self.by_digest.get(sha256);
+        file.is_some_and(|file| file.holders.contains(&NodeId::BUCKET))
+    }
+
     /// Counts a record.
     pub(super) fn add(&mut self, (sha256, size_bytes, nodes): (Digest, u64, &[NodeId])) {
         let mut file = self.take(&sha256);
@@ -81,6 +86,15 @@ impl Files {
 pub type FileGroup = OrdSet<Digest>;
 
 impl State {
+    /// The name of a holder of evidence, for people.
+    pub fn holder_name(&self, node: NodeId) -> String {
+        match self.node(node) {
+            Some(member) => member.name.clone(),
+            None if node == NodeId::BUCKET => "s3".to_owned(),
+            None => node.0.to_string(),
+        }
+    }
+
     /// The size and the holders of a file of evidence. None: it has no custody record.
     pub fn file(&self, sha256: &Digest) -> Option<(u64, &[NodeId])> {
         let file = self.evidence.files.by_digest.get(sha256)?;

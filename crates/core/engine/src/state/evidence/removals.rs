@@ -51,6 +51,12 @@ impl Removals {
         self.owed.entry(node).or_default().insert(sha256, index);
     }
 
+    pub(super) fn is_owed(&self, sha256: &Digest, node: NodeId) -> bool {
+        self.owed
+            .get(&node)
+            .is_some_and(|files| files.contains_key(sha256))
+    }
+
     /// These nodes keep their copies.
     pub(super) fn cancel(&mut self, sha256: &Digest, nodes: &[NodeId]) {
         for node in nodes {

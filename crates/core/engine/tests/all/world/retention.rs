@@ -54,6 +54,11 @@ impl World {
                     .map(|name| RecordKey::Submitted(digest(name)))
                     .collect(),
             ),
+            // moved FILE... [ago=MS]
+            "moved" => RetentionCommand::Moved {
+                files: plain.iter().copied().map(digest).collect(),
+                stored_by: Timestamp(self.now - words.number("ago", 0)),
+            },
             // copied FILE NODE
             "copied" => RetentionCommand::Copied {
                 sha256: digest(plain[0]),
