@@ -7,8 +7,13 @@ use testbed::{Cluster, Node};
 
 /// Stores a file through c1, so that c1 and c2 hold it. Returns its SHA-256.
 pub async fn store(cluster: &Cluster, content: &str) -> anyhow::Result<String> {
+    store_as(cluster, "sample", content).await
+}
+
+/// The same. Each submission has its own custody record.
+pub async fn store_as(cluster: &Cluster, submission: &str, content: &str) -> anyhow::Result<String> {
     let header = v1::SubmitHeader {
-        submission: "sample".into(),
+        submission: submission.into(),
         file: "sample".into(),
         size_bytes: content.len() as u64,
         request_id: testbed::request_id(),

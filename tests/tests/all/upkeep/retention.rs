@@ -1,14 +1,17 @@
 //! Retention times, legal holds and deletion, as docs/guides/retention.md describes them.
 
+use std::cell::Cell;
+use std::os::unix::fs::MetadataExt as _;
 use std::time::Duration;
 
+use rustix::process::Signal;
 use serde_json::json;
 use testbed::{Node, level};
 
 use super::status_shows;
 use crate::support::desk::Desk;
-use crate::support::evidence::{copy_on, store};
-use crate::support::in_world;
+use crate::support::evidence::{copy_on, store, store_as};
+use crate::support::{RUN_MAX, in_world, same_state_everywhere};
 
 #[test]
 fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
@@ -111,6 +114,55 @@ fn deleted_evidence_leaves_every_disk_and_can_be_stored_again() {
         for sha256 in [&sha256, &kept] {
             admin.check(&format!("evidence verify {sha256}"), 0, "Every copy verifies");
         }
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+#[test]
+fn upload_that_races_a_deletion_keeps_two_good_copies() {
+    in_world(async |mut world| {
+        let (cluster, admin) = Desk::with_cluster(&mut world, 3, "").await?;
+        let [ann, ben] = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
+        let sha256 = store(&cluster, "twice").await?;
+        admin.approved_by(
+            &[ann],
+            &format!("evidence delete {sha256} --reason test --confirm"),
+        );
+        let approve = format!(
+            "approval approve {} --reason checked",
+            admin.json("approval list")[0]["id"]
+        );
+
+        // The upload publishes its copy on c1, and then waits for c2.
+        let (copy, paused) = (copy_on(&cluster.nodes[0], &sha256), &cluster.nodes[1]);
+        let inode = || copy.metadata().map(|file| file.ino()).ok();
+        let earlier = inode();
+        paused.machine.signal(paused.name(), Signal::STOP).await?;
+        cluster.leader(Some("c2")).await?;
+        let is_stored = Cell::new(false);
+        let upload = async {
+            store_as(&cluster, "again", "twice").await?;
+            is_stored.set(true);
+            Ok(())
+        };
+        let deletion = async {
+            let is_published = async || Ok((inode() != earlier).then_some(()).ok_or(String::new()));
+            level("the new copy", RUN_MAX, is_published).await?;
+            let published = inode();
+            tokio::task::spawn_blocking(move || ben.ok(&approve)).await?;
+            // On a slow machine the upload turns to c3 first, and its record cancels the deletion.
+            let is_decided = async || {
+                Ok((inode() != published || is_stored.get())
+                    .then_some(())
+                    .ok_or(String::new()))
+            };
+            level("the removal", RUN_MAX, is_decided).await?;
+            anyhow::Ok(paused.machine.signal(paused.name(), Signal::CONT).await?)
+        };
+        futures::try_join!(upload, deletion)?;
+
+        same_state_everywhere(&cluster).await?;
+        admin.check(&format!("evidence verify {sha256}"), 0, "Every copy verifies");
         Ok(cluster.shut_down().await?)
     });
 }

@@ -71,7 +71,7 @@ impl State {
                 name: of.to_string(),
             });
         }
-        let in_use = self.files_in_use(|run| !run.status.is_end());
+        let in_use = self.files_in_use_now();
         for number in self.numbers_of(of).take(DELETED_AT_ONCE_MAX) {
             let record = self.evidence.record(number);
             let sha256 = record.sha256();

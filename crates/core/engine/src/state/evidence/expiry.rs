@@ -1,7 +1,8 @@
 //! Which evidence retention deletes.
 //!
 //! The leader searches a clone of the state with [`State::expired_evidence`]. `apply` checks each record again, for all
-//! that a person may have been promised since: a hold, an attachment, a retry, a file that was submitted anew.
+//! that a person may have been promised since: a hold, an attachment, a retry, a file that was submitted anew, a run that
+//! names the file.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -26,7 +27,7 @@ impl State {
     /// records, so call it on a clone.
     pub fn expired_evidence(&self, now: Timestamp, limit: usize) -> Vec<RecordKey> {
         let attached = self.attached_to_open_incidents();
-        let in_use = self.files_in_use(|run| self.needs_evidence_of(run.id, now));
+        let in_use = self.files_in_use(self.runs.iter().filter(|run| self.needs_evidence_of(run.id, now)));
         let reports = self.runs.iter().filter_map(|run| self.incidents.archive(run.id));
         let reports = BTreeSet::from_iter(reports.map(|report| report.sha256));
         let is_free = |sha256: &Digest| !in_use.contains_key(sha256) && !reports.contains(sha256);
@@ -49,7 +50,7 @@ impl State {
         self.check_removals_owed()?;
         let retention = format_duration(self.retention().evidence_ms.unwrap_or_default());
         let reason = format!("the retention time of {retention} has passed");
-        let attached = self.attached_to_open_incidents();
+        let (attached, in_use) = (self.attached_to_open_incidents(), self.files_in_use_now());
         for key in keys {
             let found = match *key {
                 RecordKey::Collected(task, sha256) => {
@@ -60,7 +61,8 @@ impl State {
                 }
             };
             for number in found {
-                if self.may_expire(&self.evidence.record(number), self.now, &attached) {
+                let record = self.evidence.record(number);
+                if !in_use.contains_key(&record.sha256()) && self.may_expire(&record, self.now, &attached) {
                     self.delete_record(number, None, &reason, ctx);
                 }
             }
@@ -68,8 +70,13 @@ impl State {
         Ok(Reply::Done)
     }
 
+    /// [`State::files_in_use`] by the active runs.
+    pub(super) fn files_in_use_now(&self) -> BTreeMap<Digest, String> {
+        self.files_in_use(self.runs.active().iter().filter_map(|id| self.run(id)))
+    }
+
     /// The files that rule sets, playbooks, constants, waiting firings and these runs name, each with one user in words.
-    pub(super) fn files_in_use(&self, counts: impl Fn(&Run) -> bool) -> BTreeMap<Digest, String> {
+    fn files_in_use<'a>(&self, runs: impl Iterator<Item = &'a Run>) -> BTreeMap<Digest, String> {
         let mut in_use = BTreeMap::new();
         let mut note = |text: &str, prefix: &str, user: &dyn Fn() -> String| {
             for sha256 in hashes_in(text, prefix).filter(|sha256| self.file(sha256).is_some()) {
@@ -95,7 +102,7 @@ impl State {
                 });
             }
         }
-        for run in self.runs.iter().filter(|run| counts(run)) {
+        for run in runs {
             let user = || format!("run {}", run.id);
             for value in [&run.inputs, &run.event, &run.group] {
                 note(&value.to_string(), "", &user);
