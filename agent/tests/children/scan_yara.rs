@@ -222,10 +222,9 @@ fn the_memory_of_processes_is_scanned() {
     );
     let pid = sleeper.0.id();
     let own = std::process::id();
-    // Until it runs its own program: before, it is a copy of this one.
-    while !std::fs::read_link(format!("/proc/{pid}/exe"))
-        .is_ok_and(|exe| exe != std::env::current_exe().expect("known"))
-    {
+    // Until it sleeps. The kernel names the new program before it moves the stack, with the secret, to its place.
+    let stat = || std::fs::read_to_string(format!("/proc/{pid}/stat")).expect("it is not reaped");
+    while !stat().contains("(sleep) S ") {
         std::thread::yield_now();
     }
     let rules = format!("rule secret {{ strings: $a = \"SECRET={secret}\" condition: $a }}");
