@@ -4,10 +4,11 @@ use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::fs::PermissionsExt as _;
 use std::process::{Command, Stdio};
 
-use anyhow::{Context as _, Result};
+use anyhow::{Context as _, Result, ensure};
 use testbed::servers::{Recipe, Server};
 use testbed::{Cluster, World};
 
+use crate::harness::eventually;
 use crate::support::{desk::Desk, on_loopback};
 
 /// A provider, and a cluster of three that trusts it.
@@ -175,6 +176,62 @@ fn login_with_a_device_code_works_for_a_client_with_a_secret() {
         bob.check("auth whoami", 5, "revoked");
         let (code, refusal) = company.device_login(&bob, "auth login", "bob")?;
         assert!(code == Some(5) && refusal.contains("revoked"), "{refusal}");
+        Ok(())
+    });
+}
+
+#[test]
+fn login_works_through_a_rotation_of_cas() {
+    on_loopback(async |mut world| {
+        let company = Company::start(&mut world, "client_id = \"cordon\"").await?;
+        let (admin, first) = (&company.admin, company.first_login());
+        let [bob, late] = ["bob", "late"].map(|name| company.desk(name, "bob", ""));
+        let (bob, late) = (bob?, late?);
+        company.link("bob", &bob.check(&first, 5, "not_linked"))?;
+        admin.ok("user grant bob viewer");
+        bob.ok(&first);
+        bob.ok("run list");
+        let is_behind = async |expected: bool| {
+            eventually("those behind", async || {
+                let status = admin.json("ca status");
+                let mut behind = status["behind"].as_array().into_iter().flatten();
+                ensure!(behind.clone().all(|one| one["kind"] == "operator"), "{status}");
+                ensure!(behind.any(|one| one["name"] == "bob") == expected, "{status}");
+                Ok(())
+            })
+            .await
+        };
+
+        admin.ok("ca create cluster");
+        for node in &company.cluster.nodes {
+            let next = company.cluster.init_folder().join("issuers.next");
+            ensure!(
+                Command::new("cp")
+                    .arg("-a")
+                    .args([&next, node.home()])
+                    .status()?
+                    .success()
+            );
+        }
+        admin.ok("ca prepare");
+        is_behind(true).await?;
+        bob.ok("ca trust");
+        is_behind(false).await?;
+        bob.ok("auth login");
+
+        admin.ok("ca activate --force");
+        is_behind(true).await?;
+        bob.ok("run list");
+        bob.check("ca trust", 6, "auth login");
+        bob.ok("auth login");
+        bob.ok("ca trust");
+        is_behind(false).await?;
+
+        admin.ok("ca retire --force");
+        is_behind(true).await?;
+        bob.ok("run list");
+        late.ok(&company.first_login());
+        late.ok("run list");
         Ok(())
     });
 }

@@ -40,6 +40,7 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
         bot.ok("run list");
         fs::write(admin.folder().join("secret"), "a secret of the sender")?;
         admin.ok("hook create edr --hmac X-Signature --secret-file secret");
+        let sender = Sender::of(&admin, &cluster)?;
         let token = operator.create_token("").await?.id;
         let thief = Thief::of(&cluster)?;
         let old_program = Identity::load(&bot.identity())?;
@@ -62,6 +63,8 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
             admin.ok(&format!("enroll-token revoke {token}"));
             await_behind(&admin, &["away"]).await?;
             load.goes_on().await?;
+            sender.take_roots()?;
+            sender.is_heard()?;
 
             // No force leaves a coordinator behind.
             let last = &cluster.nodes[2];
@@ -72,6 +75,7 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
             admin.ok("ca activate --force");
             admin.ok("ca adopt cluster");
             await_behind(&admin, &["bot", "edr", "away"]).await?;
+            sender.is_heard()?;
             last.kill().await?;
             restart(last).await?;
             admin.check("ca retire", 6, "");
@@ -92,6 +96,9 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
                 .await?;
             }
             await_behind(&admin, &["bob", "bot", "away"]).await?;
+            sender.is_heard()?;
+            sender.take_roots()?;
+            sender.is_heard()?;
             bob.ok("ca trust");
             bot.ok("ca trust");
             Ok(())
@@ -156,6 +163,42 @@ fn rotation_works_twice_in_a_cluster_of_up() {
             |from: &str| format!("cluster restore {round}.backup --from {from} --to restored-{round}");
         computer.refused(&restore(dir), 7, "CA");
         computer.ok(&restore(adopted["dir"].as_str().unwrap()));
+    }
+}
+
+/// A product that posts signed events to the hook `edr`.
+struct Sender<'a> {
+    folder: &'a Path,
+    cluster: &'a Cluster,
+}
+
+impl<'a> Sender<'a> {
+    fn of(admin: &'a Desk, cluster: &'a Cluster) -> Result<Sender<'a>> {
+        let sender = Sender {
+            folder: admin.folder(),
+            cluster,
+        };
+        sender.take_roots()?;
+        Ok(sender)
+    }
+
+    fn take_roots(&self) -> Result<()> {
+        let roots = self.cluster.nodes[0].home().join("roots/coordinator.pem");
+        Ok(fs::copy(roots, self.folder.join("sender.pem")).map(drop)?)
+    }
+
+    fn is_heard(&self) -> Result<()> {
+        const POST: &str = r#"event="{\"class_uid\": 3002, \"message\": \"$$\"}"
+            signature=$(printf %s "$event" | openssl dgst -sha256 -hmac "$(cat secret)" -r | cut -d' ' -f1)
+            curl -sS --fail-with-body --retry 5 --noproxy '*' --cacert sender.pem -H "X-Signature: $signature" \
+                --data-binary "$event" "https://$0:7443/hooks/edr""#;
+        for node in &self.cluster.nodes {
+            let mut shell = std::process::Command::new("sh");
+            shell.args(["-c", POST, &node.member.host.to_string()]);
+            let output = shell.current_dir(self.folder).output()?;
+            ensure!(output.status.success(), "{}: {output:?}", node.name());
+        }
+        Ok(())
     }
 }
 
