@@ -36,6 +36,11 @@ pub enum ApiError {
     /// The state is at a later stage of a rotation of CAs than this node's files.
     #[error("this coordinator has not yet followed the rotation of CAs")]
     BehindRotation,
+    /// What is left of the log's reserve is kept for runs.
+    #[error(
+        "the disk of this coordinator is full, so it refuses events that no trigger and no step waits for"
+    )]
+    NoRoomForEvents,
     /// The identity provider cannot be reached, or refuses.
     #[error("the identity provider failed: {0}")]
     Provider(connect::CallError),
@@ -201,6 +206,11 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             Code::Unavailable,
             "behind_rotation",
             "try again, or ask another node; if it lasts, the log of this one says why",
+        ),
+        ApiError::NoRoomForEvents => (
+            Code::Unavailable,
+            "disk_full",
+            "free some space there, or ask another node",
         ),
         ApiError::Provider(error) => describe_provider(error),
         ApiError::NotLinked(_) => (

@@ -106,6 +106,7 @@ fn raft_config(config: &Config) -> RaftConfig {
         heartbeat_ticks: config.raft.heartbeat_ticks,
         feature_level: config.feature_level,
         disk: config.disk,
+        reserve_percent: config.disk.runs_free_percent_min,
         ..RaftConfig::new(
             config.node.0,
             config.cluster,

@@ -207,6 +207,9 @@ impl Intake {
                 heard: 0,
             });
         }
+        if command.events.is_empty() && !self.control.raft().has_room_for_events() {
+            return Err(ApiError::NoRoomForEvents);
+        }
         // Receipts and cursors make a repetition harmless. These batches need an id only to find their runs.
         let has_runs = !command.events.is_empty() || !command.pending_duplicates.is_empty();
         let needs_id = command.progress.is_none() && (command.delivery.is_none() || has_runs);

@@ -12,13 +12,15 @@ use std::time::{Duration, Instant};
 use super::handle::{Event, Shared};
 use super::io::{CheckpointJob, Halted, Write};
 use crate::metrics::METRICS;
-use crate::storage::{CheckpointStore, DiskLimits, LogStore, StorageError, Wal};
+use crate::storage::{CheckpointStore, DiskLimits, LogStore, StorageError, Wal, reserve_in_use};
 
 /// The capacity of the log thread's queue. The driver blocks when it is full. A leader has at most 256 messages in
 /// flight per follower, so a hung disk does not fill it.
 const WRITES_MAX: usize = 1_024;
 /// How often the free space is measured.
 const ROOM_EVERY: Duration = Duration::from_secs(1);
+/// On a full disk, this much of the reserve is kept from events that start nothing.
+const RESERVE_FOR_RUNS_BYTES: u64 = 64 << 20;
 /// The pause before the driver's full queue is tried again.
 const FULL_PAUSE: Duration = Duration::from_millis(5);
 
@@ -157,8 +159,16 @@ fn write_checkpoints(
     shared: &Shared,
 ) -> Result<(), StorageError> {
     while let Ok(job) = jobs.recv() {
-        let checkpoint = job.encode();
+        let mut checkpoint = job.encode();
         drop(job);
+        while store.should_wait(&checkpoint) {
+            match jobs.recv_timeout(ROOM_EVERY) {
+                Ok(newer) => checkpoint = newer.encode(),
+                Err(RecvTimeoutError::Timeout) => {}
+                // The log still has all that the checkpoint has.
+                Err(RecvTimeoutError::Disconnected) => return Ok(()),
+            }
+        }
         // A restart replays only the entries after the checkpoint. Peers can fill a gap, so an error halts nothing.
         if let Err(error) = shared.event_store.write_all() {
             tracing::warn!(%error, "events before a checkpoint are only in memory");
@@ -194,6 +204,8 @@ pub(super) fn monitor_free_space(
     let measured = Arc::clone(shared);
     thread("raft-room", shared, move || {
         loop {
+            let is_short = reserve_in_use(&folder).is_some_and(|left| left <= RESERVE_FOR_RUNS_BYTES);
+            measured.refuses_events.store(is_short, Ordering::Relaxed);
             match crate::storage::free_percent(&folder) {
                 Ok(free_percent) => {
                     let is_full = !limits.has_room_for_runs(free_percent);

@@ -80,6 +80,7 @@ pub async fn start(
         clock: clock::ClusterClock::new(clock::wall()),
         proposals: AtomicUsize::new(0),
         refuses_runs: AtomicBool::new(false),
+        refuses_events: AtomicBool::new(false),
         status: Mutex::new(RaftStatus::default()),
         store: RwLock::new(Some(store.clone())),
         election_timeout: config.election_timeout(),
@@ -133,6 +134,7 @@ fn open(config: &RaftConfig) -> Result<(Replica, Wal, CheckpointStore, eventstor
     };
     let layout = WalConfig {
         segment_bytes: config.segment_bytes,
+        reserve_percent: config.reserve_percent,
     };
     let mut wal = Wal::open(&config.data_dir, owner, layout)?;
     let store = CheckpointStore::open(&config.data_dir, owner)?;

@@ -53,6 +53,8 @@ pub struct RaftConfig {
     pub heartbeat_ticks: usize,
     /// The size of each log segment.
     pub segment_bytes: usize,
+    /// The share of the disk that the log allocates ahead.
+    pub reserve_percent: u64,
     /// The number of new entries that triggers a checkpoint.
     pub checkpoint_entries: u64,
     /// The number of new log bytes that triggers a checkpoint.
@@ -84,6 +86,7 @@ impl RaftConfig {
             election_ticks: 10,
             heartbeat_ticks: 2,
             segment_bytes: 16 << 20,
+            reserve_percent: 0,
             checkpoint_entries: 100_000,
             checkpoint_bytes: 64 << 20,
             retained_entries: 10_000,
@@ -259,6 +262,8 @@ pub(super) struct Shared {
     pub(super) proposals: AtomicUsize,
     /// This node leads, and too few members have room for new runs.
     pub(super) refuses_runs: AtomicBool,
+    /// The disk is full, and little is left of the log's reserve.
+    pub(super) refuses_events: AtomicBool,
     pub(super) status: Mutex<RaftStatus>,
     /// Cleared when the node stops, which releases the folder even if a service is still alive.
     pub(super) store: RwLock<Option<CheckpointStore>>,
@@ -441,6 +446,11 @@ impl RaftHandle {
     /// How far cluster time is ahead of the date, if that exceeds the tolerated skew.
     pub fn ahead_ms(&self) -> Option<u64> {
         ahead_ms(self.now(), self.wall())
+    }
+
+    /// Whether this node takes events that start nothing.
+    pub(crate) fn has_room_for_events(&self) -> bool {
+        !self.shared.refuses_events.load(Ordering::Relaxed)
     }
 
     /// Whether this node takes new runs: not if it leads and too few members have room for them on their disks.

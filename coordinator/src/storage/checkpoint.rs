@@ -11,6 +11,8 @@ use redb::{Database, Durability, ReadableDatabase, ReadableTable, TableDefinitio
 use sha2::Digest as _;
 
 use super::error::{REPLACE, StorageError};
+use super::space::DiskSpace;
+use super::spare::reserve_bytes;
 use super::types::{Checkpoint, CheckpointMeta, ConfState};
 use super::wal::Owner;
 
@@ -20,6 +22,8 @@ pub(super) const FILE_NAME: &str = "checkpoint.redb";
 pub const CHUNK_BYTES: usize = 1 << 20;
 /// Checkpoints are written and read whole: a cache would only hold memory.
 const CACHE_BYTES: usize = 4 << 20;
+/// The room for the database's own pages, and for what is written just before a checkpoint.
+const MARGIN_BYTES: u64 = 16 << 20;
 
 const OWNER: TableDefinition<'_, &str, &[u8]> = TableDefinition::new("owner");
 const CHECKPOINTS: TableDefinition<'_, u64, &[u8]> = TableDefinition::new("checkpoints");
@@ -83,6 +87,15 @@ impl CheckpointStore {
             meta,
             state: state.into(),
         })
+    }
+
+    /// Whether a checkpoint should wait for room, because a failed write ends the process. When the log has used its
+    /// last spare segment, there is nothing to lose.
+    pub(crate) fn should_wait(&self, checkpoint: &Checkpoint) -> bool {
+        let folder = self.path.with_file_name(".");
+        // The database rounds each chunk up to the next power of two.
+        let needed_bytes = 2 * checkpoint.meta.size_bytes + MARGIN_BYTES;
+        DiskSpace::of(&folder).is_ok_and(|space| !space.has_free(needed_bytes)) && reserve_bytes(&folder) > 0
     }
 
     /// Makes a checkpoint durable. One that is not newer than the newest is left out.

@@ -13,7 +13,10 @@ const OWNER: Owner = Owner {
     cluster: uuid::Uuid::from_u128(7),
     node: 3,
 };
-const SMALL: WalConfig = WalConfig { segment_bytes: 4096 };
+const SMALL: WalConfig = WalConfig {
+    segment_bytes: 4096,
+    reserve_percent: 0,
+};
 
 fn entry(index: u64, term: u64) -> LogEntry {
     LogEntry {
@@ -178,7 +181,15 @@ fn the_folder_is_one_nodes_and_one_processes() {
 
 /// A log of `frames` group commits, each of three entries; its file, and where each frame ends.
 fn written(folder: &Path, frames: u64) -> (std::path::PathBuf, Vec<usize>) {
-    let mut log = Wal::open(folder, OWNER, WalConfig { segment_bytes: 8192 }).unwrap();
+    let mut log = Wal::open(
+        folder,
+        OWNER,
+        WalConfig {
+            segment_bytes: 8192,
+            ..SMALL
+        },
+    )
+    .unwrap();
     log.load().unwrap();
     let mut ends = Vec::new();
     let mut at = FRAMES_AT;
@@ -196,7 +207,15 @@ fn written(folder: &Path, frames: u64) -> (std::path::PathBuf, Vec<usize>) {
 }
 
 fn reopen(folder: &Path) -> Result<Recovered, StorageError> {
-    Wal::open(folder, OWNER, WalConfig { segment_bytes: 8192 })?.load()
+    Wal::open(
+        folder,
+        OWNER,
+        WalConfig {
+            segment_bytes: 8192,
+            ..SMALL
+        },
+    )?
+    .load()
 }
 
 #[test]

@@ -32,7 +32,7 @@ pub use first_start::{FirstStart, FirstStartError};
 pub use log::{LogStore, Recovered};
 pub use memory::MemoryLog;
 pub use restored::{adopt_restored, begin_backup};
-pub(crate) use space::free_percent;
 pub use space::{DiskLimits, DiskSpace};
+pub(crate) use space::{free_percent, reserve_in_use};
 pub use types::{Checkpoint, CheckpointMeta, ConfState, EntryKind, HardState, LogEntry};
 pub use wal::{Owner, Wal, WalConfig, has_stored_data};

@@ -3,6 +3,10 @@
 use std::path::Path;
 
 use super::error::{StorageError, io_error};
+use super::spare::reserve_bytes;
+
+/// With less than this free, the log gets no new spare segments, and lives on those that it has.
+const FULL_BYTES: u64 = 32 << 20;
 
 /// The minimum free space for new work. Results, cancellations, revocations and runs that may do more than collect
 /// are always accepted.
@@ -65,6 +69,11 @@ impl DiskSpace {
         })
     }
 
+    /// Whether this much can be written. A file system that does not say how large it is counts as empty.
+    pub(super) fn has_free(self, bytes: u64) -> bool {
+        self.total_bytes == 0 || self.free_bytes >= bytes
+    }
+
     /// The free share, in whole percent, rounded down.
     pub fn free_percent(self) -> u64 {
         percent(self.free_bytes, self.total_bytes)
@@ -74,6 +83,12 @@ impl DiskSpace {
 /// The free share of the file system of `folder`.
 pub(crate) fn free_percent(folder: &Path) -> Result<u64, StorageError> {
     DiskSpace::of(folder).map(DiskSpace::free_percent)
+}
+
+/// The bytes that are left of the reserve of the log in `folder`. None: the disk is not known to be full.
+pub(crate) fn reserve_in_use(folder: &Path) -> Option<u64> {
+    let is_full = DiskSpace::of(folder).is_ok_and(|space| !space.has_free(FULL_BYTES));
+    is_full.then(|| reserve_bytes(folder))
 }
 
 fn percent(free: u64, total: u64) -> u64 {

@@ -30,14 +30,17 @@ pub struct Owner {
 /// How a log is laid out.
 #[derive(Clone, Copy, Debug)]
 pub struct WalConfig {
-    /// The size of each segment. An idle node uses twice this: the current segment and a spare.
+    /// The size of each segment.
     pub segment_bytes: usize,
+    /// The share of the disk that spare segments take. There is always one, and their number has a limit.
+    pub reserve_percent: u64,
 }
 
 impl Default for WalConfig {
     fn default() -> WalConfig {
         WalConfig {
             segment_bytes: 16 << 20,
+            reserve_percent: 0,
         }
     }
 }
@@ -117,7 +120,7 @@ impl Wal {
             };
             replay.segment_last = last;
         }
-        let spares = Spares::start(folder, config.segment_bytes)?;
+        let spares = Spares::start(folder, config)?;
         let chain = chain.unwrap_or(0);
         let current = match current {
             Some(segment) => segment,

@@ -12,6 +12,7 @@ use crate::support::{RUN_MAX, cordon, one_step};
 pub const TESTS: &[Test] = tests![
     a_node_with_a_full_disk_loses_nothing_and_comes_back,
     a_disk_that_fills_warns_first_and_never_stops_an_isolation,
+    a_full_disk_leaves_the_log_its_reserve_for_an_isolation,
 ];
 
 /// The small disk: some segments of the log fit, the filler takes the rest.
@@ -136,4 +137,96 @@ fn a_disk_that_fills_warns_first_and_never_stops_an_isolation() {
         }
         Ok(())
     });
+}
+
+fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
+    crate::support::in_real_world(async |mut world| {
+        let cluster = Cluster::prepare(&mut world, 1).await?;
+        let node = &cluster.nodes[0];
+        let (data, file) = (node.home().join("data"), node.home().join("coordinator.toml"));
+        // Ten spare segments.
+        let toml = std::fs::read_to_string(&file)?
+            .replace("runs_free_percent_min = 0", "runs_free_percent_min = 52");
+        std::fs::write(&file, toml)?;
+        std::fs::create_dir_all(&data)?;
+        node.machine.mount_tmpfs(&data, DISK_BYTES).await?;
+        cluster.launch().await?;
+        let operator = cluster.operator()?;
+        let agents = [AgentProcess::prepare(&mut world, &cluster, "host-1", "").await?];
+        agents[0].enroll(&cluster, &operator).await?;
+        agents[0].start().await?;
+        all_online(&operator, &agents).await?;
+
+        let shell = async |script: &str| {
+            let script = format!("cd {} && {script}", data.display());
+            let output = node
+                .machine
+                .run(Launch::program("/bin/sh", ["-c", &script]), RUN_MAX)
+                .await?;
+            anyhow::ensure!(output.exit.code == Some(0), "{script}: {}", output.stderr);
+            Ok(())
+        };
+        let (fill, is_reserve_whole) = (
+            "! cat /dev/zero >>filler",
+            "until [ $(ls raft | grep -c spare-ready) = 10 ]; do sleep 0.1; done",
+        );
+        let run = async |action: &str, with| {
+            let started = operator
+                .start_run(&one_step("p", action, with), &json!({}))
+                .await?;
+            let run = operator.ended(&started.run_id, RUN_MAX).await?;
+            anyhow::ensure!(run.status == "succeeded", "{}", testbed::run_summary_line(&run));
+            Ok(())
+        };
+        let send = async |count: usize| {
+            let request = proto::v1::SendEventsRequest {
+                events: Vec::from_iter((0..count).map(|_| noisy_event())),
+                request_id: testbed::request_id(),
+                ..Default::default()
+            };
+            let mut api = operator.api().await.map_err(tonic::Status::unknown)?;
+            api.send_events(request).await
+        };
+        shell(is_reserve_whole).await?;
+        shell(fill).await?;
+        let config = cluster.operator_home().join("config.toml").display().to_string();
+        let status = || cordon(&config, &["status", "-o", "json"]).unwrap();
+        assert!(
+            status().contains("its log has 160 MiB of reserve left"),
+            "{}",
+            status()
+        );
+
+        // Events use the reserve, well past the size at which a checkpoint is due, until they are refused.
+        let refusal = loop {
+            if let Err(refusal) = send(16).await {
+                break refusal;
+            }
+        };
+        assert!(refusal.message().contains("refuses events"), "{refusal}");
+        run("host.isolate", json!({"ttl": "1h"})).await?;
+
+        node.kill().await?;
+        shell(fill).await?;
+        cluster.launch().await?;
+        shell(fill).await?;
+        run("host.release", json!({})).await?;
+
+        // With space, the checkpoint is written.
+        shell("touch freed && rm filler").await?;
+        shell("until find raft/checkpoint.redb -newer freed | grep -q .; do sleep 0.1; done").await?;
+        level("room for events", RUN_MAX, async || {
+            Ok(send(1).await.map_err(|refusal| refusal.to_string()))
+        })
+        .await?;
+        assert!(!status().contains("its disk is full"), "{}", status());
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+/// An event of 60 KB that does not compress.
+fn noisy_event() -> String {
+    let mut noise = vec![0; 30_000];
+    rand::fill(&mut noise[..]);
+    json!({"class_uid": 3002, "message": hex::encode(noise)}).to_string()
 }

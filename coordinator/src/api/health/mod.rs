@@ -22,7 +22,7 @@ use crate::config::Config;
 use crate::error::ApiError;
 use crate::identity::Credentials;
 use crate::raft::explain_held_level;
-use crate::storage::DiskSpace;
+use crate::storage::{DiskSpace, reserve_in_use};
 
 /// How often the settings are compared for plans, which must not wait for other coordinators.
 const COMPARE_EVERY: Duration = Duration::from_secs(5);
@@ -202,6 +202,12 @@ fn check_disks(config: &Config, problems: &mut Vec<String>, warnings: &mut Vec<S
         (Ok(log), Ok(evidence)) => (log, evidence),
         (Err(error), _) | (_, Err(error)) => return problems.push(error.to_string()),
     };
+    if let Some(left_bytes) = reserve_in_use(&config.data.join("raft")) {
+        problems.push(format!(
+            "its disk is full, and its log has {} MiB of reserve left: free some space, or it will stop",
+            left_bytes >> 20
+        ));
+    }
     let limits = config.disk;
     if !limits.has_room_for_evidence(evidence) {
         problems.push(format!(
