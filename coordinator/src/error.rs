@@ -132,6 +132,9 @@ pub enum ApiError {
     /// The state could not be read.
     #[error(transparent)]
     Query(#[from] QueryError),
+    /// This node has yet to fetch parts of the archive, so its answer could lack something.
+    #[error("this coordinator lacks {0} batches of the archive, and has not got them from the others yet")]
+    ArchiveIncomplete(usize),
     /// An evidence operation failed.
     #[error(transparent)]
     Evidence(#[from] EvidenceError),
@@ -290,6 +293,11 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::Query(QueryError::NoLeader) => NO_LEADER,
         ApiError::Query(QueryError::DiskHangs) => DISK_HANGS,
         ApiError::Query(QueryError::Halted) => HALTED,
+        ApiError::ArchiveIncomplete(_) => (
+            Code::Unavailable,
+            "archive_incomplete",
+            "try again, or ask another node; start the coordinators that are down, or remove them",
+        ),
         ApiError::Evidence(error) => describe_evidence(error),
         ApiError::Reshape(_) => (
             Code::FailedPrecondition,

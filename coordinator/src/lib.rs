@@ -11,6 +11,7 @@
 //! - `hub`: the sessions of this node's agents. `leader`: the IO of [`engine::leader::Leader`], on the leader only.
 //! - `actions`: what the leader does for a task without a host, by itself or over a connection of [`connect`].
 //! - `evidence`: content-addressed bytes, on two nodes before they are acknowledged.
+//! - `history`: reads the state together with the archive, and keeps the archive complete.
 //! - `events`: the event store and searches. `sources`: the logs that hosts send.
 //! - `metrics`: the counters, for all layers. `monitor`: serves them with the probes, and sends traces.
 //! - `raft`, `storage`: replication and the disk.
@@ -33,6 +34,7 @@ pub mod error;
 pub mod events;
 mod evidence;
 mod expiry;
+mod history;
 mod hooks;
 pub mod hub;
 mod identity;

@@ -14,6 +14,7 @@ use futures::stream::FuturesUnordered;
 use futures::{Stream, StreamExt, TryStreamExt};
 use parking_lot::Mutex;
 use proto::v1;
+use proto::v1::archive_service_client::ArchiveServiceClient;
 use proto::v1::event_store_service_client::EventStoreServiceClient;
 use proto::v1::peer_service_client::PeerServiceClient;
 use tonic::transport::Channel;
@@ -289,6 +290,28 @@ impl PeerClients {
         let answer =
             answer.unwrap_or_else(|_| Err(tonic::Status::unavailable("the peer did not answer in time")));
         Ok(self.answered(node, answer)?.records)
+    }
+
+    /// A batch of the archive, in the archive's encoding. Empty: the peer has no good copy.
+    pub(crate) async fn fetch_batch(&self, node: NodeId, number: u64) -> Result<Vec<u8>, PeerError> {
+        let mut client = ArchiveServiceClient::new(self.channel(node, CONNECT_TIMEOUT).await?);
+        let request = v1::FetchBatchRequest {
+            cluster_id: self.inner.cluster.to_string(),
+            number,
+        };
+        let late = |_| tonic::Status::unavailable("the peer did not answer in time");
+        let fetch = async {
+            let answer = tokio::time::timeout(FETCH_TIMEOUT, client.fetch_batch(request)).await;
+            let (mut pieces, mut bytes) = (answer.map_err(late)??.into_inner(), Vec::new());
+            while let Some(piece) = tokio::time::timeout(FETCH_TIMEOUT, pieces.message())
+                .await
+                .map_err(late)??
+            {
+                bytes.extend_from_slice(&piece.data);
+            }
+            Ok(tonic::Response::new(bytes))
+        };
+        self.answered(node, fetch.await)
     }
 
     /// Has a peer read its copy of an object and compare the hash.

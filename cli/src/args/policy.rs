@@ -76,7 +76,10 @@ pub struct SetPolicy {
     /// How long evidence stays after it was stored, or `forever`.
     #[arg(long, value_name = "DURATION", value_parser = retention)]
     pub evidence_retention: Option<u64>,
-    /// How long a finished run keeps its evidence at least, for a rollback or a retry.
+    /// How long the archive keeps finished runs and closed incidents, or `forever`.
+    #[arg(long, value_name = "DURATION", value_parser = retention)]
+    pub archive_retention: Option<u64>,
+    /// How long a finished run can be rolled back or retried.
     #[arg(long, value_name = "DURATION", value_parser = catalogue::parse_duration)]
     pub rollback_window: Option<u64>,
     #[command(flatten)]

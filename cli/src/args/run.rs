@@ -43,8 +43,7 @@ pub enum Run {
     Watch { id: String },
     /// Show a run's history: who did what, and when.
     ///
-    /// The cluster keeps the newest 200,000 audit records of all runs. If some of this run are gone, standard error
-    /// says so.
+    /// If an older version has dropped some of the run's audit records, standard error says so.
     Timeline {
         id: String,
         /// Start after this sequence number.

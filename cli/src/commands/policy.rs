@@ -41,6 +41,7 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
         hosts_isolated: args.hosts_isolated,
         guards: guards::change(args.guards),
         evidence_retention_ms: args.evidence_retention,
+        archive_retention_ms: args.archive_retention,
         rollback_window_ms: args.rollback_window,
     };
     if change == Policy::default() {
@@ -53,7 +54,11 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
 async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let (change, reason) = change_of(args)?;
     let sets_guards = change.guards.is_some();
-    let times = [change.evidence_retention_ms, change.rollback_window_ms];
+    let times = [
+        change.evidence_retention_ms,
+        change.archive_retention_ms,
+        change.rollback_window_ms,
+    ];
     let request = SetPolicyRequest {
         change: Some(change),
         reason,
@@ -138,6 +143,7 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
             ),
         ),
         ("evidence retention", kept(settings.evidence_retention_ms)),
+        ("archive retention", kept(settings.archive_retention_ms)),
         ("rollback window", kept(settings.rollback_window_ms)),
     ]);
     let needed = settings.approvers_needed.unwrap_or(APPROVERS_DEFAULT);

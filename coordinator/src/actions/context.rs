@@ -22,6 +22,7 @@ use crate::config::{Config, LiveConfig};
 use crate::control::Control;
 use crate::events::Events;
 use crate::evidence::Evidence;
+use crate::history::History;
 
 /// The parts of a node that actions use. A clone shares them.
 #[derive(Clone)]
@@ -29,6 +30,7 @@ pub struct Context {
     pub(crate) control: Control,
     pub(crate) evidence: Evidence,
     pub(crate) events: Events,
+    pub(crate) history: History,
     pub(crate) config: LiveConfig,
     pub(crate) outbox: Outbox,
     pub(crate) connection_tests: ConnectionTests,
@@ -50,6 +52,7 @@ impl Context {
     pub(crate) fn new(control: Control, evidence: Evidence, config: LiveConfig) -> Context {
         Context {
             events: Events::new(control.clone(), config.clone()),
+            history: History::new(control.clone()),
             outbox: Outbox::new(control.clone()),
             control,
             evidence,

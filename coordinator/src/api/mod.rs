@@ -2,6 +2,7 @@
 //! Wire types stay within `api` and `hub`.
 
 pub mod agents;
+mod archive;
 pub mod auth;
 pub mod convert;
 pub(crate) mod credentials;

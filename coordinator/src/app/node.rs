@@ -166,6 +166,7 @@ fn start_leader(
     tasks: &mut Tasks,
 ) -> actions::Context {
     let actions = actions::Context::new(control.clone(), evidence.clone(), config.clone());
+    tasks.spawn("the archive", actions.history.clone().run_upkeep());
     tasks.spawn("the event store", actions.events.clone().run_upkeep());
     tasks.spawn(
         "lists of indicators",

@@ -49,6 +49,7 @@ pub(crate) fn write(config: &Config, file: &Path, passphrase_file: Option<&Path>
             size_bytes_max: config.events.size_bytes_max,
         },
         state: salvaged.state,
+        archive: &salvaged.archive,
         events: &salvaged.events,
         open_copy: &open_copy,
         key: &key,

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use futures::TryStreamExt;
 use proto::v1::agent_service_server::AgentServiceServer;
+use proto::v1::archive_service_server::ArchiveServiceServer;
 use proto::v1::credential_service_server::CredentialServiceServer;
 use proto::v1::enroll_service_server::EnrollServiceServer;
 use proto::v1::event_store_service_server::EventStoreServiceServer;
@@ -116,13 +117,17 @@ fn peer_routes(node: &Node, config: &Config, replication: RaftService) -> Routes
         config.evidence.size_bytes_max,
     ));
     let events = EventStoreServiceServer::from_arc(peers.clone());
+    let archive = ArchiveServiceServer::from_arc(peers.clone());
     let peers = PeerServiceServer::from_arc(peers)
         .max_decoding_message_size(protocol::PEER_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(protocol::PEER_MESSAGE_BYTES_MAX);
     let replication = RaftServiceServer::new(replication)
         .max_decoding_message_size(protocol::RAFT_MESSAGE_BYTES_MAX)
         .max_encoding_message_size(protocol::RAFT_MESSAGE_BYTES_MAX);
-    Routes::new(peers).add_service(events).add_service(replication)
+    Routes::new(peers)
+        .add_service(events)
+        .add_service(archive)
+        .add_service(replication)
 }
 
 fn enroll_routes(node: &Node, config: &Config, credentials: &Credentials) -> Routes {

@@ -104,6 +104,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::Schedule(_)
         | Command::NotFired { .. }
         | Command::RaiseLevel { .. }
+        | Command::Archive(_)
         | Command::Tick => true,
         Command::Rotation(command) => matches!(**command, RotationCommand::Reached { .. }),
         Command::Incident(command) => !command.is_by_person(),

@@ -73,6 +73,7 @@ impl LeaderShell {
                 () = members::promote_learners(&self.control) => {}
                 () = actions::announcements::announce_approvals(&self.actions) => {}
                 () = Box::pin(actions::connection_tests::test_regularly(&self.actions)) => {}
+                () = Box::pin(self.actions.history.keep_state_small()) => {}
                 () = actions::mailbox::poll_all(&self.actions) => {}
                 () = Box::pin(actions::incident::maintain(&self.actions)) => {}
                 () = Box::pin(self.actions.evidence.run_expiry()) => {}

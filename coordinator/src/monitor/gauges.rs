@@ -155,6 +155,12 @@ impl Monitor {
             help,
             self.actions.evidence.copy_figures().bad as f64,
         );
+        let size_bytes = self.actions.control.raft().archive().size_bytes();
+        gauges.plain(
+            "archive_bytes",
+            "Size of this member's archive",
+            size_bytes as f64,
+        );
         let size_bytes = self.actions.control.raft().event_store().size_bytes();
         gauges.plain(
             "event_store_bytes",

@@ -27,6 +27,7 @@ struct Node {
     slow_disk: bool,
     incarnation: u64,
     fetching: Option<SnapshotWanted>,
+    hash: Option<(u64, engine::id::Digest)>,
     applied: BTreeMap<u64, Option<ProposalId>>,
 }
 
@@ -87,6 +88,7 @@ impl World {
             slow_disk: false,
             incarnation: 0,
             fetching: None,
+            hash: None,
             applied: BTreeMap::new(),
         };
         self.nodes.insert(id, node);
@@ -170,6 +172,12 @@ impl World {
             }
             if let Some(index) = output.compact {
                 node.log.compact(index).unwrap();
+            }
+            if let Some(state) = output.hash {
+                let (index, hash) = (state.applied_index(), state.hash());
+                node.hash = Some((index, hash));
+                let replica = node.replica.as_mut().unwrap();
+                replica.step(Input::Hashed { index, hash }).unwrap();
             }
             if let Some(wanted) = output.fetch {
                 node.fetching = Some(wanted);
@@ -781,4 +789,35 @@ fn no_entry_carries_the_old_time_past_a_correction() {
     world.settle();
     assert!(world.committed.contains_key(&behind));
     assert_eq!(world.time_ms(leader), before_ms - DAY_MS);
+}
+
+#[test]
+fn a_follower_halts_only_at_a_hash_that_differs_from_its_own() {
+    let mut world = World::new(3, 1_000);
+    world.commit(12);
+    let leader = world.await_leader();
+    let follower = leader % 3 + 1;
+    world.until("equal hashes", |world| {
+        let own = world.nodes[&follower].hash;
+        own.is_some() && own == world.nodes[&leader].hash
+    });
+    let node = world.nodes.get_mut(&follower).unwrap();
+    let ((index, hash), replica) = (node.hash.unwrap(), node.replica.as_mut().unwrap());
+    let (from, other) = (leader, engine::id::Digest([7; 32]));
+    replica.step(Input::PeerHash { from, index, hash }).unwrap();
+
+    // The leader's hash may come before the follower has finished its own.
+    let index = index + 4;
+    replica
+        .step(Input::PeerHash {
+            from,
+            index,
+            hash: other,
+        })
+        .unwrap();
+    let halt = replica.step(Input::Hashed { index, hash }).unwrap_err();
+    assert!(
+        matches!(halt, super::Halt::Diverged { index: at, .. } if at == index),
+        "{halt}"
+    );
 }

@@ -157,7 +157,7 @@ fn write_checkpoints(
     jobs: &Receiver<CheckpointJob>,
     store: &CheckpointStore,
     shared: &Shared,
-) -> Result<(), StorageError> {
+) -> Result<(), Halted> {
     while let Ok(job) = jobs.recv() {
         let mut checkpoint = job.encode();
         drop(job);
@@ -173,6 +173,8 @@ fn write_checkpoints(
         if let Err(error) = shared.event_store.write_all() {
             tracing::warn!(%error, "events before a checkpoint are only in memory");
         }
+        // Once the checkpoint is written, nothing else on this disk has the history that left before it.
+        shared.archive.flush()?;
         store.put(&checkpoint)?;
         tracing::debug!(
             index = checkpoint.meta.index,

@@ -6,7 +6,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
-use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, sync_channel};
+use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
 use parking_lot::{Mutex, RwLock};
@@ -44,6 +44,9 @@ pub enum StartError {
     /// The event store cannot be opened.
     #[error(transparent)]
     Events(#[from] eventstore::Error),
+    /// The archive cannot be opened.
+    #[error(transparent)]
+    Archive(#[from] archive::Error),
     /// Raft refuses the configuration.
     #[error(transparent)]
     Replica(#[from] Halt),
@@ -59,7 +62,7 @@ pub async fn start(
 ) -> Result<(RaftHandle, RaftService), StartError> {
     let runtime = tokio::runtime::Handle::current();
     let opened = tokio::task::spawn_blocking(move || open(&config).map(|opened| (config, opened))).await;
-    let (config, (replica, wal, store, event_store)) = match opened {
+    let (config, (replica, wal, store, event_store, archive)) = match opened {
         Ok(opened) => opened?,
         Err(panic) => std::panic::resume_unwind(panic.into_panic()),
     };
@@ -69,6 +72,7 @@ pub async fn start(
         events,
         state: Arc::clone(replica.state()),
         event_store: Arc::new(event_store),
+        archive: Arc::new(archive),
         role: watch::Sender::new(replica.role()),
         applied: watch::Sender::new(replica.applied_index()),
         effects: broadcast::Sender::new(EFFECTS_MAX),
@@ -93,6 +97,7 @@ pub async fn start(
         peers: Peers::new(&config, directory.clone(), Arc::clone(&shared), runtime.clone()),
         fetcher: Fetcher::new(&config, directory, Arc::clone(&shared), runtime),
         _room: monitor_free_space(config.data_dir.clone(), config.disk, &shared)?,
+        hashing: start_hashing(&shared)?,
         tick: Duration::from_millis(config.tick_ms.max(1)),
         election_ticks: config.election_ticks as u32,
         replica,
@@ -118,6 +123,21 @@ pub async fn start(
     Ok((RaftHandle { shared }, service))
 }
 
+/// Starts the thread that hashes states. It ends when the sender is dropped.
+fn start_hashing(shared: &Arc<Shared>) -> std::io::Result<SyncSender<engine::State>> {
+    let (sender, states) = sync_channel::<engine::State>(1);
+    let driver = Arc::clone(shared);
+    thread("raft-hash", shared, move || {
+        for state in states {
+            let (index, hash) = (state.applied_index(), state.hash());
+            // If the driver's queue is full, the next hash is compared instead.
+            let _ = driver.send(Event::Hashed { index, hash });
+        }
+        Ok::<(), Halt>(())
+    })?;
+    Ok(sender)
+}
+
 struct Stopped(Arc<Shared>);
 
 impl Drop for Stopped {
@@ -127,7 +147,9 @@ impl Drop for Stopped {
     }
 }
 
-fn open(config: &RaftConfig) -> Result<(Replica, Wal, CheckpointStore, eventstore::Store), StartError> {
+type Opened = (Replica, Wal, CheckpointStore, eventstore::Store, archive::Store);
+
+fn open(config: &RaftConfig) -> Result<Opened, StartError> {
     let owner = Owner {
         cluster: config.cluster_id,
         node: config.node_id,
@@ -161,7 +183,8 @@ fn open(config: &RaftConfig) -> Result<(Replica, Wal, CheckpointStore, eventstor
         boot,
     )?;
     let events = eventstore::Store::open(&config.data_dir.join("events"))?;
-    Ok((replica, wal, store, events))
+    let archive = archive::Store::open(&config.data_dir.join(archive::FILE_NAME))?;
+    Ok((replica, wal, store, events, archive))
 }
 
 struct Driver {
@@ -170,6 +193,7 @@ struct Driver {
     fetcher: Fetcher,
     /// Ends the measuring of the free space when it is dropped.
     _room: Sender<()>,
+    hashing: SyncSender<engine::State>,
     tick: Duration,
     election_ticks: u32,
     replica: Replica,
@@ -267,6 +291,11 @@ impl Driver {
                 }
                 return Ok(());
             }
+            Event::Hashed { index, hash } => {
+                self.state_hash = Some((index, hash));
+                self.peers.tell_hash(index, hash);
+                Input::Hashed { index, hash }
+            }
             Event::PeerHash { from, index, hash } => Input::PeerHash { from, index, hash },
             Event::Unreachable { to, snapshot } => Input::Unreachable { to, snapshot },
             Event::SnapshotServed(to) => Input::SnapshotServed { to },
@@ -302,7 +331,7 @@ impl Driver {
     fn perform(&mut self, output: Output) -> Result<(), Halt> {
         // Update the clock before publishing any entry that sets the time back.
         self.shared.clock.set(self.replica.now(), self.replica.wall());
-        self.peers.queue(output.messages, output.hash);
+        self.peers.queue(output.messages);
         if !self.writing.is_empty() || output.write.is_some() {
             // Send before the local write, so that followers write in parallel.
             self.peers
@@ -319,6 +348,9 @@ impl Driver {
                 .map(|record| self.shared.event_store.append(record))
             {
                 tracing::debug!(%error, "events are left to a repair");
+            }
+            if let Some(batch) = applied.archived {
+                self.shared.archive.append(batch);
             }
             if !applied.effects.is_empty() {
                 // Having no subscribers is fine.
@@ -371,8 +403,9 @@ impl Driver {
         if let Some(index) = output.compact {
             self.disk.log(LogJob::Compact(index));
         }
-        if output.hash.is_some() {
-            self.state_hash = output.hash;
+        if let Some(state) = output.hash {
+            // While the thread is behind, hashes are skipped.
+            let _ = self.hashing.try_send(state);
         }
         match output.removed {
             true => Err(Halt::Removed),

@@ -225,6 +225,10 @@ pub(super) enum Event {
     Change(Change, oneshot::Sender<Result<(), ChangeError>>),
     Transfer(u64),
     Messages(Vec<PeerMessage>),
+    Hashed {
+        index: u64,
+        hash: Digest,
+    },
     PeerHash {
         from: u64,
         index: u64,
@@ -249,6 +253,7 @@ pub(super) struct Shared {
     pub(super) events: SyncSender<Event>,
     pub(super) state: Arc<RwLock<State>>,
     pub(super) event_store: Arc<eventstore::Store>,
+    pub(super) archive: Arc<archive::Store>,
     pub(super) role: watch::Sender<Role>,
     pub(super) applied: watch::Sender<u64>,
     pub(super) effects: broadcast::Sender<Arc<Vec<Effect>>>,
@@ -385,6 +390,11 @@ impl RaftHandle {
     /// The events of the entries that this node has applied.
     pub fn event_store(&self) -> &Arc<eventstore::Store> {
         &self.shared.event_store
+    }
+
+    /// The history that has left this node's state.
+    pub fn archive(&self) -> &Arc<archive::Store> {
+        &self.shared.archive
     }
 
     /// The last applied index.

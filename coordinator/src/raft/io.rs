@@ -79,6 +79,13 @@ pub enum Input {
     },
     /// The checkpoint that was asked for is durable.
     CheckpointDurable(CheckpointMeta),
+    /// The hash that was asked for.
+    Hashed {
+        /// The log index of the hashed state.
+        index: u64,
+        /// The hash.
+        hash: Digest,
+    },
     /// A peer's hash over its state at an index.
     PeerHash {
         /// The peer's id.
@@ -128,8 +135,8 @@ pub struct Output {
     pub checkpoint: Option<CheckpointJob>,
     /// The log may forget entries up to here ([`LogStore::compact`]).
     pub compact: Option<u64>,
-    /// Tell the peers the hash over this node's state at this index.
-    pub hash: Option<(u64, Digest)>,
+    /// Hash this state in the background, report [`Input::Hashed`], and tell the peers. A busy driver may skip it.
+    pub hash: Option<State>,
     /// This node was removed permanently. Finish this output, then stop with [`Halt::Removed`].
     pub removed: bool,
 }
@@ -174,6 +181,8 @@ pub struct AppliedEntry {
     pub effects: Arc<Vec<Effect>>,
     /// The accepted events, for this node's event store.
     pub events: Option<eventstore::Record>,
+    /// The history that has left the state, for this node's archive.
+    pub archived: Option<Arc<engine::state::archive::Batch>>,
 }
 
 /// Why a proposal was not taken, or why its outcome is not known.
@@ -288,7 +297,7 @@ pub struct ReplicaConfig {
     pub checkpoint_bytes: u64,
     /// Entries below a checkpoint that are kept for followers that lag a little.
     pub retained_entries: u64,
-    /// Entries between two hashes over the state; 0: none.
+    /// Entries between two hashes over a small state; 0: none. A large state is hashed less often.
     pub hash_entries: u64,
     /// The highest feature level that this node offers.
     pub feature_level: u32,
@@ -418,6 +427,15 @@ impl From<Halt> for Halted {
                 | Halt::Gap { .. } => true,
                 Halt::Entry { .. } | Halt::Raft(_) => false,
             },
+        }
+    }
+}
+
+impl From<archive::Error> for Halted {
+    fn from(error: archive::Error) -> Halted {
+        Halted {
+            reason: error.to_string(),
+            of_data: false,
         }
     }
 }

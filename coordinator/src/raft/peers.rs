@@ -32,8 +32,6 @@ const FRAME_BYTES: usize = 1 << 20;
 /// The first pause before another try to connect; doubled up to [`BACKOFF_MAX`], with jitter.
 const BACKOFF_MIN: Duration = Duration::from_millis(50);
 const BACKOFF_MAX: Duration = Duration::from_secs(1);
-/// The largest state that is fetched.
-const SNAPSHOT_BYTES_MAX: u64 = 4 << 30;
 /// The limit on consecutive tries to resume a snapshot without progress.
 const SNAPSHOT_TRIES: u32 = 5;
 const WINDOW_BYTES: u32 = 4 << 20;
@@ -156,7 +154,8 @@ pub(super) struct Peers {
     runtime: Handle,
     streams: HashMap<u64, mpsc::Sender<Batch>>,
     pending: HashMap<u64, Vec<PeerMessage>>,
-    hash: Option<(u64, Digest)>,
+    /// The state hash that goes with the next message to each peer.
+    hashes: HashMap<u64, (u64, Digest)>,
 }
 
 impl Peers {
@@ -173,22 +172,26 @@ impl Peers {
             runtime,
             streams: HashMap::new(),
             pending: HashMap::new(),
-            hash: None,
+            hashes: HashMap::new(),
         }
     }
 
     /// Gathers messages until [`Peers::flush`].
-    pub(super) fn queue(&mut self, messages: Vec<PeerMessage>, hash: Option<(u64, Digest)>) {
+    pub(super) fn queue(&mut self, messages: Vec<PeerMessage>) {
         for message in messages {
             self.pending.entry(message.to()).or_default().push(message);
         }
-        self.hash = hash.or(self.hash);
+    }
+
+    /// Tells the peers the hash over this node's state at an index.
+    pub(super) fn tell_hash(&mut self, index: u64, hash: Digest) {
+        self.hashes = self.streams.keys().map(|to| (*to, (index, hash))).collect();
     }
 
     /// Sends what was gathered, one batch for each peer. `dropped` is called for a peer whose queue is full.
     pub(super) fn flush<E>(&mut self, mut dropped: impl FnMut(u64, bool) -> Result<(), E>) -> Result<(), E> {
-        let hash = self.hash.take();
         for (to, messages) in std::mem::take(&mut self.pending) {
+            let hash = self.hashes.remove(&to);
             let stream = self.streams.entry(to).or_insert_with(|| {
                 let (stream, batches) = mpsc::channel(QUEUE_MAX);
                 let peer = Peer {
@@ -428,12 +431,6 @@ async fn fetch(
     wanted: &SnapshotWanted,
 ) -> Result<Fetched, String> {
     let meta = wanted.meta.clone();
-    if meta.size_bytes > SNAPSHOT_BYTES_MAX {
-        return Err(format!(
-            "it has {} bytes, more than {SNAPSHOT_BYTES_MAX}",
-            meta.size_bytes
-        ));
-    }
     let mut state = Vec::new();
     let mut tries = 0;
     while (state.len() as u64) < meta.size_bytes {

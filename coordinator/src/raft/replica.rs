@@ -72,6 +72,8 @@ const RETAINED_BYTES_MAX: usize = 64 << 20;
 const READS_MAX: usize = 65_536;
 /// Hashes of this node's own state that are kept to be compared with the leader's.
 const HASHES_KEPT: usize = 16;
+/// Up to this [`State::hash_cost`], a state is hashed as often as configured.
+const HASH_COST_SMALL: usize = 2_048;
 
 /// Raft and the state machine, without IO. The module doc describes the drive loop.
 pub struct Replica {
@@ -244,6 +246,13 @@ impl Replica {
             }
             Input::Room { is_full } => self.disk_is_full = is_full,
             Input::CheckpointDurable(meta) => self.checkpoint_durable(meta),
+            Input::Hashed { index, hash } => {
+                self.hashes.insert(index, hash);
+                while self.hashes.len() > HASHES_KEPT {
+                    self.hashes.pop_first();
+                }
+                return self.compare_hashes();
+            }
             Input::PeerHash { from, index, hash } => {
                 if Some(from) == self.leader() && from != self.config.id {
                     self.leader_hash = Some((index, from, hash));
@@ -553,6 +562,7 @@ impl Replica {
                         proposal,
                         reply: applied.reply,
                         effects: Arc::new(applied.effects),
+                        archived: applied.archived.map(Arc::new),
                         events: accepted_events(command.envelope.command, last_block, &state),
                     });
                 }
@@ -561,18 +571,13 @@ impl Replica {
                     self.apply_change(index, &entry.context, output)?;
                 }
             }
-            if self.config.hash_entries != 0 && index % self.config.hash_entries == 0 {
-                let hash = state.hash();
-                self.hashes.insert(index, hash);
-                while self.hashes.len() > HASHES_KEPT {
-                    self.hashes.pop_first();
-                }
-                output.hash = Some((index, hash));
+            if is_hash_due(&state, self.config.hash_entries) {
+                output.hash = Some(state.clone());
             }
         }
         drop(state);
         self.node.advance_apply_to(last_index);
-        self.compare_hashes()
+        Ok(())
     }
 
     fn apply_change(&mut self, index: u64, context: &[u8], output: &mut Output) -> Result<(), Halt> {
@@ -668,6 +673,13 @@ impl Replica {
         }
         Ok(())
     }
+}
+
+/// The distance between hashes doubles with the state, so that they cost each entry the same. It depends only on the
+/// state, so all members hash at the same entries.
+fn is_hash_due(state: &State, entries: u64) -> bool {
+    let factor = (state.hash_cost() / HASH_COST_SMALL).next_power_of_two() as u64;
+    entries != 0 && state.applied_index().is_multiple_of(entries * factor)
 }
 
 /// The block of a command that was just applied. A refused or repeated command leaves the last block as it was.

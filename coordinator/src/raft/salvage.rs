@@ -16,6 +16,8 @@ pub struct Salvaged {
     pub state: State,
     /// Its events, with those of the log.
     pub events: eventstore::Store,
+    /// Its archive. The batches of the log are only in memory, because they may not be committed.
+    pub archive: archive::Store,
     /// Holds the lock, so that the member cannot start meanwhile.
     _log: Wal,
 }
@@ -29,6 +31,7 @@ pub fn salvage(folder: &Path, owner: Owner) -> Result<Salvaged, StartError> {
     let checkpoint = CheckpointStore::open(folder, owner)?.load()?;
     let boot = Boot::load(&mut log, checkpoint)?;
     let (mut state, events) = (boot.state, eventstore::Store::open(&folder.join("events"))?);
+    let archive = archive::Store::open(&folder.join(archive::FILE_NAME))?;
     let applied = state.applied_index();
     for entry in boot.log.entries.iter().filter(|entry| entry.index > applied) {
         let index = entry.index;
@@ -39,7 +42,9 @@ pub fn salvage(folder: &Path, owner: Owner) -> Result<Salvaged, StartError> {
         let entry = super::codec::decode(&entry.data).map_err(|why| Halt::Entry { index, why })?;
         check_level(entry.envelope.command.feature_level(), FEATURE_LEVEL)?;
         let last_block = state.last_event_block();
-        state.apply(index, entry.at, &entry.envelope);
+        if let Some(batch) = state.apply(index, entry.at, &entry.envelope).archived {
+            archive.append(batch.into());
+        }
         if let Some(record) = accepted_events(entry.envelope.command, last_block, &state) {
             events.append(record)?;
         }
@@ -47,6 +52,7 @@ pub fn salvage(folder: &Path, owner: Owner) -> Result<Salvaged, StartError> {
     Ok(Salvaged {
         state,
         events,
+        archive,
         _log: log,
     })
 }

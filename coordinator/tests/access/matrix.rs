@@ -31,7 +31,9 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ("SourceService", "WatchSources" | "SendLines") | ("AgentService", "SyncRoots") => {
             return ("agent", "agent-itself other-agent");
         }
-        ("EventStoreService", "FetchBlocks") => return ("peer", "coordinator"),
+        ("EventStoreService", "FetchBlocks") | ("ArchiveService", "FetchBatch") => {
+            return ("peer", "coordinator");
+        }
         ("RaftService", "Messages" | "Snapshot")
         | (
             "PeerService",

@@ -36,7 +36,11 @@ fn released_11cf871_opens_whole() {
             .await?;
         assert_eq!(release.ask(&["auth", "whoami"]).await?["roles_off"], false);
         release.ask(&["enroll-token", "list"]).await?;
-        Ok(())
+
+        for approver in ["bob", "carol"] {
+            release.ask(&["user", "grant", approver, "approver"]).await?;
+        }
+        release.check_archiving().await
     });
 }
 
@@ -62,7 +66,7 @@ fn released_c711c8d_opens_whole() {
                 .await?;
             assert_eq!(replay["same"], true, "{replay}");
         }
-        Ok(())
+        release.check_archiving().await
     });
 }
 
@@ -75,16 +79,7 @@ impl Release {
         let release = Release { machine, folder };
         release.start().await?;
 
-        for (name, arguments) in release.questions()? {
-            let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-            let expected = serde_json::from_slice(&std::fs::read(release.expected(&name))?)?;
-            let mut shown = release.ask(&arguments).await?;
-            // Of a search, only the events are recorded.
-            if name == "events" {
-                shown = shown["events"].take();
-            }
-            assert_shows(&name, &expected, &shown);
-        }
+        release.check_answers(|_| true).await?;
         release.fetch_evidence().await?;
 
         // It is a cluster that works, not only one that can be read.
@@ -94,11 +89,70 @@ impl Release {
         Ok(release)
     }
 
+    /// Asks the wanted ones of the recorded questions.
+    async fn check_answers(&self, is_wanted: impl Fn(&str) -> bool) -> anyhow::Result<()> {
+        for (name, arguments) in self.questions()?.iter().filter(|(name, _)| is_wanted(name)) {
+            let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
+            let expected = serde_json::from_slice(&std::fs::read(self.expected(name))?)?;
+            let mut shown = self.ask(&arguments).await?;
+            // Of a search, only the events are recorded.
+            if name == "events" {
+                shown = shown["events"].take();
+            }
+            assert_shows(name, &expected, &shown);
+        }
+        Ok(())
+    }
+
+    /// Shortens the rollback window. The history then moves to the archive, and reads as before.
+    async fn check_archiving(&self) -> anyhow::Result<()> {
+        let shorten = ["policy", "set", "--rollback-window", "1m", "--reason", "test"];
+        self.until_refused(&shorten, "approval").await?;
+        let id = self.ask(&["approval", "list"]).await?[0]["id"].to_string();
+        for approver in ["bob", "carol"] {
+            self.cordon_as(approver, &["approval", "approve", &id, "--reason", "test"])
+                .await?;
+        }
+        let runs = self.ask(&["run", "list"]).await?;
+        let sweep = runs
+            .as_array()
+            .into_iter()
+            .flatten()
+            .find(|run| run["playbook"] == "sweep");
+        let sweep = sweep
+            .and_then(|run| run["id"].as_str())
+            .expect("each release has run it");
+        self.until_refused(
+            &["run", "pause", sweep, "--reason", "test"],
+            "has moved to the archive",
+        )
+        .await?;
+        let is_history = |name: &str| {
+            ["run", "incident", "audit", "evidence"]
+                .iter()
+                .any(|kind| name.starts_with(kind))
+        };
+        self.check_answers(is_history).await
+    }
+
+    async fn until_refused(&self, arguments: &[&str], words: &str) -> anyhow::Result<()> {
+        level(words, COMMAND_MAX, async || {
+            Ok(match self.cordon(arguments).await {
+                Err(error) if error.to_string().contains(words) => Ok(()),
+                other => Err(format!("{other:?}")),
+            })
+        })
+        .await?;
+        Ok(())
+    }
+
     /// Issues new certificates, because the old ones have expired, and starts all coordinators.
     async fn start(&self) -> anyhow::Result<()> {
         let init_folder = self.folder.join("cluster");
         let cluster = certs::init::load(&init_folder)?;
-        certs::init::issue_operator(&init_folder, &cluster, "alice")?;
+        for person in ["alice", "bob", "carol"] {
+            certs::init::issue_operator(&init_folder, &cluster, person)?;
+        }
         for member in &cluster.members {
             certs::init::renew_coordinator(&init_folder, &cluster, &member.name)?;
             let config = init_folder
@@ -180,7 +234,13 @@ impl Release {
     }
 
     async fn cordon(&self, arguments: &[&str]) -> anyhow::Result<String> {
-        let config = self.folder.join("cluster/operators/alice/config.toml");
+        self.cordon_as("alice", arguments).await
+    }
+
+    async fn cordon_as(&self, person: &str, arguments: &[&str]) -> anyhow::Result<String> {
+        let config = self
+            .folder
+            .join(format!("cluster/operators/{person}/config.toml"));
         let config = config.to_string_lossy();
         let all = ["--config", &config, "-o", "json"]
             .into_iter()

@@ -133,11 +133,15 @@ const LAYERS: &[(&str, &[&str])] = &[
     ("control", &["peers", "raft", "storage"]),
     ("evidence", &["control", "peers", "storage"]),
     ("events", &["control", "peers", "storage"]),
+    ("history", &["control"]),
     ("intake", &["control", "events"]),
     ("hooks", &["control", "intake", "raft"]),
     ("sources", &["control", "intake"]),
     ("hub", &["control"]),
-    ("actions", &["control", "events", "evidence", "intake", "peers"]),
+    (
+        "actions",
+        &["control", "events", "evidence", "history", "intake", "peers"],
+    ),
     ("leader", &["actions", "control", "raft"]),
     ("monitor", &["actions", "control", "hub", "raft", "storage"]),
 ];

@@ -117,15 +117,15 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
     if formats.is_empty() {
         formats.push(Format::Markdown);
     }
-    let begin = |state: &State| {
-        let reader = state.scoped_requester(run);
-        Ok((
-            Report::new(state, state.incident_for(reader, id)?, reader),
-            reader.map(str::to_owned),
-        ))
-    };
-    let (report, reader) = query(context, begin).await?.map_err(refused)?;
-    let texts = records::write_report(context, report, reader.as_deref(), formats.clone(), sections).await;
+    let state = query(context, State::clone).await?;
+    let state = context
+        .history
+        .with_audited_incident(state, id)
+        .await
+        .map_err(unavailable)?;
+    let reader = state.scoped_requester(run);
+    let report = Report::new(&state, state.incident_for(reader, id).map_err(refused)?, reader);
+    let texts = records::write_report(context, &state, report, reader, formats.clone(), sections).await;
     let mut reports = Vec::new();
     for (format, text) in formats.into_iter().zip(texts) {
         let size_bytes = text.len();
@@ -133,7 +133,7 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
             submission: "incident-report",
             stem: id.to_string(),
             format,
-            owner: reader.clone(),
+            owner: reader.map(str::to_owned),
         };
         let artifact = records::store(context, file, text.into_bytes()).await?;
         reports.push(Written {
@@ -182,4 +182,8 @@ fn refused(refusal: Refusal) -> CallError {
         _ => codes::PARAMETERS,
     };
     CallError::failed(code, refusal.to_string())
+}
+
+fn unavailable(why: impl ToString) -> CallError {
+    CallError::failed(codes::UNAVAILABLE, why.to_string())
 }

@@ -3,9 +3,11 @@
 use std::time::Duration;
 
 use connect::{CallError, codes};
+use engine::State;
 use engine::command::SubmittedEvidence;
 use engine::command::incidents::{Archive, IncidentCommand};
 use engine::id::{Digest, RunId};
+use engine::state::Run;
 use futures::{StreamExt, TryStreamExt};
 use report::{Format, Report, RunRecord, Section};
 
@@ -29,10 +31,11 @@ pub(super) struct File {
     pub owner: Option<String>,
 }
 
-/// Adds the record of each run to a report. The state is held for one run at a time.
-pub(crate) async fn add_runs(context: &Context, mut report: Report) -> Report {
-    for run in report.runs() {
-        let record = record_of(context, run).await;
+/// Adds the record of each run to a report, which was begun with this state.
+pub(crate) async fn add_runs(context: &Context, state: &State, mut report: Report) -> Report {
+    for id in report.runs() {
+        let run = state.run(&id).expect("a report names only runs of its state");
+        let record = record_of(context, state, run).await;
         report = off_thread(move || {
             report.add_run(&record);
             report
@@ -45,13 +48,14 @@ pub(crate) async fn add_runs(context: &Context, mut report: Report) -> Report {
 /// Completes a report and returns its text in each format.
 pub(crate) async fn write_report(
     context: &Context,
+    state: &State,
     report: Report,
     reader: Option<&str>,
     formats: Vec<Format>,
     sections: Vec<Section>,
 ) -> Vec<String> {
-    let mut report = add_runs(context, report).await;
-    context.control.local(|state| report.add_files(state, reader));
+    let mut report = add_runs(context, state, report).await;
+    report.add_files(state, reader);
     off_thread(move || {
         let report = report.finish();
         formats
@@ -79,7 +83,14 @@ pub(super) async fn keep_archived(context: &Context) {
 }
 
 async fn archive(context: &Context, run: RunId) -> Result<(), CallError> {
-    let record = record_of(context, run).await;
+    let state = context
+        .history
+        .with_audited_run(context.control.local(State::clone), run);
+    let state = state.await.map_err(super::unavailable)?;
+    let found = state
+        .run(&run)
+        .ok_or_else(|| super::unavailable(format!("run {run} is gone")))?;
+    let record = record_of(context, &state, found).await;
     let revision = record.revision;
     let content = off_thread(move || serde_json::to_vec(&record)).await;
     let content = content.map_err(|error| CallError::failed(codes::INTERNAL, error.to_string()))?;
@@ -98,16 +109,12 @@ async fn archive(context: &Context, run: RunId) -> Result<(), CallError> {
 }
 
 /// The fullest record of a run, from the state and from its stored record.
-async fn record_of(context: &Context, id: RunId) -> RunRecord {
-    const KEPT: &str = "the state keeps every run";
-    let archive = context.control.local(|state| state.incidents().archive(id));
-    let stored = match archive {
+async fn record_of(context: &Context, state: &State, run: &Run) -> RunRecord {
+    let stored = match state.incidents().archive(run.id) {
         Some(archive) => read(context, archive.sha256).await.map(Some),
         None => Ok(None),
     };
-    context
-        .control
-        .local(|state| RunRecord::fullest(state, state.run(&id).expect(KEPT), stored))
+    RunRecord::fullest(state, run, stored)
 }
 
 async fn read(context: &Context, sha256: Digest) -> Result<RunRecord, String> {

@@ -149,6 +149,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.PeerService/StatBlob", Coordinator),
     ("/cordon.v1.PeerService/GetBlob", Coordinator),
     ("/cordon.v1.PeerService/PutBlob", Coordinator),
+    ("/cordon.v1.ArchiveService/FetchBatch", Coordinator),
     ("/cordon.v1.EventStoreService/FetchBlocks", Coordinator),
     ("/grpc.health.v1.Health/Check", Person(Connect)),
     ("/grpc.health.v1.Health/Watch", Person(Connect)),

@@ -73,6 +73,7 @@ impl Health {
                 "it could not reload its configuration: run `cordon-coordinator check` there".to_owned(),
             );
         }
+        warnings.extend(actions.history.shortfall());
         problems.extend(announcements::unreachable_recipients(actions));
         let failure = actions.evidence.removal_failure();
         problems.extend(failure.map(|why| format!("it cannot remove deleted evidence: {why}")));

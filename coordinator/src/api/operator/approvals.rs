@@ -20,7 +20,7 @@ use tonic::Status;
 
 use super::live::until_disk_hangs;
 use super::plans::run_blocking;
-use super::{Operators, fill, not_found, page, parse};
+use super::{Operators, fill, is_filled, not_found, page, parse};
 use crate::api::convert::{self, Detail};
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
@@ -42,20 +42,29 @@ impl Operators {
             0 => u64::MAX,
             id => id,
         });
-        let now = self.control.raft().now();
-        let (approvals, is_more) = self
-            .control
-            .query(|state| {
-                let wanted = state
-                    .approvals_before(before)
-                    .filter(|approval| asked.all || !approval.status.is_end())
-                    .filter(|approval| run.is_none_or(|run| state.is_run_or_descendant(approval.run, run)))
-                    .filter(|approval| state.view_of(&operator).has_approval(approval));
-                let listed = wanted.map(|approval| convert::approval(state, approval, Detail::Listed, now));
-                let weigh = |one: &v1::Approval| 512 + one.sentence.len() + 64 * one.can_answer.len();
-                fill(listed, page(asked.limit), weigh)
-            })
-            .await?;
+        let (now, limit) = (self.control.raft().now(), page(asked.limit));
+        let state = self.history().current().await?;
+        let state = self.history().with_runs(state, Vec::from_iter(run)).await?;
+        let wanted = state
+            .approvals_before(before)
+            .filter(|approval| asked.all || !approval.status.is_end())
+            .filter(|approval| run.is_none_or(|run| state.is_run_or_descendant(approval.run, run)));
+        let (wanted, mut approvals) = (Vec::from_iter(wanted), Vec::new());
+        let weigh = |one: &v1::Approval| 512 + one.sentence.len() + 64 * one.can_answer.len();
+        for part in wanted.chunks(limit + 1) {
+            let runs = part
+                .iter()
+                .filter_map(|approval| state.run_of_approval(approval.id));
+            let state = self.history().with_runs(state.clone(), runs.collect()).await?;
+            let seen = part
+                .iter()
+                .filter(|approval| state.view_of(&operator).has_approval(approval));
+            approvals.extend(seen.map(|approval| convert::approval(&state, approval, Detail::Listed, now)));
+            if is_filled(&approvals, limit, weigh) {
+                break;
+            }
+        }
+        let (approvals, is_more) = fill(approvals.into_iter(), limit, weigh);
         let last = approvals.last().filter(|_| is_more);
         Ok(v1::ListApprovalsReply {
             next_before_id: last.map_or(0, |approval| approval.id),
@@ -120,15 +129,15 @@ impl Operators {
 
     async fn approval(&self, id: ApprovalId, from_item: u32, limit: usize) -> Result<v1::Approval, ApiError> {
         let now = self.control.raft().now();
-        let found = self.control.query(|state| {
-            let approval = state.approval(id)?;
-            Some(v1::Approval {
-                tasks: convert::approval_tasks(state, approval, from_item, limit),
-                signatures: state.signatures_demanded(approval),
-                ..convert::approval(state, approval, Detail::Full, now)
-            })
-        });
-        found.await?.ok_or_else(|| not_found("approval", id))
+        let state = self.history().current().await?;
+        let run = state.run_of_approval(id);
+        let state = &self.history().with_runs(state, Vec::from_iter(run)).await?;
+        let approval = state.approval(id).ok_or_else(|| not_found("approval", id))?;
+        Ok(v1::Approval {
+            tasks: convert::approval_tasks(state, approval, from_item, limit),
+            signatures: state.signatures_demanded(approval),
+            ..convert::approval(state, approval, Detail::Full, now)
+        })
     }
 
     /// Merges an answer with the form's defaults and checks its types.

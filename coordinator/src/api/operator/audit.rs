@@ -1,5 +1,8 @@
 //! The audit, filtered and page by page.
 
+use std::sync::Arc;
+
+use archive::{AuditCursor as Cursor, AuditRange};
 use engine::access::{Denial, Permission};
 use engine::audit::{Search, Summary};
 use engine::state::audit::{AuditRecord, VERBS};
@@ -9,21 +12,13 @@ use proto::v1;
 use super::hosts::LookupPurpose;
 use super::plans::run_blocking;
 use super::users::name;
-use super::{Operators, fill, page, parse};
-use crate::control::Control;
+use super::{Operators, fill, is_filled, page, parse};
 use crate::error::{ApiError, invalid};
 
-/// The number of records searched per hold of the state lock. The log is applied in between.
+/// The records of the state that are searched at once. Their runs are recalled together.
 const SEARCHED_AT_ONCE: usize = 256;
 /// Hosts that one record lists.
 const HOSTS_MAX: usize = 1_000;
-
-/// Where a search continues.
-#[derive(Clone, Copy)]
-enum Cursor {
-    After(u64),
-    Before(u64),
-}
 
 impl Operators {
     pub(super) async fn list_audit(
@@ -53,80 +48,119 @@ impl Operators {
             0 => Cursor::After(asked.after_sequence),
             before => Cursor::Before(before),
         };
-        let control = self.control.clone();
-        run_blocking(move || {
-            let reply = read_page(&control, &search, cursor, page(asked.limit));
-            // An empty answer for a mistyped name would look like a clean record.
-            if let Some(person) = search.person.filter(|_| reply.records.is_empty()) {
-                control.local(|state| check_ever_seen(state, &person))?;
-            }
-            if let Some(action) = search.action.filter(|_| reply.records.is_empty()) {
-                control.local(|state| check_spelling(state, &action))?;
-            }
-            Ok(reply)
-        })
-        .await
+        let state = self.history().current().await?;
+        let reply = self
+            .audit_page(&state, &search, cursor, page(asked.limit))
+            .await?;
+        // An empty answer for a mistyped name would look like a clean record.
+        if let Some(person) = search.person.filter(|_| reply.records.is_empty()) {
+            self.check_ever_seen(&state, &person).await?;
+        }
+        if let Some(action) = search.action.filter(|_| reply.records.is_empty()) {
+            check_spelling(&state, &action)?;
+        }
+        Ok(reply)
     }
-}
 
-fn read_page(control: &Control, search: &Search, start: Cursor, limit: usize) -> v1::ListAuditReply {
-    let (head, last, first) = control.local(|state| {
-        let first = state
+    async fn audit_page(
+        &self,
+        state: &State,
+        search: &Search,
+        start: Cursor,
+        limit: usize,
+    ) -> Result<v1::ListAuditReply, ApiError> {
+        let range = AuditRange {
+            run: search.run,
+            since: search.since,
+            until: search.until,
+        };
+        let weigh = |record: &v1::AuditRecord| 256 + record.detail_json.len() + 64 * record.hosts.len();
+        let (mut cursor, mut found) = (start, Vec::new());
+        while !is_filled(&found, limit, weigh) {
+            let mut records = self.next_records(state, cursor, range).await?;
+            let Some(last) = records.last() else { break };
+            let (Cursor::After(at) | Cursor::Before(at)) = &mut cursor;
+            *at = last.sequence;
+            records.retain(|record| search.may_find(record));
+            let runs = records.iter().filter_map(|record| record.subject.parse().ok());
+            let state = self.history().with_runs(state.clone(), runs.collect()).await?;
+            let search = search.clone();
+            let convert = move |record: &Arc<AuditRecord>| {
+                let summary = search.find(&state, record)?;
+                let detail_json = state.view_of(&search.reader).show_detail(record);
+                Some(to_wire(record, detail_json, &summary, &search))
+            };
+            found.extend(run_blocking(move || Ok(Vec::from_iter(records.iter().filter_map(convert)))).await?);
+        }
+        let (mut records, is_more) = fill(found.into_iter(), limit, weigh);
+        let next_after = match start {
+            Cursor::After(_) => records.last().filter(|_| is_more).map_or(0, |last| last.sequence),
+            Cursor::Before(_) => {
+                records.reverse();
+                0
+            }
+        };
+        let oldest = self
+            .next_records(state, Cursor::After(0), AuditRange::default())
+            .await?;
+        Ok(v1::ListAuditReply {
+            records,
+            next_after,
+            head_hash: state.audit_head().to_string(),
+            head: head_for(state, &search.reader),
+            first_sequence: oldest.first().map_or(0, |first| first.sequence),
+            first_at_ms: oldest.first().map_or(0, |first| first.at.0),
+        })
+    }
+
+    /// The next records from the cursor on, out of the archive or the state. Empty: there are no more.
+    async fn next_records(
+        &self,
+        state: &State,
+        cursor: Cursor,
+        range: AuditRange,
+    ) -> Result<Vec<Arc<AuditRecord>>, ApiError> {
+        let own_from = state
             .audit_after(0, 1)
             .next()
-            .map(|first| (first.sequence, first.at.0));
-        (
-            state.audit_head(),
-            state.audit_sequence(),
-            first.unwrap_or_default(),
-        )
-    });
-    let mut cursor = start;
-    let found = std::iter::from_fn(|| control.local(|state| search_part(state, search, &mut cursor, last)));
-    let weigh = |record: &v1::AuditRecord| 256 + record.detail_json.len() + 64 * record.hosts.len();
-    let (mut records, is_more) = fill(found.flatten(), limit, weigh);
-    let next_after = match start {
-        Cursor::After(_) => records.last().filter(|_| is_more).map_or(0, |last| last.sequence),
-        Cursor::Before(_) => {
-            records.reverse();
-            0
+            .map_or(u64::MAX, |first| first.sequence);
+        let is_before_own = match cursor {
+            Cursor::After(at) => at.saturating_add(1) < own_from,
+            Cursor::Before(at) => at <= own_from,
+        };
+        if is_before_own && !state.archive().is_empty() {
+            let find = move |store: &archive::Store| store.find_audit(cursor, range);
+            let mut records = self.history().search(state.archive().last, find).await?;
+            // More may have left the state since it was cloned.
+            records.retain(|record| record.sequence < own_from);
+            if !records.is_empty() {
+                return Ok(records);
+            }
         }
-    };
-    v1::ListAuditReply {
-        records,
-        next_after,
-        head_hash: head.to_string(),
-        head: control.local(|state| head_for(state, &search.reader)),
-        first_sequence: first.0,
-        first_at_ms: first.1,
+        let own: Vec<&AuditRecord> = match cursor {
+            Cursor::After(at) => state.audit_after(at, SEARCHED_AT_ONCE).collect(),
+            Cursor::Before(at) => state.audit_before(at, None).take(SEARCHED_AT_ONCE).collect(),
+        };
+        Ok(own.into_iter().cloned().map(Arc::new).collect())
     }
-}
 
-/// Searches the next records up to `last`, and moves the cursor past them. None: there are no more.
-fn search_part(
-    state: &State,
-    search: &Search,
-    cursor: &mut Cursor,
-    last: u64,
-) -> Option<Vec<v1::AuditRecord>> {
-    let records: Vec<&AuditRecord> = match *cursor {
-        Cursor::After(at) => state
-            .audit_after(at.min(last), SEARCHED_AT_ONCE)
-            .filter(|record| record.sequence <= last)
-            .collect(),
-        Cursor::Before(at) => state
-            .audit_before(at.min(last + 1), None)
-            .take(SEARCHED_AT_ONCE)
-            .collect(),
-    };
-    let (Cursor::After(at) | Cursor::Before(at)) = cursor;
-    *at = records.last()?.sequence;
-    let found = |record: &AuditRecord| {
-        let summary = search.find(state, record)?;
-        let detail_json = state.view_of(&search.reader).show_detail(record);
-        Some(to_wire(record, detail_json, &summary, search))
-    };
-    Some(records.into_iter().filter_map(found).collect())
+    /// With roles off, people act without being known by name.
+    async fn check_ever_seen(&self, state: &State, person: &str) -> Result<(), ApiError> {
+        let actor = format!("operator/{person}");
+        let Err(unknown) = state.check_known(person) else {
+            return Ok(());
+        };
+        let has_acted = state
+            .audit_after(0, usize::MAX)
+            .any(|record| record.actor == actor);
+        let in_archive = self
+            .history()
+            .search(state.archive().last, move |store| store.has_actor(&actor));
+        match has_acted || in_archive.await? {
+            true => Ok(()),
+            false => Err(unknown.into()),
+        }
+    }
 }
 
 /// The newest record, for a person who may read the audit.
@@ -171,18 +205,6 @@ fn check_spelling(state: &State, name: &str) -> Result<(), ApiError> {
         "action",
         format!("no action or verb is called {name:.80}; {hint}"),
     ))
-}
-
-/// With roles off, people act without being known by name.
-fn check_ever_seen(state: &State, person: &str) -> Result<(), engine::Refusal> {
-    let actor = format!("operator/{person}");
-    match state
-        .audit_after(0, usize::MAX)
-        .any(|record| record.actor == actor)
-    {
-        true => Ok(()),
-        false => state.check_known(person),
-    }
 }
 
 fn to_wire(

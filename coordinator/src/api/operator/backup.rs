@@ -34,6 +34,12 @@ impl Operators {
         self.submit_access(operator, "", AccessCommand::ReadBackup)
             .await?;
         let state = self.control.query(engine::State::clone).await?;
+        // The backup names the batches that are still missing.
+        let completed = self.history().complete(state.archive().last).await;
+        tracing::debug!(
+            ?completed,
+            "asked for the batches of the archive that a backup lacks"
+        );
         let retention = self.actions.events.complete_for(&state).await?;
 
         let (chunks, stream) = mpsc::channel(CHUNKS_QUEUED_MAX);
@@ -57,6 +63,7 @@ impl Operators {
                 name: &name,
                 version: env!("CORDON_VERSION"),
                 state,
+                archive: control.raft().archive(),
                 events: control.raft().event_store(),
                 retention,
                 open_copy: &open_copy,

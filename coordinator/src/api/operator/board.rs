@@ -36,7 +36,7 @@ impl Operators {
             return Err(invalid("status", format!("use one of {}", BY_URGENCY.join(", "))));
         }
         let (now, limit) = (self.control.raft().now(), page(asked.limit));
-        let reply = self.control.query(|state| {
+        let reply = self.history().query_run(id, |state| {
             let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
             let mut hosts = first_hosts(run, &asked, limit + 1);
             let next = (hosts.len() > limit).then(|| hosts.pop_last()).flatten();
@@ -61,7 +61,7 @@ impl Operators {
         asked: v1::GetTaskRequest,
     ) -> Result<v1::GetTaskReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
-        let reply = self.control.query(|state| {
+        let reply = self.history().query_run(id, |state| {
             let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
             let step = run.step_number(&asked.step);
             let step = step.ok_or_else(|| not_found("step", &asked.step))?;

@@ -63,6 +63,12 @@ impl Operators {
         let mut health = self.health.ask_all().await;
         let raft = self.control.raft().status();
         let leads = raft.leader == Some(this);
+        let state = self.control.local(engine::State::clone);
+        let applied_index = state.applied_index();
+        let state_hash = match asked.without_state_hash {
+            true => String::new(),
+            false => super::plans::run_blocking(move || Ok(state.hash().to_string())).await?,
+        };
         let members: Vec<v1::Member> = self.control.local(|state| {
             let member = |node: &NodeInfo| {
                 let id = node.node.0;
@@ -92,9 +98,9 @@ impl Operators {
                     peer_endpoint: node.peer_endpoint.clone(),
                     role: role.into(),
                     matched_index: peer.map_or(0, |peer| peer.matched),
-                    applied_index: if is_self { state.applied_index() } else { 0 },
-                    state_hash: if is_self && !asked.without_state_hash {
-                        state.hash().to_string()
+                    applied_index: if is_self { applied_index } else { 0 },
+                    state_hash: if is_self {
+                        state_hash.clone()
                     } else {
                         String::new()
                     },

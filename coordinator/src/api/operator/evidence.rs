@@ -46,12 +46,74 @@ impl Record<'_> {
             || convert::path_for_people(path).to_lowercase().contains(text)
     }
 
+    fn run(&self) -> Option<RunId> {
+        match self {
+            Record::Collected(record) => Some(record.task.run),
+            Record::HandedIn(_) => None,
+        }
+    }
+
+    /// A page of the longest paths must fit into an answer.
+    fn weight(&self) -> usize {
+        match self {
+            Record::Collected(record) => record.path.len() * 5 / 8,
+            Record::HandedIn(record) => record.file.len() * 5 / 8,
+        }
+    }
+
     fn convert(self, state: &State) -> v1::EvidenceRecord {
         match self {
             Record::Collected(record) => convert::evidence(state, record),
             Record::HandedIn(record) => convert::handed_in(state, record),
         }
     }
+}
+
+fn collected<'a>(
+    state: &'a State,
+    run: Option<RunId>,
+    agent: Option<&'a AgentId>,
+) -> impl Iterator<Item = &'a Custody> {
+    let records: Box<dyn Iterator<Item = _>> = match (run, agent) {
+        (Some(run), _) => Box::new(state.evidence_of_run(&run)),
+        (None, Some(agent)) => Box::new(state.evidence_of_agent(agent)),
+        (None, None) => Box::new(state.evidence()),
+    };
+    records.filter(move |record| agent.is_none_or(|agent| record.agent == *agent))
+}
+
+/// The runs that decide who may see these records. All other records have the scope of their host.
+pub(super) fn runs_of_calls<'a>(records: impl Iterator<Item = &'a Custody>) -> Vec<RunId> {
+    let leader = Custody::no_host();
+    let of_calls = records.filter(|record| record.agent == leader);
+    of_calls.map(|record| record.task.run).collect()
+}
+
+fn page_of<'a>(
+    state: &'a State,
+    operator: &'a str,
+    asked: &v1::ListEvidenceRequest,
+    run: Option<RunId>,
+    agent: Option<&'a AgentId>,
+) -> (Vec<Record<'a>>, bool) {
+    let view = state.view_of(operator);
+    let collected = collected(state, run, agent).filter(|record| view.has_custody(record));
+    // Submitted files belong to no run or host.
+    let all = run.is_none() && agent.is_none();
+    let handed_in = state.handed_in().filter(|file| all && view.has_submitted(file));
+    let mut all: Box<dyn Iterator<Item = _>> = Box::new(
+        handed_in
+            .map(Record::HandedIn)
+            .chain(collected.map(Record::Collected)),
+    );
+    let mut limit = RECORDS_MAX;
+    if let Some(search) = &asked.search {
+        let text = search.text.to_lowercase();
+        let mut found = Vec::from_iter(all.filter(|record| record.fits(&text)));
+        found.sort_by_cached_key(|record| Reverse(record.kept_at()));
+        (all, limit) = (Box::new(found.into_iter()), page(search.limit));
+    }
+    fill(all.skip(asked.skip as usize), limit, Record::weight)
 }
 
 impl Operators {
@@ -68,38 +130,19 @@ impl Operators {
             "" => None,
             name => Some(self.agent_named(name, LookupPurpose::Looking).await?),
         };
-        let (records, more) = self
-            .control
-            .query(|state| {
-                let records: Box<dyn Iterator<Item = _>> = match (&run, &agent) {
-                    (Some(run), _) => Box::new(state.evidence_of_run(run)),
-                    (None, Some(agent)) => Box::new(state.evidence_of_agent(agent)),
-                    (None, None) => Box::new(state.evidence()),
-                };
-                let wanted =
-                    records.filter(|record| agent.as_ref().is_none_or(|agent| record.agent == *agent));
-                let view = state.view_of(&operator);
-                let wanted = wanted.filter(|record| view.has_custody(record));
-                let collected = wanted.map(Record::Collected);
-                // Submitted files belong to no run or host.
-                let all = run.is_none() && agent.is_none();
-                let handed_in = state.handed_in().filter(|file| all && view.has_submitted(file));
-                let mut all: Box<dyn Iterator<Item = _>> =
-                    Box::new(handed_in.map(Record::HandedIn).chain(collected));
-                let mut limit = RECORDS_MAX;
-                if let Some(search) = &asked.search {
-                    let text = search.text.to_lowercase();
-                    let mut found = Vec::from_iter(all.filter(|record| record.fits(&text)));
-                    found.sort_by_cached_key(|record| Reverse(record.kept_at()));
-                    (all, limit) = (Box::new(found.into_iter()), page(search.limit));
-                }
-                let rest = all.skip(asked.skip as usize).map(|record| record.convert(state));
-                // A page of the longest paths must fit into an answer.
-                fill(rest, limit, |record| {
-                    (record.path.len() + record.path_bytes.len()) / 8
-                })
-            })
-            .await?;
+        let mut state = self.history().current().await?;
+        if self.has_scope(&operator) {
+            let runs = runs_of_calls(collected(&state, run, agent.as_ref()));
+            state = self.history().with_runs(state, runs).await?;
+        }
+        let (records, more) = page_of(&state, &operator, &asked, run, agent.as_ref());
+        // Only a run knows the names of its steps.
+        let runs = records.iter().filter_map(|record| record.run()).collect();
+        let with_runs = self.history().with_runs(state.clone(), runs).await?;
+        let records = records
+            .into_iter()
+            .map(|record| record.convert(&with_runs))
+            .collect();
         Ok(v1::ListEvidenceReply { records, more })
     }
 

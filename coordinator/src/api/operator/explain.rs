@@ -24,41 +24,40 @@ impl Operators {
             name => self.agent_named(name, LookupPurpose::Looking).await.ok(),
         };
         let now = self.control.raft().now();
-        let reply = self.control.query(|state| {
-            let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
-            // An error would name the host.
-            let host = host
-                .as_ref()
-                .filter(|host| state.view_of(&operator).has_host(host));
-            let about = match (asked.step.as_str(), asked.task.as_str()) {
-                ("", _) => Subject::Run,
-                (step, task) => {
-                    let step = run.step_number(step).ok_or_else(|| not_found("step", step))?;
-                    match task {
-                        "" => Subject::Step(step),
-                        task => find_task(run, step, task)
-                            .or_else(|why| match &host {
-                                Some(host) if why.is_unknown() => find_task(run, step, host.as_str()),
-                                _ => Err(why),
-                            })
-                            .map_err(|why| invalid("task", why))?,
-                    }
+        let state = self.history().current().await?;
+        let state = &self.history().with_audited_run(state, id).await?;
+        let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
+        // An error would name the host.
+        let host = host
+            .as_ref()
+            .filter(|host| state.view_of(&operator).has_host(host));
+        let about = match (asked.step.as_str(), asked.task.as_str()) {
+            ("", _) => Subject::Run,
+            (step, task) => {
+                let step = run.step_number(step).ok_or_else(|| not_found("step", step))?;
+                match task {
+                    "" => Subject::Step(step),
+                    task => find_task(run, step, task)
+                        .or_else(|why| match &host {
+                            Some(host) if why.is_unknown() => find_task(run, step, host.as_str()),
+                            _ => Err(why),
+                        })
+                        .map_err(|why| invalid("task", why))?,
                 }
-            };
-            let now = now.max(state.now());
-            let (step, item) = match about {
-                Subject::Run => (None, None),
-                Subject::Step(step) => (Some(step), None),
-                Subject::Task(step, item) => (Some(step), Some(item)),
-            };
-            Ok(v1::ExplainRunReply {
-                sentence: explain(state, run, about, now),
-                status: status(run, about).to_owned(),
-                step: step.map_or(String::new(), |step| run.declared(step).name.clone()),
-                item,
-                at_ms: now.0,
-            })
-        });
-        reply.await?
+            }
+        };
+        let now = now.max(state.now());
+        let (step, item) = match about {
+            Subject::Run => (None, None),
+            Subject::Step(step) => (Some(step), None),
+            Subject::Task(step, item) => (Some(step), Some(item)),
+        };
+        Ok(v1::ExplainRunReply {
+            sentence: explain(state, run, about, now),
+            status: status(run, about).to_owned(),
+            step: step.map_or(String::new(), |step| run.declared(step).name.clone()),
+            item,
+            at_ms: now.0,
+        })
     }
 }

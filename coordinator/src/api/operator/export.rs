@@ -16,11 +16,11 @@ impl Operators {
         asked: v1::PlanExportRequest,
     ) -> Result<v1::PlanExportReply, ApiError> {
         let _turn = self.reporting.acquire().await;
-        let report = self
+        let (state, report) = self
             .begin_report(&operator, &asked.incident_id, &asked.run_id)
             .await?;
         // Only the records of the runs say which submitted files they name.
-        let report = add_runs(&self.actions, report).await;
+        let report = add_runs(&self.actions, &state, report).await;
         let runs = report.runs();
         let name = match runs.first().filter(|_| asked.incident_id.is_empty()) {
             Some(run) => format!("run-{run}"),
@@ -63,6 +63,6 @@ impl Operators {
                 operator_roots_pem: operator_roots.map(certs::Roots::to_pem).concat(),
             }
         };
-        Ok(self.control.local(reply))
+        Ok(reply(&state))
     }
 }

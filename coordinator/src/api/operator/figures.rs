@@ -1,7 +1,6 @@
 //! The figures of playbooks. `report::Figures` computes them.
 
-use engine::State;
-use engine::id::RunId;
+use engine::Timestamp;
 use proto::v1;
 use report::RunSummary;
 use report::figures::{Figures, Percentiles, PlaybookFigures, RunFigures};
@@ -10,9 +9,6 @@ use super::Operators;
 use super::plans::run_blocking;
 use crate::error::ApiError;
 
-/// Runs that are read while the state is held.
-const RUNS_AT_ONCE: usize = 256;
-
 impl Operators {
     pub(super) async fn get_playbook_figures(
         &self,
@@ -20,15 +16,44 @@ impl Operators {
         asked: v1::GetPlaybookFiguresRequest,
     ) -> Result<v1::GetPlaybookFiguresReply, ApiError> {
         let _turn = self.reporting.acquire().await;
-        self.control.query(|_| ()).await?;
-        let control = self.control.clone();
-        run_blocking(move || {
-            let (mut figures, mut before) = (Figures::default(), Some(RunId(uuid::Uuid::max())));
-            while let Some(id) = before {
-                let runs;
-                (runs, before) = control.local(|state| summaries(state, id, &operator, &asked));
-                runs.iter().for_each(|run| figures.add(run));
+        let (history, since) = (self.history(), Timestamp(asked.since_ms));
+        let name = asked.playbook.clone();
+        let is_named = move |playbook: &str| name.is_empty() || playbook == name;
+        let is_wanted = is_named.clone();
+        let mut pages = history.runs(history.current().await?, None, since, move |run| {
+            is_wanted(run.playbook)
+        });
+        let (mut figures, has_scope) = (Figures::default(), self.has_scope(&operator));
+        while let Some(page) = pages.next().await? {
+            let wanted = page.runs().filter(|run| {
+                run.created_at >= since
+                    && is_named(&run.manifest().playbook)
+                    && page.state.view_of(&operator).has_run(run)
+            });
+            let ids = Vec::from_iter(wanted.map(|run| run.id));
+            if ids.is_empty() {
+                continue;
             }
+            let runs = ids.clone();
+            let state = history.recall(page.state, move |recall| {
+                let incidents = recall.incidents_of(&runs)?;
+                if has_scope {
+                    recall.runs_of(&incidents)
+                } else {
+                    Ok(())
+                }
+            });
+            let (state, reader) = (state.await?, operator.clone());
+            figures = run_blocking(move || {
+                for run in ids.iter().filter_map(|id| state.run(id)) {
+                    figures.add(&RunSummary::of(&state, run, Some(&reader)));
+                }
+                Ok(figures)
+            })
+            .await?;
+        }
+        let until_ms = self.control.raft().now().0;
+        run_blocking(move || {
             let estimated = (figures.estimated > 0).then(|| {
                 format!(
                     "the tasks of {} runs were dropped to make room, so their time to contain lasts to the end of the step",
@@ -39,29 +64,12 @@ impl Operators {
             let playbooks = figures.playbooks.iter();
             Ok(v1::GetPlaybookFiguresReply {
                 playbooks: playbooks.map(|(name, figures)| playbook(name, figures, has_details)).collect(),
-                until_ms: control.raft().now().0,
+                until_ms,
                 left_out: Vec::from_iter(estimated),
             })
         })
         .await
     }
-}
-
-/// The wanted ones of the next runs, and where to continue.
-fn summaries(
-    state: &State,
-    before: RunId,
-    operator: &str,
-    asked: &v1::GetPlaybookFiguresRequest,
-) -> (Vec<RunSummary>, Option<RunId>) {
-    let runs = Vec::from_iter(state.runs_before(&before).take(RUNS_AT_ONCE));
-    let wanted = runs.iter().filter(|run| {
-        run.created_at.0 >= asked.since_ms
-            && (asked.playbook.is_empty() || run.manifest().playbook == asked.playbook)
-            && state.view_of(operator).has_run(run)
-    });
-    let summaries = wanted.map(|run| RunSummary::of(state, run, Some(operator)));
-    (summaries.collect(), runs.last().map(|run| run.id))
 }
 
 fn playbook(name: &str, figures: &PlaybookFigures, has_details: bool) -> v1::PlaybookFigures {

@@ -1,8 +1,8 @@
 //! Legal holds.
 
+use engine::Command;
 use engine::command::{Kept, RetentionCommand};
 use engine::state::holds::Hold;
-use engine::{Command, State};
 use proto::v1;
 
 use super::{Operators, not_found, parse};
@@ -46,18 +46,27 @@ impl Operators {
         operator: String,
         _: v1::ListHoldsRequest,
     ) -> Result<v1::ListHoldsReply, ApiError> {
-        let list = |state: &State| {
-            let view = state.view_of(&operator);
-            let is_visible = |hold: &&Hold| match hold.on {
-                _ if view.is_whole_fleet() => true,
-                Kept::Incident(id) => state.incident_for(Some(&operator), id).is_ok(),
-                Kept::Run(id) => view.check_run(id).is_ok(),
-                Kept::File(sha256) => view.check_evidence(&sha256).is_ok(),
-            };
-            state.holds().filter(is_visible).map(to_wire).collect()
+        let mut state = self.history().current().await?;
+        if self.has_scope(&operator) {
+            let subjects = Vec::from_iter(state.holds().map(|hold| hold.on));
+            let recalled = self.history().recall(state, move |recall| {
+                subjects.iter().try_for_each(|on| match *on {
+                    Kept::Incident(id) => recall.whole_incident(id),
+                    Kept::Run(id) => recall.runs(&[id]),
+                    Kept::File(_) => Ok(()),
+                })
+            });
+            state = recalled.await?;
+        }
+        let view = state.view_of(&operator);
+        let is_visible = |hold: &&Hold| match hold.on {
+            _ if view.is_whole_fleet() => true,
+            Kept::Incident(id) => state.incident_for(Some(&operator), id).is_ok(),
+            Kept::Run(id) => view.check_run(id).is_ok(),
+            Kept::File(sha256) => view.check_evidence(&sha256).is_ok(),
         };
         Ok(v1::ListHoldsReply {
-            holds: self.control.query(list).await?,
+            holds: state.holds().filter(is_visible).map(to_wire).collect(),
         })
     }
 
@@ -72,21 +81,18 @@ impl Operators {
             }
         };
         let _turn = self.reporting.acquire().await;
-        let report = self.begin_report(operator, &incident, &run).await?;
-        let report = add_runs(&self.actions, report).await;
-        let parts = |state: &State| {
-            let attached = report
-                .attached_files(state, None)
-                .into_iter()
-                .map(|file| file.sha256);
-            let submitted = report
-                .submitted_files(state, None)
-                .into_iter()
-                .map(|file| file.sha256);
-            let runs = report.runs().into_iter().map(Kept::Run);
-            runs.chain(attached.chain(submitted).map(Kept::File)).collect()
-        };
-        Ok(self.control.local(parts))
+        let (state, report) = self.begin_report(operator, &incident, &run).await?;
+        let (state, report) = (&state, add_runs(&self.actions, &state, report).await);
+        let attached = report
+            .attached_files(state, None)
+            .into_iter()
+            .map(|file| file.sha256);
+        let submitted = report
+            .submitted_files(state, None)
+            .into_iter()
+            .map(|file| file.sha256);
+        let runs = report.runs().into_iter().map(Kept::Run);
+        Ok(runs.chain(attached.chain(submitted).map(Kept::File)).collect())
     }
 }
 

@@ -2,12 +2,12 @@
 
 use std::collections::BTreeSet;
 
-use engine::State;
 use engine::access::Permission;
 use engine::command::incidents::IncidentId;
-use engine::id::{AgentId, Digest};
+use engine::id::{AgentId, Digest, RunId};
 use engine::names::NoHost;
 use engine::state::Run;
+use engine::{State, Timestamp};
 use proto::v1::{self, FoundId};
 
 use super::Operators;
@@ -46,10 +46,14 @@ impl Operators {
         }
         let text = asked.text.to_ascii_lowercase();
         let prefix = (text != LAST).then_some(text.as_str());
+        match (asked.kind.as_str(), prefix) {
+            ("run", _) => return Ok(reply(self.find_runs(&operator, prefix).await?)),
+            ("incident", None) => return Ok(reply(self.last_incident(&operator).await?)),
+            _ => {}
+        }
         let now = self.control.raft().now();
         let find = |state: &State| -> Result<Vec<FoundId>, ApiError> {
             Ok(match (asked.kind.as_str(), prefix) {
-                ("run", _) => runs(state, &operator, prefix),
                 ("host", _) => hosts(state, &operator, prefix, asked.to_complete),
                 ("evidence", _) => evidence(state, &operator, prefix),
                 ("token", _) => {
@@ -61,11 +65,6 @@ impl Operators {
                     let newest = state.approvals_newest_first().find(|one| view.has_approval(one));
                     let newest = newest.map(|one| convert::approval(state, one, Detail::Listed, now));
                     Vec::from_iter(newest.map(|one| found(one.id, one.sentence)))
-                }
-                ("incident", None) => {
-                    let mut all = state.incidents().before(IncidentId(u64::MAX));
-                    let newest = all.find(|one| state.incident_for(Some(&operator), one.id).is_ok());
-                    Vec::from_iter(newest.map(|one| found(one.id, one.title.clone())))
                 }
                 ("approval" | "incident", Some(_)) => {
                     return Err(invalid(
@@ -81,39 +80,60 @@ impl Operators {
                 }
             })
         };
-        let mut found = self.control.query(find).await??;
-        let more = found.len() > FOUND_MAX;
-        found.truncate(FOUND_MAX);
-        Ok(v1::FindIdsReply { found, more })
+        Ok(reply(self.control.query(find).await??))
+    }
+
+    /// The newest first. `last` is never a child run, because a person thinks of the run that started the child.
+    async fn find_runs(&self, operator: &str, prefix: Option<&str>) -> Result<Vec<FoundId>, ApiError> {
+        let digits = prefix.map(|prefix| prefix.replace('-', ""));
+        let fits = move |id: RunId, is_root: bool| match &digits {
+            Some(digits) => begins_with(id.0.as_bytes(), digits) || begins_with(id.short(), digits),
+            None => is_root,
+        };
+        let (history, header_fits) = (self.history(), fits.clone());
+        let state = history.current().await?;
+        let mut pages = history.runs(state, None, Timestamp(0), move |run| {
+            header_fits(run.id, run.is_root)
+        });
+        let (mut found, wanted) = (Vec::new(), prefix.map_or(1, |_| FOUND_MAX + 1));
+        while found.len() < wanted
+            && let Some(page) = pages.next().await?
+        {
+            let runs = page.runs().filter(|run| fits(run.id, run.parent.is_none()));
+            let seen = runs.filter(|run| page.state.view_of(operator).has_run(run));
+            found.extend(seen.take(wanted - found.len()).map(|run| describe(run, operator)));
+        }
+        Ok(found)
+    }
+
+    async fn last_incident(&self, operator: &str) -> Result<Vec<FoundId>, ApiError> {
+        let (state, mut before) = (self.history().current().await?, IncidentId(u64::MAX));
+        while let Some(page) = self.history().incidents(&state, before, operator).await? {
+            if let Some(newest) = page.seen_by(operator).next() {
+                return Ok(vec![found(newest.id, newest.title.clone())]);
+            }
+            before = page.end();
+        }
+        Ok(Vec::new())
     }
 }
 
-/// The newest first. `last` is never a child run, because a person thinks of the run that started the child.
-fn runs(state: &State, operator: &str, prefix: Option<&str>) -> Vec<FoundId> {
-    let digits = prefix.map(|prefix| prefix.replace('-', ""));
-    let fits = |run: &&Run| match &digits {
-        Some(digits) => begins_with(run.id.0.as_bytes(), digits) || begins_with(run.id.short(), digits),
-        None => run.parent.is_none(),
-    };
-    let view = state.view_of(operator);
-    let runs = state
-        .runs_newest_first()
-        .filter(fits)
-        .filter(|run| view.has_run(run));
-    let describe = |run: &Run| {
-        let by = run
-            .trigger
-            .as_ref()
-            .map_or(run.requester.as_str(), |_| "a trigger");
-        let about = format!("{}, {}, by {by}", run.manifest().playbook, run.status_name());
-        FoundId {
-            is_own: run.requester == operator && run.trigger.is_none(),
-            ..found(run.id, about)
-        }
-    };
-    runs.take(prefix.map_or(1, |_| FOUND_MAX + 1))
-        .map(describe)
-        .collect()
+fn reply(mut found: Vec<FoundId>) -> v1::FindIdsReply {
+    let more = found.len() > FOUND_MAX;
+    found.truncate(FOUND_MAX);
+    v1::FindIdsReply { found, more }
+}
+
+fn describe(run: &Run, operator: &str) -> FoundId {
+    let by = run
+        .trigger
+        .as_ref()
+        .map_or(run.requester.as_str(), |_| "a trigger");
+    let about = format!("{}, {}, by {by}", run.manifest().playbook, run.status_name());
+    FoundId {
+        is_own: run.requester == operator && run.trigger.is_none(),
+        ..found(run.id, about)
+    }
 }
 
 fn hosts(state: &State, operator: &str, prefix: Option<&str>, to_complete: bool) -> Vec<FoundId> {

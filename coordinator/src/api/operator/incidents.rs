@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict, NewIncident};
-use engine::state::incidents::Incident;
+use engine::id::RunId;
+use engine::state::incidents::{Incident, Verdicts, count_verdict};
 use engine::{Command, Refusal, Reply, State, Timestamp};
 use proto::v1;
 use report::{Overview, Report, Section};
@@ -11,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::hosts::LookupPurpose;
 use super::scope::Object;
-use super::{Operators, fill, not_found, page, parse, parse_json};
+use super::{Operators, fill, is_filled, not_found, page, parse, parse_json};
 use crate::actions::incident::records::write_report;
 use crate::error::{ApiError, invalid};
 
@@ -24,24 +25,33 @@ impl Operators {
         operator: String,
         asked: v1::ListIncidentsRequest,
     ) -> Result<v1::ListIncidentsReply, ApiError> {
-        let before = if asked.before.is_empty() {
+        let mut before = if asked.before.is_empty() {
             IncidentId(u64::MAX)
         } else {
             asked.before.parse()?
         };
         let matches = |wanted: &str, value: &str| wanted.is_empty() || wanted.eq_ignore_ascii_case(value);
-        let list = |state: &State| {
-            let wanted = state.incidents().before(before).filter(|incident| {
-                (asked.include_closed || incident.closure.is_none())
-                    && matches(&asked.category, &incident.category)
-                    && matches(&asked.owner, incident.owner.as_deref().unwrap_or_default())
-                    && state.incident_for(Some(&operator), incident.id).is_ok()
-            });
-            fill(wanted.map(summary), page(asked.limit), |incident| {
-                incident.title.len()
-            })
+        let is_wanted = |incident: &&Incident| {
+            (asked.include_closed || incident.closure.is_none())
+                && matches(&asked.category, &incident.category)
+                && matches(&asked.owner, incident.owner.as_deref().unwrap_or_default())
         };
-        let (incidents, more) = self.control.query(list).await?;
+        let (state, limit) = (self.history().current().await?, page(asked.limit));
+        let (mut found, weigh) = (Vec::new(), |incident: &v1::IncidentSummary| incident.title.len());
+        if asked.include_closed {
+            while !is_filled(&found, limit, weigh)
+                && let Some(page) = self.history().incidents(&state, before, &operator).await?
+            {
+                found.extend(page.seen_by(&operator).filter(is_wanted).map(summary));
+                before = page.end();
+            }
+        } else {
+            // No open incident is in the archive.
+            let open = state.incidents().before(before).filter(is_wanted);
+            let seen = open.filter(|incident| state.incident_for(Some(&operator), incident.id).is_ok());
+            found.extend(seen.take(limit + 1).map(summary));
+        }
+        let (incidents, more) = fill(found.into_iter(), limit, weigh);
         Ok(v1::ListIncidentsReply { incidents, more })
     }
 
@@ -50,8 +60,9 @@ impl Operators {
         operator: String,
         asked: v1::GetIncidentRequest,
     ) -> Result<v1::GetIncidentReply, ApiError> {
-        let read = |state: &State, incident: &Incident| Overview::of(state, incident, Some(&operator));
-        let overview = self.read_incident(&operator, &asked.id, read).await?;
+        let (id, history) = (asked.id.parse()?, self.history());
+        let state = history.with_incident(history.current().await?, id).await?;
+        let overview = Overview::of(&state, incident_for(&state, &operator, id)?, Some(&operator));
         Ok(v1::GetIncidentReply {
             incident_json: json!(overview).to_string(),
         })
@@ -108,7 +119,13 @@ impl Operators {
         asked: v1::AttachRunsRequest,
     ) -> Result<v1::ChangeIncidentReply, ApiError> {
         let runs = asked.run_ids.iter().map(|id| parse("run_ids", id));
-        let command = IncidentCommand::Attach(asked.id.parse()?, runs.collect::<Result<_, _>>()?);
+        let (id, runs): (_, Vec<RunId>) = (asked.id.parse()?, runs.collect::<Result<_, _>>()?);
+        self.refuse_archived_incident(&operator, id).await?;
+        for run in &runs {
+            self.check_scope(&operator, Object::Run(run.to_string())).await?;
+            self.refuse_archived_run(*run, "attached").await?;
+        }
+        let command = IncidentCommand::Attach(id, runs);
         self.submit(
             operator.clone(),
             &asked.request_id,
@@ -126,6 +143,7 @@ impl Operators {
     ) -> Result<v1::ChangeIncidentReply, ApiError> {
         let id = asked.id.parse()?;
         let change = parse_change(id, &asked.change_json)?;
+        self.refuse_archived_incident(&operator, id).await?;
         let command = Command::Incident(Box::new(IncidentCommand::Change(id, change.clone())));
         self.submit(operator.clone(), &asked.request_id, command).await?;
         self.changed(&operator, &asked.id, &change).await
@@ -151,10 +169,17 @@ impl Operators {
             }
         }
         let _turn = self.reporting.acquire().await;
-        let report = self.begin_report(&operator, &asked.id, &asked.run_id).await?;
-        let text = write_report(&self.actions, report, Some(&operator), vec![format], sections)
-            .await
-            .concat();
+        let (state, report) = self.begin_report(&operator, &asked.id, &asked.run_id).await?;
+        let text = write_report(
+            &self.actions,
+            &state,
+            report,
+            Some(&operator),
+            vec![format],
+            sections,
+        )
+        .await
+        .concat();
         Ok(v1::GetIncidentReportReply { text })
     }
 
@@ -163,10 +188,19 @@ impl Operators {
         operator: String,
         asked: v1::GetAccuracyRequest,
     ) -> Result<v1::GetAccuracyReply, ApiError> {
-        let verdicts = self
-            .control
-            .query(|state| state.verdicts(&operator, asked.since_ms.map(Timestamp)))
-            .await?;
+        let (state, since) = (self.history().current().await?, asked.since_ms.map(Timestamp));
+        let (mut verdicts, mut before) = (Verdicts::new(), IncidentId(u64::MAX));
+        // Nothing is known of a dropped incident but its verdict.
+        if since.is_none() && !self.has_scope(&operator) {
+            verdicts.clone_from(state.dropped_verdicts());
+        }
+        while let Some(page) = self.history().incidents(&state, before, &operator).await? {
+            let wanted = page
+                .seen_by(&operator)
+                .filter(|incident| Some(incident.opened_at) >= since);
+            wanted.for_each(|incident| count_verdict(&mut verdicts, incident));
+            before = page.end();
+        }
         let mut playbooks = BTreeMap::<String, v1::PlaybookAccuracy>::new();
         for ((playbook, verdict), count) in verdicts {
             let row = playbooks.entry(playbook.clone()).or_default();
@@ -191,20 +225,24 @@ impl Operators {
         operator: &str,
         incident: &str,
         run: &str,
-    ) -> Result<Report, ApiError> {
+    ) -> Result<(State, Report), ApiError> {
+        let history = self.history();
         if run.is_empty() {
-            let begin = |state: &State, incident: &Incident| Report::new(state, incident, Some(operator));
-            return self.read_incident(operator, incident, begin).await;
+            let id = incident.parse()?;
+            let state = history
+                .with_audited_incident(history.current().await?, id)
+                .await?;
+            let report = Report::new(&state, incident_for(&state, operator, id)?, Some(operator));
+            return Ok((state, report));
         }
         if !incident.is_empty() {
             return Err(invalid("run_id", "name an incident or a run, not both"));
         }
         let id = parse("run_id", run)?;
-        let begin = |state: &State| Some(Report::of_run(state, state.run(&id)?, Some(operator)));
-        self.control
-            .query(begin)
-            .await?
-            .ok_or_else(|| not_found("run", id))
+        let state = history.with_audited_run(history.current().await?, id).await?;
+        let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
+        let report = Report::of_run(&state, run, Some(operator));
+        Ok((state, report))
     }
 
     async fn changed(
@@ -213,29 +251,26 @@ impl Operators {
         id: &str,
         change: &IncidentChange,
     ) -> Result<v1::ChangeIncidentReply, ApiError> {
-        let reply = |state: &State, incident: &Incident| v1::ChangeIncidentReply {
-            incident: Some(summary(incident)),
-            warnings: warnings(state, incident, change),
-        };
-        self.read_incident(operator, id, reply).await
-    }
-
-    async fn read_incident<R>(
-        &self,
-        operator: &str,
-        id: &str,
-        read: impl FnOnce(&State, &Incident) -> R,
-    ) -> Result<R, ApiError> {
         let id = id.parse()?;
-        let found = self
-            .control
-            .query(|state| Ok(read(state, state.incident_for(Some(operator), id)?)));
-        found.await?.map_err(|refusal| match refusal {
+        let reply = self.control.query(|state| {
+            let incident = incident_for(state, operator, id)?;
+            Ok(v1::ChangeIncidentReply {
+                incident: Some(summary(incident)),
+                warnings: warnings(state, incident, change),
+            })
+        });
+        reply.await?
+    }
+}
+
+fn incident_for<'a>(state: &'a State, operator: &str, id: IncidentId) -> Result<&'a Incident, ApiError> {
+    state
+        .incident_for(Some(operator), id)
+        .map_err(|refusal| match refusal {
             // In this form the denial is audited.
             Refusal::Denied(denial) => ApiError::Denied(denial),
             other => other.into(),
         })
-    }
 }
 
 fn parse_change(id: IncidentId, text: &str) -> Result<IncidentChange, ApiError> {

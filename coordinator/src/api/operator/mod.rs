@@ -5,6 +5,7 @@ mod agent_search;
 mod agents;
 mod allowlist;
 mod approvals;
+mod archived;
 mod armed;
 mod audit;
 mod backtest;
@@ -150,6 +151,10 @@ impl Operators {
         }
     }
 
+    fn history(&self) -> &crate::history::History {
+        &self.actions.history
+    }
+
     /// Commits a command of a person. A refusal is an error, and so is a change that only waits for approvers.
     async fn submit(&self, operator: String, request_id: &str, command: Command) -> Result<Reply, ApiError> {
         let envelope = Envelope {
@@ -201,6 +206,11 @@ fn fill<T>(things: impl Iterator<Item = T>, limit: usize, weigh: impl Fn(&T) -> 
         page.push(thing);
     }
     (page, false)
+}
+
+/// Whether [`fill`] needs no more items than these.
+fn is_filled<T>(things: &[T], limit: usize, weigh: impl Fn(&T) -> usize) -> bool {
+    fill(things.iter(), limit, |thing| weigh(thing)).1
 }
 
 /// Parses a client's request id. None is generated here, so a repeat without an id is a new request.

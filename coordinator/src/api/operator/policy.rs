@@ -44,6 +44,7 @@ impl Operators {
                     hosts_isolated: Some(policy.hosts_isolated),
                     guards: Some(guards::to_wire(&policy.guards)),
                     evidence_retention_ms: Some(policy.retention.evidence_ms.unwrap_or(0)),
+                    archive_retention_ms: Some(policy.retention.archive_ms.unwrap_or(0)),
                     rollback_window_ms: Some(policy.retention.rollback_window_ms),
                 }),
             }
@@ -91,6 +92,7 @@ impl Operators {
             guards,
             retention: RetentionChange {
                 evidence_ms: wire.evidence_retention_ms,
+                archive_ms: wire.archive_retention_ms,
                 rollback_window_ms: wire.rollback_window_ms,
             },
         })

@@ -25,8 +25,8 @@ impl Operators {
             .await
             .map_err(|closed| ApiError::Internal(format!("cannot start the replay: {closed}")))?;
         let (run, upto) = self
-            .control
-            .query(|state| (state.run(&id).cloned(), state.applied_index()))
+            .history()
+            .query_run(id, |state| (state.run(&id).cloned(), state.applied_index()))
             .await?;
         let run = run.ok_or_else(|| not_found("run", id))?;
         let mut history = self.control.raft().history().await.map_err(|error| match error {

@@ -105,6 +105,7 @@ impl Operators {
 
     /// The plan for a run that a restore ended would lack what the run did after the backup.
     async fn check_rollback_is_known(&self, run: RunId) -> Result<(), ApiError> {
+        self.refuse_archived_run(run, "rolled back").await?;
         let check = |state: &engine::State| state.run(&run).map(|run| run.check_rollback_after_restore());
         Ok(self.control.query(check).await?.unwrap_or(Ok(()))?)
     }

@@ -15,6 +15,7 @@ impl Operators {
         asked: v1::CancelRunRequest,
     ) -> Result<v1::CancelRunReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
+        self.refuse_archived_run(run, "cancelled").await?;
         let rollback = match asked.rollback {
             true => {
                 let number = |state: &engine::State, name: &String| {
@@ -46,6 +47,7 @@ impl Operators {
         asked: v1::PauseRunRequest,
     ) -> Result<v1::ControlRunReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
+        self.refuse_archived_run(run, "paused").await?;
         let command = Command::PauseRun {
             run,
             reason: asked.reason,
@@ -60,6 +62,7 @@ impl Operators {
         asked: v1::ResumeRunRequest,
     ) -> Result<v1::ControlRunReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
+        self.refuse_archived_run(run, "resumed").await?;
         let command = Command::ResumeRun { run };
         self.submit_run_command(operator, &asked.request_id, run, command)
             .await
@@ -71,6 +74,7 @@ impl Operators {
         asked: v1::RetryRunRequest,
     ) -> Result<v1::ControlRunReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
+        self.refuse_archived_run(run, "retried").await?;
         let step = match asked.step.as_str() {
             "" => None,
             name => Some(self.step_number(run, name).await?),
@@ -90,6 +94,7 @@ impl Operators {
         asked: v1::SettleTaskRequest,
     ) -> Result<v1::ControlRunReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
+        self.refuse_archived_run(run, "settled").await?;
         let succeeded = match asked.outcome.as_str() {
             "succeeded" => true,
             "failed" => false,

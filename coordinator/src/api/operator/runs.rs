@@ -1,19 +1,22 @@
 //! Runs: planned, then committed.
 
+use archive::RunHeader;
 use engine::command::incidents::IncidentId;
 use engine::id::{Digest, RunId};
-use engine::state::Run;
-use engine::{Command, Reply};
+use engine::state::{Run, RunStatus};
+use engine::{Command, Reply, Timestamp};
 use proto::v1;
 
 use super::hosts::LookupPurpose;
 use super::scope::Object;
-use super::{Operators, fill, not_found, page, parse};
+use super::{Operators, fill, is_filled, not_found, page, parse};
 use crate::api::convert::{self, Detail};
 use crate::error::{ApiError, invalid};
 
 /// The most hosts by which a list of runs is filtered.
 const FILTER_HOSTS_MAX: usize = 100;
+/// The statuses that runs in the archive have.
+const ENDS: [RunStatus; 3] = [RunStatus::Succeeded, RunStatus::Failed, RunStatus::Cancelled];
 
 impl Operators {
     pub(super) async fn start_run(
@@ -27,6 +30,9 @@ impl Operators {
         };
         let incident = Some(&asked.incident_id).filter(|id| !id.is_empty());
         let incident = incident.map(|id| id.parse::<IncidentId>()).transpose()?;
+        if let Some(id) = incident {
+            self.refuse_archived_incident(&operator, id).await?;
+        }
         let drafted = self
             .make_plan(
                 operator.clone(),
@@ -51,8 +57,8 @@ impl Operators {
         };
         // A repeated request is answered with the first one's run, whatever was resolved this time.
         let started = self
-            .control
-            .query(|state| {
+            .history()
+            .query_run(run, |state| {
                 state
                     .run(&run)
                     .map(|run| (run.manifest_hash, run.plan_hash, convert::targets(run)))
@@ -95,20 +101,29 @@ impl Operators {
                 && (asked.until_ms == 0 || run.created_at.0 < asked.until_ms)
                 && (hosts.is_empty() || hosts.iter().any(is_target))
         };
-        let now = self.control.raft().now();
-        let (runs, is_more) = self
-            .control
-            .query(|state| {
-                let runs: Box<dyn Iterator<Item = _>> = match &before {
-                    None => Box::new(state.runs_newest_first()),
-                    Some(before) => Box::new(state.runs_before(before)),
-                };
-                let runs = runs.filter(is_wanted);
-                let runs = runs.filter(|run| state.view_of(&operator).has_run(run));
-                let runs = runs.map(|run| convert::run(state, run, Detail::Listed, now));
-                fill(runs, page(asked.limit), |run| 512 + 256 * run.steps.len())
-            })
-            .await?;
+        let (statuses, until_ms, targets) = (asked.statuses.clone(), asked.until_ms, hosts.clone());
+        let may_be_wanted = move |run: &RunHeader<'_>| {
+            (statuses.is_empty() || statuses.iter().any(|status| status == run.status))
+                && (until_ms == 0 || run.created_at.0 < until_ms)
+                && (targets.is_empty() || targets.iter().any(|host| run.may_target(host)))
+        };
+        let (state, since) = (self.history().current().await?, Timestamp(asked.since_ms));
+        let mut pages = self.history().runs(state, before, since, may_be_wanted);
+        let is_end = |status: &String| ENDS.iter().any(|end| end.as_str() == status);
+        if asked.active_only || !(asked.statuses.is_empty() || asked.statuses.iter().any(is_end)) {
+            pages = pages.without_archive();
+        }
+        let (now, limit) = (self.control.raft().now(), page(asked.limit));
+        let (mut runs, weigh) = (Vec::new(), |run: &v1::Run| 512 + 256 * run.steps.len());
+        while !is_filled(&runs, limit, weigh)
+            && let Some(page) = pages.next().await?
+        {
+            let wanted = page.runs().filter(is_wanted);
+            let wanted = wanted.filter(|run| page.state.view_of(&operator).has_run(run));
+            let listed = wanted.map(|run| convert::run(&page.state, run, Detail::Listed, now));
+            runs.extend(listed.take(limit + 1 - runs.len()));
+        }
+        let (runs, is_more) = fill(runs.into_iter(), limit, weigh);
         let last = runs.last().filter(|_| is_more);
         Ok(v1::ListRunsReply {
             next_before_id: last.map(|run| run.id.clone()).unwrap_or_default(),
@@ -120,7 +135,7 @@ impl Operators {
     pub(super) async fn get_run(&self, _: String, asked: v1::GetRunRequest) -> Result<v1::Run, ApiError> {
         let id: RunId = parse("id", &asked.id)?;
         let now = self.control.raft().now();
-        let found = self.control.query(|state| {
+        let found = self.history().query_run(id, |state| {
             let run = state.run(&id)?;
             let detail = if asked.without_targets {
                 Detail::WithoutTargets
@@ -139,7 +154,7 @@ impl Operators {
         asked: v1::ListTasksRequest,
     ) -> Result<v1::ListTasksReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
-        let reply = self.control.query(|state| {
+        let reply = self.history().query_run(id, |state| {
             let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
             let steps = match asked.step.as_str() {
                 "" => 0..run.steps.len() as u16,

@@ -6,13 +6,15 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use certs::Leaf;
-use engine::access::Permission;
-use engine::id::ApprovalId;
+use engine::State;
+use engine::access::{Permission, Scope};
+use engine::id::{ApprovalId, RunId};
 use engine::state::access::View;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use tonic::{Request, Status};
 
+use super::evidence::runs_of_calls;
 use super::hosts::LookupPurpose;
 use super::{Operators, parse};
 use crate::api::auth::{self, Authorizer};
@@ -33,6 +35,18 @@ pub(super) enum Object {
 }
 
 impl Object {
+    /// The runs on which the object's scope depends. They may be in the archive.
+    fn runs(&self, state: &State) -> Vec<RunId> {
+        match self {
+            Object::Host(_) => Vec::new(),
+            Object::Run(id) => Vec::from_iter(id.parse()),
+            Object::Evidence(sha256) => sha256
+                .parse()
+                .map_or_else(|_| Vec::new(), |sha256| runs_of_calls(state.custody(&sha256))),
+            Object::Approval(id) => Vec::from_iter(state.run_of_approval(ApprovalId(*id))),
+        }
+    }
+
     /// A host must be named by its id here.
     fn check(&self, view: View<'_>) -> Result<(), ApiError> {
         match self {
@@ -61,7 +75,11 @@ impl Operators {
         let check = |object: &Object| self.control.local(|state| object.check(state.view_of(operator)));
         let name = match &object {
             Object::Host(name) if !name.is_empty() => name,
-            other => return check(other),
+            other => {
+                let state = self.control.local(State::clone);
+                let runs = other.runs(&state);
+                return other.check(self.history().with_runs(state, runs).await?.view_of(operator));
+            }
         };
         let found = self.agent_named(name, LookupPurpose::Looking).await;
         let host = found.as_ref().ok().cloned();
@@ -86,22 +104,28 @@ impl Operators {
     }
 
     /// Checks the object of a streaming call, and returns the guard for its stream.
-    pub(super) fn guard<T>(
+    pub(super) async fn guard<T>(
         &self,
         request: &Request<T>,
         method: &str,
         object: Option<Object>,
     ) -> Result<Guard, ApiError> {
-        let guard = Guard {
+        let mut guard = Guard {
             authorizer: self.authorizer.clone(),
             control: self.control.clone(),
             leaf: auth::certificate(request)?,
             permission: auth::permission_of(method).ok_or(ApiError::NotAllowed)?,
             object,
+            first_scope: Scope::default(),
         };
-        guard
-            .check()
-            .map_err(|error| self.audited(guard.leaf.spiffe.id(), method, error))?;
+        let operator = guard.leaf.spiffe.id().to_owned();
+        guard.first_scope = self.control.local(|state| state.scope_of(&operator).clone());
+        let checked = match guard.object.clone() {
+            Some(object) => self.check_scope(&operator, object).await,
+            None => Ok(()),
+        };
+        let checked = checked.and_then(|()| guard.check());
+        checked.map_err(|error| self.audited(&operator, method, error))?;
         Ok(guard)
     }
 }
@@ -113,6 +137,8 @@ pub(super) struct Guard {
     leaf: Arc<Leaf>,
     permission: Permission,
     object: Option<Object>,
+    /// The caller's scope when the stream began.
+    first_scope: Scope,
 }
 
 type Items<T> = BoxStream<'static, Result<T, Status>>;
@@ -138,7 +164,17 @@ impl Guard {
     fn check(&self) -> Result<(), ApiError> {
         self.authorizer.check_person(&self.leaf, self.permission)?;
         let Some(object) = &self.object else { return Ok(()) };
+        let operator = self.leaf.spiffe.id();
         self.control
-            .local(|state| object.check(state.view_of(self.leaf.spiffe.id())))
+            .local(|state| match object.check(state.view_of(operator)) {
+                // An archived run does not change, so the first check holds for as long as the scope does.
+                Err(_)
+                    if *state.scope_of(operator) == self.first_scope
+                        && object.runs(state).iter().any(|id| state.run(id).is_none()) =>
+                {
+                    Ok(())
+                }
+                checked => checked,
+            })
     }
 }

@@ -54,7 +54,7 @@ service! {
 
     async fn watch_run(&self, request: Request<v1::WatchRunRequest>) -> Result<Response<Self::WatchRunStream>, Status> {
         let run = Object::Run(request.get_ref().run_id.clone());
-        let guard = self.guard(&request, "WatchRun", Some(run))?;
+        let guard = self.guard(&request, "WatchRun", Some(run)).await?;
         Ok(Response::new(guard.around(Operators::watch_run(self, request.into_inner()).await?)))
     }
 
@@ -71,7 +71,7 @@ service! {
     type WatchApprovalsStream = BoxStream<'static, Result<v1::Approval, Status>>;
 
     async fn watch_approvals(&self, request: Request<v1::WatchApprovalsRequest>) -> Result<Response<Self::WatchApprovalsStream>, Status> {
-        let guard = self.guard(&request, "WatchApprovals", None)?;
+        let guard = self.guard(&request, "WatchApprovals", None).await?;
         Ok(Response::new(guard.around(Operators::watch_approvals(self, auth::operator(&request)?).await?)))
     }
 
@@ -85,14 +85,14 @@ service! {
     async fn get_evidence(&self, request: Request<v1::GetEvidenceRequest>) -> Result<Response<Self::GetEvidenceStream>, Status> {
         let operator = auth::operator(&request)?;
         let evidence = Object::Evidence(request.get_ref().sha256.clone());
-        let guard = self.guard(&request, "GetEvidence", Some(evidence))?;
+        let guard = self.guard(&request, "GetEvidence", Some(evidence)).await?;
         Ok(Response::new(guard.around(Operators::get_evidence(self, operator, request.into_inner()).await?)))
     }
 
     type BackupStream = BoxStream<'static, Result<v1::BackupChunk, Status>>;
 
     async fn backup(&self, request: Request<v1::BackupRequest>) -> Result<Response<Self::BackupStream>, Status> {
-        let guard = self.guard(&request, "Backup", None)?;
+        let guard = self.guard(&request, "Backup", None).await?;
         Ok(Response::new(guard.around(Operators::backup(self, auth::operator(&request)?).await?)))
     }
 

@@ -19,12 +19,14 @@ use super::{Operators, not_found, parse};
 use crate::api::convert::{self, Detail};
 use crate::control::Control;
 use crate::error::ApiError;
+use crate::history::History;
 
 /// Changes within this interval are sent as one. The end of a run is sent immediately.
 const COALESCE: Duration = Duration::from_millis(50);
 
 struct Watch {
     control: Control,
+    history: History,
     effects: Receiver<Arc<Vec<Effect>>>,
     run: RunId,
     after_revision: u64,
@@ -40,11 +42,16 @@ impl Operators {
         let run: RunId = parse("run_id", &asked.run_id)?;
         // Subscribe before the first read, so that no change is missed.
         let effects = self.control.watch();
-        if !self.control.query(|state| state.run(&run).is_some()).await? {
+        if !self
+            .history()
+            .query_run(run, |state| state.run(&run).is_some())
+            .await?
+        {
             return Err(not_found("run", run));
         }
         let watch = Watch {
             control: self.control.clone(),
+            history: self.history().clone(),
             effects,
             run,
             after_revision: asked.after_revision,
@@ -73,7 +80,10 @@ impl Watch {
                     is_news.then(|| convert::run(state, run, Detail::Full, now)),
                 ))
             };
-            let (is_over, news) = self.control.local(look)?;
+            let (is_over, news) = match self.control.local(look) {
+                Some(found) => found,
+                None => self.history.query_run(self.run, look).await.ok()??,
+            };
             self.is_over = is_over;
             if let Some(run) = news {
                 self.after_revision = run.revision;

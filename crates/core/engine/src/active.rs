@@ -3,6 +3,8 @@
 //! Nothing is stored for this. What was asked comes from the tasks of the runs, and what is observed from the last status
 //! of each agent. Nobody observes a measure behind a connection.
 
+mod holders;
+
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
@@ -19,6 +21,8 @@ use crate::state::access::View;
 use crate::state::undo::TaskEffect;
 use crate::state::{Agent, Run, State, TaskStatus};
 use crate::time::Timestamp;
+
+pub(crate) use holders::Holders;
 
 /// Where a measure is in force.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -214,10 +218,12 @@ pub fn active<'a>(
 
 /// The runs that began measures over a connection, and have lost their tasks. [`active`] lacks those measures.
 pub fn forgotten_runs(state: &State, view: View<'_>) -> usize {
-    let is_forgotten = |run: &&Run| {
-        run.trimmed && steps_of(run).any(|step| step.begins && step.is_call()) && view.has_run(run)
-    };
-    state.runs_newest_first().filter(is_forgotten).count()
+    let runs = state.runs_newest_first();
+    runs.filter(|run| is_forgotten(run) && view.has_run(run)).count()
+}
+
+fn is_forgotten(run: &Run) -> bool {
+    run.trimmed && steps_of(run).any(|step| step.begins && step.is_call())
 }
 
 /// Drops the orders that have run out, or that the person may not see. Returns whether any is left.
@@ -252,7 +258,12 @@ fn with_observed(
 }
 
 /// Replays the tasks that began and ended measures.
-fn asked(mut changes: Vec<Change>) -> BTreeMap<Key, Measure> {
+fn asked(changes: Vec<Change>) -> BTreeMap<Key, Measure> {
+    replay(changes, |_, _| {})
+}
+
+/// Like [`asked`]. It calls `ended` with each run that ends the orders of a measure, and with those orders.
+fn replay(mut changes: Vec<Change>, mut ended: impl FnMut(RunId, &Measure)) -> BTreeMap<Key, Measure> {
     changes.sort_by_key(|change| change.when);
     let mut measures = BTreeMap::<Key, Measure>::new();
     let mut spellings = BTreeMap::<Key, Vec<Key>>::new();
@@ -278,12 +289,9 @@ fn asked(mut changes: Vec<Change>) -> BTreeMap<Key, Measure> {
                 measures.entry(key).or_default().asked.remove(&run);
             }
             Effect::EndsAllOrders => {
-                measures.remove(&key);
-                for same in by_id
-                    .and_then(|by_id| spellings.remove(&by_id))
-                    .unwrap_or_default()
-                {
-                    measures.remove(&same);
+                let others = by_id.and_then(|by_id| spellings.remove(&by_id));
+                for same in others.iter().flatten().chain([&key]) {
+                    measures.remove(same).inspect(|measure| ended(run, measure));
                 }
                 // On a host, the end of a network's block also ends those within it.
                 if let (Kind::Block, Place::Host(_), Ok(network)) =
@@ -298,7 +306,7 @@ fn asked(mut changes: Vec<Change>) -> BTreeMap<Key, Measure> {
                         .take_while(|(other, _)| other.place == key.place);
                     of_host
                         .filter(|(other, _)| is_within(&other.subject, network))
-                        .for_each(|(_, measure)| measure.asked.clear());
+                        .for_each(|(_, measure)| ended(run, &std::mem::take(measure)));
                 }
             }
         }

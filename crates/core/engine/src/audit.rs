@@ -55,14 +55,21 @@ struct Detail {
 }
 
 impl Search {
+    /// Whether a record passes the filters that need no state.
+    pub fn may_find(&self, record: &AuditRecord) -> bool {
+        self.since.is_none_or(|since| record.at >= since)
+            && self.until.is_none_or(|until| record.at < until)
+            && self
+                .run
+                .is_none_or(|run| record.subject.parse().is_ok_and(|id: RunId| id == run))
+    }
+
     /// Returns the record's summary if it matches the search.
     pub fn find<'a>(&self, state: &'a State, record: &'a AuditRecord) -> Option<Summary<'a>> {
-        let in_time = self.since.is_none_or(|since| record.at >= since)
-            && self.until.is_none_or(|until| record.at < until);
-        let id: Option<RunId> = record.subject.parse().ok();
-        if !in_time || (self.run.is_some() && self.run != id) {
+        if !self.may_find(record) {
             return None;
         }
+        let id: Option<RunId> = record.subject.parse().ok();
         let run = id.and_then(|id| state.run(&id));
         // A detail of another shape names no step and no host.
         let detail: Detail = serde_json::from_str(&record.detail).unwrap_or_default();

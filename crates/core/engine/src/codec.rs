@@ -1,4 +1,4 @@
-//! Encodes log entries, and the envelopes and replies between coordinators.
+//! Encodes log entries, items of the archive, and the envelopes and replies between coordinators.
 //!
 //! The format is MessagePack with field names. An old reader skips unknown fields, and a new reader fills in missing
 //! ones with `#[serde(default)]`. An unknown variant is an error: a node that finds one in the log halts, because it
@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::{Entry, Envelope};
 use crate::effect::Reply;
+use crate::state::archive::Item;
 
 /// Deeper nesting of lists and maps is refused.
 const DEPTH_MAX: usize = 1024;
@@ -43,6 +44,7 @@ macro_rules! codec {
 codec!(Entry, "log entry");
 codec!(Envelope, "envelope");
 codec!(Reply, "reply");
+codec!(Item, "item of the archive");
 
 /// Cannot fail: our types have string keys and infallible serializers, and the output is in memory.
 pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Vec<u8> {

@@ -14,6 +14,7 @@ use crate::id::{AgentId, ApprovalId, Digest, NodeId, RequestId, RunId, TaskKey, 
 use crate::time::{SetBack, Timestamp};
 
 mod access;
+mod archive;
 mod decision;
 mod documents;
 mod event_log;
@@ -30,6 +31,7 @@ mod start;
 
 pub use crate::compat::LabelRule;
 pub use access::{AccessCommand, CredentialCommand, RefusedCall, SignedPolicyChange};
+pub use archive::{ArchiveCommand, Selection};
 pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use documents::{DocumentKind, SetDocument};
 pub use event_log::{EventBlock, SourceProgress};
@@ -396,6 +398,8 @@ pub enum Command {
         /// Why they are allowed. None: they are removed.
         reason: Option<String>,
     },
+    /// Moves history to the archive, or ends its retention there.
+    Archive(Box<ArchiveCommand>),
     /// Advances the time, and fires the deadlines that are due.
     Tick,
     /// Corrects a cluster time that ran ahead. Proposed only while every member offers a feature level.

@@ -16,6 +16,8 @@ pub struct Applied {
     /// Side effects for the node. They may be lost between apply and dispatch, so each consumer derives its outstanding
     /// work from the state when it starts.
     pub effects: Vec<Effect>,
+    /// What has left the state. The node must store it before it makes a checkpoint of this entry or a later one.
+    pub archived: Option<crate::state::archive::Batch>,
 }
 
 /// The answer to a command.

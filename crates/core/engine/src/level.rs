@@ -3,7 +3,7 @@
 //! | level | adds |
 //! |---|---|
 //! | 1 | all that came before there were levels |
-//! | 2 | retention, holds and deletion of evidence; rotation of CAs |
+//! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -20,7 +20,7 @@ impl Command {
     pub fn feature_level(&self) -> u32 {
         match self {
             Command::RaiseLevel { to } => *to,
-            Command::Retention(_) | Command::Rotation(_) => 2,
+            Command::Archive(_) | Command::Retention(_) | Command::Rotation(_) => 2,
             Command::Access(command) if sets_retention(command) => 2,
             _ => FIRST_LEVEL,
         }
@@ -46,6 +46,6 @@ mod tests {
             Command::Access(Box::new(AccessCommand::SetPolicy { change, reason })).feature_level()
         };
         assert_eq!(level_of(r#"{"approvers": 1}"#), 1);
-        assert_eq!(level_of(r#"{"retention": {"evidence_ms": 0}}"#), 2);
+        assert_eq!(level_of(r#"{"retention": {"archive_ms": 0}}"#), 2);
     }
 }

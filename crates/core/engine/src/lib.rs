@@ -5,6 +5,7 @@
 //!   the refusals.
 //! - [`access`] has the rules of roles, scopes and the two-person policy; [`audit`] searches the audit.
 //! - [`active::active`] lists the isolations, blocks and removals in force.
+//! - [`archive::select`] chooses the history that leaves the state.
 //! - [`events::match_triggers`] matches external events against triggers and waiting steps.
 //! - [`explain::explain`] explains why a run, step or task is waiting, or ended as it did.
 //! - [`labels::typo_warnings`] finds labels that may be mistyped.
@@ -32,6 +33,7 @@
 
 pub mod access;
 pub mod active;
+pub mod archive;
 pub mod audit;
 pub mod codec;
 pub mod codes;

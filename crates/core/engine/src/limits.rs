@@ -69,9 +69,20 @@ pub(crate) const CONSTANTS_BYTES_MAX: usize = 64 * 1024;
 /// Requests whose answers are remembered. With 1,000 requests a second that is a minute; a client
 /// that retries does so within seconds.
 pub(crate) const REQUESTS_REMEMBERED_MAX: usize = 65_536;
-/// Audit records in the state. Older ones leave it, and the chain's head still covers them: whoever must keep
-/// everything reads the audit through the operators' API before that.
+/// Audit records in the state of a cluster whose feature level has no archive. Older ones are dropped.
 pub(crate) const AUDIT_RECORDS_MAX: usize = 200_000;
+/// The newest audit records that stay in the state. Older ones move to the archive.
+pub const AUDIT_RECORDS_KEPT: u64 = 10_000;
+/// Audit records in one item of the archive. They leave the state in multiples of this.
+pub const AUDIT_ITEM_RECORDS: u64 = 500;
+/// Finished runs of people in the state, and as many of triggers. Beyond this, the oldest that changed nothing move to the archive before their time.
+pub const FINISHED_RUNS_KEPT: usize = 2_000;
+/// Runs and incidents in one batch of the archive, not counting child runs.
+pub(crate) const BATCH_ITEMS_MAX: usize = 500;
+/// Estimated bytes of runs or of incidents at which a batch of the archive is closed.
+pub(crate) const BATCH_BYTES: usize = 8 * 1024 * 1024;
+/// Audit records in one batch of the archive.
+pub(crate) const BATCH_AUDIT_RECORDS_MAX: u64 = 10_000;
 /// Estimated bytes of tasks in finished runs. Above it, the run that finished first loses its tasks and their outputs.
 /// The run, its steps, counts and outputs stay.
 pub(crate) const FINISHED_TASK_BYTES_MAX: usize = 256 * 1024 * 1024;

@@ -86,7 +86,7 @@ impl From<(u64, DecodeError)> for ReplayError {
 }
 
 /// Replays a run. `state` predates the run. `entries` is the log after it, in order and without gaps; Raft's own
-/// entries are empty. `expected` is the run as of the last entry. `load` fetches the long lists that the run's
+/// entries are empty. `expected` is the run as of the last entry, or as it was archived. `load` fetches the long lists that the run's
 /// expressions read.
 ///
 /// # Errors
@@ -122,7 +122,10 @@ pub fn replay<B: AsRef<[u8]>>(
             [] => state.skip_to(*index),
             bytes => {
                 let entry = Entry::decode(bytes).map_err(|error| (*index, error))?;
-                state.apply(*index, entry.at, &entry.envelope);
+                let archived = state.apply(*index, entry.at, &entry.envelope).archived;
+                if let Some(run) = archived.as_ref().and_then(|batch| batch.run(id)) {
+                    return conclude(found, run, expected);
+                }
             }
         }
         if found.first == 0 && state.run(&id).is_some() {
@@ -139,8 +142,14 @@ pub fn replay<B: AsRef<[u8]>>(
             run: id,
             first: base + 1,
         }),
-        Some(run) if run == expected => Ok(found),
-        Some(run) => Err(ReplayError::Different {
+        Some(run) => conclude(found, run, expected),
+    }
+}
+
+fn conclude(found: Replayed, run: &Run, expected: &Run) -> Result<Replayed, ReplayError> {
+    match run == expected {
+        true => Ok(found),
+        false => Err(ReplayError::Different {
             last: found.last,
             what: difference(run, expected),
         }),

@@ -20,6 +20,7 @@ use crate::state::access::Access;
 use crate::state::agents::Agent;
 use crate::state::allowlist::Allowlist;
 use crate::state::approvals::Approval;
+use crate::state::archive::ArchiveHead;
 use crate::state::audit::Audit;
 use crate::state::constants::Constants;
 use crate::state::dedup::Dedup;
@@ -118,6 +119,8 @@ struct BodyRef<'a> {
     /// None where the body is only hashed: the chain's head stands for its records.
     audit: Option<&'a Audit>,
     audit_head: (u64, Digest),
+    #[serde(skip_serializing_if = "ArchiveHead::is_empty")]
+    archive: ArchiveHead,
     dedup: &'a Dedup,
 }
 
@@ -171,6 +174,8 @@ struct Body {
     #[serde(default)]
     hooks: Hooks,
     audit: Audit,
+    #[serde(default)]
+    archive: ArchiveHead,
     dedup: Dedup,
 }
 
@@ -220,6 +225,11 @@ impl State {
         Digest(hash.0.finalize().into())
     }
 
+    /// Roughly what [`State::hash`] costs, as a number of agents.
+    pub fn hash_cost(&self) -> usize {
+        self.agents.len() + 4 * self.runs.len() + self.evidence.len() + self.dedup.len() / 8
+    }
+
     /// This state with all its times corrected. It is encoded and decoded, which also rebuilds the derived data.
     pub(crate) fn corrected(&self, correction: SetBack) -> State {
         let body = crate::codec::to_bytes(&self.body(Some(&self.audit)));
@@ -267,6 +277,7 @@ impl State {
             event_log: &self.event_log,
             audit,
             audit_head: (self.audit.sequence(), self.audit.head()),
+            archive: self.archive,
             dedup: &self.dedup,
             hooks: &self.hooks,
         }
@@ -290,6 +301,7 @@ impl State {
             holds: body.holds,
             triggers: Triggers::read(body.triggers),
             event_log: body.event_log,
+            archive: body.archive,
             dedup: body.dedup,
             hooks: body.hooks,
             ..State::default()
@@ -318,30 +330,37 @@ impl State {
         for (hash, manifest) in body.manifests {
             state.runs.store_manifest(hash, &manifest);
         }
-        for mut run in body.runs {
-            let manifest = state.runs.manifests().get(&run.manifest_hash);
-            run.manifest = Arc::clone(manifest.ok_or_else(|| {
-                SnapshotError::Damaged(format!("the manifest of run {} is missing", run.id))
-            })?);
-            if run.steps.len() != usize::from(run.manifest.step_count()) + run.undo.steps.len() {
-                return Err(SnapshotError::Damaged(format!(
-                    "run {} has other steps than its manifest and what undoes them",
-                    run.id
-                )));
-            }
-            if !run.undo_is_consistent() {
-                return Err(SnapshotError::Damaged(format!(
-                    "run {} undoes what it has not done",
-                    run.id
-                )));
-            }
-            state.index_run(&mut run)?;
-            state.runs.insert(run);
+        for run in body.runs {
+            state.read_run(run)?;
         }
-        state.runs.finished = body.finished.into();
+        state.runs.finished = body.finished.into_iter().collect();
         state.runs.recount();
         state.index_access();
         Ok(state)
+    }
+
+    /// Adds a run that was decoded. Its manifest must be stored already.
+    pub(crate) fn read_run(&mut self, mut run: Run) -> Result<(), SnapshotError> {
+        let manifest = self.runs.manifests().get(&run.manifest_hash);
+        run.manifest =
+            Arc::clone(manifest.ok_or_else(|| {
+                SnapshotError::Damaged(format!("the manifest of run {} is missing", run.id))
+            })?);
+        if run.steps.len() != usize::from(run.manifest.step_count()) + run.undo.steps.len() {
+            return Err(SnapshotError::Damaged(format!(
+                "run {} has other steps than its manifest and what undoes them",
+                run.id
+            )));
+        }
+        if !run.undo_is_consistent() {
+            return Err(SnapshotError::Damaged(format!(
+                "run {} undoes what it has not done",
+                run.id
+            )));
+        }
+        self.index_run(&mut run)?;
+        self.runs.insert(run);
+        Ok(())
     }
 
     /// Rebuilds a run's timers and indexes.

@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 /// A failure to write, read or restore a backup.
 #[derive(Debug, thiserror::Error)]
 pub enum Error {
+    /// The archive cannot be read or written.
+    #[error(transparent)]
+    Archive(#[from] archive::Error),
     /// The file is something else.
     #[error("the file is not a backup of Cordon: give a file that `cordon cluster backup` wrote")]
     NotABackup,

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `about` | [`About`], as JSON. Always the first |
 //! | `state` | the engine's snapshot |
+//! | `archive/NUMBER` | one batch of the archive |
 //! | `events/NUMBER` | blocks of stored events, up to this one |
 //! | `evidence/SHA256` | one piece of evidence |
 //! | `contents` | [`Contents`], as JSON. Always the last |
@@ -61,6 +62,9 @@ pub struct About {
 /// What a backup holds besides the state, and what it should hold and lacks.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Contents {
+    /// The batches of the archive of which the coordinator had no good copy.
+    #[serde(default)]
+    pub archive_batches_missing: u64,
     /// The blocks of stored events.
     pub event_blocks: u64,
     /// The blocks within the retention time that the coordinator did not have.
@@ -100,7 +104,13 @@ impl Contents {
                 all + missing
             )
         });
-        evidence.into_iter().chain(events).collect()
+        let archive = (self.archive_batches_missing > 0).then(|| {
+            let missing = self.archive_batches_missing;
+            format!(
+                "the backup lacks {missing} batches of the archive, with old runs, incidents or audit records"
+            )
+        });
+        evidence.into_iter().chain(events).chain(archive).collect()
     }
 }
 

@@ -16,6 +16,8 @@ use crate::{Error, Passphrase, Summary};
 pub(crate) enum Part {
     About,
     State,
+    /// With the batch's number.
+    Archive(u64),
     /// With the number of its newest block.
     Events(u64),
     Evidence(Digest),
@@ -25,6 +27,7 @@ pub(crate) enum Part {
 impl Part {
     fn parse(name: &str) -> Option<Part> {
         match name.split_once('/') {
+            Some(("archive", number)) => number.parse().ok().map(Part::Archive),
             Some(("events", number)) => number.parse().ok().map(Part::Events),
             Some(("evidence", sha256)) => sha256.parse().ok().map(Part::Evidence),
             _ => [Part::About, Part::State, Part::Contents]
@@ -39,6 +42,7 @@ impl fmt::Display for Part {
         match self {
             Part::About => f.write_str("about"),
             Part::State => f.write_str("state"),
+            Part::Archive(number) => write!(f, "archive/{number}"),
             Part::Events(number) => write!(f, "events/{number}"),
             Part::Evidence(sha256) => write!(f, "evidence/{sha256}"),
             Part::Contents => f.write_str("contents"),
@@ -48,8 +52,8 @@ impl fmt::Display for Part {
 
 pub(crate) type Parts = Reader<Box<dyn Read>>;
 
-/// Reads a file, and hands each part with data to `take`, which must read it. `take` is given [`Part::State`],
-/// [`Part::Events`] and [`Part::Evidence`]. What it has made of them is to be discarded after an error.
+/// Reads a file, and hands each part with data to `take`, which must read it. `take` is given all but
+/// [`Part::About`] and [`Part::Contents`]. What it has made of them is to be discarded after an error.
 pub(crate) fn read(
     path: &Path,
     passphrase: Option<&Passphrase>,

@@ -10,6 +10,7 @@ use certs::init::{self, Cluster, InitError, Member};
 use engine::command::NodeInfo;
 use engine::id::{Digest, NodeId};
 use engine::state::SnapshotError;
+use engine::state::archive::Batch;
 use engine::state::restore::Interrupted;
 use engine::{State, Timestamp};
 use eventstore::{Record, Store};
@@ -53,6 +54,7 @@ pub struct Restored {
 struct Unpacked {
     folder: PathBuf,
     state: Vec<u8>,
+    archive: archive::Store,
     events: Store,
     evidence: BTreeSet<Digest>,
 }
@@ -127,6 +129,7 @@ impl Unpacked {
         Ok(Unpacked {
             folder: folder.to_owned(),
             state: Vec::new(),
+            archive: archive::Store::open(&folder.join(archive::FILE_NAME))?,
             events: Store::open(&folder.join("events"))?,
             evidence: BTreeSet::new(),
         })
@@ -135,6 +138,12 @@ impl Unpacked {
     fn take(&mut self, part: Part, parts: &mut Parts) -> Result<(), Error> {
         match part {
             Part::State => self.state = parts.bytes()?,
+            Part::Archive(number) => {
+                self.archive
+                    .import(number, &parts.bytes()?)
+                    .map_err(Error::damaged)?;
+                self.archive.flush()?;
+            }
             Part::Events(_) => {
                 for record in Record::decode_all(&parts.bytes()?).map_err(Error::damaged)? {
                     self.events.append(record)?;
@@ -154,14 +163,25 @@ impl Unpacked {
         Ok(())
     }
 
-    /// Fills the members' data folders. Each gets the state and the events, and two get each piece of evidence.
-    fn hand_out(&self, state: &State, data: &[PathBuf]) -> Result<(), Error> {
+    /// Fills the members' data folders. Each gets the state, the archive and the events, and two get each piece of evidence.
+    fn hand_out(self, state: &State, data: &[PathBuf]) -> Result<(), Error> {
+        // The restore has reported what the backup lacks. The new cluster need not ask for it for ever.
+        for number in self.archive.missing(state.archive().last) {
+            let (at, items) = (state.now(), Vec::new());
+            self.archive.append(Batch { number, at, items }.into());
+        }
+        self.archive.flush()?;
+        drop(self.archive);
         let first_state = self.folder.join(FIRST_STATE_FILE);
         fs::write(&first_state, state.encode()).map_err(Error::file("write", &first_state))?;
         sync(&first_state)?;
         let events = self.folder.join("events");
         for raft in data.iter().map(|data| data.join("raft")) {
             share(&first_state, &raft.join(FIRST_STATE_FILE))?;
+            let archive = raft.join(archive::FILE_NAME);
+            fs::copy(self.folder.join(archive::FILE_NAME), &archive)
+                .map_err(Error::file("write", &archive))?;
+            sync(&archive)?;
             for segment in fs::read_dir(&events).map_err(Error::file("list", &events))? {
                 let segment = segment.map_err(Error::file("list", &events))?;
                 share(&segment.path(), &raft.join("events").join(segment.file_name()))?;

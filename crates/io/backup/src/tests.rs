@@ -55,6 +55,7 @@ impl Desk {
             name: "c1",
             version: "test",
             state,
+            archive: &archive::Store::open(&self.path("archive")).unwrap(),
             events: &Store::open(&self.path("events")).unwrap(),
             retention: Retention {
                 since_ms: 0,

@@ -29,6 +29,8 @@ pub struct Source<'a> {
     pub version: &'a str,
     /// The state.
     pub state: State,
+    /// The archive. Batches after the state are left out.
+    pub archive: &'a archive::Store,
     /// The stored events. Those after the state are left out.
     pub events: &'a Store,
     /// Which events the store should have.
@@ -43,7 +45,7 @@ impl Source<'_> {
     /// Writes the backup, without encryption.
     ///
     /// # Errors
-    /// The output fails, the event store cannot be read, or the state is of no cluster.
+    /// The output fails, the archive or the event store cannot be read, or the state is of no cluster.
     pub fn write(self, output: impl Write) -> Result<(), Error> {
         let about = About {
             cluster: self.state.cluster().ok_or(engine::Refusal::NotBootstrapped)?.id,
@@ -57,6 +59,12 @@ impl Source<'_> {
         put(&mut writer, Part::About, &json(&about))?;
         put(&mut writer, Part::State, &self.state.encode())?;
         let mut contents = Contents::default();
+        for number in 1..=self.state.archive().last {
+            match self.archive.export(number)? {
+                Some(batch) => put(&mut writer, Part::Archive(number), &batch)?,
+                None => contents.archive_batches_missing += 1,
+            }
+        }
         self.write_events(&mut writer, &mut contents)?;
         self.write_evidence(&mut writer, &mut contents)
             .map_err(Error::writing)?;

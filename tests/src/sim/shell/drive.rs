@@ -186,8 +186,10 @@ impl World {
             let node = self.nodes.get_mut(&id).expect("a node");
             node.disk.compact(index).map_err(|e| ("halted", e.to_string()))?;
         }
-        if let Some((index, hash)) = output.hash {
+        if let Some(state) = output.hash {
+            let (index, hash) = (state.applied_index(), state.hash());
             self.invariants.same_state.hashed(id, index, hash)?;
+            self.step(id, Input::Hashed { index, hash })?;
             for to in self.nodes[&id].voters.clone().into_iter().filter(|&v| v != id) {
                 for delay in self.network.deliveries(&mut self.rng, &mut self.tally, id, to) {
                     self.after(

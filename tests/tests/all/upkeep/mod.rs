@@ -1,5 +1,6 @@
 //! What a cluster notices and repairs by itself, and what `cordon status` says about the rest.
 
+mod archive;
 mod audit;
 mod certificates;
 mod copies;

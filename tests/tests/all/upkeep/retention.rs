@@ -20,16 +20,26 @@ fn retention_times_and_the_end_of_a_hold_wait_for_approvers() {
         let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
         let times = |desk: &Desk| {
             let policy = desk.json("policy show");
-            json!(["evidence_retention_ms", "rollback_window_ms"].map(|key| &policy[key]))
+            json!(
+                [
+                    "evidence_retention_ms",
+                    "archive_retention_ms",
+                    "rollback_window_ms"
+                ]
+                .map(|key| &policy[key])
+            )
         };
-        assert_eq!(times(&admin), json!([null, 604_800_000]));
+        assert_eq!(times(&admin), json!([null, null, 604_800_000]));
         admin.check("policy set --evidence-retention 0s --reason x", 2, "forever");
-        let set = "policy set --evidence-retention 180d --reason records";
+        let set = "policy set --evidence-retention 180d --archive-retention 730d --reason records";
         admin.approved_by(&approvers, set);
-        assert_eq!(times(&admin), json!([15_552_000_000u64, 604_800_000]));
+        assert_eq!(
+            times(&admin),
+            json!([15_552_000_000u64, 63_072_000_000u64, 604_800_000])
+        );
         admin.approved_by(
             &approvers,
-            "policy set --evidence-retention forever --reason records",
+            "policy set --archive-retention forever --reason records",
         );
         admin.check("policy show", 0, "forever");
 

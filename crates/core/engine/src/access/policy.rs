@@ -37,7 +37,7 @@ pub struct Policy {
     /// The rules for accounts, mailboxes, addresses and connections.
     #[serde(default, skip_serializing_if = "Guards::is_unused")]
     pub guards: Guards,
-    /// How long evidence stays.
+    /// How long evidence, the archive and finished runs stay.
     #[serde(default, skip_serializing_if = "Retention::is_default")]
     pub retention: Retention,
 }

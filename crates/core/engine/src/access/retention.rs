@@ -12,7 +12,9 @@ const RETENTION_MS_MIN: u64 = 60_000;
 pub struct Retention {
     /// How long evidence stays after it was stored. None: for ever.
     pub evidence_ms: Option<u64>,
-    /// How long a finished run keeps its evidence at least, for a rollback or a retry.
+    /// How long the archive keeps finished runs and closed incidents. None: for ever.
+    pub archive_ms: Option<u64>,
+    /// How long a finished run stays in the state, and can be rolled back or retried.
     pub rollback_window_ms: u64,
 }
 
@@ -21,6 +23,7 @@ impl Default for Retention {
     fn default() -> Retention {
         Retention {
             evidence_ms: None,
+            archive_ms: None,
             rollback_window_ms: 7 * DAY_MS,
         }
     }
@@ -32,6 +35,8 @@ impl Default for Retention {
 pub struct RetentionChange {
     /// 0: for ever.
     pub evidence_ms: Option<u64>,
+    /// 0: for ever.
+    pub archive_ms: Option<u64>,
     /// See [`Retention::rollback_window_ms`].
     pub rollback_window_ms: Option<u64>,
 }
@@ -53,6 +58,7 @@ impl Retention {
         let changed = |new: Option<u64>, old| new.map_or(old, |ms| (ms > 0).then_some(ms));
         Retention {
             evidence_ms: changed(change.evidence_ms, self.evidence_ms),
+            archive_ms: changed(change.archive_ms, self.archive_ms),
             rollback_window_ms: change.rollback_window_ms.unwrap_or(self.rollback_window_ms),
         }
     }
@@ -68,14 +74,15 @@ impl Retention {
     }
 
     /// Each time with its name, in words.
-    pub(crate) fn settings(self) -> [(&'static str, String); 2] {
+    pub(crate) fn settings(self) -> [(&'static str, String); 3] {
         let in_words = |ms: Option<u64>| ms.map_or_else(|| "forever".to_owned(), format_duration);
         self.times().map(|(name, ms)| (name, in_words(ms)))
     }
 
-    fn times(self) -> [(&'static str, Option<u64>); 2] {
+    fn times(self) -> [(&'static str, Option<u64>); 3] {
         [
             ("evidence retention", self.evidence_ms),
+            ("archive retention", self.archive_ms),
             ("rollback window", Some(self.rollback_window_ms)),
         ]
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use catalogue::measure::{REPORTED_MAX, RUNS_MAX, SUBJECT_CHARS_MAX};
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
@@ -265,9 +266,9 @@ impl Agent {
 /// All agents.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Agents {
-    by_id: BTreeMap<AgentId, Agent>,
+    by_id: OrdMap<AgentId, Arc<Agent>>,
     /// Derived: the owner of each key digest, previous keys included.
-    by_key: BTreeMap<Digest, AgentId>,
+    by_key: OrdMap<Digest, AgentId>,
     /// Derived.
     online: usize,
     /// Derived.
@@ -277,30 +278,30 @@ pub struct Agents {
 impl Agents {
     /// Looks up an agent by id.
     pub fn get(&self, id: &AgentId) -> Option<&Agent> {
-        self.by_id.get(id)
+        self.by_id.get(id).map(Arc::as_ref)
     }
 
     /// For changes that touch neither its keys nor its session: those have their own methods.
     pub(crate) fn get_mut(&mut self, id: &AgentId) -> Option<&mut Agent> {
-        self.by_id.get_mut(id)
+        self.by_id.get_mut(id).map(Arc::make_mut)
     }
 
     /// All agents, ordered by id.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Agent> {
-        self.by_id.values()
+        self.by_id.values().map(Arc::as_ref)
     }
 
     /// The agents whose ids sort after this one.
     pub fn after(&self, id: &AgentId) -> impl Iterator<Item = &Agent> {
         use std::ops::Bound::{Excluded, Unbounded};
         self.by_id
-            .range::<AgentId, _>((Excluded(id), Unbounded))
-            .map(|(_, agent)| agent)
+            .range::<_, AgentId>((Excluded(id), Unbounded))
+            .map(|(_, agent)| &**agent)
     }
 
     /// The agent that owns this key.
     pub fn by_key(&self, key: &Digest) -> Option<&Agent> {
-        self.by_key.get(key).and_then(|id| self.by_id.get(id))
+        self.by_key.get(key).and_then(|id| self.get(id))
     }
 
     /// The number of agents, including revoked ones.
@@ -325,7 +326,7 @@ impl Agents {
 
     /// Revokes an agent that is not revoked yet.
     pub(crate) fn revoke(&mut self, id: &AgentId, reason: &str) {
-        if let Some(agent) = self.by_id.get_mut(id) {
+        if let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) {
             agent.revoked = Some(reason.to_owned());
             self.revoked += 1;
         }
@@ -338,7 +339,7 @@ impl Agents {
         }
         self.online += usize::from(agent.session.is_some());
         self.revoked += usize::from(agent.revoked.is_some());
-        self.by_id.insert(agent.id.clone(), agent);
+        self.by_id.insert(agent.id.clone(), Arc::new(agent));
     }
 
     /// Sets or clears an agent's session. Returns the previous one.
@@ -348,7 +349,7 @@ impl Agents {
         session: Option<Session>,
         now: Timestamp,
     ) -> Option<Session> {
-        let agent = self.by_id.get_mut(id)?;
+        let agent = self.by_id.get_mut(id).map(Arc::make_mut)?;
         match &session {
             Some(_) => {
                 agent.last_attached_at = Some(now);
@@ -426,7 +427,7 @@ impl Agents {
 
     /// One of the agent's machines gets an identity of its own. The others keep their keys.
     pub(crate) fn split(&mut self, id: &AgentId, number: u32, becomes: &AgentId) {
-        if let Some(agent) = self.by_id.get_mut(id) {
+        if let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) {
             agent.machines.split(number, becomes.clone());
         }
         self.drop_former_keys(id);
@@ -453,7 +454,7 @@ impl Agents {
 
     /// Changes an agent's keys and keeps `by_key` consistent.
     fn change_keys(&mut self, id: &AgentId, change: impl FnOnce(&mut Agent)) {
-        let Some(agent) = self.by_id.get_mut(id) else {
+        let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) else {
             return;
         };
         let known = |agent: &Agent| -> Vec<Digest> {

@@ -4,9 +4,10 @@
 //! [`Approval::binding`] is a hash over the run's plan hash, the step, the tasks and their parameters. Each answer
 //! names the binding that the approver saw. Changed work needs a new approval; earlier answers do not count.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use crate::access::Policy;
@@ -342,39 +343,39 @@ fn add_roles(roles: &mut Vec<String>, more: &[String]) {
 /// All open approval requests, and the newest closed ones.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Approvals {
-    by_id: BTreeMap<ApprovalId, Approval>,
+    by_id: OrdMap<ApprovalId, Arc<Approval>>,
     /// The highest id issued so far.
     last: ApprovalId,
     /// Derived: the open requests, by run and step.
-    waiting: BTreeSet<(RunId, u16, ApprovalId)>,
+    waiting: OrdSet<(RunId, u16, ApprovalId)>,
 }
 
 impl Approvals {
     /// Looks up a request by id.
     pub fn get(&self, id: ApprovalId) -> Option<&Approval> {
-        self.by_id.get(&id)
+        self.by_id.get(&id).map(Arc::as_ref)
     }
 
     /// All requests, oldest first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Approval> {
-        self.by_id.values()
+        self.by_id.values().map(Arc::as_ref)
     }
 
     /// The requests before this id, newest first.
     pub fn before(&self, id: ApprovalId) -> impl Iterator<Item = &Approval> {
-        self.by_id.range(..id).rev().map(|(_, approval)| approval)
+        self.by_id.range(..id).rev().map(|(_, approval)| &**approval)
     }
 
     /// The open requests of a run.
     pub(crate) fn waiting_of(&self, run: RunId) -> impl Iterator<Item = &Approval> {
         self.waiting
             .range((run, 0, ApprovalId(0))..=(run, u16::MAX, ApprovalId(u64::MAX)))
-            .filter_map(|(_, _, id)| self.by_id.get(id))
+            .filter_map(|(_, _, id)| self.get(*id))
     }
 
     /// A step's requests, open or closed, newest first.
     pub(crate) fn newest_of(&self, run: RunId, step: u16) -> Vec<&Approval> {
-        let all = self.by_id.values().rev();
+        let all = self.iter().rev();
         all.filter(|approval| approval.run == run && approval.step == step)
             .collect()
     }
@@ -408,7 +409,7 @@ impl Approvals {
 
     /// For changing an open request. Use `close` to change its status.
     pub(crate) fn get_mut(&mut self, id: ApprovalId) -> Option<&mut Approval> {
-        self.by_id.get_mut(&id)
+        self.by_id.get_mut(&id).map(Arc::make_mut)
     }
 
     /// Allocates the next id.
@@ -423,7 +424,7 @@ impl Approvals {
             self.waiting.insert((approval.run, approval.step, approval.id));
         }
         self.last = self.last.max(approval.id);
-        self.by_id.insert(approval.id, approval);
+        self.by_id.insert(approval.id, Arc::new(approval));
     }
 
     /// Restores the highest issued id from a snapshot, since that request may have been evicted.
@@ -433,7 +434,7 @@ impl Approvals {
 
     /// Closes a request, and evicts the oldest closed ones beyond the limit.
     pub(crate) fn close(&mut self, id: ApprovalId, status: ApprovalStatus, now: Timestamp) {
-        if let Some(approval) = self.by_id.get_mut(&id) {
+        if let Some(approval) = self.by_id.get_mut(&id).map(Arc::make_mut) {
             approval.status = status;
             approval.ended_at = Some(now);
             self.waiting.remove(&(approval.run, approval.step, id));

@@ -6,16 +6,17 @@
 //!
 //! Tasks that go the same way in one apply share a record: its detail lists the items as ranges.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use catalogue::Impact;
+use imbl::Vector;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::Digest as _;
 
 use crate::command::Actor;
 use crate::id::{Digest, RunId};
-use crate::limits::AUDIT_RECORDS_MAX;
 use crate::state::runs::Runs;
 use crate::state::tasks::TaskStatus;
 use crate::time::Timestamp;
@@ -26,14 +27,14 @@ pub const VERBS: &[&str] = &[
     "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.rejoin", "agent.renew",
     "agent.replace", "agent.revoke", "agent.split", "allowlist.add", "allowlist.remove", "approval.announce", "approval.answer",
     "approval.approve", "approval.ask", "approval.deny", "approval.end", "approval.escalate", "approval.void",
-    "approval.withdraw",
+    "approval.withdraw", "archive.expire",
     "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.level", "cluster.lift", "cluster.restore",
     "cluster.rotate", "cluster.stop", "cluster.time", "constant.set",
     "constant.unset", "document.publish", "document.remove",
     "evidence.copy", "evidence.custody", "evidence.delete", "evidence.handed_in", "evidence.move", "evidence.quarantine", "evidence.read",
     "evidence.release", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",
     "incident.attach", "incident.close", "incident.join", "incident.open", "incident.update", "node.leave",
-    "node.put", "node.remove", "playbook.publish", "policy.begin", "policy.override", "policy.set", "refused", "role.grant",
+    "node.put", "node.remove", "playbook.drop", "playbook.publish", "policy.begin", "policy.override", "policy.set", "refused", "role.grant",
     "role.revoke", "run.break_glass", "run.cancel", "run.end", "run.pause", "run.resume", "run.retry", "run.rollback",
     "run.start", "run.timeout", "run.undo", "step.end", "task.assign", "task.end", "task.gate", "task.late",
     "task.probe", "task.release", "task.retry", "task.run", "task.settle", "task.start", "task.stop",
@@ -79,10 +80,10 @@ impl AuditRecord {
     }
 }
 
-/// The chain: its newest records, and its head.
+/// The chain: its newest records, and its head. The older records are in the archive.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Audit {
-    records: VecDeque<AuditRecord>,
+    records: Vector<Arc<AuditRecord>>,
     head: Digest,
     sequence: u64,
 }
@@ -96,13 +97,8 @@ impl Audit {
         run: Option<RunId>,
     ) -> impl Iterator<Item = &AuditRecord> {
         let subject = run.map(|run| run.to_string());
-        let skip = self
-            .records
-            .front()
-            .map_or(0, |first| (sequence + 1).saturating_sub(first.sequence));
-        self.records
-            .iter()
-            .skip(usize::try_from(skip).unwrap_or(usize::MAX))
+        (self.count_below(sequence.saturating_add(1))..self.records.len())
+            .map(|at| &*self.records[at])
             .filter(move |record| subject.as_ref().is_none_or(|run| record.subject == *run))
             .take(limit)
     }
@@ -110,10 +106,9 @@ impl Audit {
     /// The records before this sequence number, newest first, optionally filtered by run.
     pub fn before(&self, sequence: u64, run: Option<RunId>) -> impl Iterator<Item = &AuditRecord> {
         let subject = run.map(|run| run.to_string());
-        let end = self.records.partition_point(|record| record.sequence < sequence);
-        self.records
-            .range(..end)
+        (0..self.count_below(sequence))
             .rev()
+            .map(|at| &*self.records[at])
             .filter(move |record| subject.as_ref().is_none_or(|run| record.subject == *run))
     }
 
@@ -123,7 +118,16 @@ impl Audit {
         self.records
             .iter()
             .rev()
+            .map(Arc::as_ref)
             .find(|record| record.verb == verb && record.subject == subject)
+    }
+
+    /// How many of the records have a lower sequence number.
+    fn count_below(&self, sequence: u64) -> usize {
+        let found = self
+            .records
+            .binary_search_by_key(&sequence, |record| record.sequence);
+        found.unwrap_or_else(|at| at)
     }
 
     /// The hash of the newest record; zeros before the first.
@@ -168,9 +172,28 @@ impl Audit {
         };
         record.hash = record.chain_hash(&self.head);
         self.head = record.hash;
-        self.records.push_back(record);
-        if self.records.len() > AUDIT_RECORDS_MAX {
-            self.records.pop_front();
+        self.records.push_back(Arc::new(record));
+    }
+
+    /// Removes and returns the records up to this sequence number.
+    pub(crate) fn take_until(&mut self, sequence: u64) -> Vec<Arc<AuditRecord>> {
+        let count = self.count_below(sequence.saturating_add(1));
+        std::iter::from_fn(|| self.records.pop_front())
+            .take(count)
+            .collect()
+    }
+
+    /// Puts archived records before the others. They may leave gaps.
+    pub(crate) fn recall(&mut self, mut records: Vec<Arc<AuditRecord>>) {
+        records.sort_by_key(|record| record.sequence);
+        for record in records.into_iter().rev() {
+            if self
+                .records
+                .front()
+                .is_none_or(|first| record.sequence < first.sequence)
+            {
+                self.records.push_front(record);
+            }
         }
     }
 }

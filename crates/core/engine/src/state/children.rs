@@ -123,7 +123,7 @@ impl State {
     }
 
     /// A run and its ancestors. Their claims do not conflict with each other.
-    pub(crate) fn line_of(&self, run: RunId) -> BTreeSet<RunId> {
+    pub fn line_of(&self, run: RunId) -> BTreeSet<RunId> {
         let above = |run: &Run| Some(self.runs.get(&run.parent?.attempt.task.run)?.id);
         let next = |id: &RunId| above(self.runs.get(id)?);
         std::iter::successors(Some(run), next)

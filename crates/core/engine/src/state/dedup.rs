@@ -1,7 +1,6 @@
 //! Request deduplication: a repeated request id gets the same reply.
 
-use std::collections::{BTreeMap, VecDeque};
-
+use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 use sha2::Digest as _;
 
@@ -15,14 +14,18 @@ use crate::limits::REQUESTS_REMEMBERED_MAX;
 /// The newest [`REQUESTS_REMEMBERED_MAX`] answers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(crate) struct Dedup {
-    answers: BTreeMap<RequestId, (Digest, Reply)>,
-    order: VecDeque<RequestId>,
+    answers: OrdMap<RequestId, (Digest, Reply)>,
+    order: Vector<RequestId>,
 }
 
 impl Dedup {
     /// The request's fingerprint and the reply stored under this id.
     pub fn get(&self, id: &RequestId) -> Option<&(Digest, Reply)> {
         self.answers.get(id)
+    }
+
+    pub fn len(&self) -> usize {
+        self.order.len()
     }
 
     pub(crate) fn remember(&mut self, id: RequestId, asked: Digest, reply: Reply) {

@@ -185,7 +185,7 @@ impl State {
             id: id.to_owned(),
             hash,
             uses,
-            used_by: BTreeMap::new(),
+            used_by: imbl::OrdMap::new(),
             expires_at,
             labels: labels.clone(),
             agent: agent.cloned(),

@@ -1,7 +1,9 @@
 //! The numbering of event blocks, and the cursors of log sources. The events themselves are in the event store.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::State;
@@ -15,7 +17,7 @@ use crate::time::Timestamp;
 pub(crate) struct EventLog {
     last_block: LastBlock,
     /// By source, then by host.
-    pub(super) cursors: BTreeMap<String, BTreeMap<AgentId, SourceCursor>>,
+    pub(super) cursors: BTreeMap<String, OrdMap<AgentId, Arc<SourceCursor>>>,
 }
 
 /// The newest accepted block of events. Numbers have no holes, so each event store knows which blocks it lacks.
@@ -104,7 +106,7 @@ impl State {
 
     /// How far a host has read a log source.
     pub fn source_cursor(&self, source: &str, host: &AgentId) -> Option<&SourceCursor> {
-        self.event_log.cursors.get(source)?.get(host)
+        self.event_log.cursors.get(source)?.get(host).map(Arc::as_ref)
     }
 
     /// Numbers a batch's block and advances its cursor. The batch must not be refused after this.
@@ -133,7 +135,7 @@ impl State {
             )));
         }
         let hosts = self.event_log.cursors.entry(source.clone()).or_default();
-        let cursor = hosts.entry(host.clone()).or_default();
+        let cursor = Arc::make_mut(hosts.entry(host.clone()).or_default());
         cursor.version = progress.version;
         cursor.sequence += 1;
         cursor.cursor.clone_from(&progress.cursor);

@@ -1,7 +1,8 @@
 //! Hooks, their credentials, and the receipts by which a sender's retry is recognised.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::BTreeMap;
 
+use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -55,9 +56,9 @@ pub struct Receipt {
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 struct Receipts {
-    by_key: BTreeMap<Digest, Receipt>,
+    by_key: OrdMap<Digest, Receipt>,
     /// The oldest first. All receipts of a hook last equally long, so they also expire in this order.
-    order: VecDeque<Digest>,
+    order: Vector<Digest>,
 }
 
 impl Receipts {

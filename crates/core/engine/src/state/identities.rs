@@ -33,7 +33,7 @@ impl State {
             id: id.to_owned(),
             hash,
             uses: 1,
-            used_by: BTreeMap::new(),
+            used_by: imbl::OrdMap::new(),
             expires_at,
             labels: BTreeMap::new(),
             agent: Some(agent.clone()),

@@ -5,6 +5,7 @@ pub mod agents;
 pub mod allowlist;
 mod announcements;
 pub mod approvals;
+pub mod archive;
 pub mod assignments;
 pub mod audit;
 pub mod call_retries;
@@ -86,6 +87,10 @@ use timers::Timer;
 pub use crate::snapshot::SnapshotError;
 
 /// Everything that the cluster agrees on.
+///
+/// A clone shares its memory with the original until one of them changes, and takes the same short time however large
+/// the state is. So hashes, checkpoints and long reads work on a clone, on other threads. To keep it so, a collection
+/// that can grow large is one of `imbl`, with large values behind an `Arc`.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct State {
     pub(crate) applied_index: u64,
@@ -112,6 +117,7 @@ pub struct State {
     pub(crate) incidents: incidents::Incidents,
     pub(crate) allowlist: allowlist::Allowlist,
     pub(crate) audit: audit::Audit,
+    pub(crate) archive: archive::ArchiveHead,
     pub(crate) dedup: dedup::Dedup,
     /// Derived.
     pub(crate) timers: timers::Timers,
@@ -155,6 +161,7 @@ impl State {
             return Applied {
                 reply,
                 effects: Vec::new(),
+                archived: None,
             };
         }
         let reply = self
@@ -176,8 +183,10 @@ impl State {
         let names_hosts = self.access.rules().audits_hosts;
         ctx.events
             .flush(&mut self.audit, stamp, ctx.actor, &self.runs, names_hosts);
+        self.limit_audit();
         Applied {
             reply,
+            archived: ctx.out.archived.take(),
             effects: ctx.out.into_effects(),
         }
     }
@@ -315,6 +324,7 @@ impl State {
             Command::SetAllowed { values, reason } => self.set_allowed(values, reason.as_deref(), ctx),
             Command::RaiseLevel { to } => self.raise_level(*to, ctx),
             Command::SetTimeBack(correction) => self.set_time_back(*correction, ctx),
+            Command::Archive(command) => self.apply_archive(command, ctx),
             Command::Tick => {
                 self.fire(ctx);
                 Ok(Reply::Done)
@@ -443,6 +453,7 @@ impl Command {
             Command::Incident(command) => command.name_and_subject(),
             Command::SetAllowed { reason: Some(_), .. } => ("allowlist.add", String::new()),
             Command::SetAllowed { reason: None, .. } => ("allowlist.remove", String::new()),
+            Command::Archive(_) => ("archive.expire", String::new()),
             Command::Tick => ("cluster.tick", String::new()),
             Command::RaiseLevel { .. } => ("cluster.level", String::new()),
             Command::SetTimeBack(_) => ("cluster.time", String::new()),

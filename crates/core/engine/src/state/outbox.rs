@@ -16,6 +16,8 @@ use crate::time::Timestamp;
 /// Effects, without repeats, in an order that is the same on every node.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
+    /// What has left the state.
+    pub archived: Option<super::archive::Batch>,
     pub runs: BTreeSet<RunId>,
     pub decided: BTreeSet<RunId>,
     pub agents: BTreeSet<AgentId>,

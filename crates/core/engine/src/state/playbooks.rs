@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -11,6 +12,7 @@ use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::Digest;
 use crate::limits::{MESSAGE_BYTES_MAX, PLAYBOOK_BYTES_MAX, PUBLISHED_BYTES_MAX, PUBLISHED_MAX};
+use crate::state::archive::ARCHIVE_LEVEL;
 use crate::state::enrolment::within;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
@@ -37,7 +39,7 @@ pub struct Published {
 /// All published playbooks.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Playbooks {
-    by_name: BTreeMap<String, BTreeMap<u32, Published>>,
+    by_name: OrdMap<String, BTreeMap<u32, Published>>,
     /// Derived: how many there are, and the bytes of their texts.
     count: usize,
     bytes: usize,
@@ -78,6 +80,17 @@ impl Playbooks {
             .or_default()
             .insert(published.version, published);
     }
+
+    fn remove(&mut self, name: &str, version: u32) {
+        if let Some(removed) = self
+            .by_name
+            .get_mut(name)
+            .and_then(|versions| versions.remove(&version))
+        {
+            self.count -= 1;
+            self.bytes -= removed.text.len();
+        }
+    }
 }
 
 impl State {
@@ -114,13 +127,12 @@ impl State {
                 newest.version
             )));
         }
-        within("published playbooks", self.playbooks.count + 1, PUBLISHED_MAX)?;
-        within(
-            "bytes of all published playbooks",
-            self.playbooks.bytes + publish.text.len(),
-            PUBLISHED_BYTES_MAX,
-        )?;
+        let outdated = self.versions_that_make_room(publish)?;
         self.arm(publish, ctx)?;
+        for (name, version) in outdated {
+            self.playbooks.remove(&name, version);
+            self.record(ctx, "playbook.drop", name, &json!({"version": version}));
+        }
         let published_by = match ctx.actor {
             Actor::Operator(id) => id.clone(),
             other => other.to_string(),
@@ -137,5 +149,83 @@ impl State {
         let detail = json!({"version": version, "manifest": publish.manifest_hash, "note": publish.note});
         self.record(ctx, "playbook.publish", name.to_owned(), &detail);
         Ok(Reply::Done)
+    }
+
+    /// The oldest outdated versions that must go for this one to fit. Archived runs have their own manifests.
+    fn versions_that_make_room(&self, publish: &Publish) -> Result<Vec<(String, u32)>, Refusal> {
+        let (mut count, mut bytes) = (
+            self.playbooks.count + 1,
+            self.playbooks.bytes + publish.text.len(),
+        );
+        let is_full = |count, bytes| count > PUBLISHED_MAX || bytes > PUBLISHED_BYTES_MAX;
+        let mut leaving = Vec::new();
+        if is_full(count, bytes) && self.feature_level() >= ARCHIVE_LEVEL {
+            let unused = self
+                .playbooks
+                .newest()
+                .filter(|one| !self.may_be_started(&one.name, publish));
+            let mut outdated =
+                Vec::from_iter(unused.flat_map(|one| self.playbooks.versions(&one.name).rev().skip(1)));
+            outdated.sort_by_key(|one| (one.published_at, one.version));
+            for one in outdated {
+                if !is_full(count, bytes) {
+                    break;
+                }
+                (count, bytes) = (count - 1, bytes - one.text.len());
+                leaving.push((one.name.clone(), one.version));
+            }
+        }
+        within("published playbooks", count, PUBLISHED_MAX)?;
+        within("bytes of all published playbooks", bytes, PUBLISHED_BYTES_MAX)?;
+        Ok(leaving)
+    }
+
+    /// Whether another playbook or an active run may start an older version of this playbook.
+    fn may_be_started(&self, name: &str, publish: &Publish) -> bool {
+        let texts = self.playbooks.newest().map(|one| (&one.name, &one.text));
+        let mut others = texts
+            .chain([(&publish.name, &publish.text)])
+            .filter(|(other, _)| *other != name);
+        let mut active = self.runs.active().iter().filter_map(|id| self.run(id));
+        others.any(|(_, text)| text.contains(name))
+            || active.any(|run| run.begins.keys().any(|step| run.kind(*step).1 == Some(name)))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_oldest_versions_that_nothing_starts_make_room() {
+        let mut state = State::default();
+        let mut add = |name: &str, version, text: &str| {
+            state.playbooks.insert(Published {
+                name: name.to_owned(),
+                version,
+                text: text.into(),
+                manifest_hash: Digest::default(),
+                note: String::new(),
+                published_by: String::new(),
+                published_at: Timestamp(version.into()),
+            });
+        };
+        add("parent", 1, "starts kid");
+        (1..3).for_each(|version| add("kid", version, ""));
+        (4..=PUBLISHED_MAX as u32).for_each(|version| add("busy", version, ""));
+        let publish = Publish {
+            name: "new".to_owned(),
+            version: 1,
+            text: "".into(),
+            manifest_hash: Digest::default(),
+            note: String::new(),
+            triggers: Vec::new(),
+        };
+        assert!(state.versions_that_make_room(&publish).is_err());
+        state.raised_level = Some(ARCHIVE_LEVEL);
+        assert_eq!(
+            state.versions_that_make_room(&publish),
+            Ok(vec![("busy".to_owned(), 4)])
+        );
     }
 }

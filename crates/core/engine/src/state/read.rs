@@ -1,6 +1,5 @@
 //! Read access to the state. Every method is cheap: only the returned iterators walk the fleet.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use playbook::manifest::Manifest;
@@ -160,6 +159,15 @@ impl State {
         self.approvals.get(id)
     }
 
+    /// The run that an approval request is about, if any.
+    pub fn run_of_approval(&self, id: ApprovalId) -> Option<RunId> {
+        let approval = self.approvals.get(id)?;
+        approval
+            .change
+            .as_ref()
+            .map_or(Some(approval.run), |change| change.run())
+    }
+
     /// All approval requests that are kept, the newest first.
     pub fn approvals_newest_first(&self) -> impl Iterator<Item = &Approval> {
         self.approvals.iter().rev()
@@ -210,11 +218,6 @@ impl State {
         self.runs.manifests().get(hash)
     }
 
-    /// All manifests, by hash.
-    pub fn manifests(&self) -> &BTreeMap<Digest, Arc<Manifest>> {
-        self.runs.manifests()
-    }
-
     /// Published playbooks.
     pub fn playbooks(&self) -> &Playbooks {
         &self.playbooks
@@ -244,7 +247,7 @@ impl State {
     }
 
     /// The custody records of a run.
-    pub fn evidence_of_run(&self, run: &RunId) -> impl Iterator<Item = &Custody> {
+    pub fn evidence_of_run(&self, run: &RunId) -> impl Iterator<Item = &Custody> + use<'_> {
         self.evidence.of_run(run)
     }
 

@@ -2,11 +2,12 @@
 
 mod active;
 
-use std::collections::btree_map::Entry;
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock};
 
 use active::Active;
+use imbl::ordmap::Entry;
+use imbl::{OrdMap, OrdSet, Vector};
 use playbook::manifest::{Kind, Manifest, OnFailure};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -308,7 +309,7 @@ impl Run {
     }
 
     /// The estimated memory of its tasks, in bytes.
-    fn task_bytes(&self) -> usize {
+    pub(crate) fn task_bytes(&self) -> usize {
         let text = self.trigger.as_ref().and_then(|trigger| trigger.text.as_ref());
         let tasks = self.steps.iter().flat_map(|step| &step.tasks);
         let shared = self.steps.iter().filter_map(|step| step.shared.as_ref());
@@ -322,54 +323,54 @@ impl Run {
 /// All runs.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Runs {
-    by_id: BTreeMap<RunId, Run>,
-    manifests: BTreeMap<Digest, Arc<Manifest>>,
+    by_id: OrdMap<RunId, Arc<Run>>,
+    manifests: OrdMap<Digest, Arc<Manifest>>,
+    /// Derived: how many runs follow each manifest.
+    manifest_uses: OrdMap<Digest, usize>,
     active: Active,
     /// Runs that ended and still have their tasks, in the order in which they ended.
-    pub(crate) finished: VecDeque<RunId>,
+    pub(crate) finished: Vector<RunId>,
     /// Derived: the memory of the tasks of `finished`, in bytes.
-    finished_bytes: usize,
+    pub(crate) finished_bytes: usize,
     /// Derived: the child run of each attempt.
-    pub(crate) children: BTreeMap<AttemptKey, RunId>,
+    pub(crate) children: OrdMap<AttemptKey, RunId>,
     /// Derived: the number of active descendants of each root run that has any.
-    active_below: BTreeMap<RunId, usize>,
+    active_below: OrdMap<RunId, usize>,
 }
 
 impl Runs {
     /// Looks up a run by id.
     pub fn get(&self, id: &RunId) -> Option<&Run> {
-        self.by_id.get(id)
+        self.by_id.get(id).map(Arc::as_ref)
     }
 
     pub(crate) fn get_mut(&mut self, id: &RunId) -> Option<&mut Run> {
-        self.by_id.get_mut(id)
+        self.by_id.get_mut(id).map(Arc::make_mut)
     }
 
     /// All runs, ordered by id. Ids are UUIDv7, so the oldest comes first.
     pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Run> {
-        self.by_id.values()
+        self.by_id.values().map(Arc::as_ref)
     }
 
     /// The runs before this id, newest first.
     pub fn before(&self, id: &RunId) -> impl Iterator<Item = &Run> {
-        self.by_id.range(..*id).rev().map(|(_, run)| run)
+        self.by_id.range(..*id).rev().map(|(_, run)| &**run)
     }
 
     /// The ids of the active runs.
-    pub fn active(&self) -> &BTreeSet<RunId> {
+    pub fn active(&self) -> &OrdSet<RunId> {
         self.active.all()
     }
 
     /// The active runs of this playbook, oldest first.
     pub(crate) fn active_of(&self, playbook: &str) -> impl Iterator<Item = &Run> {
-        self.active
-            .of_playbook(playbook)
-            .filter_map(|id| self.by_id.get(id))
+        self.active.of_playbook(playbook).filter_map(|id| self.get(id))
     }
 
     /// The active runs that have locked this value (canonical JSON).
     pub(crate) fn holders(&self, value: &str) -> impl Iterator<Item = &Run> {
-        self.active.holders(value).filter_map(|id| self.by_id.get(id))
+        self.active.holders(value).filter_map(|id| self.get(id))
     }
 
     /// The root of this run's tree.
@@ -395,7 +396,7 @@ impl Runs {
     }
 
     /// The manifests, by hash.
-    pub fn manifests(&self) -> &BTreeMap<Digest, Arc<Manifest>> {
+    pub fn manifests(&self) -> &OrdMap<Digest, Arc<Manifest>> {
         &self.manifests
     }
 
@@ -422,7 +423,45 @@ impl Runs {
         if let Some(parent) = &run.parent {
             self.children.insert(parent.attempt, run.id);
         }
-        self.by_id.insert(run.id, run);
+        *self.manifest_uses.entry(run.manifest_hash).or_default() += 1;
+        self.by_id.insert(run.id, Arc::new(run));
+    }
+
+    /// Removes finished runs, and the manifests that only they follow.
+    pub(crate) fn take_finished(&mut self, ids: &BTreeSet<RunId>) -> BTreeMap<RunId, Arc<Run>> {
+        let taken = ids.iter().filter_map(|id| self.by_id.remove_with_key(id));
+        let taken = BTreeMap::from_iter(taken);
+        for run in taken.values() {
+            if let Some(parent) = &run.parent {
+                self.children.remove(&parent.attempt);
+            }
+            if let Entry::Occupied(mut uses) = self.manifest_uses.entry(run.manifest_hash) {
+                *uses.get_mut() -= 1;
+                if *uses.get() == 0 {
+                    uses.remove_entry();
+                    self.manifests.remove(&run.manifest_hash);
+                }
+            }
+        }
+        // The oldest leave first, so the search ends early. A trimmed run is not in the list.
+        let mut listed = taken.values().filter(|run| !run.trimmed).count();
+        let mut passed = Vec::new();
+        while listed > 0
+            && let Some(id) = self.finished.pop_front()
+        {
+            match taken.get(&id) {
+                Some(run) => {
+                    self.finished_bytes -= run.task_bytes();
+                    listed -= 1;
+                }
+                None => passed.push(id),
+            }
+        }
+        passed
+            .into_iter()
+            .rev()
+            .for_each(|id| self.finished.push_front(id));
+        taken
     }
 
     /// Marks a run as finished. Drops the tasks of the runs that finished first while the memory limit is exceeded.
@@ -436,16 +475,16 @@ impl Runs {
         {
             *below.get_mut() -= 1;
             if *below.get() == 0 {
-                below.remove();
+                below.remove_entry();
             }
         }
         self.finished.push_back(id);
-        self.finished_bytes += self.by_id.get(&id).map_or(0, Run::task_bytes);
+        self.finished_bytes += self.get(&id).map_or(0, Run::task_bytes);
         while self.finished_bytes > FINISHED_TASK_BYTES_MAX && self.finished.len() > 1 {
             let Some(oldest) = self.finished.pop_front() else {
                 break;
             };
-            if let Some(run) = self.by_id.get_mut(&oldest) {
+            if let Some(run) = self.by_id.get_mut(&oldest).map(Arc::make_mut) {
                 self.finished_bytes -= run.task_bytes();
                 run.trimmed = true;
                 if let Some(trigger) = &mut run.trigger {
@@ -466,8 +505,10 @@ impl Runs {
 
     /// Makes a finished run active again.
     pub(crate) fn reopen(&mut self, id: RunId) {
-        self.finished.retain(|finished| *finished != id);
-        self.finished_bytes -= self.by_id.get(&id).map_or(0, Run::task_bytes);
+        if let Some(at) = self.finished.iter().rposition(|finished| *finished == id) {
+            self.finished.remove(at);
+        }
+        self.finished_bytes -= self.get(&id).map_or(0, Run::task_bytes);
         if let Some(run) = self.by_id.get(&id) {
             self.active.add(run);
         }
@@ -498,7 +539,7 @@ impl Runs {
         self.finished_bytes = self
             .finished
             .iter()
-            .filter_map(|id| self.by_id.get(id))
+            .filter_map(|id| self.get(id))
             .map(Run::task_bytes)
             .sum();
     }

@@ -1,6 +1,6 @@
 //! An ordered index of all deadlines. It is derived: each object stores its own deadline.
 
-use std::collections::BTreeSet;
+use imbl::OrdSet;
 
 use crate::id::{ApprovalId, RunId, TaskKey};
 use crate::time::Timestamp;
@@ -24,7 +24,7 @@ pub(crate) enum Timer {
 /// All deadlines.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Timers {
-    by_time: BTreeSet<(Timestamp, Timer)>,
+    by_time: OrdSet<(Timestamp, Timer)>,
 }
 
 impl Timers {
@@ -43,16 +43,16 @@ impl Timers {
 
     /// The earliest deadline.
     pub fn next(&self) -> Option<Timestamp> {
-        self.by_time.first().map(|&(at, _)| at)
+        self.by_time.get_min().map(|&(at, _)| at)
     }
 
     /// Removes and returns the earliest timer, if it is due.
     pub(crate) fn pop_due(&mut self, now: Timestamp) -> Option<Timer> {
-        let &(at, timer) = self.by_time.first()?;
+        let &(at, timer) = self.by_time.get_min()?;
         if at > now {
             return None;
         }
-        self.by_time.pop_first();
+        self.by_time.remove_min();
         Some(timer)
     }
 }

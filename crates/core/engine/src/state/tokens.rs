@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{AgentId, Digest};
@@ -17,7 +18,7 @@ pub struct Token {
     /// How many agents may join with it.
     pub uses: u32,
     /// The agents that joined with it, by key. Enrolling again with the same key gives the same agent.
-    pub used_by: BTreeMap<Digest, AgentId>,
+    pub used_by: OrdMap<Digest, AgentId>,
     /// When it stops working.
     pub expires_at: Timestamp,
     /// The labels that its agents get.
@@ -58,9 +59,9 @@ impl Token {
 /// All tokens.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Tokens {
-    by_id: BTreeMap<String, Token>,
+    by_id: OrdMap<String, Token>,
     /// Derived.
-    by_hash: BTreeMap<Digest, String>,
+    by_hash: OrdMap<Digest, String>,
 }
 
 impl Tokens {

@@ -13,6 +13,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound;
 use std::sync::Arc;
 
+use imbl::{OrdMap, OrdSet};
 use playbook::manifest::TriggerOn;
 use serde::{Deserialize, Serialize};
 
@@ -140,7 +141,7 @@ impl Firing {
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct Triggers {
     by_id: BTreeMap<TriggerId, Trigger>,
-    firings: BTreeMap<u64, Firing>,
+    firings: OrdMap<u64, Firing>,
     /// The number of the last firing.
     last: u64,
     /// The log index of the last change to the set of listeners.
@@ -148,9 +149,9 @@ pub struct Triggers {
     /// Derived.
     firing_bytes: usize,
     /// Derived: the numbers of each playbook's firings.
-    by_playbook: BTreeMap<String, BTreeSet<u64>>,
+    by_playbook: BTreeMap<String, OrdSet<u64>>,
     /// Derived: the deduplication keys of the firings, with their numbers.
-    by_key: BTreeSet<(Digest, u64)>,
+    by_key: OrdSet<(Digest, u64)>,
     outcomes: Outcomes,
 }
 
@@ -210,7 +211,7 @@ impl Triggers {
     pub(crate) fn next_firing(&self, behind: &str) -> Option<&Firing> {
         let later = (Bound::Excluded(behind), Bound::Unbounded);
         let mut turns = self.by_playbook.range::<str, _>(later).chain(&self.by_playbook);
-        self.firings.get(turns.next()?.1.first()?)
+        self.firings.get(turns.next()?.1.get_min()?)
     }
 
     /// Increases whenever the set of event listeners changes.

@@ -137,6 +137,14 @@ fn retention_holds_and_deletion_follow_the_policy() {
 }
 
 #[test]
+fn history_moves_to_the_archive_when_nothing_needs_it() {
+    let cases = include_str!("../access/archive.txt")
+        .replace("A_WEEK", "wait 611000000")
+        .replace("A_DAY", "wait 86400000");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn only_closed_incidents_make_room() {
     let fitting = engine::limits::INCIDENTS_BYTES_MAX / 2_000_000;
     check(&format!(

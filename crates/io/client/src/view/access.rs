@@ -40,6 +40,7 @@ crate::view! {
         /// None: for ever.
         evidence_retention_ms: Option<u64> = policy.evidence_retention_ms.filter(|ms| *ms > 0),
         /// None: for ever.
+        archive_retention_ms: Option<u64> = policy.archive_retention_ms.filter(|ms| *ms > 0),
         rollback_window_ms: Option<u64>,
         #[serde(flatten)] guards: Guards = Guards::new(&policy.guards.clone().unwrap_or_default()),
     }

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use catalogue::{Asset, CONNECTION};
+use imbl::OrdMap;
 use ipnet::IpNet;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -27,7 +28,7 @@ use crate::time::Timestamp;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct AssetUsage {
     /// Keyed by root run, so that splitting work into steps or sub-playbooks cannot evade a cap.
-    by_run: BTreeMap<RunId, BTreeSet<String>>,
+    pub(super) by_run: OrdMap<RunId, BTreeSet<String>>,
     /// When a task for each asset was last handed out.
     changed_at: BTreeMap<String, Timestamp>,
     /// When old entries were last removed from `changed_at`.

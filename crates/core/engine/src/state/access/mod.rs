@@ -34,6 +34,7 @@ mod usage;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use values::first_chars;
@@ -73,10 +74,10 @@ pub struct Access {
     stop: Option<EmergencyStop>,
     usage: usage::Usage,
     /// The last person to request a retry, by root run. The policy treats that person like the requester.
-    pub(super) retried_by: BTreeMap<RunId, String>,
+    pub(super) retried_by: OrdMap<RunId, String>,
     /// Who published the playbooks in a run's tree, by root run. The policy treats them like the requester.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    pub(super) publishers: BTreeMap<RunId, BTreeSet<String>>,
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    pub(super) publishers: OrdMap<RunId, BTreeSet<String>>,
     /// When the glass was broken, by root run. Entries that no longer count are dropped with the next one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     glass_broken_at: BTreeMap<RunId, Timestamp>,
@@ -95,6 +96,17 @@ impl Access {
 
     pub(crate) fn policy(&self) -> Option<&Policy> {
         self.policy.as_ref()
+    }
+
+    /// Forgets what the policy counted for a tree of runs that has left the state.
+    pub(super) fn forget_run(&mut self, root: RunId) {
+        self.retried_by.remove(&root);
+        self.publishers.remove(&root);
+        self.glass_broken_at.remove(&root);
+        self.usage.by_run.remove(&root);
+        for usage in self.usage.assets.values_mut() {
+            usage.by_run.remove(&root);
+        }
     }
 
     /// See [`State::rewind`].

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Asset;
+use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
 use super::assets::AssetUsage;
@@ -17,14 +18,14 @@ use crate::time::Timestamp;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Usage {
     /// Keyed by root run, so that splitting work into steps or sub-playbooks cannot evade a limit.
-    pub by_run: BTreeMap<RunId, BTreeSet<AgentId>>,
+    pub by_run: OrdMap<RunId, BTreeSet<AgentId>>,
     /// When each host was last handed such a task.
-    changed_at: BTreeMap<AgentId, Timestamp>,
+    changed_at: OrdMap<AgentId, Timestamp>,
     /// When each host was last told to isolate itself, unless it was released since.
-    isolated_at: BTreeMap<AgentId, Timestamp>,
+    isolated_at: OrdMap<AgentId, Timestamp>,
     /// When each host was last isolated over a connection, unless it was released in that way since.
-    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
-    device_isolated_at: BTreeMap<AgentId, Timestamp>,
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    device_isolated_at: OrdMap<AgentId, Timestamp>,
     /// What runs restrict besides hosts.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub assets: BTreeMap<Asset, AssetUsage>,
@@ -45,9 +46,8 @@ impl Usage {
 
     /// Notes a call that changes a host through another system.
     pub(crate) fn count_device(&mut self, action: &str, host: AgentId, now: Timestamp) {
-        self.changed_at.retain(|_, at| at.plus_ms(CAP_PERIOD_MS) > now);
-        self.device_isolated_at
-            .retain(|_, at| at.plus_ms(DEVICE_ISOLATED_MS) > now);
+        drop_older(&mut self.changed_at, CAP_PERIOD_MS, now);
+        drop_older(&mut self.device_isolated_at, DEVICE_ISOLATED_MS, now);
         if action == RELEASE {
             self.device_isolated_at.remove(&host);
             return;
@@ -78,8 +78,16 @@ impl Usage {
     }
 }
 
+fn drop_older(times: &mut OrdMap<AgentId, Timestamp>, age_ms: u64, now: Timestamp) {
+    for (host, at) in &times.clone() {
+        if at.plus_ms(age_ms) <= now {
+            times.remove(host);
+        }
+    }
+}
+
 fn newer_than(
-    times: &BTreeMap<AgentId, Timestamp>,
+    times: &OrdMap<AgentId, Timestamp>,
     age_ms: u64,
     now: Timestamp,
 ) -> impl Iterator<Item = &AgentId> {

@@ -238,7 +238,7 @@ impl Incident {
     }
 
     /// An estimate of its memory that is the same on every platform.
-    pub(super) fn size_bytes(&self) -> usize {
+    pub(crate) fn size_bytes(&self) -> usize {
         let observables = self.observables.iter();
         let texts = observables
             .map(|seen| seen.value.len() + seen.name.as_ref().map_or(0, String::len))

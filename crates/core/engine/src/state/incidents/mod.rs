@@ -9,7 +9,9 @@ mod incident;
 mod related;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
+use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use crate::command::incidents::{Archive, IncidentId, IncidentVerdict, OpenIncident};
@@ -21,17 +23,17 @@ use crate::state::{Run, State};
 pub use incident::{Closure, Incident, IncidentTask, Mirror, TimelineEntry};
 
 /// The number of incidents by playbook and verdict. The verdict None counts the open ones.
-pub(crate) type Verdicts = BTreeMap<(String, Option<IncidentVerdict>), u64>;
+pub type Verdicts = BTreeMap<(String, Option<IncidentVerdict>), u64>;
 
-/// All open incidents, and the newest closed ones.
+/// All open incidents, and the closed ones that are not in the archive yet.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Incidents {
-    by_id: BTreeMap<IncidentId, Incident>,
+    by_id: OrdMap<IncidentId, Arc<Incident>>,
     /// The highest number given so far.
     last: IncidentId,
     /// The verdicts of the incidents that were dropped to make room.
     dropped: Verdicts,
-    archives: BTreeMap<RunId, Archive>,
+    pub(in crate::state) archives: OrdMap<RunId, Archive>,
     /// Finished runs of incidents that have changed since their last record.
     unarchived: BTreeSet<RunId>,
     #[serde(skip)]
@@ -42,22 +44,22 @@ pub struct Incidents {
 #[derive(Clone, Debug, Default, PartialEq)]
 struct Index {
     /// The open incidents by category and key.
-    open: BTreeSet<(String, String, IncidentId)>,
-    closed: BTreeSet<IncidentId>,
-    by_run: BTreeSet<(RunId, IncidentId)>,
-    ticket_behind: BTreeSet<IncidentId>,
+    open: OrdSet<(String, String, IncidentId)>,
+    closed: OrdSet<IncidentId>,
+    by_run: OrdSet<(RunId, IncidentId)>,
+    ticket_behind: OrdSet<IncidentId>,
     size_bytes: usize,
 }
 
 impl Incidents {
     /// Looks up an incident, whoever asks.
     pub fn get(&self, id: IncidentId) -> Option<&Incident> {
-        self.by_id.get(&id)
+        self.by_id.get(&id).map(Arc::as_ref)
     }
 
     /// The incidents before this number, the newest first.
     pub fn before(&self, id: IncidentId) -> impl Iterator<Item = &Incident> {
-        self.by_id.range(..id).rev().map(|(_, incident)| incident)
+        self.by_id.range(..id).rev().map(|(_, incident)| &**incident)
     }
 
     /// The open incidents.
@@ -100,6 +102,16 @@ impl Incidents {
         self.archives.get(&run).copied()
     }
 
+    /// The closed incidents, the oldest first.
+    pub(crate) fn closed(&self) -> impl Iterator<Item = &Incident> {
+        self.index.closed.iter().filter_map(|id| self.get(*id))
+    }
+
+    /// The estimated memory of all incidents.
+    pub(crate) fn size_bytes(&self) -> usize {
+        self.index.size_bytes
+    }
+
     /// For serde.
     pub(crate) fn is_unused(&self) -> bool {
         self.last.0 == 0
@@ -107,8 +119,8 @@ impl Incidents {
 
     /// Builds the indexes, after a snapshot was read.
     pub(crate) fn indexed(mut self) -> Incidents {
-        for incident in std::mem::take(&mut self.by_id).into_values() {
-            self.put(incident);
+        for (_, incident) in std::mem::take(&mut self.by_id) {
+            self.put(Arc::unwrap_or_clone(incident));
         }
         self
     }
@@ -149,27 +161,28 @@ impl Incidents {
     }
 
     /// Adds an incident, or replaces the one of its number.
-    fn put(&mut self, incident: Incident) {
+    pub(in crate::state) fn put(&mut self, incident: Incident) {
         let id = incident.id;
         self.take(id);
         let index = &mut self.index;
-        match incident.closure {
-            None => index
+        if incident.closure.is_some() {
+            index.closed.insert(id);
+        } else {
+            index
                 .open
-                .insert((incident.category.clone(), incident.key.clone(), id)),
-            Some(_) => index.closed.insert(id),
-        };
+                .insert((incident.category.clone(), incident.key.clone(), id));
+        }
         index.by_run.extend(incident.runs.iter().map(|run| (*run, id)));
         index
             .ticket_behind
             .extend(incident.is_ticket_behind().then_some(id));
         index.size_bytes += incident.size_bytes();
         self.last = self.last.max(id);
-        self.by_id.insert(id, incident);
+        self.by_id.insert(id, Arc::new(incident));
     }
 
-    fn take(&mut self, id: IncidentId) -> Option<Incident> {
-        let incident = self.by_id.remove(&id)?;
+    pub(in crate::state) fn take(&mut self, id: IncidentId) -> Option<Incident> {
+        let incident = Arc::unwrap_or_clone(self.by_id.remove(&id)?);
         let index = &mut self.index;
         index
             .open
@@ -222,18 +235,9 @@ impl State {
         found.into_values().collect()
     }
 
-    /// The verdicts of the incidents that a person may see. Without a scope and a time, dropped incidents count too.
-    pub fn verdicts(&self, person: &str, since: Option<crate::Timestamp>) -> Verdicts {
-        let mut verdicts = Verdicts::new();
-        if since.is_none() && self.scope_of(person).is_whole_fleet() {
-            verdicts.clone_from(&self.incidents.dropped);
-        }
-        for incident in self.incidents.by_id.values() {
-            if Some(incident.opened_at) >= since && self.incident_for(Some(person), incident.id).is_ok() {
-                count_verdict(&mut verdicts, incident);
-            }
-        }
-        verdicts
+    /// The verdicts of the incidents that were dropped to make room, before there was an archive.
+    pub fn dropped_verdicts(&self) -> &Verdicts {
+        &self.incidents.dropped
     }
 
     /// Notes which of these changed runs need a new record.
@@ -259,7 +263,8 @@ impl State {
     }
 }
 
-fn count_verdict(verdicts: &mut Verdicts, incident: &Incident) {
+/// Counts an incident's verdict once for each of its playbooks.
+pub fn count_verdict(verdicts: &mut Verdicts, incident: &Incident) {
     let verdict = incident.closure.as_ref().map(|closure| closure.verdict);
     for playbook in &incident.playbooks {
         *verdicts.entry((playbook.clone(), verdict)).or_default() += 1;

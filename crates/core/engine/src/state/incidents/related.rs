@@ -1,11 +1,28 @@
 //! The hosts of an incident, and the runs that touched them without belonging to it.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use super::Incident;
 use crate::id::AgentId;
 use crate::limits::INCIDENT_LOOKBACK_HOURS;
 use crate::state::{Run, State};
+use crate::time::Timestamp;
+
+impl Incident {
+    /// When a run must have started to be related to this incident.
+    pub fn period_of_related_runs(&self) -> RangeInclusive<Timestamp> {
+        let from_ms = self
+            .opened_at
+            .0
+            .saturating_sub(INCIDENT_LOOKBACK_HOURS * 3_600_000);
+        Timestamp(from_ms)
+            ..=self
+                .closure
+                .as_ref()
+                .map_or(Timestamp(u64::MAX), |closure| closure.at)
+    }
+}
 
 impl State {
     /// The hosts that the incident names, and the targets of its runs.
@@ -20,13 +37,9 @@ impl State {
     pub fn runs_related_to(&self, incident: &Incident, reader: Option<&str>) -> Vec<&Run> {
         let hosts = self.hosts_of_incident(incident);
         let members = self.ids_with_descendants(&incident.runs);
-        let from_ms = incident
-            .opened_at
-            .0
-            .saturating_sub(INCIDENT_LOOKBACK_HOURS * 3_600_000);
-        let closed_at = incident.closure.as_ref().map(|closure| closure.at);
+        let period = incident.period_of_related_runs();
         self.runs_newest_first()
-            .filter(|run| run.created_at.0 >= from_ms && closed_at.is_none_or(|at| run.created_at <= at))
+            .filter(|run| period.contains(&run.created_at))
             .filter(|run| !members.contains(&run.id))
             .filter(|run| run.targets.values().flatten().any(|host| hosts.contains(host)))
             .filter(|run| reader.is_none_or(|reader| self.view_of(reader).has_run(run)))

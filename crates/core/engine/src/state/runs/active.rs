@@ -1,6 +1,6 @@
 //! The active runs, indexed by playbook and by locked value.
 
-use std::collections::{BTreeMap, BTreeSet};
+use imbl::{OrdMap, OrdSet};
 
 use crate::id::RunId;
 use crate::state::runs::Run;
@@ -8,13 +8,13 @@ use crate::state::runs::Run;
 /// Derived from the runs, so that starting a run does not scan all of them.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(crate) struct Active {
-    all: BTreeSet<RunId>,
-    by_playbook: BTreeMap<String, BTreeSet<RunId>>,
-    by_lock: BTreeMap<String, BTreeSet<RunId>>,
+    all: OrdSet<RunId>,
+    by_playbook: OrdMap<String, OrdSet<RunId>>,
+    by_lock: OrdMap<String, OrdSet<RunId>>,
 }
 
 impl Active {
-    pub fn all(&self) -> &BTreeSet<RunId> {
+    pub fn all(&self) -> &OrdSet<RunId> {
         &self.all
     }
 
@@ -45,18 +45,18 @@ impl Active {
     }
 }
 
-fn add(to: &mut BTreeMap<String, BTreeSet<RunId>>, name: &str, run: RunId) {
+fn add(to: &mut OrdMap<String, OrdSet<RunId>>, name: &str, run: RunId) {
     match to.get_mut(name) {
         Some(runs) => {
             runs.insert(run);
         }
         None => {
-            to.insert(name.to_owned(), BTreeSet::from([run]));
+            to.insert(name.to_owned(), OrdSet::unit(run));
         }
     }
 }
 
-fn remove(from: &mut BTreeMap<String, BTreeSet<RunId>>, name: &str, run: RunId) {
+fn remove(from: &mut OrdMap<String, OrdSet<RunId>>, name: &str, run: RunId) {
     if let Some(runs) = from.get_mut(name) {
         runs.remove(&run);
         if runs.is_empty() {

@@ -1,8 +1,9 @@
 //! The memory of triggers: deduplication keys, and the event windows of thresholds.
 
-use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::collections::VecDeque;
 use std::sync::Arc;
 
+use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
 use crate::id::Digest;
@@ -12,17 +13,17 @@ use crate::time::Timestamp;
 /// Deduplication keys, each with its expiry.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct DedupKeys {
-    pub(super) until: BTreeMap<Digest, Timestamp>,
+    pub(super) until: OrdMap<Digest, Timestamp>,
     /// Derived.
-    by_time: BTreeSet<(Timestamp, Digest)>,
+    by_time: OrdSet<(Timestamp, Digest)>,
 }
 
 /// The events that a threshold counts, by key.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub(super) struct Windows {
-    pub(super) by_key: BTreeMap<Arc<str>, Window>,
+    pub(super) by_key: OrdMap<Arc<str>, Arc<Window>>,
     /// Derived: the keys by the time of their last event, oldest first.
-    by_time: BTreeSet<(Timestamp, Arc<str>)>,
+    by_time: OrdSet<(Timestamp, Arc<str>)>,
     /// Derived.
     pub(super) bytes: usize,
 }
@@ -49,11 +50,11 @@ impl DedupKeys {
         }
         self.by_time.insert((until, key));
         let mut evicted = 0;
-        while let Some(&(first, key)) = self.by_time.first()
+        while let Some(&(first, key)) = self.by_time.get_min()
             && (first <= now || self.until.len() > TRIGGER_SEEN_MAX)
         {
             evicted += u64::from(first > now);
-            self.by_time.pop_first();
+            self.by_time.remove_min();
             self.until.remove(&key);
         }
         evicted
@@ -88,7 +89,7 @@ impl Windows {
         self.put(key, window);
         let mut evicted = 0;
         // Dropping a window whose events have all expired does not count as an eviction.
-        while let Some((last, quiet)) = self.by_time.first().cloned() {
+        while let Some((last, quiet)) = self.by_time.get_min().cloned() {
             let over = last.plus_ms(within_ms) <= now;
             if !over && self.by_key.len() <= WINDOW_KEYS_MAX && self.bytes <= WINDOW_BYTES_MAX {
                 break;
@@ -109,7 +110,7 @@ impl Windows {
     }
 
     fn take(&mut self, key: &Arc<str>) -> Option<Window> {
-        let window = self.by_key.remove(key)?;
+        let window = Arc::unwrap_or_clone(self.by_key.remove(key)?);
         self.by_time.remove(&(window.last(), key.clone()));
         self.bytes -= window.size_bytes();
         Some(window)
@@ -118,7 +119,7 @@ impl Windows {
     fn put(&mut self, key: Arc<str>, window: Window) {
         self.by_time.insert((window.last(), key.clone()));
         self.bytes += window.size_bytes();
-        self.by_key.insert(key, window);
+        self.by_key.insert(key, Arc::new(window));
     }
 }
 
@@ -181,7 +182,9 @@ impl Serialize for DedupKeys {
 
 impl<'de> Deserialize<'de> for DedupKeys {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<DedupKeys, D::Error> {
-        let until: BTreeMap<Digest, Timestamp> = Vec::deserialize(deserializer)?.into_iter().collect();
+        let until: OrdMap<Digest, Timestamp> = Vec::<(Digest, Timestamp)>::deserialize(deserializer)?
+            .into_iter()
+            .collect();
         let by_time = until.iter().map(|(key, until)| (*until, *key)).collect();
         Ok(DedupKeys { until, by_time })
     }

@@ -2,8 +2,9 @@
 //!
 //! This is a cache beside the state: no snapshot has it, no comparison sees it, and no command depends on it.
 
-use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
+
+use imbl::{OrdMap, Vector};
 
 use super::Triggers;
 use crate::command::{Cause, Duplicates};
@@ -66,12 +67,12 @@ impl RequestFirings {
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Outcomes {
-    decided: BTreeMap<u64, Outcome>,
+    decided: OrdMap<u64, Outcome>,
     /// The keys of `decided`, the oldest decision first.
-    decision_order: VecDeque<u64>,
-    requests: BTreeMap<RequestId, Arc<RequestFirings>>,
+    decision_order: Vector<u64>,
+    requests: OrdMap<RequestId, Arc<RequestFirings>>,
     /// The keys of `requests`, the oldest first, each with the number of its firings.
-    request_order: VecDeque<(RequestId, usize)>,
+    request_order: Vector<(RequestId, usize)>,
     /// The sum of those numbers.
     references: usize,
 }

@@ -2,8 +2,9 @@
 
 use std::fmt::Write as _;
 
-use engine::command::incidents::{Archive, IncidentCommand, NewIncident, OpenIncident};
+use engine::command::incidents::{Archive, IncidentCommand, IncidentId, NewIncident, OpenIncident};
 use engine::id::{RunId, TaskKey};
+use engine::state::incidents::{Verdicts, count_verdict};
 use engine::{Actor, Command};
 
 use super::{Words, World, agent, digest, short, uuid};
@@ -117,7 +118,14 @@ impl World {
                 .map(|run| short(*run))
                 .collect(),
             "verdicts" => {
-                let all = self.state.verdicts(person, None).into_iter();
+                let mut all = Verdicts::new();
+                if self.state.scope_of(person).is_whole_fleet() {
+                    all.clone_from(self.state.dropped_verdicts());
+                }
+                let incidents = self.state.incidents().before(IncidentId(u64::MAX));
+                let seen = incidents.filter(|one| self.state.incident_for(Some(person), one.id).is_ok());
+                seen.for_each(|incident| count_verdict(&mut all, incident));
+                let all = all.into_iter();
                 all.map(|((playbook, verdict), count)| {
                     format!(
                         "{playbook} {} {count}",

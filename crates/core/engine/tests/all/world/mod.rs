@@ -3,6 +3,7 @@
 #![allow(dead_code, reason = "each test uses its own part")]
 
 mod access;
+mod archive;
 mod credentials;
 mod explain;
 mod fleet;
@@ -146,7 +147,11 @@ impl World {
         let envelope = Envelope::decode(&envelope.encode()).expect("an envelope can be read again");
         let index = self.state.applied_index() + 1;
         let at = Timestamp(self.now);
+        let before = self.state.clone();
         let applied = self.state.apply(index, at, &envelope);
+        if let Some(batch) = &applied.archived {
+            self.show_batch(batch, &before);
+        }
         self.log.push((index, at, envelope));
         for effect in &applied.effects {
             match effect {
@@ -317,6 +322,7 @@ impl World {
             || self.access(&words)
             || self.incidents(&words)
             || self.retention(&words)
+            || self.archive(&words)
             || self.reports(&words)
             || self.itself(&words);
         assert!(known, "no verb {}", words.verb);

@@ -1,0 +1,190 @@
+//! Reads the state together with the archive (docs/design/adr/0103-archive.md).
+//!
+//! A read takes a clone of the state, and recalls into it what it needs. `pages` does that for lists. `upkeep` writes,
+//! verifies, completes and trims this node's archive, and on the leader proposes what moves and expires.
+
+mod pages;
+mod upkeep;
+
+use std::collections::BTreeSet;
+use std::sync::Arc;
+use std::time::Duration;
+
+use archive::{Recall, Store};
+use engine::State;
+use engine::command::incidents::IncidentId;
+use engine::id::RunId;
+
+use crate::control::Control;
+use crate::error::ApiError;
+
+/// How long a read waits for batches that other coordinators have.
+const REPAIR_WAIT: Duration = Duration::from_secs(3);
+
+/// This node's view of the history. A clone shares it.
+#[derive(Clone)]
+pub(crate) struct History {
+    control: Control,
+    /// The batches of which no member had a good copy when it was last asked. Reads go on without them.
+    lost: Arc<parking_lot::Mutex<BTreeSet<u64>>>,
+    repairing: Arc<tokio::sync::Mutex<()>>,
+}
+
+impl History {
+    pub fn new(control: Control) -> History {
+        History {
+            control,
+            lost: Arc::default(),
+            repairing: Arc::default(),
+        }
+    }
+
+    /// A clone of the state with all that was committed before the call.
+    pub async fn current(&self) -> Result<State, ApiError> {
+        Ok(self.control.query(State::clone).await?)
+    }
+
+    /// Like [`Control::query`], with a state that has this run if the archive has it.
+    pub async fn query_run<R>(&self, id: RunId, read: impl Fn(&State) -> R) -> Result<R, ApiError> {
+        let direct = self.control.query(|state| match state.run(&id) {
+            Some(_) => Ok(read(state)),
+            None => Err(Box::new(state.clone())),
+        });
+        match direct.await? {
+            Ok(answer) => Ok(answer),
+            Err(state) => Ok(read(&self.with_runs(*state, vec![id]).await?)),
+        }
+    }
+
+    /// The state with these runs.
+    pub async fn with_runs(&self, state: State, ids: Vec<RunId>) -> Result<State, ApiError> {
+        if ids.iter().all(|id| state.run(id).is_some()) {
+            return Ok(state);
+        }
+        self.recall(state, move |recall| recall.runs(&ids)).await
+    }
+
+    /// The state with a run and the audit's records about it.
+    pub async fn with_audited_run(&self, state: State, id: RunId) -> Result<State, ApiError> {
+        let oldest = state.audit_after(0, 1).next();
+        let has_all = |run: &engine::state::Run| oldest.is_some_and(|record| record.at < run.created_at);
+        if state.run(&id).is_some_and(has_all) {
+            return Ok(state);
+        }
+        self.recall(state, move |recall| {
+            recall.runs(&[id])?;
+            recall.audit_of(&[id])
+        })
+        .await
+    }
+
+    /// The state with an incident and its runs.
+    pub async fn with_incident(&self, state: State, id: IncidentId) -> Result<State, ApiError> {
+        self.recall(state, move |recall| recall.whole_incident(id)).await
+    }
+
+    /// The state with all that the report of an incident needs.
+    pub async fn with_audited_incident(&self, state: State, id: IncidentId) -> Result<State, ApiError> {
+        self.recall(state, move |recall| {
+            recall.whole_incident(id)?;
+            recall.runs_related_to(id)?;
+            let runs = recall
+                .state()
+                .incidents()
+                .get(id)
+                .map(|incident| incident.runs.clone());
+            recall.audit_of(&runs.unwrap_or_default())
+        })
+        .await
+    }
+
+    /// The state with all that `fill` recalls.
+    pub async fn recall(
+        &self,
+        state: State,
+        fill: impl Fn(&mut Recall<'_>) -> Result<(), archive::Error> + Send + Sync + 'static,
+    ) -> Result<State, ApiError> {
+        if state.archive().is_empty() {
+            return Ok(state);
+        }
+        self.search(state.archive().last, move |store| {
+            let mut recall = Recall::new(store, state.clone())?;
+            fill(&mut recall)?;
+            Ok(recall.finish())
+        })
+        .await
+    }
+
+    /// Works with an archive that has all batches up to `last`, as far as any member has them.
+    pub async fn search<T: Send + 'static>(
+        &self,
+        last: u64,
+        work: impl Fn(&Store) -> Result<T, archive::Error> + Send + Sync + 'static,
+    ) -> Result<T, ApiError> {
+        let work = Arc::new(work);
+        let attempt = || {
+            let work = work.clone();
+            with_store(&self.control, move |store| work(store))
+        };
+        self.complete(last).await?;
+        let found = attempt().await?;
+        if self.lacking(last) == 0 {
+            return Ok(found);
+        }
+        // The work has met a damaged item.
+        self.complete(last).await?;
+        attempt().await
+    }
+
+    /// Waits a little for the batches up to `last`.
+    pub async fn complete(&self, last: u64) -> Result<(), ApiError> {
+        if self.lacking(last) == 0 {
+            return Ok(());
+        }
+        // The state counts a batch just before the archive has it. A second read waits for that.
+        self.control.query(|_| ()).await?;
+        if let Ok(repaired) = tokio::time::timeout(REPAIR_WAIT, self.repair(last)).await {
+            repaired?;
+        }
+        match self.lacking(last) {
+            0 => Ok(()),
+            lacking => Err(ApiError::ArchiveIncomplete(lacking)),
+        }
+    }
+
+    /// A sentence for `status`, if this node's archive is not whole.
+    pub fn shortfall(&self) -> Option<String> {
+        let last = self.control.local(|state| state.archive().last);
+        let missing = self.control.raft().archive().missing(last);
+        let lost = self.lost.lock();
+        match missing.iter().filter(|number| lost.contains(number)).count() {
+            // The newest batch may be on its way from the log.
+            0 if missing.iter().all(|number| *number == last) => None,
+            0 => Some(format!(
+                "it is still fetching {} of the archive's {last} batches: remove no other coordinator meanwhile",
+                missing.len()
+            )),
+            lost => Some(format!(
+                "{lost} of the archive's {last} batches are damaged or missing on every coordinator, so lists lack \
+                 some old runs, incidents or audit records; a backup may still have them"
+            )),
+        }
+    }
+
+    /// How many batches up to `last` another member may have.
+    fn lacking(&self, last: u64) -> usize {
+        let (missing, lost) = (self.control.raft().archive().missing(last), self.lost.lock());
+        missing.iter().filter(|number| !lost.contains(number)).count()
+    }
+}
+
+/// Works with the archive on a thread that may block.
+pub(crate) async fn with_store<T: Send + 'static>(
+    control: &Control,
+    work: impl FnOnce(&Store) -> Result<T, archive::Error> + Send + 'static,
+) -> Result<T, ApiError> {
+    let store = control.raft().archive().clone();
+    let done = tokio::task::spawn_blocking(move || work(&store)).await;
+    let done = done.map_err(|error| ApiError::Internal(error.to_string()))?;
+    done.map_err(|error| ApiError::Internal(error.to_string()))
+}

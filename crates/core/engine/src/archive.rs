@@ -1,0 +1,147 @@
+//! Chooses what moves from the state to the archive. It reads all runs, so the leader calls it with a clone of the state.
+
+use std::collections::BTreeSet;
+
+use catalogue::Impact;
+
+use crate::active::Holders;
+use crate::command::Selection;
+use crate::command::incidents::IncidentId;
+use crate::id::RunId;
+use crate::limits::{
+    AUDIT_ITEM_RECORDS, AUDIT_RECORDS_KEPT, BATCH_AUDIT_RECORDS_MAX, BATCH_BYTES, BATCH_ITEMS_MAX,
+    FINISHED_RUNS_KEPT, FINISHED_TASK_BYTES_MAX, INCIDENTS_BYTES_MAX,
+};
+use crate::state::archive::ARCHIVE_LEVEL;
+use crate::state::{Run, State};
+use crate::time::Timestamp;
+
+/// A batch waits for company until its oldest item is overdue by this share of the rollback window.
+const GATHER_DIVISOR: u64 = 100;
+
+/// The next batch, if one is due.
+///
+/// A closed incident or a finished run leaves when the rollback window has passed. A run stays while its incident does,
+/// and while a measure that it asked for is in force. If finished runs pile up, those that changed nothing leave early.
+pub fn select(state: &State, now: Timestamp) -> Option<Selection> {
+    if state.feature_level() < ARCHIVE_LEVEL {
+        return None;
+    }
+    let window_ms = state.retention().rollback_window_ms;
+    let mut chooser = Chooser {
+        state,
+        now,
+        window_ms,
+        is_due: false,
+    };
+    let audit_until = audit_until(state);
+    let incidents = chooser.incidents();
+    let runs = chooser.runs(&incidents);
+    (chooser.is_due || audit_until > 0).then(|| Selection {
+        seen_index: state.applied_index(),
+        incidents,
+        runs,
+        audit_until,
+    })
+}
+
+fn audit_until(state: &State) -> u64 {
+    let held = state.audit.len() as u64;
+    let excess = held
+        .saturating_sub(AUDIT_RECORDS_KEPT)
+        .min(BATCH_AUDIT_RECORDS_MAX);
+    match excess - excess % AUDIT_ITEM_RECORDS {
+        0 => 0,
+        leaving => state.audit_sequence() - held + leaving,
+    }
+}
+
+struct Chooser<'a> {
+    state: &'a State,
+    now: Timestamp,
+    window_ms: u64,
+    /// Something that was chosen should wait no longer.
+    is_due: bool,
+}
+
+impl Chooser<'_> {
+    fn is_old(&self, ended_at: Timestamp) -> bool {
+        ended_at.plus_ms(self.window_ms) <= self.now
+    }
+
+    fn note_chosen(&mut self, ended_at: Timestamp, is_crowded: bool) {
+        self.is_due |= is_crowded || self.is_old(ended_at.plus_ms(self.window_ms / GATHER_DIVISOR));
+    }
+
+    fn incidents(&mut self) -> Vec<IncidentId> {
+        let (state, mut chosen, mut bytes) = (self.state, Vec::new(), 0);
+        for incident in state.incidents().closed() {
+            let closed_at = incident.closure.as_ref().map_or(self.now, |closure| closure.at);
+            let is_crowded = state.incidents().size_bytes() - bytes > INCIDENTS_BYTES_MAX / 2;
+            if (is_crowded || self.is_old(closed_at)) && state.is_settled(incident) {
+                self.note_chosen(closed_at, is_crowded);
+                chosen.push(incident.id);
+                bytes += incident.size_bytes();
+            }
+            if chosen.len() == BATCH_ITEMS_MAX || bytes >= BATCH_BYTES {
+                break;
+            }
+        }
+        chosen
+    }
+
+    fn runs(&mut self, incidents: &[IncidentId]) -> Vec<RunId> {
+        let state = self.state;
+        // Runs of triggers are counted apart, so that a storm of alerts does not push out what people have started.
+        let (mut roots, mut finished) = (Vec::new(), [0_usize; 2]);
+        let kind_of = |root: RunId| usize::from(state.run(&root).is_some_and(|run| run.trigger.is_some()));
+        for run in state.runs.iter() {
+            let Some(ended_at) = run.ended_at else { continue };
+            finished[kind_of(state.runs.root_of(run.id))] += 1;
+            roots.extend(run.parent.is_none().then_some((ended_at, run.id)));
+        }
+        roots.sort_unstable();
+
+        let holders = Holders::new(state, self.now);
+        let (mut chosen, mut leaving, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
+        for (ended_at, root) in roots {
+            if chosen.len() == BATCH_ITEMS_MAX || bytes >= BATCH_BYTES {
+                break;
+            }
+            let excess = finished[kind_of(root)].saturating_sub(FINISHED_RUNS_KEPT);
+            let is_heavy = state.runs.finished_bytes - bytes > FINISHED_TASK_BYTES_MAX / 2;
+            let may_leave_early = excess > 0 || is_heavy;
+            if !(may_leave_early || self.is_old(ended_at)) {
+                continue;
+            }
+            let Some(tree) = state.settled_tree(root, incidents) else {
+                continue;
+            };
+            // A child can be rolled back after its parent has ended.
+            let ended_at = tree
+                .iter()
+                .filter_map(|run| run.ended_at)
+                .fold(ended_at, Timestamp::max);
+            let is_time =
+                self.is_old(ended_at) || (may_leave_early && tree.iter().all(|run| changed_nothing(run)));
+            if is_time && holders.can_do_without(&tree, &leaving) {
+                self.note_chosen(ended_at, is_heavy || excess >= BATCH_ITEMS_MAX);
+                chosen.push(root);
+                finished[kind_of(root)] -= tree.len();
+                leaving.extend(tree.iter().map(|run| run.id));
+                bytes += tree
+                    .iter()
+                    .filter(|run| !run.trimmed)
+                    .map(|run| run.task_bytes())
+                    .sum::<usize>();
+            }
+        }
+        chosen
+    }
+}
+
+/// Whether a rollback would have nothing to do.
+fn changed_nothing(run: &Run) -> bool {
+    (0..run.steps.len() as u16)
+        .all(|step| run.impact(step) <= Impact::Collect && run.declared(step).compensate.is_none())
+}

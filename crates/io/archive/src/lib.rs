@@ -1,0 +1,64 @@
+//! A coordinator's copy of the archive: finished runs, closed incidents and the audit (docs/design/adr/0103-archive.md).
+//!
+//! The engine hands out history in numbered batches. `store` keeps them in one redb file, and knows which are missing.
+//! `tables` is the layout of that file, `format` the bytes of items and batches, `find` the searches, and `recall` puts
+//! items back into a clone of the state.
+//!
+//! Invariant: a batch is stored whole with its index entries, or not at all. A damaged item makes its batch count as
+//! missing, until a good copy replaces it. Absent on purpose: any rule about what leaves or is deleted, which is the
+//! engine's, and the network. All functions block, except those that say otherwise.
+
+mod find;
+mod format;
+mod recall;
+mod store;
+mod tables;
+#[cfg(test)]
+mod tests;
+
+use std::path::PathBuf;
+
+pub use find::{AuditCursor, AuditRange, RunHeader};
+pub use recall::Recall;
+pub use store::Store;
+
+/// The archive's file in a member's Raft folder.
+pub const FILE_NAME: &str = "archive.redb";
+
+/// Why the archive cannot be used.
+#[derive(Debug, thiserror::Error)]
+pub enum Error {
+    /// The file cannot be opened.
+    #[error(
+        "cannot open the archive {}: {source}. If it is damaged and other coordinators have their copies, move it away: \
+         it is fetched again",
+        path.display()
+    )]
+    Open {
+        /// The file.
+        path: PathBuf,
+        /// The cause.
+        source: Box<redb::Error>,
+    },
+    /// A newer version wrote the file.
+    #[error("the archive has format {0}, which is newer than this program: upgrade it")]
+    Newer(u64),
+    /// Reading or writing failed.
+    #[error("cannot use the archive: {0}")]
+    Database(#[source] Box<redb::Error>),
+    /// The bytes of a batch or an item are not valid.
+    #[error("a part of the archive is damaged: {0}")]
+    Damaged(String),
+}
+
+macro_rules! from_redb {
+    ($($name:ident),*) => {$(
+        impl From<redb::$name> for Error {
+            fn from(error: redb::$name) -> Error {
+                Error::Database(Box::new(error.into()))
+            }
+        }
+    )*};
+}
+
+from_redb!(CommitError, StorageError, TableError, TransactionError);

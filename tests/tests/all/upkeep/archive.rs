@@ -1,0 +1,161 @@
+//! The archive in a cluster, as docs/guides/archive.md describes it.
+
+use std::fs;
+use std::time::Duration;
+
+use serde_json::Value;
+use testbed::{AgentProcess, Cluster, World, all_online, level};
+
+use super::status_shows;
+use crate::support::desk::Desk;
+use crate::support::in_world;
+
+/// The shortest times of the policy are one minute.
+const MOVE_MAX: Duration = Duration::from_secs(240);
+
+/// Three coordinators whose rollback window is one minute, and one host.
+async fn cluster_with_host(world: &mut World) -> anyhow::Result<(Cluster, Desk, [Desk; 2], AgentProcess)> {
+    let (cluster, admin) = Desk::with_cluster(world, 3, "").await?;
+    let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
+    admin.approved_by(&approvers, "policy set --rollback-window 1m --reason test");
+    let operator = cluster.operator()?;
+    let host = AgentProcess::prepare(world, &cluster, "host-1", "").await?;
+    host.enroll(&cluster, &operator).await?;
+    host.start().await?;
+    all_online(&operator, std::slice::from_ref(&host)).await?;
+    admin.ok("agent label host-1 site=berlin");
+    Ok((cluster, admin, approvers, host))
+}
+
+/// Carries out a playbook that looks at the host, and returns the run's id.
+fn look(admin: &Desk, flags: &str) -> anyhow::Result<String> {
+    let playbook = "playbook: look\nversion: 1\ntargets: {one: {hosts: [host-1]}}\nsteps: {info: {do: host.info, targets: one}}";
+    fs::write(admin.folder().join("look.yaml"), playbook)?;
+    admin.ok(&format!("run start look.yaml --watch {flags}"));
+    Ok(admin.json("run list")[0]["id"].as_str().unwrap().to_owned())
+}
+
+async fn until_says(desk: &Desk, line: &str, words: &str) -> anyhow::Result<()> {
+    level(&format!("`{line}` says {words}"), MOVE_MAX, async || {
+        let output = desk.run(line);
+        let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
+        Ok(if text.contains(words) { Ok(()) } else { Err(text) })
+    })
+    .await?;
+    Ok(())
+}
+
+/// An answer without the fields that say when it was given.
+fn timeless(mut value: Value) -> Value {
+    match &mut value {
+        Value::Object(fields) => {
+            fields
+                .retain(|name, _| !["now_ms", "until_ms", "at_ms", "generated_at"].contains(&name.as_str()));
+            fields
+                .values_mut()
+                .for_each(|field| *field = timeless(field.take()));
+        }
+        Value::Array(items) => items.iter_mut().for_each(|item| *item = timeless(item.take())),
+        _ => {}
+    }
+    value
+}
+
+#[test]
+fn archived_history_reads_as_before_also_on_a_member_that_lost_its_copy() {
+    in_world(async |mut world| {
+        let (cluster, admin, _, _host) = cluster_with_host(&mut world).await?;
+        let near = admin.appoint("sam", "responder --scope site=berlin");
+        let far = admin.appoint("tom", "responder --scope site=paris");
+        admin.ok("incident open theft");
+        let (member, alone) = (look(&admin, "--incident INC-1")?, look(&admin, "")?);
+        admin.ok("incident close INC-1 --verdict benign");
+        let questions = [
+            "run list".to_owned(),
+            "run list --host host-1 --status succeeded --limit 1".to_owned(),
+            format!("run show {alone} --tasks"),
+            format!("run show {}", &member[member.len() - 8..]),
+            "run show last".to_owned(),
+            format!("run explain {alone}"),
+            format!("audit list --run {alone}"),
+            "incident list --all".to_owned(),
+            "incident show INC-1".to_owned(),
+            "report playbooks --since 1d".to_owned(),
+        ];
+        let answers = |desk: &Desk| questions.each_ref().map(|line| timeless(desk.json(line)));
+        let before = answers(&admin);
+        let near_before = near.json("run list");
+
+        // The oldest records of the audit leave too.
+        let mut shell = admin.shell()?;
+        for part in 0..28 {
+            let values = Vec::from_iter((0..400).map(|number| format!("h{number}.example.org")));
+            let verb = if part % 2 == 0 {
+                "add --reason ours"
+            } else {
+                "remove"
+            };
+            let changed = shell.run(&format!("allowlist {verb} {}", values.join(" ")))?;
+            assert!(changed.status.success(), "{changed:?}");
+        }
+        for run in [&alone, &member] {
+            until_says(
+                &admin,
+                &format!("run pause {run} --reason x"),
+                "has moved to the archive",
+            )
+            .await?;
+        }
+        admin.check(
+            &format!("run rollback {alone} --reason x"),
+            6,
+            "rollback window is 1m",
+        );
+        admin.check("incident note INC-1 more", 6, "has moved to the archive");
+        assert_eq!(answers(&admin), before);
+        assert_eq!(admin.json(&format!("run replay {alone}"))["same"], true);
+        admin.check("incident report INC-1", 0, "look");
+        assert_eq!(near.json("run list"), near_before);
+        near.ok(&format!("run watch {alone}"));
+        far.check(&format!("run show {alone}"), 5, "scope");
+        far.check(&format!("run watch {alone}"), 5, "scope");
+        assert_eq!(far.json("run list"), Value::Array(Vec::new()));
+
+        // The command asks the first member.
+        let first = &cluster.nodes[0];
+        first.stop().await?;
+        fs::remove_file(first.home().join("data/raft/archive.redb"))?;
+        first.start().await?;
+        first.ready().await?;
+        assert_eq!(answers(&admin), before);
+        status_shows(&cluster, "problems", &[]).await?;
+        let export = admin.json("audit export --to audit.jsonl");
+        assert!(export["records"].as_u64() > Some(11_000), "{export}");
+        admin.check("audit verify audit.jsonl", 0, "unbroken from record 1");
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+#[test]
+fn retention_deletes_archived_runs_that_are_not_held_and_keeps_the_audit() {
+    in_world(async |mut world| {
+        let (cluster, admin, approvers, _host) = cluster_with_host(&mut world).await?;
+        admin.approved_by(&approvers, "policy set --archive-retention 1m --reason test");
+        let (held, free) = (look(&admin, "")?, look(&admin, "")?);
+        until_says(
+            &admin,
+            &format!("run pause {held} --reason x"),
+            "has moved to the archive",
+        )
+        .await?;
+        admin.ok(&format!("hold add --run {held} --reason court"));
+
+        until_says(&admin, &format!("run show {free}"), "no run").await?;
+        assert_eq!(admin.json("run list")[0]["id"], held);
+        admin.check(&format!("audit list --run {free}"), 0, "run.start");
+        admin.check("audit list --action archive.expire", 0, "archive.expire");
+        admin.approved_by(&approvers, &format!("hold remove --run {held} --reason closed"));
+        admin.check(&format!("run show {held}"), 3, "no run");
+        Ok(cluster.shut_down().await?)
+    });
+}
