@@ -1,23 +1,18 @@
 //! Measures the engine on one core, without the network, the log or agents. It opens and assigns tasks and evaluates
 //! their reports. This is the upper bound on a leader's throughput.
 
-use std::collections::{BTreeSet, HashSet, VecDeque};
 use std::time::{Duration, Instant};
 
-use engine::command::{Outcome, OutcomeStatus, Publish, Report, ReportBody};
+use engine::command::Publish;
 use engine::events::{match_triggers, read};
-use engine::id::{AgentId, AttemptKey, RunId};
-use engine::leader::{Input, Leader, Now, Output, ProposalResult, Settings};
 use engine::limits::EVENTS_MAX;
-use engine::plan::Draft;
-use engine::{Actor, Command, Effect, State, Timestamp};
+use engine::{Actor, Command, Timestamp};
+use playbook::compile;
 use serde_json::json;
 
-use crate::fleet::{Fleet, NODE};
+use crate::fleet::Fleet;
 use crate::memory::resident_kib;
-
-/// Reports in one entry, as a node batches them under load.
-const BATCH: usize = 512;
+use crate::runner::Runner;
 
 /// One step over hosts that the input names.
 const HOSTS: &str = r#"
@@ -60,12 +55,6 @@ steps: {sum: {decide: [{else: {}}]}}
 /// The name of a kind of event, and a function that builds the nth event.
 type Kind = (&'static str, fn(usize) -> String);
 
-/// Time stands still.
-const NOW: Now = Now {
-    monotonic_ms: 1,
-    cluster_time: Timestamp(1),
-};
-
 /// Events of one round.
 const EVENTS: usize = 100_000;
 
@@ -89,12 +78,7 @@ steps:
 /// Measures fan-outs of each size over hosts and items, concurrent runs, and the memory retained per finished task.
 pub fn run(sizes: &[usize], runs: usize, rounds: usize) -> anyhow::Result<()> {
     let most = sizes.iter().copied().max().unwrap_or(0).max(runs);
-    let fleet = Fleet::new(most)?;
-    let mut bench = Bench {
-        leader: Leader::new(Settings::default(), &fleet.state, NOW),
-        fleet,
-        runs: 0,
-    };
+    let mut bench = Runner::new(Fleet::new(most)?);
     for &size in sizes {
         let hosts = json!({ "hosts": &bench.fleet.agents[..size] });
         bench.fan_out("hosts", HOSTS, &hosts, size, rounds)?;
@@ -124,13 +108,7 @@ fn event(class: u32, n: usize, severity: u8, device: &str) -> String {
     .to_string()
 }
 
-struct Bench {
-    fleet: Fleet,
-    leader: Leader,
-    runs: u128,
-}
-
-impl Bench {
+impl Runner {
     fn fan_out(
         &mut self,
         over: &str,
@@ -142,7 +120,7 @@ impl Bench {
         let mut took = Vec::new();
         for _ in 0..rounds {
             let began = Instant::now();
-            let started = self.start(playbook, inputs)?;
+            let started = self.start(compile(playbook)?.manifest, inputs)?;
             let done = self.work(started)?;
             took.push(began.elapsed());
             anyhow::ensure!(done == tasks, "{done} tasks were done, not {tasks}");
@@ -168,7 +146,7 @@ impl Bench {
             let mut effects = Vec::new();
             for n in 0..runs {
                 let inputs = json!({ "hosts": [&self.fleet.agents[n]] });
-                effects.extend(self.start(HOSTS, &inputs)?);
+                effects.extend(self.start(compile(HOSTS)?.manifest, &inputs)?);
             }
             let done = self.work(effects)?;
             took.push(began.elapsed());
@@ -188,7 +166,7 @@ impl Bench {
     /// Measures batched event ingestion as on a node, for unmatched events, duplicates, and events counted by a
     /// threshold.
     fn events(&mut self, rounds: usize) -> anyhow::Result<()> {
-        let manifest = playbook::compile(LISTENING)?.manifest;
+        let manifest = compile(LISTENING)?.manifest;
         let publish = Publish {
             name: manifest.playbook.clone(),
             version: manifest.version,
@@ -239,7 +217,7 @@ impl Bench {
         let (_, before) = resident_kib(Some(std::process::id()))?;
         let encoded = self.fleet.state.encode().len();
         for _ in 0..rounds {
-            let started = self.start(HOSTS, &inputs)?;
+            let started = self.start(compile(HOSTS)?.manifest, &inputs)?;
             self.work(started)?;
         }
         let encoded = self.fleet.state.encode().len() - encoded;
@@ -253,83 +231,6 @@ impl Bench {
         });
         println!("{line}");
         Ok(())
-    }
-
-    /// Compiles, plans and starts a run, as a coordinator does.
-    fn start(&mut self, playbook: &str, inputs: &serde_json::Value) -> anyhow::Result<Vec<Effect>> {
-        let manifest = playbook::compile(playbook)?.manifest;
-        let draft = Draft::bind(manifest, inputs, json!({}))?;
-        let cluster_view = draft.cluster_view(&self.fleet.state, &BTreeSet::new());
-        let plan = draft.make_plan(&cluster_view, "ada")?;
-        self.runs += 1;
-        let start = plan.start(RunId(uuid::Uuid::from_u128(self.runs)), None);
-        let by = Actor::Operator("ada".into());
-        let effects = self.fleet.apply(by, Command::StartRun(Box::new(start)))?.effects;
-        self.leader.handle(NOW, Input::Applied(&effects));
-        Ok(effects)
-    }
-
-    /// Drives the leader and reports success for every task until none is left. Returns the number of tasks.
-    fn work(&mut self, effects: Vec<Effect>) -> anyhow::Result<usize> {
-        let mut told = PendingAssignments::default();
-        told.collect_assignments(&self.fleet.state, &effects);
-        let mut done = 0;
-        loop {
-            for output in self.leader.step(&self.fleet.state, NOW) {
-                let Output::Propose(id, command) = output else {
-                    continue;
-                };
-                let applied = self.fleet.apply(Actor::Leader, command)?;
-                self.leader.handle(NOW, Input::Applied(&applied.effects));
-                self.leader
-                    .handle(NOW, Input::Answered(id, ProposalResult::Reply(applied.reply)));
-                told.collect_assignments(&self.fleet.state, &applied.effects);
-            }
-            if told.waiting.is_empty() {
-                return Ok(done);
-            }
-            let batch: Vec<_> = told.waiting.drain(..told.waiting.len().min(BATCH)).collect();
-            done += batch.len();
-            let reports = batch.into_iter().map(|(agent, key)| Report {
-                agent,
-                key,
-                body: ReportBody::Ended(Outcome {
-                    status: OutcomeStatus::Succeeded,
-                    output: json!({"os": "linux"}),
-                    error: None,
-                }),
-            });
-            let reports = Command::Reports {
-                node: NODE,
-                reports: reports.collect(),
-            };
-            let effects = self.fleet.apply(Actor::Node(NODE), reports)?.effects;
-            self.leader.handle(NOW, Input::Applied(&effects));
-            told.collect_assignments(&self.fleet.state, &effects);
-        }
-    }
-}
-
-/// Assignments that have not been reported yet.
-#[derive(Default)]
-struct PendingAssignments {
-    seen: HashSet<AttemptKey>,
-    waiting: VecDeque<(AgentId, AttemptKey)>,
-}
-
-impl PendingAssignments {
-    /// Collects new assignments for the agents named in `effects`, as a node does.
-    fn collect_assignments(&mut self, state: &State, effects: &[Effect]) {
-        for effect in effects {
-            let Effect::Assignments(agent) = effect else {
-                continue;
-            };
-            for assignment in state.assignments(agent) {
-                if self.seen.insert(assignment.key) {
-                    self.waiting.push_back((agent.clone(), assignment.key));
-                }
-            }
-        }
     }
 }
 

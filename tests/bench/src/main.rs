@@ -4,6 +4,7 @@
 //! There are deliberately no thresholds, because machines are noisy. Compare each figure with the physical limit that
 //! the same run prints.
 
+mod aged;
 mod alert;
 mod attach;
 mod cluster;
@@ -22,6 +23,7 @@ mod memory;
 mod neighbour;
 mod plan;
 mod query;
+mod runner;
 mod scan;
 mod search;
 mod signatures;
@@ -237,6 +239,18 @@ enum Bench {
         #[arg(long, default_value_t = 30)]
         rounds: usize,
     },
+    /// Commits, memory and start of a cluster with a long history, beside an empty one.
+    Aged {
+        /// Finished runs, one measurement each. A million take about 10 GB of temporary files.
+        #[arg(long, value_delimiter = ',', default_values_t = [100_000, 1_000_000])]
+        runs: Vec<usize>,
+        /// Agents.
+        #[arg(long, default_value_t = 10_000)]
+        agents: usize,
+        /// For how long commands are committed.
+        #[arg(long, default_value_t = 30)]
+        seconds: u64,
+    },
     /// SIGKILL of the leader to the next task that is done.
     Failover {
         /// Agents that are kept at work.
@@ -313,6 +327,11 @@ fn main() -> anyhow::Result<ExitCode> {
                 disk::run(3)?;
                 alert::run(rounds)
             }
+            Bench::Aged {
+                runs,
+                agents,
+                seconds,
+            } => Box::pin(aged::run(&runs, agents, Duration::from_secs(seconds))).await,
             Bench::Failover { agents, rounds } => Box::pin(failover::run(agents, rounds)).await,
         }
     })?;
