@@ -12,6 +12,7 @@ mod backtest;
 mod backup;
 mod board;
 mod cluster;
+mod compiled;
 mod connections;
 mod constants;
 mod credentials;
@@ -99,6 +100,7 @@ pub(crate) struct Operators {
     publishing: Arc<Semaphore>,
     /// Limits the submitted mails that are read at once.
     reading_mails: Arc<Semaphore>,
+    compiled: compiled::CompiledPlaybooks,
     /// Sets of YARA rules that were checked before.
     rules: rules::Checked,
     /// A replay takes a second copy of the state: one at a time.
@@ -144,6 +146,7 @@ impl Operators {
             planning: Arc::new(Semaphore::new(CONCURRENT_PLANS_MAX)),
             publishing: Arc::new(Semaphore::new(1)),
             reading_mails: Arc::new(Semaphore::new(CONCURRENT_EVALUATIONS_MAX)),
+            compiled: compiled::CompiledPlaybooks::default(),
             rules: rules::Checked::default(),
             replaying: Arc::new(Semaphore::new(1)),
             reporting: Semaphore::new(1),

@@ -11,6 +11,7 @@ use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::Operators;
+use super::compiled::CompiledPlaybooks;
 use super::scope::Object;
 use crate::api::plan;
 use crate::error::ApiError;
@@ -48,8 +49,8 @@ impl Operators {
         Ok(plan::plan(&drafted.plan, drafted.warnings))
     }
 
-    /// Builds a plan from a linearizable read of the state. `request` identifies the start request, so that a retry
-    /// does not conflict with the run that it has already started.
+    /// Builds a plan from this node's state, which the choke point has brought up to date for this call. `request`
+    /// identifies the start request, so that a retry does not conflict with the run that it has already started.
     pub(super) async fn make_plan(
         &self,
         operator: String,
@@ -59,10 +60,12 @@ impl Operators {
         break_glass: Option<String>,
     ) -> Result<PlanWithWarnings, ApiError> {
         let permit = CpuPermit::acquire(&self.planning).await?;
-        let config = self.control.query(engine::State::config).await?;
+        let config = self.control.local(engine::State::config);
         let playbook_yaml: Arc<str> = playbook_yaml.into();
-        let text = playbook_yaml.clone();
-        let asked = permit.run(move || bind(&text, &inputs_json, config)).await?;
+        let (text, playbooks) = (playbook_yaml.clone(), self.compiled.clone());
+        let asked = permit
+            .run(move || bind(&playbooks, &text, &inputs_json, config))
+            .await?;
         let BoundPlaybook {
             draft,
             mut warnings,
@@ -77,8 +80,7 @@ impl Operators {
         let now = self.control.raft().now();
         let cluster_view = self
             .control
-            .query(|state| draft.operator_view(state, &operator, request, now))
-            .await?;
+            .local(|state| draft.operator_view(state, &operator, request, now));
         if let Some(reason) = &break_glass {
             self.control.local(|state| state.check_break_glass(reason))?;
             warnings.extend(self.unheard_glass());
@@ -137,15 +139,21 @@ pub(super) async fn run_blocking<R: Send + 'static>(
         .map_err(|error| ApiError::Internal(format!("a background task failed: {error}")))?
 }
 
-fn bind(playbook_yaml: &str, inputs_json: &str, config: Value) -> Result<BoundPlaybook, ApiError> {
-    let compiled =
-        playbook::compile(playbook_yaml).map_err(|problems| ApiError::Playbook(problems.to_string()))?;
+fn bind(
+    playbooks: &CompiledPlaybooks,
+    playbook_yaml: &Arc<str>,
+    inputs_json: &str,
+    config: Value,
+) -> Result<BoundPlaybook, ApiError> {
+    let compiled = playbooks
+        .compile(playbook_yaml)
+        .map_err(|problems| ApiError::Playbook(problems.to_string()))?;
     let given: Value = match inputs_json {
         "" => json!({}),
         text => super::parse_json("inputs_json", text)?,
     };
     let warnings = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
-    let draft = Draft::bind(compiled.manifest, &given, config)
+    let draft = Draft::bind(compiled.manifest.clone(), &given, config)
         .map_err(|problems| ApiError::Playbook(problems.to_string()))?;
     let rules = YaraRules::of(
         draft.manifest(),

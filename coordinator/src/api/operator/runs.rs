@@ -56,14 +56,15 @@ impl Operators {
             }
         };
         // A repeated request is answered with the first one's run, whatever was resolved this time.
-        let started = self
-            .history()
-            .query_run(run, |state| {
-                state
-                    .run(&run)
-                    .map(|run| (run.manifest_hash, run.plan_hash, convert::targets(run)))
-            })
-            .await?;
+        let read = |state: &engine::State| {
+            let run = state.run(&run)?;
+            Some((run.manifest_hash, run.plan_hash, convert::targets(run)))
+        };
+        // None of this changes, so any state that has the run will do.
+        let started = match self.control.local(read) {
+            None => self.history().query_run(run, read).await?,
+            started => started,
+        };
         let (manifest_hash, plan_hash, targets) = started.ok_or_else(|| not_found("run", run))?;
         Ok(v1::StartRunReply {
             run_id: run.to_string(),
