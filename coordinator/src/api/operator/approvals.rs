@@ -172,9 +172,7 @@ impl Operators {
         if named.is_empty() {
             return Ok(bound);
         }
-        let fleet = |state: &State| {
-            ClusterView::of(state, Some(&named), &BTreeSet::new()).within(state.scope_of(operator))
-        };
+        let fleet = |state: &State| ClusterView::of(state, Some(&named)).within(state.scope_of(operator));
         let fleet = self.control.query(fleet).await?;
         run_blocking(move || {
             let names = fleet.names();

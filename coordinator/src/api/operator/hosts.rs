@@ -30,7 +30,7 @@ impl Operators {
             }
         }
         let named = BTreeSet::from([name.to_owned()]);
-        let fleet = |state: &State| ClusterView::of(state, Some(&named), &BTreeSet::new());
+        let fleet = |state: &State| ClusterView::of(state, Some(&named));
         let fleet = self.control.query(fleet).await?;
         let name = name.to_owned();
         run_blocking(move || {

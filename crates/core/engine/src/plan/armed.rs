@@ -42,7 +42,7 @@ pub struct Lacks {
 impl Armed {
     /// Copies the state. `publisher` is the requester of the playbook's triggered runs.
     pub fn of(state: &State, manifest: Manifest, publisher: &str) -> Armed {
-        let mut cluster_view = ClusterView::of(state, None, &BTreeSet::new())
+        let mut cluster_view = ClusterView::of(state, None)
             .with_playbooks(state, &manifest)
             .unattended(true);
         cluster_view.policy = PolicyView::of(state, state.now());

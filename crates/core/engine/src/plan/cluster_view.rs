@@ -16,7 +16,7 @@ use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
 use crate::state::agents::Agent;
 use crate::state::claims::Claims;
-use crate::state::{Published, Roles, State};
+use crate::state::{Published, Roles, Run, State};
 use crate::time::Timestamp;
 
 /// The cluster as it was at one index of the log.
@@ -67,13 +67,8 @@ pub(super) struct AgentView {
 
 impl ClusterView {
     /// Copies the state. If `named` (see [`playbook::named_hosts`]) has only ids, only those agents are copied;
-    /// resolving other names needs all agents. Claims of the runs in `excluded_runs` are ignored, so that a run conflicts
-    /// neither with its ancestors nor with a repeat of its own request.
-    pub fn of(
-        state: &State,
-        named: Option<&BTreeSet<String>>,
-        excluded_runs: &BTreeSet<RunId>,
-    ) -> ClusterView {
+    /// resolving other names needs all agents.
+    pub fn of(state: &State, named: Option<&BTreeSet<String>>) -> ClusterView {
         let known = |agent: &Agent| {
             // A revoked agent cannot be a target.
             agent.revoked.is_none().then(|| AgentView {
@@ -95,19 +90,13 @@ impl ClusterView {
             None => state.agents().filter_map(known).collect(),
             Some(named) => named.into_iter().filter_map(known).collect(),
         };
-        let others = || state.active_runs().filter(|run| !excluded_runs.contains(&run.id));
         ClusterView {
             agents,
             fleet: state.agents_total(),
             roles: state.roles().clone(),
             policy: None,
-            held: others()
-                .flat_map(|run| run.claims.locked.iter().map(|value| (value.clone(), run.id)))
-                .collect(),
-            places: others()
-                .filter(|run| run.manifest().limits.concurrency.is_some())
-                .map(|run| (run.manifest().playbook.clone(), run.claims.key.clone(), run.id))
-                .collect(),
+            held: BTreeMap::new(),
+            places: Vec::new(),
             playbooks: BTreeMap::new(),
             publishers: BTreeSet::new(),
             break_glass: None,
@@ -116,6 +105,31 @@ impl ClusterView {
             aliases: Arc::default(),
             unattended: false,
         }
+    }
+
+    /// Adds the claims that a run of this manifest can conflict with. Those of `excluded_runs` are ignored, so that a run
+    /// conflicts neither with its ancestors nor with a repeat of its own request.
+    pub(super) fn with_claims(
+        mut self,
+        state: &State,
+        manifest: &Manifest,
+        excluded_runs: &BTreeSet<RunId>,
+    ) -> ClusterView {
+        let is_other = |run: &&Run| !excluded_runs.contains(&run.id);
+        if manifest.limits.lock.is_some() {
+            let others = state.active_runs().filter(is_other);
+            self.held = others
+                .flat_map(|run| run.claims.locked.iter().map(|value| (value.clone(), run.id)))
+                .collect();
+        }
+        if manifest.limits.concurrency.is_some() {
+            let others = state.runs.active_of(&manifest.playbook).filter(is_other);
+            self.places = others
+                .filter(|run| run.manifest().limits.concurrency.is_some())
+                .map(|run| (run.manifest().playbook.clone(), run.claims.key.clone(), run.id))
+                .collect();
+        }
+        self
     }
 
     /// Removes the hosts outside a scope.

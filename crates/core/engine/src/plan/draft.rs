@@ -80,9 +80,10 @@ impl Draft {
         Draft { event, group, ..self }
     }
 
-    /// Copies the part of the state that planning reads. For `excluded_runs`, see [`ClusterView::of`].
+    /// Copies the part of the state that planning reads. For `excluded_runs`, see [`ClusterView::with_claims`].
     pub fn cluster_view(&self, state: &State, excluded_runs: &BTreeSet<RunId>) -> ClusterView {
-        ClusterView::of(state, self.named.as_ref(), excluded_runs)
+        ClusterView::of(state, self.named.as_ref())
+            .with_claims(state, &self.manifest, excluded_runs)
             .with_playbooks(state, &self.manifest)
             .with_event(state, self.event.clone(), self.group.clone())
     }
