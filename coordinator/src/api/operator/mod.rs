@@ -54,6 +54,7 @@ mod triggered_runs;
 mod triggers;
 mod users;
 mod watch;
+mod watchers;
 
 use std::sync::Arc;
 
@@ -100,6 +101,7 @@ pub(crate) struct Operators {
     publishing: Arc<Semaphore>,
     /// Limits the submitted mails that are read at once.
     reading_mails: Arc<Semaphore>,
+    pub watchers: watchers::Watchers,
     compiled: compiled::CompiledPlaybooks,
     /// Sets of YARA rules that were checked before.
     rules: rules::Checked,
@@ -146,6 +148,7 @@ impl Operators {
             planning: Arc::new(Semaphore::new(CONCURRENT_PLANS_MAX)),
             publishing: Arc::new(Semaphore::new(1)),
             reading_mails: Arc::new(Semaphore::new(CONCURRENT_EVALUATIONS_MAX)),
+            watchers: watchers::Watchers::default(),
             compiled: compiled::CompiledPlaybooks::default(),
             rules: rules::Checked::default(),
             replaying: Arc::new(Semaphore::new(1)),

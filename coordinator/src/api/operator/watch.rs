@@ -1,20 +1,17 @@
 //! Streams a run's current state and then its changes until it ends. Every node applies every entry, so a watcher whose
 //! node fails can resume on another from its last revision.
 
-use std::sync::Arc;
 use std::time::Duration;
 
-use engine::effect::Effect;
 use engine::id::RunId;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use proto::v1;
-use tokio::sync::broadcast::Receiver;
-use tokio::sync::broadcast::error::RecvError;
 use tokio::time::Instant;
 use tonic::Status;
 
 use super::live::until_disk_hangs;
+use super::watchers::Watcher;
 use super::{Operators, not_found, parse};
 use crate::api::convert::{self, Detail};
 use crate::control::Control;
@@ -27,7 +24,7 @@ const COALESCE: Duration = Duration::from_millis(50);
 struct Watch {
     control: Control,
     history: History,
-    effects: Receiver<Arc<Vec<Effect>>>,
+    watcher: Watcher,
     run: RunId,
     after_revision: u64,
     next_at: Instant,
@@ -41,18 +38,16 @@ impl Operators {
     ) -> Result<BoxStream<'static, Result<v1::RunEvent, Status>>, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
         // Subscribe before the first read, so that no change is missed.
-        let effects = self.control.watch();
-        if !self
-            .history()
-            .query_run(run, |state| state.run(&run).is_some())
-            .await?
-        {
+        let watcher = self.watchers.watch(run);
+        // The choke point has brought this node's state up to date for this call.
+        let has_run = |state: &engine::State| state.run(&run).is_some();
+        if !self.control.local(has_run) && !self.history().query_run(run, has_run).await? {
             return Err(not_found("run", run));
         }
         let watch = Watch {
             control: self.control.clone(),
             history: self.history().clone(),
-            effects,
+            watcher,
             run,
             after_revision: asked.after_revision,
             next_at: Instant::now(),
@@ -99,22 +94,11 @@ impl Watch {
     async fn changed(&mut self) -> Option<()> {
         let mut is_news = false;
         loop {
-            let received = tokio::select! {
-                received = self.effects.recv() => received,
+            tokio::select! {
+                changed = self.watcher.changed() => changed?,
                 () = tokio::time::sleep_until(self.next_at), if is_news => return Some(()),
-            };
-            match received {
-                Ok(effects)
-                    if effects
-                        .iter()
-                        .any(|effect| matches!(effect, Effect::Run(run) if *run == self.run)) =>
-                {
-                    is_news = true;
-                }
-                Ok(_) => continue,
-                Err(RecvError::Lagged(_)) => is_news = true,
-                Err(RecvError::Closed) => return None,
             }
+            is_news = true;
             let has_ended =
                 |state: &engine::State| state.run(&self.run).is_none_or(|run| run.status.is_end());
             if self.control.local(has_ended) {
