@@ -58,6 +58,12 @@ impl PeerMessage {
         }
     }
 
+    /// The term and the index, if this message accepts an append.
+    pub(super) fn acknowledged(&self) -> Option<(u64, u64)> {
+        let accepts = self.raft.msg_type == eraftpb::MessageType::MsgAppendResponse && !self.raft.reject;
+        accepts.then_some((self.raft.term, self.raft.index))
+    }
+
     /// Whether this message carries a clock report. Heartbeats and votes do, because they are small and routine.
     pub(super) fn tells_time(&self) -> bool {
         use eraftpb::MessageType as T;

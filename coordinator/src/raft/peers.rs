@@ -146,6 +146,30 @@ struct Batch {
     hash: Option<(u64, Digest)>,
 }
 
+/// The messages that are gathered for one peer.
+#[derive(Default)]
+struct Pending {
+    messages: Vec<PeerMessage>,
+    has_news: bool,
+    /// The term and the index of the last acknowledgement.
+    acknowledged: Option<(u64, u64)>,
+}
+
+impl Pending {
+    /// A follower answers each notice of a commit by repeating its last acknowledgement. That is not worth a packet, so
+    /// it waits for the next message: at the latest for the answer to a heartbeat.
+    fn push(&mut self, message: PeerMessage) {
+        let acknowledged = message.acknowledged();
+        self.has_news |= acknowledged.is_none() || acknowledged != self.acknowledged;
+        self.acknowledged = acknowledged.or(self.acknowledged);
+        self.messages.push(message);
+    }
+
+    fn take_due(&mut self) -> Option<Vec<PeerMessage>> {
+        std::mem::take(&mut self.has_news).then(|| std::mem::take(&mut self.messages))
+    }
+}
+
 /// The streams to the peers, on the driver's side.
 pub(super) struct Peers {
     config: RaftConfig,
@@ -153,7 +177,7 @@ pub(super) struct Peers {
     shared: Arc<Shared>,
     runtime: Handle,
     streams: HashMap<u64, mpsc::Sender<Batch>>,
-    pending: HashMap<u64, Vec<PeerMessage>>,
+    pending: HashMap<u64, Pending>,
     /// The state hash that goes with the next message to each peer.
     hashes: HashMap<u64, (u64, Digest)>,
 }
@@ -190,7 +214,10 @@ impl Peers {
 
     /// Sends what was gathered, one batch for each peer. `dropped` is called for a peer whose queue is full.
     pub(super) fn flush<E>(&mut self, mut dropped: impl FnMut(u64, bool) -> Result<(), E>) -> Result<(), E> {
-        for (to, messages) in std::mem::take(&mut self.pending) {
+        for (&to, pending) in &mut self.pending {
+            let Some(messages) = pending.take_due() else {
+                continue;
+            };
             let hash = self.hashes.remove(&to);
             let stream = self.streams.entry(to).or_insert_with(|| {
                 let (stream, batches) = mpsc::channel(QUEUE_MAX);
@@ -499,9 +526,34 @@ async fn fetch_some(
 
 #[cfg(test)]
 mod tests {
-    use raft::eraftpb::{Entry, Message};
+    use raft::eraftpb::{Entry, Message, MessageType};
 
     use super::*;
+
+    #[test]
+    fn pending_holds_back_only_repeated_acknowledgements() {
+        let answer = |term, index, reject| {
+            PeerMessage::new(Message {
+                msg_type: MessageType::MsgAppendResponse,
+                term,
+                index,
+                reject,
+                ..Message::default()
+            })
+        };
+        let mut pending = Pending::default();
+        let mut sent_after = |message| {
+            pending.push(message);
+            pending.take_due().map_or(0, |messages| messages.len())
+        };
+        assert_eq!(sent_after(answer(1, 5, false)), 1);
+        assert_eq!(sent_after(answer(1, 5, false)), 0);
+        assert_eq!(sent_after(answer(1, 6, false)), 2);
+        assert_eq!(sent_after(answer(1, 6, true)), 1);
+        assert_eq!(sent_after(answer(2, 6, false)), 1);
+        assert_eq!(sent_after(answer(2, 6, false)), 0);
+        assert_eq!(sent_after(PeerMessage::new(Message::default())), 2);
+    }
 
     #[test]
     fn what_is_said_at_once_goes_in_parts_that_a_peer_takes() {
