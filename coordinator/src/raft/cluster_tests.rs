@@ -1,5 +1,6 @@
 //! Whole clusters of replicas in one thread, with a disk that can crash and a network that can be cut.
 
+mod ahead;
 mod level;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};

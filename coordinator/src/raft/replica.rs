@@ -89,6 +89,8 @@ pub struct Replica {
 
     /// Proposals since the last round: (id, encoded entry).
     proposals: Vec<(ProposalId, Bytes)>,
+    /// One of these proposals may call for a decision about a run.
+    advances_runs: bool,
     /// Pending proposals from `waiters_term`, in index order.
     waiters: VecDeque<Waiter>,
     waiters_term: u64,
@@ -184,6 +186,7 @@ impl Replica {
             raised: None,
             conf_told: conf,
             proposals: Vec::new(),
+            advances_runs: false,
             waiters: VecDeque::new(),
             waiters_term: 0,
             change: None,

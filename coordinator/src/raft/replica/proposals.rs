@@ -1,6 +1,8 @@
 //! Appends proposals to the log and tracks their waiters.
 
-use engine::{Command, Entry, Envelope};
+use bytes::Bytes;
+use engine::leader::{advanced_runs, decide_ahead};
+use engine::{Actor, Command, Entry, Envelope};
 use raft::eraftpb::{self, Message, MessageType};
 
 use super::{MESSAGE_BYTES_MAX, Replica};
@@ -12,6 +14,8 @@ use crate::raft::membership::{Change, ChangeRefused};
 pub const ENTRY_BYTES_MAX: usize = 1 << 20;
 /// Proposals are refused when more than this many committed entries are unapplied.
 const APPLY_LAG_MAX: u64 = 10_000;
+/// The leader decides ahead only on so few bytes of entries, because it applies them twice.
+const AHEAD_BYTES_MAX: usize = 32 << 10;
 
 /// A proposal that waits for its entry to be applied.
 pub(super) struct Waiter {
@@ -36,6 +40,7 @@ impl Replica {
             Command::Decide { .. } => ENTRY_BYTES_MAX + engine::limits::DECISIONS_EXTRA_BYTES_MAX,
             _ => ENTRY_BYTES_MAX,
         };
+        self.advances_runs |= !advanced_runs(&envelope.command).is_empty();
         let at = self.time.now();
         let bytes = codec::encode(&Entry { at, envelope });
         if bytes.len() > limit_bytes {
@@ -56,6 +61,7 @@ impl Replica {
 
     /// Appends the pending proposals, split into messages within the size limit.
     pub(super) fn flush_proposals(&mut self) -> Result<(), Halt> {
+        let mut ahead = self.decide_ahead();
         let mut batch = std::mem::take(&mut self.proposals).into_iter().peekable();
         while batch.peek().is_some() {
             let mut ids = Vec::new();
@@ -71,6 +77,11 @@ impl Replica {
                 });
                 ids.push(id);
             }
+            // Raft takes or drops a message as a whole, so the decisions never enter the log without their reasons.
+            entries.extend(ahead.take().map(|data| eraftpb::Entry {
+                data,
+                ..eraftpb::Entry::default()
+            }));
             if !self.is_leader() {
                 let leader = self.leader();
                 self.refused
@@ -99,6 +110,34 @@ impl Replica {
             }
         }
         Ok(())
+    }
+
+    /// The entry with the decisions that follow from the pending proposals, if all of the log is applied. Otherwise the
+    /// state that the proposals will meet is not at hand.
+    fn decide_ahead(&mut self) -> Option<Bytes> {
+        const _: () = assert!(
+            AHEAD_BYTES_MAX < MESSAGE_BYTES_MAX as usize,
+            "they must fit the first message"
+        );
+        let is_wanted = std::mem::take(&mut self.advances_runs) && self.is_leader() && self.knows_time();
+        let bytes: usize = self.proposals.iter().map(|(_, data)| data.len()).sum();
+        let state = self.state.read();
+        if !is_wanted || bytes > AHEAD_BYTES_MAX || state.applied_index() != self.last_index() {
+            return None;
+        }
+        // Decoded, the entries are exactly what every member will apply.
+        let entries = self.proposals.iter().map(|(_, data)| codec::decode(data).ok());
+        let command = decide_ahead(&state, &entries.collect::<Option<Vec<Entry>>>()?)?;
+        if command.feature_level() > state.feature_level() {
+            return None;
+        }
+        let envelope = Envelope {
+            request: None,
+            actor: Actor::Leader,
+            command,
+        };
+        let at = self.time.now();
+        Some(codec::encode(&Entry { at, envelope }).into())
     }
 
     pub(super) fn change_membership(&mut self, id: ProposalId, change: Change) {

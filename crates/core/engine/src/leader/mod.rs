@@ -5,6 +5,7 @@
 //! coordinator, the simulation, playbook tests and the golden scripts.
 //!
 //! - `planning`: the planner and timers, which decide about changed runs and tick when a deadline is due.
+//! - `ahead`: the same decisions, made before the entries that they follow from are committed.
 //! - `lists`: the long lists that expressions read.
 //! - `calls`: tasks that run on no host.
 //! - `children`, `firings`: the runs that steps and triggers request, drafted through [`RunRequest`].
@@ -16,6 +17,7 @@
 //! result once, however many leaders propose it. [`Fault::ForgetAnswers`] and [`Fault::IgnoreInheritedWork`] are
 //! planted bugs that the simulation must catch.
 
+mod ahead;
 mod calendar;
 mod calls;
 mod children;
@@ -47,6 +49,7 @@ use planning::Planning;
 use proposals::{Proposals, Purpose, StepContext};
 use time_watch::TimeWatch;
 
+pub use ahead::{advanced_runs, decide_ahead};
 pub use request::{BoundRequest, DraftId, DraftResult, RunRequest};
 pub use time_watch::Clocks;
 

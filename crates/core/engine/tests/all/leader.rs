@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 use crate::world::World;
 use engine::command::{CallEnded, OutcomeStatus};
 use engine::id::NodeId;
-use engine::leader::{Input, Leader, Now, Output, ProposalId, ProposalResult, Settings};
-use engine::{Command, Timestamp};
+use engine::leader::{Input, Leader, Now, Output, ProposalId, ProposalResult, Settings, decide_ahead};
+use engine::{Command, Entry, Timestamp};
 
 /// So long after the world's time.
 fn at(world: &World, ms: u64) -> Now {
@@ -161,4 +161,38 @@ fn a_call_is_given_up_when_its_time_is_over_and_its_answer_is_not_heard_then() {
     let more = proposals(leader.step(&world.state, at(&world, 5_001)));
     let is_end = |(_, command): &(ProposalId, Command)| matches!(command, Command::Calls(_));
     assert!(!more.iter().any(is_end), "{more:?}");
+}
+
+/// Applies a line of a script, and returns what could have been decided before its commit.
+fn ahead_of(world: &mut World, line: &str) -> Option<Command> {
+    let before = world.state.clone();
+    world.line(line);
+    let (_, at, envelope) = world.log.last().cloned().expect("the line made an entry");
+    decide_ahead(&before, &[Entry { at, envelope }])
+}
+
+#[test]
+fn decide_ahead_gives_what_the_leader_decides_afterwards() {
+    let mut world = with_run();
+    for line in ["leader on", "leader off", "ended r/look/0 succeeded"] {
+        world.line(line);
+    }
+    let ahead = ahead_of(&mut world, "ended r/look/1 succeeded");
+    let mut leader = Leader::new(Settings::default(), &world.state, at(&world, 0));
+    let (_, afterwards) = proposals(leader.step(&world.state, at(&world, 0))).remove(0);
+    assert_eq!(ahead, Some(afterwards));
+}
+
+#[test]
+fn decide_ahead_leaves_out_a_run_that_waits_for_a_decision() {
+    let mut world = with_run();
+    for line in [
+        "leader on",
+        "leader off",
+        "ended r/look/0 succeeded",
+        "ended r/look/1 succeeded",
+    ] {
+        world.line(line);
+    }
+    assert_eq!(ahead_of(&mut world, "ended r/look/1 succeeded"), None);
 }
