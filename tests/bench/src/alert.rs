@@ -3,6 +3,7 @@
 //! A real agent applies real nftables rules in a network namespace, so this needs root.
 
 use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
@@ -11,7 +12,7 @@ use serde_json::json;
 use testbed::{AgentProcess, IsolationSupport, all_online, namespace};
 
 use crate::deployment::{self, Deployment};
-use crate::{door, percentile};
+use crate::{door, percentile, scan};
 
 const ISOLATE: &str = r#"
 playbook: bench-alert
@@ -40,8 +41,11 @@ const PROBE_EVERY: Duration = Duration::from_millis(4);
 /// How long a host may stay connected.
 const ROUND_MAX: Duration = Duration::from_secs(30);
 
-/// Prints one line.
-pub fn run(rounds: usize) -> anyhow::Result<()> {
+/// Rules of the scan that keeps the host busy.
+const SCAN_RULES: usize = 100;
+
+/// Prints one line. The host scans the folder `scanning` meanwhile.
+pub fn run(rounds: usize, scanning: Option<PathBuf>) -> anyhow::Result<()> {
     let support = namespace::survey_with(&std::env::current_exe()?, false);
     if let IsolationSupport::Loopback { why, .. } = support {
         bail!("isolation needs root, namespaces and nft: {why}");
@@ -49,17 +53,20 @@ pub fn run(rounds: usize) -> anyhow::Result<()> {
     // Only threads that start after this are in the new network.
     let measuring = std::thread::spawn(move || {
         namespace::enter_network()?;
-        tokio::runtime::Runtime::new()?.block_on(Box::pin(measure(support, rounds)))
+        tokio::runtime::Runtime::new()?.block_on(Box::pin(measure(support, rounds, scanning.as_deref())))
     });
     measuring
         .join()
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-async fn measure(support: IsolationSupport, rounds: usize) -> anyhow::Result<()> {
+async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Path>) -> anyhow::Result<()> {
     namespace::loopback_up().await?;
     let mut deployment = Deployment::start_in(support).await?;
     let agent = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "web-1", "").await?;
+    if let Some(folder) = scanning {
+        scan::allow(agent.config(), folder)?;
+    }
     agent.enroll(&deployment.cluster, &deployment.operator).await?;
     agent.start().await?;
     all_online(&deployment.operator, std::slice::from_ref(&agent)).await?;
@@ -71,6 +78,9 @@ async fn measure(support: IsolationSupport, rounds: usize) -> anyhow::Result<()>
     let mut api = deployment.api(0).await?;
     let (mut answered_us, mut isolated_us, mut reported_us) = (Vec::new(), Vec::new(), Vec::new());
     for round in 0..rounds {
+        if let Some(folder) = scanning {
+            keep_scanning(&deployment, folder).await?;
+        }
         ensure!(
             agent.machine.probe(outside).await?.reachable,
             "the host is isolated before the alert"
@@ -116,6 +126,16 @@ async fn measure(support: IsolationSupport, rounds: usize) -> anyhow::Result<()>
     println!("{line}");
     agent.shut_down().await?;
     deployment.stop().await
+}
+
+/// Starts scans until one runs and another one waits behind it.
+async fn keep_scanning(deployment: &Deployment, folder: &Path) -> anyhow::Result<()> {
+    let inputs = json!({"host": "web-1", "rules": scan::rules_text(SCAN_RULES), "folder": folder});
+    let mut api = deployment.api(0).await?;
+    for _ in deployment.operator.status().await?.runs_active..2 {
+        deployment::start(&mut api, scan::PLAYBOOK, &inputs).await?;
+    }
+    Ok(())
 }
 
 /// The time until the start of the first connection that fails.

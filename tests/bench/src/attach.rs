@@ -5,7 +5,7 @@ use std::time::Instant;
 
 use serde_json::json;
 
-use crate::deployment::Deployment;
+use crate::deployment::{Deployment, Usage};
 use crate::fanout::ATTACH_MAX;
 use crate::swarm::Swarm;
 
@@ -16,9 +16,11 @@ pub async fn run(agents: usize) -> anyhow::Result<()> {
     let mut swarm = Swarm::enroll(&deployment, agents).await?;
     swarm.without_pause();
     let enrolled_s = began.elapsed().as_secs_f64();
+    let before = Usage::of(&deployment).await?;
     let began = Instant::now();
     swarm.attach(&deployment, ATTACH_MAX).await?;
     let attached_s = began.elapsed().as_secs_f64();
+    let used = Usage::of(&deployment).await?.since(before);
     swarm.stop().await?;
     deployment.stop().await?;
     let line = json!({
@@ -26,6 +28,7 @@ pub async fn run(agents: usize) -> anyhow::Result<()> {
         "agents": agents,
         "per_s": (agents as f64 / attached_s).round(),
         "enrolled_per_s": (agents as f64 / enrolled_s).round(),
+        "processor_us": used.processor_us / agents as u64,
         "n": agents,
     });
     println!("{line}");

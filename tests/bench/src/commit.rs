@@ -11,10 +11,10 @@ use engine::{Actor, Entry, Reply, Timestamp};
 use sha2::Digest as _;
 
 use crate::cluster::Cluster;
-use crate::percentile;
+use crate::{percentile, processor};
 
 /// The size of an encoded log entry.
-const COMMAND_BYTES: usize = 256;
+pub const COMMAND_BYTES: usize = 256;
 
 /// Prints one line for each number of clients.
 pub async fn run(clients: &[usize], seconds: u64) -> anyhow::Result<()> {
@@ -31,6 +31,7 @@ pub async fn run(clients: &[usize], seconds: u64) -> anyhow::Result<()> {
 async fn measure(leader: &RaftHandle, agent: &AgentId, clients: usize, seconds: u64) -> anyhow::Result<()> {
     let fill = fill(agent);
     let before = leader.with_state(engine::State::audit_sequence);
+    let processor_us = processor::used_us(std::iter::empty())?;
     let began = Instant::now();
     let until = began + Duration::from_secs(seconds);
     let mut tasks = Vec::new();
@@ -64,6 +65,7 @@ async fn measure(leader: &RaftHandle, agent: &AgentId, clients: usize, seconds: 
         errors += failed;
     }
     let lasted = began.elapsed().as_secs_f64();
+    let processor_us = processor::used_us(std::iter::empty())? - processor_us;
     took_us.sort_unstable();
     // Check the result: every acknowledged command must have an audit record.
     let recorded = leader.with_state(engine::State::audit_sequence) - before;
@@ -79,6 +81,7 @@ async fn measure(leader: &RaftHandle, agent: &AgentId, clients: usize, seconds: 
         "per_s": (took_us.len() as f64 / lasted).round(),
         "p50_us": percentile(&took_us, 50),
         "p99_us": percentile(&took_us, 99),
+        "processor_us": processor_us / took_us.len().max(1) as u64,
         "n": took_us.len(),
         "errors": errors,
     });

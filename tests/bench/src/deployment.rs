@@ -70,9 +70,48 @@ impl Deployment {
         Ok(())
     }
 
+    /// Waits until exactly `count` runs are active.
+    pub async fn active(&self, count: usize, within: Duration) -> anyhow::Result<()> {
+        testbed::level(&format!("{count} active runs"), within, async || {
+            let active = self.operator.status().await?.runs_active;
+            Ok(match active as usize == count {
+                true => Ok(()),
+                false => Err(format!("{active} active")),
+            })
+        })
+        .await?;
+        Ok(())
+    }
+
     /// Ends all processes.
     pub async fn stop(self) -> anyhow::Result<()> {
         Ok(self.cluster.shut_down().await?)
+    }
+}
+
+/// What a deployment has used.
+#[derive(Clone, Copy)]
+pub struct Usage {
+    /// Of the coordinators, and of this process with its clients and its swarm.
+    pub processor_us: u64,
+    /// Of the log.
+    pub entries: u64,
+}
+
+impl Usage {
+    pub async fn of(deployment: &Deployment) -> anyhow::Result<Usage> {
+        let nodes = deployment.cluster.nodes.iter();
+        Ok(Usage {
+            processor_us: crate::processor::used_us(nodes.map(testbed::Node::pid))?,
+            entries: deployment.operator.status().await?.applied_index,
+        })
+    }
+
+    pub fn since(self, before: Usage) -> Usage {
+        Usage {
+            processor_us: self.processor_us - before.processor_us,
+            entries: self.entries - before.entries,
+        }
     }
 }
 

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::json;
 
-use crate::deployment::{self, Deployment};
+use crate::deployment::{self, Deployment, Usage};
 use crate::percentile;
 use crate::swarm::Swarm;
 
@@ -28,6 +28,7 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
         swarm.attach(&deployment, ATTACH_MAX).await?;
         let mut runs = Vec::new();
         let mut took_us = Vec::new();
+        let before = Usage::of(&deployment).await?;
         for round in 0..rounds {
             let mut api = deployment.api(round).await?;
             let began = Instant::now();
@@ -46,6 +47,7 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
             );
             runs.push(run);
         }
+        let used = Usage::of(&deployment).await?.since(before);
         let verdict = swarm.log().check(&deployment.operator, &runs).await?;
         swarm.stop().await?;
         deployment.stop().await?;
@@ -57,6 +59,7 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
             "p50_ms": p50_us / 1_000,
             "max_ms": took_us.last().copied().unwrap_or(0) / 1_000,
             "tasks_per_s": (agents as f64 / (p50_us as f64 / 1e6)).round(),
+            "processor_us": used.processor_us / verdict.tasks.max(1),
             "n": rounds,
             "tasks_checked": verdict.tasks,
             "duplicates": verdict.duplicates,

@@ -8,7 +8,9 @@ mod aged;
 mod alert;
 mod attach;
 mod cluster;
+mod collect;
 mod commit;
+mod compare;
 mod console;
 mod deployment;
 mod disk;
@@ -21,7 +23,9 @@ mod fleet;
 mod mail;
 mod memory;
 mod neighbour;
+mod peers;
 mod plan;
+mod processor;
 mod query;
 mod runner;
 mod scan;
@@ -48,6 +52,8 @@ struct Args {
 
 #[derive(Subcommand)]
 enum Bench {
+    /// Cordon and its peers in turn, over the same work: one line with a ratio for each.
+    Compare(compare::Options),
     /// Durable commands a second: three nodes, mutual TLS, fsync, 256-byte commands.
     Commit {
         /// Concurrent clients, one measurement each.
@@ -113,6 +119,12 @@ enum Bench {
         /// For how long each shape runs.
         #[arg(long, default_value_t = 8)]
         seconds: u64,
+    },
+    /// The processor time of a step while many runs are active at once.
+    Runs {
+        /// Runs at once, one measurement each.
+        #[arg(long, value_delimiter = ',', default_values_t = [100, 1_000, 10_000], value_parser = clap::value_parser!(u16).range(1..=10_000))]
+        runs: Vec<u16>,
     },
     /// Dependent steps one at a time.
     Step {
@@ -215,6 +227,15 @@ enum Bench {
         #[arg(long, default_value_t = 5)]
         rounds: usize,
     },
+    /// One file from each of several agents into evidence, beside writing and hashing the same bytes.
+    Collect {
+        /// Agents, each a process.
+        #[arg(long, default_value_t = 10)]
+        hosts: usize,
+        /// The size of each file.
+        #[arg(long, default_value_t = 64, value_parser = clap::value_parser!(u16).range(1..=1_024))]
+        mib: u16,
+    },
     /// An emergency stop, and the revocation of a person, while every agent is at work.
     Emergency {
         /// Agents.
@@ -238,6 +259,9 @@ enum Bench {
         /// Alerts, one after another.
         #[arg(long, default_value_t = 30)]
         rounds: usize,
+        /// The host scans this folder with YARA rules all the while.
+        #[arg(long, value_name = "FOLDER")]
+        scanning: Option<PathBuf>,
     },
     /// Commits, memory and start of a cluster with a long history, beside an empty one.
     Aged {
@@ -272,6 +296,9 @@ fn main() -> anyhow::Result<ExitCode> {
     let runtime = tokio::runtime::Runtime::new()?;
     runtime.block_on(async {
         match bench {
+            Bench::Compare(options) => Box::pin(compare::run(options)).await,
+            Bench::Collect { hosts, mib } => Box::pin(collect::run(hosts, mib.into())).await,
+            Bench::Runs { runs } => Box::pin(steps::crowd(&runs)).await,
             Bench::Commit { clients, seconds } => {
                 disk::run(seconds.min(3))?;
                 commit::run(&clients, seconds).await
@@ -323,9 +350,9 @@ fn main() -> anyhow::Result<ExitCode> {
                 disk::run(seconds.min(3))?;
                 Box::pin(door::run(batch, seconds)).await
             }
-            Bench::Alert { rounds } => {
+            Bench::Alert { rounds, scanning } => {
                 disk::run(3)?;
-                alert::run(rounds)
+                alert::run(rounds, scanning)
             }
             Bench::Aged {
                 runs,

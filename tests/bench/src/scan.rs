@@ -18,14 +18,15 @@ use crate::percentile;
 /// The host that is scanned.
 const HOST: &str = "scanned";
 
-const PLAYBOOK: &str = "
+pub const PLAYBOOK: &str = "
 playbook: bench-scan
 version: 1
 inputs:
+  host: {type: host}
   rules: {type: string}
   folder: {type: path}
 targets:
-  host: {hosts: [scanned]}
+  host: {hosts: \"${[inputs.host]}\"}
 steps:
   scan:
     targets: host
@@ -45,7 +46,7 @@ pub async fn run(folder: &Path, rules: usize, rounds: usize) -> anyhow::Result<(
     let processes = [process];
     all_online(&deployment.operator, &processes).await?;
     let mut api = deployment.api(0).await?;
-    let inputs = json!({"rules": text, "folder": folder});
+    let inputs = json!({"host": HOST, "rules": text, "folder": folder});
     let mut took_us = Vec::new();
     let mut output = Value::Null;
     // The first round is not counted: it fills the cache of files, for the command too.
@@ -133,7 +134,7 @@ fn print(by: &str, rules: usize, took_us: &mut [u64], found: &Value) {
 }
 
 /// Generates rules that resemble published ones. Each has text, hex and regex patterns that rarely match.
-fn rules_text(rules: usize) -> String {
+pub fn rules_text(rules: usize) -> String {
     let mut state = 0x9e37_79b9_7f4a_7c15_u64;
     let mut next = || {
         // xorshift: the same rules each time.

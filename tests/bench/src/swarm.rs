@@ -30,6 +30,7 @@ use proto::v1;
 use proto::v1::enroll_service_client::EnrollServiceClient;
 use serde_json::{Value, json};
 use testbed::{OperatorClient, request_id};
+use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -53,6 +54,7 @@ pub struct Swarm {
     trust_domain: String,
     log: Arc<Log>,
     settings: Settings,
+    is_held: watch::Sender<bool>,
     running: JoinSet<Result<(), driver::AgentError>>,
     stop: CancellationToken,
 }
@@ -135,6 +137,7 @@ impl Swarm {
             endpoints: deployment.cluster.agent_endpoints(),
             trust_domain,
             log: Arc::default(),
+            is_held: watch::Sender::new(false),
             running: JoinSet::new(),
             stop: CancellationToken::new(),
         })
@@ -143,6 +146,11 @@ impl Swarm {
     /// Disables the random delay before dialling, which normally spreads the load on a cluster.
     pub fn without_pause(&mut self) {
         self.settings.times.spread_ms = 0;
+    }
+
+    /// While the swarm is held, no action ends.
+    pub fn hold(&self, is_held: bool) {
+        self.is_held.send_replace(is_held);
     }
 
     /// Takes an agent out of the swarm before it starts. Returns its id and its credentials.
@@ -173,6 +181,7 @@ impl Swarm {
             let executor = Noop {
                 agent: id.into(),
                 log: self.log.clone(),
+                is_held: self.is_held.subscribe(),
             };
             let parts = Parts {
                 agent_id: id.to_owned(),
@@ -246,6 +255,7 @@ async fn enroll_one(
 struct Noop {
     agent: Arc<str>,
     log: Arc<Log>,
+    is_held: watch::Receiver<bool>,
 }
 
 impl Executor for Noop {
@@ -255,8 +265,11 @@ impl Executor for Noop {
             key: context.key,
             at: Instant::now(),
         });
-        let agent = self.agent.clone();
+        let (agent, mut is_held) = (self.agent.clone(), self.is_held.clone());
         Box::pin(async move {
+            if is_held.wait_for(|is_held| !is_held).await.is_err() {
+                return Err(ActionError::cancelled());
+            }
             match action.as_str() {
                 "host.info" => Ok(json!({
                     "hostname": &*agent, "os": "linux", "os_version": "", "kernel": "", "arch": "",
@@ -305,11 +318,7 @@ impl Log {
             }
         }
         let mut verdicts = stream::iter(by_run)
-            .map(async |(run_id, done)| {
-                let run = operator.run(run_id).await?;
-                let tasks = operator.tasks(&run).await?;
-                anyhow::Ok(compare(&tasks, &done))
-            })
+            .map(async |(run_id, done)| anyhow::Ok(compare(&tasks_of(operator, run_id).await?, &done)))
             .buffer_unordered(CHECKING);
         let mut sum = Verdict::default();
         while let Some(one) = verdicts.try_next().await? {
@@ -322,6 +331,26 @@ impl Log {
             bail!("the swarm's log contradicts the cluster: {sum:?}");
         }
         Ok(sum)
+    }
+}
+
+/// The tasks of all steps of a run.
+async fn tasks_of(operator: &OperatorClient, run_id: &str) -> anyhow::Result<Vec<v1::Task>> {
+    let mut request = v1::ListTasksRequest {
+        run_id: run_id.to_owned(),
+        limit: u32::MAX,
+        ..Default::default()
+    };
+    let mut tasks = Vec::new();
+    loop {
+        let page = operator
+            .call("ListTasks", async |mut api| api.list_tasks(request.clone()).await)
+            .await?;
+        tasks.extend(page.tasks);
+        if page.next_after == 0 {
+            return Ok(tasks);
+        }
+        request.after = page.next_after;
     }
 }
 

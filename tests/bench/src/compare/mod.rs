@@ -1,0 +1,305 @@
+//! Cordon and its peers in turn, over the same work.
+//!
+//! Cordon's side is always one of the other benchmarks, in a process of its own. Those fail if a task is lost or repeated.
+
+mod line;
+
+use std::path::{Path, PathBuf};
+use std::process::Stdio;
+
+use anyhow::{Context as _, ensure};
+use clap::ValueEnum;
+use serde_json::{Value, json};
+use testbed::{IsolationSupport, namespace};
+
+use crate::peers::restate::{self, Restate};
+use crate::peers::{etcd, find_program, tls};
+use line::{Measured, Row};
+
+/// The name of the peer that `--earlier` gives.
+const EARLIER: &str = "an earlier build";
+/// Files for a scan: what they are called, their number and their size.
+const LARGE_FILES: (&str, usize, usize) = ("large", 32, 16 << 20);
+const SMALL_FILES: (&str, usize, usize) = ("small", 20_000, 4 << 10);
+
+#[derive(clap::Args)]
+pub struct Options {
+    /// The parts to measure; by default all.
+    #[arg(long, value_delimiter = ',')]
+    only: Vec<Part>,
+    /// The folder in which `npm install @restatedev/restate-server @restatedev/restate-sdk` ran.
+    #[arg(long, value_name = "FOLDER", default_value = ".")]
+    restate: PathBuf,
+    /// The `bench` of an earlier commit: the peer of a fan-out, an alert and the memory.
+    #[arg(long, value_name = "FILE")]
+    earlier: Option<PathBuf>,
+    /// For how long each rate is measured.
+    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
+    seconds: u64,
+}
+
+#[derive(Clone, Copy, PartialEq, ValueEnum)]
+enum Part {
+    Steps,
+    Growth,
+    Commits,
+    Fleet,
+    Alert,
+    Scan,
+    Collect,
+    Memory,
+}
+
+/// Prints each line as soon as it is measured.
+pub async fn run(options: Options) -> anyhow::Result<()> {
+    let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
+    for part in Part::value_variants().iter().filter(is_wanted) {
+        match part {
+            Part::Steps => steps(&options).await?,
+            Part::Growth => growth().await?,
+            Part::Commits => commits(&options).await?,
+            Part::Fleet => fleet(&options).await?,
+            Part::Alert => alert(&options).await?,
+            Part::Scan => scan().await?,
+            Part::Collect => collect().await?,
+            Part::Memory => memory(&options).await?,
+        }
+    }
+    Ok(())
+}
+
+async fn steps(options: &Options) -> anyhow::Result<()> {
+    let (their_many, their_chain) = match restate::find(&options.restate) {
+        Some(installed) => {
+            let restate = Restate::start(&installed).await?;
+            let measured = (
+                Ok(restate.many(100, options.seconds).await?),
+                Ok(restate.chain(500).await?),
+            );
+            restate.stop().await?;
+            measured
+        }
+        None => {
+            let why = "run `npm install @restatedev/restate-server @restatedev/restate-sdk` in a folder, and give it as --restate";
+            (Err(why.to_owned()), Err(why.to_owned()))
+        }
+    };
+    let [one, many] = cordon(&[
+        "steps",
+        "--hosts",
+        "100",
+        "--seconds",
+        &options.seconds.to_string(),
+    ])
+    .await?;
+    let [chain] = cordon(&["step", "--steps", "500"]).await?;
+    print(
+        "100 runs of five steps at once",
+        "Restate",
+        "per_s",
+        &many,
+        &their_many,
+    )?;
+    print(
+        "one step after another",
+        "Restate",
+        "p50_us",
+        &chain,
+        &their_chain,
+    )?;
+    print(
+        "100 runs over one host each",
+        "one run over 100 hosts",
+        "per_s",
+        &many,
+        &Ok(one),
+    )
+}
+
+async fn growth() -> anyhow::Result<()> {
+    let [few, more @ ..]: [Value; 3] = cordon(&["runs", "--runs", "100,1000,10000"]).await?;
+    for line in more {
+        let work = format!("a step among {} active runs", line["runs_at_once"]);
+        print(&work, "a step among 100", "processor_us", &line, &Ok(few.clone()))?;
+    }
+    Ok(())
+}
+
+async fn commits(options: &Options) -> anyhow::Result<()> {
+    let theirs: Vec<Measured> = match find_program("etcd") {
+        Some(program) => {
+            let lines = etcd::commits(&program, &[64, 1_024], options.seconds).await?;
+            lines.into_iter().map(Ok).collect()
+        }
+        None => vec![Err("install the package etcd-server".to_owned()); 2],
+    };
+    let seconds = options.seconds.to_string();
+    let ours: [Value; 2] = cordon(&["commit", "--clients", "64,1024", "--seconds", &seconds]).await?;
+    for (ours, theirs) in ours.iter().zip(&theirs) {
+        let work = format!("commits with {} clients", ours["clients"]);
+        print(&work, "etcd", "per_s", ours, theirs)?;
+    }
+    Ok(())
+}
+
+async fn fleet(options: &Options) -> anyhow::Result<()> {
+    let (handshakes, mut round_trips) = tls::measure(5_000).await?;
+    let [attach] = cordon(&["attach", "--agents", "5000"]).await?;
+    print(
+        "5000 agents attach at once",
+        "bare TLS handshakes",
+        "per_s",
+        &attach,
+        &Ok(handshakes),
+    )?;
+    let (work, arguments) = (
+        "one task on each of 10000 agents",
+        ["fanout", "--agents", "10000", "--rounds", "3"],
+    );
+    let before = earlier(options, &arguments).await?;
+    let [fanout] = cordon(&arguments).await?;
+    print(work, EARLIER, "tasks_per_s", &fanout, &before)?;
+    round_trips["tasks_per_s"] = round_trips["per_s"].clone();
+    print(
+        work,
+        "bare TLS round trips",
+        "tasks_per_s",
+        &fanout,
+        &Ok(round_trips),
+    )
+}
+
+async fn alert(options: &Options) -> anyhow::Result<()> {
+    if let IsolationSupport::Loopback { why, .. } = namespace::survey_with(&std::env::current_exe()?, false) {
+        let missing = format!("isolation needs root, namespaces and nft: {why}");
+        println!(
+            "{}",
+            json!({"work": "an alert", "peer": EARLIER, "ratio": null, "missing": missing})
+        );
+        return Ok(());
+    }
+    let before = earlier(options, &["alert"]).await?;
+    let [idle] = cordon(&["alert"]).await?;
+    let folder = files(LARGE_FILES)?;
+    let [busy] = cordon(&["alert", "--scanning", &folder.path().to_string_lossy()]).await?;
+    for (until, figure) in [
+        ("its host is cut off", "p50_us"),
+        ("the cluster knows", "reported_p50_us"),
+    ] {
+        let work = format!("an alert until {until}");
+        print(&work, EARLIER, figure, &idle, &before)?;
+        print(
+            &format!("{work}, during a scan"),
+            "without a scan",
+            figure,
+            &busy,
+            &Ok(idle.clone()),
+        )?;
+    }
+    Ok(())
+}
+
+async fn scan() -> anyhow::Result<()> {
+    for kind @ (name, count, size_bytes) in [LARGE_FILES, SMALL_FILES] {
+        let folder = files(kind)?;
+        let path = folder.path().to_string_lossy();
+        let [ours, theirs] = cordon(&["scan", "--folder", &path, "--rounds", "3"]).await?;
+        let scanned = &ours["found"]["files"];
+        ensure!(*scanned == count, "the agent scanned {scanned} of {count} files");
+        let rate = |line: &Value| {
+            let mib = (count * size_bytes) as f64 / f64::from(1 << 20);
+            let took_us = line["p50_us"].as_f64()?;
+            Some(json!({"mib_per_s": (mib / took_us * 1e6).round()}))
+        };
+        let ours = rate(&ours).context("the scan has no time")?;
+        let theirs = rate(&theirs).ok_or_else(|| "install the package yara".to_owned());
+        print(
+            &format!("scan.yara over {name} files"),
+            "yara",
+            "mib_per_s",
+            &ours,
+            &theirs,
+        )?;
+    }
+    Ok(())
+}
+
+async fn collect() -> anyhow::Result<()> {
+    let [disk, cluster] = cordon(&["collect", "--hosts", "10", "--mib", "64"]).await?;
+    let work = "collecting 64 MiB from each of ten hosts";
+    print(
+        work,
+        "writing and hashing locally",
+        "mib_per_s",
+        &cluster,
+        &Ok(disk),
+    )
+}
+
+async fn memory(options: &Options) -> anyhow::Result<()> {
+    let arguments = ["memory", "--agents", "5000", "--settle-s", "12"];
+    let before = earlier(options, &arguments).await?;
+    let [_agent, coordinator] = cordon(&arguments).await?;
+    print(
+        "a coordinator's memory for an agent",
+        EARLIER,
+        "per_agent_kib",
+        &coordinator,
+        &before,
+    )
+}
+
+fn print(work: &str, peer: &str, figure: &str, ours: &Value, theirs: &Measured) -> anyhow::Result<()> {
+    println!("{}", Row { work, peer, figure }.line(ours, theirs)?);
+    Ok(())
+}
+
+/// The lines of a benchmark of this build.
+async fn cordon<const LINES: usize>(arguments: &[&str]) -> anyhow::Result<[Value; LINES]> {
+    let lines = bench(&std::env::current_exe()?, arguments).await?;
+    let name = arguments[0];
+    lines
+        .try_into()
+        .map_err(|lines| anyhow::anyhow!("`{name}` printed {lines:?}, expected {LINES} lines"))
+}
+
+/// The last line of a benchmark of the earlier build.
+async fn earlier(options: &Options, arguments: &[&str]) -> anyhow::Result<Measured> {
+    let Some(program) = &options.earlier else {
+        return Ok(Err(
+            "build `bench` at an earlier commit, and give it as --earlier".to_owned(),
+        ));
+    };
+    let last = bench(program, arguments).await?.pop();
+    Ok(Ok(last.context("the earlier build printed nothing")?))
+}
+
+/// Runs a benchmark, and returns the lines that carry its name.
+async fn bench(program: &Path, arguments: &[&str]) -> anyhow::Result<Vec<Value>> {
+    let what = format!("{} {}", program.display(), arguments.join(" "));
+    let mut command = tokio::process::Command::new(program);
+    let child = command.args(arguments).stdout(Stdio::piped()).spawn();
+    let output = child.with_context(|| what.clone())?.wait_with_output().await?;
+    ensure!(output.status.success(), "{what}: {}", output.status);
+    let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
+    let mut lines: Vec<Value> = lines.collect::<Result<_, _>>().context(what)?;
+    lines.retain(|line| line["bench"] == arguments[0]);
+    Ok(lines)
+}
+
+/// A folder with pieces of this program, which has the code, tables and text of what hosts keep.
+fn files((_, count, size_bytes): (&str, usize, usize)) -> anyhow::Result<tempfile::TempDir> {
+    let program = std::fs::read(std::env::current_exe()?)?;
+    let room = program
+        .len()
+        .checked_sub(size_bytes)
+        .context("this program is too small to fill a file")?;
+    let folder = tempfile::tempdir()?;
+    for number in 0..count {
+        let piece = &program[room / count * number..][..size_bytes];
+        std::fs::write(folder.path().join(number.to_string()), piece)?;
+    }
+    // Otherwise the kernel would write them during the measurement.
+    rustix::fs::syncfs(std::fs::File::open(folder.path())?)?;
+    Ok(folder)
+}

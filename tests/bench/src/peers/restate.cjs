@@ -1,0 +1,20 @@
+// A service for Restate whose handler makes a chain of durable steps. It answers with the time of each, in microseconds.
+const restate = require("@restatedev/restate-sdk");
+const http2 = require("node:http2");
+
+let executed = 0;
+const bench = restate.service({
+  name: "bench",
+  handlers: {
+    steps: async (ctx, count) => {
+      const times = [];
+      for (let step = 0; step < count; step++) {
+        times.push(await ctx.run(() => (executed++, Math.round(performance.now() * 1000))));
+      }
+      return times;
+    },
+    executed: async () => executed,
+  },
+});
+const [host, port] = process.argv[2].split(":");
+http2.createServer(restate.createEndpointHandler({ services: [bench] })).listen(Number(port), host);
