@@ -135,6 +135,10 @@ fn age(cluster: &Cluster, runs: usize) -> anyhow::Result<(u64, u64)> {
     for folder in &folders {
         install(folder, &state, &archive).with_context(|| format!("cannot fill {}", folder.display()))?;
     }
+    for node in &cluster.nodes {
+        // A member may start without a log only with this file.
+        fs::write(node.home().join(certs::init::FIRST_START_FILE), "")?;
+    }
     let size_bytes = fs::metadata(&archive)?.len();
     fs::remove_file(archive)?;
     Ok((state.audit_sequence(), size_bytes))
