@@ -55,6 +55,9 @@ impl History {
         let command = with_store(&self.control, move |store| {
             // The next batch waits for the last one, so that batches do not pile up in memory.
             store.flush()?;
+            if !store.has_room() {
+                return Err(archive::Error::NoRoom);
+            }
             if let (Some(retention_ms), None) = (state.retention().archive_ms, state.emergency_stop()) {
                 let before = Timestamp(now.0.saturating_sub(retention_ms));
                 if let Some(until) = store.newest_to_expire(state.archive().expired, before)? {

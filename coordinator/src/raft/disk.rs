@@ -161,7 +161,7 @@ fn write_checkpoints(
     while let Ok(job) = jobs.recv() {
         let mut checkpoint = job.encode();
         drop(job);
-        while store.should_wait(&checkpoint) {
+        while store.should_wait(&checkpoint) || !flush_archive(shared)? {
             match jobs.recv_timeout(ROOM_EVERY) {
                 Ok(newer) => checkpoint = newer.encode(),
                 Err(RecvTimeoutError::Timeout) => {}
@@ -173,8 +173,6 @@ fn write_checkpoints(
         if let Err(error) = shared.event_store.write_all() {
             tracing::warn!(%error, "events before a checkpoint are only in memory");
         }
-        // Once the checkpoint is written, nothing else on this disk has the history that left before it.
-        shared.archive.flush()?;
         store.put(&checkpoint)?;
         tracing::debug!(
             index = checkpoint.meta.index,
@@ -193,6 +191,14 @@ fn write_checkpoints(
         }
     }
     Ok(())
+}
+
+/// After a checkpoint, only the archive has the history that left before it. Returns false if the disk has no room.
+fn flush_archive(shared: &Shared) -> Result<bool, archive::Error> {
+    match shared.archive.flush() {
+        Err(archive::Error::NoRoom) => Ok(false),
+        flushed => flushed.map(|()| true),
+    }
 }
 
 /// Periodically reports to the driver whether `folder` has space for new runs, until the sender is dropped. The thread

@@ -43,6 +43,9 @@ pub enum Error {
     /// A newer version wrote the file.
     #[error("the archive has format {0}, which is newer than this program: upgrade it")]
     Newer(u64),
+    /// The disk is nearly full.
+    #[error("the archive cannot be written, because this coordinator's disk is full: free some space on it")]
+    NoRoom,
     /// Reading or writing failed.
     #[error("cannot use the archive: {0}")]
     Database(#[source] Box<redb::Error>),

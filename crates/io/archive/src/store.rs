@@ -18,6 +18,9 @@ use crate::tables::{ABOUT, BATCHES, DELETABLE, FORMAT, ITEMS, Place, Writer, is_
 /// Most reads are of a few items, and the operating system caches the file too.
 const CACHE_BYTES: usize = 16 << 20;
 
+/// With less than this free, nothing is written. After a failed write, the file could not be used until a restart.
+const FREE_BYTES_MIN: u64 = 64 << 20;
+
 /// One coordinator's archive.
 pub struct Store {
     path: PathBuf,
@@ -92,7 +95,7 @@ impl Store {
     /// Makes all batches durable.
     ///
     /// # Errors
-    /// The disk fails. The batches then stay in memory.
+    /// The disk fails or is full. The batches then stay in memory.
     pub fn flush(&self) -> Result<(), Error> {
         if self.ledger.lock().unwritten.is_empty() {
             return Ok(());
@@ -197,6 +200,14 @@ impl Store {
         std::fs::metadata(&self.path).map_or(0, |file| file.len())
     }
 
+    /// Whether the disk has room for a batch. A file system that does not say how large it is has room.
+    pub fn has_room(&self) -> bool {
+        let space = rustix::fs::statvfs(&self.path)
+            .ok()
+            .filter(|space| space.f_blocks > 0);
+        space.is_none_or(|space| space.f_bavail.saturating_mul(space.f_frsize) >= FREE_BYTES_MIN)
+    }
+
     /// A view with all batches that were taken so far.
     pub(crate) fn read(&self) -> Result<ReadTransaction, Error> {
         self.flush()?;
@@ -220,6 +231,9 @@ impl Store {
     }
 
     fn write(&self, change: impl FnOnce(&mut Writer<'_>) -> Result<(), Error>) -> Result<(), Error> {
+        if !self.has_room() {
+            return Err(Error::NoRoom);
+        }
         let mut transaction = self.database.begin_write()?;
         // Otherwise a start after a crash reads the whole file.
         transaction.set_quick_repair(true);
