@@ -2,6 +2,13 @@
 const restate = require("@restatedev/restate-sdk");
 const http2 = require("node:http2");
 
+// The SDK uses this, and Node has it only from version 22 on.
+Promise.withResolvers ??= () => {
+  const parts = {};
+  parts.promise = new Promise((resolve, reject) => Object.assign(parts, { resolve, reject }));
+  return parts;
+};
+
 let executed = 0;
 const bench = restate.service({
   name: "bench",

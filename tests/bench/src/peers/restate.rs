@@ -12,7 +12,7 @@ use crate::percentile;
 use crate::steps::STEPS;
 
 const SERVICE: &str = include_str!("restate.cjs");
-/// One for each node. On a few cores, Restate is slower with its default of 24.
+/// One for each node. Restate's default of 24 is meant for more cores.
 const PARTITIONS: usize = NODES;
 /// Node's compiler needs some work before it is fast.
 const WARM_UP: Duration = Duration::from_secs(3);
