@@ -64,9 +64,6 @@ async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Pat
     namespace::loopback_up().await?;
     let mut deployment = Deployment::start_in(support).await?;
     let agent = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "web-1", "").await?;
-    if let Some(folder) = scanning {
-        scan::allow(agent.config(), folder)?;
-    }
     agent.enroll(&deployment.cluster, &deployment.operator).await?;
     agent.start().await?;
     all_online(&deployment.operator, std::slice::from_ref(&agent)).await?;
