@@ -3,7 +3,6 @@
 //! The history is made in this process, by the engine and the archive's store, from the state of a stopped cluster. The
 //! coordinators then start from it as they do after a restore. All that is measured happens in real coordinators.
 
-use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -35,7 +34,7 @@ steps:
   look: {do: host.info, targets: named}
 "#;
 
-/// Changes of labels make up what the runs leave of this.
+/// Changes of a constant make up what the runs leave of this.
 const AUDIT_RECORDS_PER_RUN: u64 = 10;
 /// Runs that are active together while the history is made.
 const RUNS_AT_ONCE: usize = 500;
@@ -86,8 +85,7 @@ async fn measure(runs: usize, agents: usize, duration: Duration) -> anyhow::Resu
 
     swarm.attach(&deployment, ATTACH_MAX).await?;
     let term = deployment.operator.status().await?.term;
-    let hosts = Vec::from_iter(swarm.ids().take(CLIENTS));
-    let clients = hosts.iter().map(|host| commit(&deployment, host, duration));
+    let clients = (0..CLIENTS).map(|client| commit(&deployment, format!("client{client}"), duration));
     let mut commit_us = futures::future::try_join_all(clients).await?.concat();
     commit_us.sort_unstable();
     let elections = deployment.operator.status().await?.term - term;
@@ -170,11 +168,10 @@ fn make_history(state: State, store: &archive::Store, runs: usize) -> anyhow::Re
 
         let fleet = &mut runner.fleet;
         let lacking = (done as u64 * AUDIT_RECORDS_PER_RUN).saturating_sub(fleet.state.audit_sequence());
-        for (number, host) in (0..lacking).zip(hosts.by_ref()) {
-            let command = Command::SetLabels {
-                agent: host.clone(),
-                labels: BTreeMap::from([("n".to_owned(), format!("{done}-{number}"))]),
-                guards_device_uid: true,
+        for number in 0..lacking {
+            let command = Command::SetConstant {
+                name: "filler".to_owned(),
+                value: Some(format!("[{done},{number}]").into()),
             };
             fleet.apply(Actor::Operator("ada".into()), command)?;
         }
@@ -188,20 +185,20 @@ fn make_history(state: State, store: &archive::Store, runs: usize) -> anyhow::Re
     runner.fleet.detached()
 }
 
-/// Changes a host's labels again and again. Returns the time of each commit.
-async fn commit(deployment: &Deployment, host: &str, duration: Duration) -> anyhow::Result<Vec<u64>> {
+/// Changes a constant again and again. Returns the time of each commit.
+async fn commit(deployment: &Deployment, name: String, duration: Duration) -> anyhow::Result<Vec<u64>> {
     let leader = deployment.cluster.leader(None).await?;
-    let operator = deployment.cluster.another_operator(host, leader)?;
+    let operator = deployment.cluster.another_operator(&name, leader)?;
     let mut api = operator.api().await.map_err(anyhow::Error::msg)?;
     let (mut took_us, until) = (Vec::new(), Instant::now() + duration);
     while Instant::now() < until {
-        let request = v1::SetAgentLabelsRequest {
-            id: host.to_owned(),
-            labels: [("n".to_owned(), took_us.len().to_string())].into(),
+        let request = v1::SetConstantRequest {
+            name: name.clone(),
+            value_json: took_us.len().to_string(),
             request_id: request_id(),
         };
         let began = Instant::now();
-        api.set_agent_labels(request).await?;
+        api.set_constant(request).await?;
         took_us.push(began.elapsed().as_micros() as u64);
     }
     Ok(took_us)
