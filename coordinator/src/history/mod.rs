@@ -14,12 +14,16 @@ use archive::{Recall, Store};
 use engine::State;
 use engine::command::incidents::IncidentId;
 use engine::id::RunId;
+use futures::future::{BoxFuture, ready};
 
 use crate::control::Control;
 use crate::error::ApiError;
 
 /// How long a read waits for batches that other coordinators have.
 const REPAIR_WAIT: Duration = Duration::from_secs(3);
+
+/// A state that is being filled. It is boxed because a state is large, and would be a part of every caller's future.
+type Recalled<'a> = BoxFuture<'a, Result<State, ApiError>>;
 
 /// This node's view of the history. A clone shares it.
 #[derive(Clone)]
@@ -57,34 +61,33 @@ impl History {
     }
 
     /// The state with these runs.
-    pub async fn with_runs(&self, state: State, ids: Vec<RunId>) -> Result<State, ApiError> {
+    pub fn with_runs(&self, state: State, ids: Vec<RunId>) -> Recalled<'_> {
         if ids.iter().all(|id| state.run(id).is_some()) {
-            return Ok(state);
+            return Box::pin(ready(Ok(state)));
         }
-        self.recall(state, move |recall| recall.runs(&ids)).await
+        self.recall(state, move |recall| recall.runs(&ids))
     }
 
     /// The state with a run and the audit's records about it.
-    pub async fn with_audited_run(&self, state: State, id: RunId) -> Result<State, ApiError> {
+    pub fn with_audited_run(&self, state: State, id: RunId) -> Recalled<'_> {
         let oldest = state.audit_after(0, 1).next();
         let has_all = |run: &engine::state::Run| oldest.is_some_and(|record| record.at < run.created_at);
         if state.run(&id).is_some_and(has_all) {
-            return Ok(state);
+            return Box::pin(ready(Ok(state)));
         }
         self.recall(state, move |recall| {
             recall.runs(&[id])?;
             recall.audit_of(&[id])
         })
-        .await
     }
 
     /// The state with an incident and its runs.
-    pub async fn with_incident(&self, state: State, id: IncidentId) -> Result<State, ApiError> {
-        self.recall(state, move |recall| recall.whole_incident(id)).await
+    pub fn with_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
+        self.recall(state, move |recall| recall.whole_incident(id))
     }
 
     /// The state with all that the report of an incident needs.
-    pub async fn with_audited_incident(&self, state: State, id: IncidentId) -> Result<State, ApiError> {
+    pub fn with_audited_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
         self.recall(state, move |recall| {
             recall.whole_incident(id)?;
             recall.runs_related_to(id)?;
@@ -95,24 +98,23 @@ impl History {
                 .map(|incident| incident.runs.clone());
             recall.audit_of(&runs.unwrap_or_default())
         })
-        .await
     }
 
     /// The state with all that `fill` recalls.
-    pub async fn recall(
+    pub fn recall(
         &self,
         state: State,
         fill: impl Fn(&mut Recall<'_>) -> Result<(), archive::Error> + Send + Sync + 'static,
-    ) -> Result<State, ApiError> {
+    ) -> Recalled<'_> {
         if state.archive().is_empty() {
-            return Ok(state);
+            return Box::pin(ready(Ok(state)));
         }
-        self.search(state.archive().last, move |store| {
-            let mut recall = Recall::new(store, state.clone())?;
+        let (last, state) = (state.archive().last, Arc::new(state));
+        Box::pin(self.search(last, move |store| {
+            let mut recall = Recall::new(store, State::clone(&state))?;
             fill(&mut recall)?;
             Ok(recall.finish())
-        })
-        .await
+        }))
     }
 
     /// Works with an archive that has all batches up to `last`, as far as any member has them.

@@ -142,6 +142,8 @@ struct Stopped(Arc<Shared>);
 
 impl Drop for Stopped {
     fn drop(&mut self) {
+        // Handles can outlive the node, and must not keep its folder locked.
+        self.0.archive.close();
         *self.0.store.write() = None;
         self.0.stopped.send_replace(true);
     }

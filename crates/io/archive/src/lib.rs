@@ -43,6 +43,9 @@ pub enum Error {
     /// A newer version wrote the file.
     #[error("the archive has format {0}, which is newer than this program: upgrade it")]
     Newer(u64),
+    /// [`Store::close`] was called.
+    #[error("the archive is closed, because this coordinator has stopped: ask another one")]
+    Closed,
     /// The disk is nearly full.
     #[error("the archive cannot be written, because this coordinator's disk is full: free some space on it")]
     NoRoom,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use engine::state::archive::{Batch, Item};
 use engine::{State, Timestamp};
-use parking_lot::Mutex;
+use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
 use redb::{
     Database, ReadTransaction, ReadableDatabase as _, ReadableTable as _, ReadableTableMetadata as _,
 };
@@ -24,7 +24,8 @@ const FREE_BYTES_MIN: u64 = 64 << 20;
 /// One coordinator's archive.
 pub struct Store {
     path: PathBuf,
-    database: Database,
+    /// None: it was closed.
+    database: RwLock<Option<Database>>,
     /// Never held while the disk is used, because the Raft thread takes it.
     ledger: Mutex<Ledger>,
     /// Held while writing, so that no batch is written twice.
@@ -62,13 +63,19 @@ impl Store {
         })?;
         let store = Store {
             path: path.to_owned(),
-            database,
+            database: RwLock::new(Some(database)),
             ledger: Mutex::default(),
             writing: Mutex::default(),
         };
         store.create_tables()?;
         store.read_ledger()?;
         Ok(store)
+    }
+
+    /// Releases the file, though others may still share this store. Batches that are only in memory are not written.
+    pub fn close(&self) {
+        let _turn = self.writing.lock();
+        *self.database.write() = None;
     }
 
     /// Takes a batch, unless it has it. This does not block: the batch is in memory until [`Store::flush`].
@@ -129,7 +136,7 @@ impl Store {
             let items = Vec::from_iter(batch.items.iter().map(encode_item));
             return Ok(Some(encode_batch(number, batch.at, &items)));
         }
-        let transaction = self.database.begin_read()?;
+        let transaction = self.database()?.begin_read()?;
         let Some((at_ms, count)) = transaction
             .open_table(BATCHES)?
             .get(number)?
@@ -211,7 +218,7 @@ impl Store {
     /// A view with all batches that were taken so far.
     pub(crate) fn read(&self) -> Result<ReadTransaction, Error> {
         self.flush()?;
-        Ok(self.database.begin_read()?)
+        Ok(self.database()?.begin_read()?)
     }
 
     /// None: the item is damaged, and its batch counts as missing from now on.
@@ -224,6 +231,10 @@ impl Store {
         Ok(item.inspect_err(|error| self.note_damage(place.0, error)).ok())
     }
 
+    fn database(&self) -> Result<MappedRwLockReadGuard<'_, Database>, Error> {
+        RwLockReadGuard::try_map(self.database.read(), Option::as_ref).map_err(|_| Error::Closed)
+    }
+
     fn note_damage(&self, number: u64, error: &Error) {
         if self.ledger.lock().holes.insert(number) {
             tracing::warn!(batch = number, %error, "a batch of the archive needs a copy from another coordinator");
@@ -234,7 +245,7 @@ impl Store {
         if !self.has_room() {
             return Err(Error::NoRoom);
         }
-        let mut transaction = self.database.begin_write()?;
+        let mut transaction = self.database()?.begin_write()?;
         // Otherwise a start after a crash reads the whole file.
         transaction.set_quick_repair(true);
         change(&mut Writer::new(&transaction)?)?;
@@ -242,7 +253,7 @@ impl Store {
     }
 
     fn create_tables(&self) -> Result<(), Error> {
-        let found = match self.database.begin_read()?.open_table(ABOUT) {
+        let found = match self.database()?.begin_read()?.open_table(ABOUT) {
             Err(redb::TableError::TableDoesNotExist(_)) => None,
             about => about?.get("format")?.map(|format| format.value()),
         };
@@ -250,7 +261,7 @@ impl Store {
             Some(FORMAT) => Ok(()),
             Some(newer) => Err(Error::Newer(newer)),
             None => {
-                let transaction = self.database.begin_write()?;
+                let transaction = self.database()?.begin_write()?;
                 transaction.open_table(ABOUT)?.insert("format", FORMAT)?;
                 Writer::new(&transaction)?;
                 Ok(transaction.commit()?)
@@ -259,7 +270,7 @@ impl Store {
     }
 
     fn read_ledger(&self) -> Result<(), Error> {
-        let batches = self.database.begin_read()?.open_table(BATCHES)?;
+        let batches = self.database()?.begin_read()?.open_table(BATCHES)?;
         let highest = batches.last()?.map_or(0, |(number, _)| number.value());
         let mut ledger = Ledger::default();
         if batches.len()? == highest {

@@ -267,9 +267,9 @@ fn restore_says_why_it_refuses_and_leaves_nothing() {
 
     let mut newer = Vec::new();
     let mut writer = Writer::new(&mut newer).unwrap();
-    writer.part("archive/1", b"runs").unwrap();
+    writer.part("future/1", b"runs").unwrap();
     writer.seal(&desk.key()).unwrap();
-    assert!(matches!(refusal(&newer), Error::Newer(what) if what.contains("archive/1")));
+    assert!(matches!(refusal(&newer), Error::Newer(what) if what.contains("future/1")));
 }
 
 #[test]

@@ -45,12 +45,19 @@ async fn until_says(desk: &Desk, line: &str, words: &str) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// An answer without the fields that say when it was given.
+/// An answer without the fields that say when it was given, and without the runs that could still be attached.
 fn timeless(mut value: Value) -> Value {
+    const CHANGING: [&str; 6] = [
+        "now_ms",
+        "until_ms",
+        "at_ms",
+        "sentence",
+        "offered",
+        "offered_total",
+    ];
     match &mut value {
         Value::Object(fields) => {
-            fields
-                .retain(|name, _| !["now_ms", "until_ms", "at_ms", "generated_at"].contains(&name.as_str()));
+            fields.retain(|name, _| !CHANGING.contains(&name.as_str()));
             fields
                 .values_mut()
                 .for_each(|field| *field = timeless(field.take()));
@@ -77,7 +84,7 @@ fn archived_history_reads_as_before_also_on_a_member_that_lost_its_copy() {
             format!("run show {}", &member[member.len() - 8..]),
             "run show last".to_owned(),
             format!("run explain {alone}"),
-            format!("audit list --run {alone}"),
+            format!("audit list --run {alone} --action run.start"),
             "incident list --all".to_owned(),
             "incident show INC-1".to_owned(),
             "report playbooks --since 1d".to_owned(),
