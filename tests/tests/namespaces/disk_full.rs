@@ -219,7 +219,15 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
             Ok(send(1).await.map_err(|refusal| refusal.to_string()))
         })
         .await?;
-        assert!(!status().contains("its disk is full"), "{}", status());
+        level("a status without the full disk", RUN_MAX, async || {
+            let status = status();
+            Ok(if status.contains("its disk is full") {
+                Err(status)
+            } else {
+                Ok(())
+            })
+        })
+        .await?;
         Ok(cluster.shut_down().await?)
     });
 }

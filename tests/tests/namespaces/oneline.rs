@@ -432,13 +432,20 @@ fn oneline_flags_choose_hosts_in_old_commands() {
                 &desk.json(&format!("audit list --action task.end {flags}")),
                 "hosts",
             );
-            let mut audited = Vec::from_iter(
-                audit
-                    .as_array()
-                    .expect("a list")
-                    .iter()
-                    .map(|hosts| hosts[0].clone()),
-            );
+            // Tasks that end in one log entry share a record, which then also names hosts that were not asked for.
+            let is_chosen = |host: &&Value| ids.as_array().expect("a list").contains(host);
+            let mut audited = Vec::new();
+            for hosts in audit.as_array().expect("a list") {
+                assert!(is_chosen(&&hosts[0]), "{hosts}");
+                audited.extend(
+                    hosts
+                        .as_array()
+                        .expect("a list")
+                        .iter()
+                        .filter(is_chosen)
+                        .cloned(),
+                );
+            }
             audited.sort_by_key(Value::to_string);
             audited.dedup();
             assert_eq!(json!(audited), ids);
