@@ -80,7 +80,7 @@ impl Draft {
         Draft { event, group, ..self }
     }
 
-    /// Copies the part of the state that planning reads. For `excluded_runs`, see [`ClusterView::with_claims`].
+    /// Copies the part of the state that planning reads. The claims of `excluded_runs` are ignored.
     pub fn cluster_view(&self, state: &State, excluded_runs: &BTreeSet<RunId>) -> ClusterView {
         ClusterView::of(state, self.named.as_ref())
             .with_claims(state, &self.manifest, excluded_runs)
