@@ -34,11 +34,6 @@ struct Pending {
 impl Outbox {
     /// To be sent as soon as there is a session. Replaces an earlier report of the attempt.
     pub fn push(&mut self, report: Report) {
-        self.push_due(report, 0);
-    }
-
-    /// Like [`Outbox::push`], but the report waits until this time, unless a new session begins.
-    pub(crate) fn push_due(&mut self, report: Report, due_ms: u64) {
         let key = key_of(&report).clone();
         self.remove(&key);
         let place = self.next_place;
@@ -47,12 +42,12 @@ impl Outbox {
             place,
             Pending {
                 report,
-                due_ms,
+                due_ms: 0,
                 tries: 0,
             },
         );
         self.places.insert(key, place);
-        self.due.insert((due_ms, place));
+        self.due.insert((0, place));
     }
 
     /// Removes a start report that the cluster has committed.

@@ -373,35 +373,6 @@ fn a_task_is_journaled_run_reported_and_kept_until_committed() {
 }
 
 #[test]
-fn start_is_reported_unless_an_observation_is_quick() {
-    for (impact, lasts_ms, is_reported) in [
-        (Impact::Observe, 49, false),
-        (Impact::Observe, 50, true),
-        (Impact::Collect, 0, true),
-        (Impact::Contain, 0, true),
-    ] {
-        let mut world = World::attached();
-        let k = key(0, 1, 10);
-        world.assign(assignment(k.clone(), impact));
-        world.settle();
-        world.pass(lasts_ms);
-        world.end(&k, succeeded());
-        world.settle();
-        world.pass(1_000);
-        let is_start = |message: &OutgoingMessage| match message {
-            OutgoingMessage::Reports(reports) => matches!(reports[..], [Report::Started { .. }]),
-            _ => false,
-        };
-        assert_eq!(
-            world.sent.iter().any(is_start),
-            is_reported,
-            "{impact:?} {lasts_ms}"
-        );
-        assert_eq!(world.ends_sent(&k), [Status::Succeeded]);
-    }
-}
-
-#[test]
 fn a_repeat_is_answered_and_an_older_token_is_dropped() {
     let mut world = World::attached();
     let k = key(0, 2, 20);
