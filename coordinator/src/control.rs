@@ -164,7 +164,7 @@ impl Control {
         self.inner.raft.with_state(read)
     }
 
-    /// Subscribes to the effects of entries that this node applies. After `Lagged`, read the state again.
+    /// Subscribes to the effects of entries that this node applies. After `Lagged` or `Replaced`, read the state again.
     pub fn watch(&self) -> broadcast::Receiver<Arc<Vec<Effect>>> {
         self.inner.raft.effects()
     }

@@ -303,12 +303,15 @@ async fn a_new_member_comes_by_snapshot_and_gets_its_vote() {
     let mut cluster = Cluster::new(3).await;
     cluster.commit(500).await;
     cluster.start_a_fourth().await;
-    let leader = cluster.leader().await;
+    let (leader, mut effects) = (cluster.leader().await, cluster.raft(4).effects());
     cluster
         .raft(leader)
         .change_membership(Change::AddLearner(4))
         .await
         .unwrap();
+    // No entry follows the snapshot, so it must wake readers by itself.
+    cluster.await_applied(500).await;
+    assert_eq!(*effects.recv().await.unwrap(), [engine::effect::Effect::Replaced]);
     let index = cluster.commit(10).await;
     cluster.await_applied(index).await;
     until("it did not come entry by entry", || {

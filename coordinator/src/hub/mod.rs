@@ -19,6 +19,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use engine::command::SessionClosed;
+use engine::effect::Effect;
 use engine::id::AgentId;
 use engine::leader::Now;
 use engine::{State, Timestamp};
@@ -169,6 +170,7 @@ impl Hub {
         let mut effects = self.inner.control.watch();
         loop {
             match effects.recv().await {
+                Ok(batch) if batch.contains(&Effect::Replaced) => self.tell_all(&Update::Assignments),
                 Ok(batch) => {
                     let sessions = self.inner.sessions.lock();
                     for (handle, update) in batch.iter().filter_map(|effect| sessions.recipient(effect)) {

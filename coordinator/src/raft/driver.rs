@@ -9,6 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64, AtomicUsize, Ordering};
 use std::sync::mpsc::{Receiver, RecvTimeoutError, Sender, SyncSender, sync_channel};
 use std::time::{Duration, Instant};
 
+use engine::effect::Effect;
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{broadcast, oneshot, watch};
 
@@ -339,11 +340,16 @@ impl Driver {
             self.peers
                 .flush(|to, snapshot| self.replica.step(Input::Unreachable { to, snapshot }))?;
         }
+        let is_replaced = output.write.as_ref().is_some_and(|write| write.install.is_some());
+        if is_replaced {
+            // Having no subscribers is fine.
+            let _ = self.shared.effects.send(Arc::new(vec![Effect::Replaced]));
+        }
+        let has_advanced = is_replaced || !output.applied.is_empty();
         if let Some(write) = output.write {
             self.writing.push(write.number);
             self.disk.log(LogJob::Write(write));
         }
-        let last = output.applied.last().map(|applied| applied.index);
         for applied in output.applied {
             if let Some(Err(error)) = applied
                 .events
@@ -363,8 +369,9 @@ impl Driver {
                 let _ = reply.send(Ok((applied.index, applied.reply)));
             }
         }
-        if last.is_some() {
-            self.shared.applied.send_replace(self.replica.applied_index());
+        if has_advanced {
+            let index = self.shared.state.read().applied_index();
+            self.shared.applied.send_replace(index);
         }
         for (id, refused) in output.refused {
             self.refuse(id, refused);

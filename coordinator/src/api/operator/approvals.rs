@@ -255,7 +255,11 @@ impl Watch {
                 return Some(approval);
             }
             match self.effects.recv().await {
-                Ok(effects) if !effects.contains(&Effect::Approvals) => continue,
+                Ok(effects)
+                    if !effects.contains(&Effect::Approvals) && !effects.contains(&Effect::Replaced) =>
+                {
+                    continue;
+                }
                 Ok(_) | Err(RecvError::Lagged(_)) => {}
                 Err(RecvError::Closed) => return None,
             }

@@ -29,7 +29,7 @@ impl Watchers {
             let received = effects.recv().await;
             let mut watched = self.0.lock();
             match received {
-                Ok(effects) => {
+                Ok(effects) if !effects.contains(&Effect::Replaced) => {
                     for effect in effects.iter() {
                         if let Effect::Run(run) = effect
                             && let Some(watchers) = watched.get(run)
@@ -38,7 +38,9 @@ impl Watchers {
                         }
                     }
                 }
-                Err(RecvError::Lagged(_)) => watched.values().for_each(|watchers| watchers.send_replace(())),
+                Ok(_) | Err(RecvError::Lagged(_)) => {
+                    watched.values().for_each(|watchers| watchers.send_replace(()))
+                }
                 Err(RecvError::Closed) => return watched.clear(),
             }
         }

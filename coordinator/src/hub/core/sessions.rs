@@ -98,6 +98,7 @@ impl<S: Clone> Sessions<S> {
             | Effect::Triggers
             | Effect::Documents
             | Effect::Presence
+            | Effect::Replaced
             | Effect::Alarm(_) => return None,
         };
         Some((&self.by_number.get(number)?.session, update))

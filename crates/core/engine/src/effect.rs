@@ -99,6 +99,8 @@ pub enum Effect {
     Documents,
     /// Agents came or went.
     Presence,
+    /// A snapshot has replaced the state, so anything may have changed. `apply` never gives this.
+    Replaced,
     /// Something that a person should look at.
     Alarm(String),
 }

@@ -353,7 +353,8 @@ impl Leader {
                 | Effect::CloseSession { .. }
                 | Effect::Approvals
                 | Effect::Documents
-                | Effect::Presence => {}
+                | Effect::Presence
+                | Effect::Replaced => {}
             }
         }
     }

@@ -159,6 +159,7 @@ impl World {
                 | Effect::Decided(_)
                 | Effect::Documents
                 | Effect::Presence
+                | Effect::Replaced
                 | Effect::Approvals
                 | Effect::Triggers => {}
                 Effect::Assignments(agent) => {
