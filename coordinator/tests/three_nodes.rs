@@ -221,7 +221,7 @@ async fn a_leader_without_room_hands_over_and_a_majority_without_refuses_runs() 
         request_id: uuid::Uuid::now_v7().to_string(),
         plan_sha256: String::new(),
     };
-    let no_room = "[disk]\nruns_free_percent_min = 100\n";
+    let no_room = "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 100\n";
     let full = cluster.leader().await;
     let name = cluster.members[full].name.clone();
     cluster.stop(full);

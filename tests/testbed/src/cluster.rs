@@ -296,7 +296,10 @@ fn remove_admin(config: &Path) -> Result<(), WorldError> {
 }
 
 /// Disables the coordinator's free-space minimums, which computers used for a trial often do not meet.
-fn allow_full_disk(config: &Path) -> Result<(), WorldError> {
+///
+/// # Errors
+/// The file cannot be written.
+pub fn allow_full_disk(config: &Path) -> Result<(), WorldError> {
     append(
         config,
         "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 0",

@@ -37,7 +37,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 pub use agent::{AgentProcess, JournalLine, all_online};
-pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles};
+pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles, allow_full_disk};
 pub use hook::HookClient;
 pub use machine::{Machine, Output, Probe};
 pub use operator::{Api, OperatorClient, has_ended, request_id, run_summary_line};

@@ -34,7 +34,7 @@ const LISTS: [&str; 20] = [
 /// Two hosts. A run on the first has collected a file, and a later one on the second has failed.
 fn fleet() -> Computer {
     let mut computer = Computer::new();
-    computer.ok(&format!("up --address {}.1", computer.network));
+    computer.up("");
     let home = computer.home.path().to_owned();
     std::os::unix::fs::symlink(executable(), home.join("cordon")).unwrap();
     let file = home.join("a-file-with-a-name-that-is-much-too-long-for-a-column-of-a-list");

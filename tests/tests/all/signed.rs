@@ -11,10 +11,7 @@ use crate::up::{Computer, until};
 /// A cluster with the host web-1, whose `agent.toml` the installer has written.
 pub fn cluster(approvers: u32) -> Computer {
     let mut computer = Computer::new();
-    computer.ok(&format!(
-        "up --address {}.1 --approvers {approvers}",
-        computer.network
-    ));
+    computer.up(&format!("--approvers {approvers}"));
     let home = computer.home.path().to_owned();
     let write = |name: &str, text: &str| std::fs::write(home.join(name), text).unwrap();
     let packaged = include_str!("../../../packaging/agent.toml");

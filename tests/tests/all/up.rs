@@ -55,6 +55,16 @@ impl Computer {
         );
     }
 
+    /// Makes a cluster that works however full this disk is. Returns what the first `up` printed.
+    pub fn up(&self, flags: &str) -> String {
+        let text = self.ok(&format!("up --address {}.1 {flags}", self.network));
+        self.ok("down");
+        let config = ".local/share/cordon/coordinators/c1/coordinator.toml";
+        testbed::allow_full_disk(&self.home.path().join(config)).unwrap();
+        self.ok("up");
+        text
+    }
+
     pub fn start(&mut self, line: &str) {
         let daemon = self
             .command(line)
@@ -93,7 +103,7 @@ fn printed<'a>(text: &'a str, program: &str, words: &str) -> &'a str {
 fn up_survives_a_restart_and_grows_to_three() {
     let mut computer = Computer::new();
     let network = computer.network.clone();
-    let text = computer.ok(&format!("up --address {network}.1"));
+    let text = computer.up("");
     std::fs::write(
         computer.home.path().join("agent.toml"),
         "state_dir = 'agent'\n[isolation]\nmode = 'check'",
@@ -116,9 +126,9 @@ fn up_survives_a_restart_and_grows_to_three() {
         let text = computer.ok(&format!(
             "coordinator issue .local/share/cordon --add c{number}={network}.{number}"
         ));
-        computer.start(&format!(
-            "__coordinator --config .local/share/cordon/coordinators/c{number}/coordinator.toml"
-        ));
+        let config = format!(".local/share/cordon/coordinators/c{number}/coordinator.toml");
+        testbed::allow_full_disk(&computer.home.path().join(&config)).unwrap();
+        computer.start(&format!("__coordinator --config {config}"));
         computer.ok(printed(&text, "cordon ", "cluster add"));
         until("the new member votes", || {
             !computer.ok("cluster status").contains("learner")

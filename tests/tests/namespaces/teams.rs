@@ -176,6 +176,7 @@ impl Team {
             &config,
             std::fs::read_to_string(&config)? + "[approvals]\nnotify = ['log:soc']\n",
         )?;
+        testbed::allow_full_disk(&config)?;
         team.ok(
             "alice",
             "mkdir -p ~/.config; mv secure/operators/alice ~/.config/cordon",

@@ -133,7 +133,7 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
 #[test]
 fn rotation_works_twice_in_a_cluster_of_up() {
     let computer = Computer::new();
-    computer.ok(&format!("up --address {}.1", computer.network));
+    computer.up("");
     let dir = ".local/share/cordon";
     let folder = computer.home.path().join(dir);
     let mut seen = vec![computer.ok("ca trust")];
