@@ -147,7 +147,7 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
 
 /// The leader's work on incidents between calls. It never returns.
 pub(crate) async fn maintain(context: &Context) {
-    tokio::join!(records::keep_archived(context), tickets::keep_updated(context));
+    tokio::join!(records::keep_recorded(context), tickets::keep_updated(context));
 }
 
 fn details_of(task: &Task<'_>) -> Result<IncidentChange, CallError> {

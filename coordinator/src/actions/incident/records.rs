@@ -5,7 +5,7 @@ use std::time::Duration;
 use connect::{CallError, codes};
 use engine::State;
 use engine::command::SubmittedEvidence;
-use engine::command::incidents::{Archive, IncidentCommand};
+use engine::command::incidents::{IncidentCommand, StoredRecord};
 use engine::id::{Digest, RunId};
 use engine::state::Run;
 use futures::{StreamExt, TryStreamExt};
@@ -15,10 +15,10 @@ use crate::actions::Context;
 use crate::evidence::EvidenceError;
 
 /// How often the leader looks for finished runs.
-const ARCHIVE_INTERVAL: Duration = Duration::from_secs(1);
+const RECORD_INTERVAL: Duration = Duration::from_secs(1);
 /// The pause after a record could not be stored.
-const ARCHIVE_RETRY: Duration = Duration::from_secs(15);
-const CONCURRENT_ARCHIVES: usize = 4;
+const RECORD_RETRY: Duration = Duration::from_secs(15);
+const CONCURRENT_RECORDS: usize = 4;
 /// How long reading a stored record may take.
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
@@ -67,22 +67,22 @@ pub(crate) async fn write_report(
 }
 
 /// Stores the record of each run of an incident once it has ended, and again after a retry or a rollback.
-pub(super) async fn keep_archived(context: &Context) {
+pub(super) async fn keep_recorded(context: &Context) {
     loop {
-        tokio::time::sleep(ARCHIVE_INTERVAL).await;
+        tokio::time::sleep(RECORD_INTERVAL).await;
         let due = context
             .control
-            .local(|state| state.incidents().unarchived().clone());
-        let results = futures::stream::iter(due).map(|run| archive(context, run));
-        let results: Vec<_> = results.buffer_unordered(CONCURRENT_ARCHIVES).collect().await;
+            .local(|state| state.incidents().unrecorded().clone());
+        let results = futures::stream::iter(due).map(|run| store_record(context, run));
+        let results: Vec<_> = results.buffer_unordered(CONCURRENT_RECORDS).collect().await;
         if let Some(error) = results.into_iter().find_map(Result::err) {
             tracing::warn!(%error, "the record of an incident's run is not stored yet");
-            tokio::time::sleep(ARCHIVE_RETRY).await;
+            tokio::time::sleep(RECORD_RETRY).await;
         }
     }
 }
 
-async fn archive(context: &Context, run: RunId) -> Result<(), CallError> {
+async fn store_record(context: &Context, run: RunId) -> Result<(), CallError> {
     let state = context
         .history
         .with_audited_run(context.control.local(State::clone), run);
@@ -103,15 +103,15 @@ async fn archive(context: &Context, run: RunId) -> Result<(), CallError> {
     let sha256 = store(context, file, content).await?;
     super::submit(
         context,
-        IncidentCommand::Archived(run, Archive { revision, sha256 }),
+        IncidentCommand::Recorded(run, StoredRecord { revision, sha256 }),
     )
     .await
 }
 
 /// The fullest record of a run, from the state and from its stored record.
 async fn record_of(context: &Context, state: &State, run: &Run) -> RunRecord {
-    let stored = match state.incidents().archive(run.id) {
-        Some(archive) => read(context, archive.sha256).await.map(Some),
+    let stored = match state.incidents().record_of(run.id) {
+        Some(record) => read(context, record.sha256).await.map(Some),
         None => Ok(None),
     };
     RunRecord::fullest(state, run, stored)

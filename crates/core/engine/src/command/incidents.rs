@@ -31,7 +31,8 @@ pub enum IncidentCommand {
     /// The ticket system has failed, with this message.
     MirrorFailed(IncidentId, String),
     /// The record of a finished run is stored as evidence.
-    Archived(RunId, Archive),
+    #[serde(rename = "archived")]
+    Recorded(RunId, StoredRecord),
 }
 
 /// The number of an incident, from 1. It is written `INC-7`, and never given twice.
@@ -139,7 +140,7 @@ pub struct Ticket {
 
 /// The evidence that holds the record of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Archive {
+pub struct StoredRecord {
     /// The run's revision when the record was made.
     pub revision: u64,
     pub sha256: Digest,
@@ -166,7 +167,7 @@ impl IncidentCommand {
             IncidentCommand::Open(open) => ("incident.open", open.task.run.to_string()),
             IncidentCommand::Create(new) => ("incident.open", new.category.clone()),
             IncidentCommand::Attach(id, _) => ("incident.attach", id.to_string()),
-            IncidentCommand::Archived(run, _) => ("incident.update", run.to_string()),
+            IncidentCommand::Recorded(run, _) => ("incident.update", run.to_string()),
             IncidentCommand::Update(id, ..)
             | IncidentCommand::Change(id, _)
             | IncidentCommand::Mirrored(id, _)

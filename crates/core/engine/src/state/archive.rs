@@ -10,7 +10,7 @@ use playbook::manifest::Manifest;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::command::incidents::{Archive, IncidentId};
+use crate::command::incidents::{IncidentId, StoredRecord};
 use crate::command::{Actor, ArchiveCommand, Selection};
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -66,7 +66,7 @@ pub struct Tree {
     /// Copies of their approval requests, which the state keeps only for a while.
     approvals: Vec<Approval>,
     /// Their stored records, if they belong to an incident.
-    records: Vec<(RunId, Archive)>,
+    records: Vec<(RunId, StoredRecord)>,
 }
 
 impl Batch {
@@ -110,7 +110,7 @@ impl State {
                 tree.approvals
                     .into_iter()
                     .for_each(|one| self.approvals.insert(one));
-                self.incidents.archives.extend(tree.records);
+                self.incidents.records.extend(tree.records);
             }
             Item::Incident(incident) if self.incidents.get(incident.id).is_some() => {}
             Item::Incident(incident) => self.incidents.put(Arc::unwrap_or_clone(incident)),
@@ -121,7 +121,7 @@ impl State {
 
     /// Whether nothing is left to do for an incident.
     pub(crate) fn is_settled(&self, incident: &Incident) -> bool {
-        let is_recorded = |run: &&Run| run.status.is_end() && !self.incidents.unarchived().contains(&run.id);
+        let is_recorded = |run: &&Run| run.status.is_end() && !self.incidents.unrecorded().contains(&run.id);
         incident.closure.is_some()
             && !incident.is_ticket_behind()
             && self.with_descendants(&incident.runs).iter().all(is_recorded)
@@ -138,7 +138,7 @@ impl State {
                 |review: &Approval| review.change.as_ref().and_then(|one| one.run()) == Some(run.id);
             run.status.is_end()
                 && incidents.all(|incident| leave.contains(&incident.id))
-                && !self.incidents.unarchived().contains(&run.id)
+                && !self.incidents.unrecorded().contains(&run.id)
                 && !self.reviews().any(is_reviewed)
         };
         tree.iter().all(is_settled).then_some(tree)
@@ -239,7 +239,7 @@ impl State {
                     .collect(),
                 records: ids
                     .iter()
-                    .filter_map(|id| self.incidents.archives.remove_with_key(id))
+                    .filter_map(|id| self.incidents.records.remove_with_key(id))
                     .collect(),
             }));
         }

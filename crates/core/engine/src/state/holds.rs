@@ -224,7 +224,7 @@ impl State {
             .chain(runs.iter().copied())
         {
             self.holds.extend(whole, Kept::Run(run));
-            if let Some(record) = self.incidents.archive(run) {
+            if let Some(record) = self.incidents.record_of(run) {
                 self.holds.extend(whole, Kept::File(record.sha256));
             }
         }

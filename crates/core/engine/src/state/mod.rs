@@ -173,7 +173,7 @@ impl State {
         self.cascade(&mut ctx);
         self.pause_for_stop(&mut ctx);
         self.cover_children(&ctx.out.runs);
-        self.note_unarchived(&ctx.out.runs);
+        self.note_unrecorded(&ctx.out.runs);
         // `Stale` and `Full` accept nothing, and the caller retries under the same id, so do not store these replies.
         let comes_again = matches!(reply, Reply::Refused(Refusal::Stale | Refusal::Full(_)));
         if let Some((id, fingerprint)) = asked.filter(|_| !comes_again) {

@@ -125,7 +125,7 @@ impl State {
         self.replace_members(restore, &mut ctx)?;
         self.stop_after_restore(backup_at, &ctx);
 
-        self.note_unarchived(&ctx.out.runs);
+        self.note_unrecorded(&ctx.out.runs);
         let (stamp, names_hosts) = ((self.applied_index, self.now), self.access.rules().audits_hosts);
         ctx.events
             .flush(&mut self.audit, stamp, &actor, &self.runs, names_hosts);

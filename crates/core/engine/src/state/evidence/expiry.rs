@@ -28,7 +28,10 @@ impl State {
     pub fn expired_evidence(&self, now: Timestamp, limit: usize) -> Vec<RecordKey> {
         let attached = self.attached_to_open_incidents();
         let in_use = self.files_in_use(self.runs.iter().filter(|run| self.needs_evidence_of(run.id, now)));
-        let reports = self.runs.iter().filter_map(|run| self.incidents.archive(run.id));
+        let reports = self
+            .runs
+            .iter()
+            .filter_map(|run| self.incidents.record_of(run.id));
         let reports = BTreeSet::from_iter(reports.map(|report| report.sha256));
         let is_free = |sha256: &Digest| !in_use.contains_key(sha256) && !reports.contains(sha256);
         let old = self.old_numbers(now).map(|number| self.evidence.record(number));

@@ -46,16 +46,16 @@ impl State {
                     mirror.error = Some(first_bytes(why, MESSAGE_BYTES_MAX).to_owned());
                 });
             }
-            IncidentCommand::Archived(run, archive) => {
+            IncidentCommand::Recorded(run, record) => {
                 let is_newer = self
                     .incidents
-                    .archive(*run)
-                    .is_none_or(|old| old.revision < archive.revision);
+                    .record_of(*run)
+                    .is_none_or(|old| old.revision < record.revision);
                 if is_newer && self.belongs_to_incident(*run) {
-                    self.incidents.archives.insert(*run, *archive);
-                    self.holds.extend(Kept::Run(*run), Kept::File(archive.sha256));
+                    self.incidents.records.insert(*run, *record);
+                    self.holds.extend(Kept::Run(*run), Kept::File(record.sha256));
                 }
-                self.note_unarchived(&BTreeSet::from([*run]));
+                self.note_unrecorded(&BTreeSet::from([*run]));
             }
         }
         Ok(Reply::Done)
@@ -277,7 +277,7 @@ impl State {
         let id = prepared.incident.id;
         self.incidents.put(prepared.incident);
         self.cover_incident(id);
-        self.note_unarchived(&self.ids_with_descendants(&prepared.runs));
+        self.note_unrecorded(&self.ids_with_descendants(&prepared.runs));
     }
 
     fn check_attachments(&self, change: &IncidentChange, person: Option<&str>) -> Result<(), Refusal> {
@@ -325,8 +325,8 @@ impl State {
         count_verdict(&mut self.incidents.dropped, &incident);
         for run in self.ids_with_descendants(&incident.runs) {
             if !self.belongs_to_incident(run) {
-                self.incidents.archives.remove(&run);
-                self.incidents.unarchived.remove(&run);
+                self.incidents.records.remove(&run);
+                self.incidents.unrecorded.remove(&run);
             }
         }
     }

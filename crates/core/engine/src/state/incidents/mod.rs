@@ -14,7 +14,7 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
-use crate::command::incidents::{Archive, IncidentId, IncidentVerdict, OpenIncident};
+use crate::command::incidents::{IncidentId, IncidentVerdict, OpenIncident, StoredRecord};
 use crate::error::Refusal;
 use crate::id::RunId;
 use crate::state::enrolment::not_found;
@@ -33,9 +33,11 @@ pub struct Incidents {
     last: IncidentId,
     /// The verdicts of the incidents that were dropped to make room.
     dropped: Verdicts,
-    pub(in crate::state) archives: OrdMap<RunId, Archive>,
+    #[serde(rename = "archives")]
+    pub(in crate::state) records: OrdMap<RunId, StoredRecord>,
     /// Finished runs of incidents that have changed since their last record.
-    unarchived: BTreeSet<RunId>,
+    #[serde(rename = "unarchived")]
+    unrecorded: BTreeSet<RunId>,
     #[serde(skip)]
     index: Index,
 }
@@ -93,13 +95,13 @@ impl Incidents {
     }
 
     /// The finished runs whose record is still to be stored.
-    pub fn unarchived(&self) -> &BTreeSet<RunId> {
-        &self.unarchived
+    pub fn unrecorded(&self) -> &BTreeSet<RunId> {
+        &self.unrecorded
     }
 
     /// The newest stored record of a run.
-    pub fn archive(&self, run: RunId) -> Option<Archive> {
-        self.archives.get(&run).copied()
+    pub fn record_of(&self, run: RunId) -> Option<StoredRecord> {
+        self.records.get(&run).copied()
     }
 
     /// The closed incidents, the oldest first.
@@ -241,17 +243,17 @@ impl State {
     }
 
     /// Notes which of these changed runs need a new record.
-    pub(super) fn note_unarchived(&mut self, changed: &BTreeSet<RunId>) {
+    pub(super) fn note_unrecorded(&mut self, changed: &BTreeSet<RunId>) {
         if self.incidents.is_unused() {
             return;
         }
         for &id in changed {
-            let archived = self.incidents.archive(id).map(|archive| archive.revision);
+            let recorded = self.incidents.record_of(id).map(|record| record.revision);
             // A record without the tasks must not replace one that has them.
-            let is_due = |run: &Run| run.status.is_end() && !run.trimmed && archived != Some(run.revision);
+            let is_due = |run: &Run| run.status.is_end() && !run.trimmed && recorded != Some(run.revision);
             match self.runs.get(&id).is_some_and(is_due) && self.belongs_to_incident(id) {
-                true => self.incidents.unarchived.insert(id),
-                false => self.incidents.unarchived.remove(&id),
+                true => self.incidents.unrecorded.insert(id),
+                false => self.incidents.unrecorded.remove(&id),
             };
         }
     }

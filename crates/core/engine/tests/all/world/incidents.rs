@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use engine::command::incidents::{Archive, IncidentCommand, IncidentId, NewIncident, OpenIncident};
+use engine::command::incidents::{IncidentCommand, IncidentId, NewIncident, OpenIncident, StoredRecord};
 use engine::id::{RunId, TaskKey};
 use engine::state::incidents::{Verdicts, count_verdict};
 use engine::{Actor, Command};
@@ -67,9 +67,9 @@ impl World {
                 let revision = self.state.run(&run()).expect("a run").revision;
                 (
                     Actor::Leader,
-                    IncidentCommand::Archived(
+                    IncidentCommand::Recorded(
                         run(),
-                        Archive {
+                        StoredRecord {
                             revision,
                             sha256: digest("record"),
                         },
@@ -113,7 +113,7 @@ impl World {
             "unarchived" => self
                 .state
                 .incidents()
-                .unarchived()
+                .unrecorded()
                 .iter()
                 .map(|run| short(*run))
                 .collect(),
