@@ -6,7 +6,7 @@ use super::error::{StorageError, io_error};
 use super::spare::reserve_bytes;
 
 /// With less than this free, the log gets no new spare segments, and lives on those that it has.
-const FULL_BYTES: u64 = 32 << 20;
+pub(super) const FULL_BYTES: u64 = 32 << 20;
 
 /// The minimum free space for new work. Results, cancellations, revocations and runs that may do more than collect
 /// are always accepted.

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::error::{StorageError, io_error};
 use super::segment::make_spare;
-use super::space::DiskSpace;
+use super::space::{DiskSpace, FULL_BYTES};
 use super::wal::WalConfig;
 
 /// What a spare's name starts with.
@@ -115,13 +115,13 @@ impl Shelf {
         self.slots.iter().find(|slot| slot.exists())
     }
 
-    /// Fills one empty slot, unless that would take the disk's last space.
+    /// Fills one empty slot, unless that would leave the disk full, or nearly so.
     fn add_one(&self) -> Result<(), StorageError> {
         let _making = self.making.lock();
         let Some(slot) = self.slots.iter().find(|slot| !slot.exists()) else {
             return Ok(());
         };
-        if !DiskSpace::of(&self.folder)?.has_free(2 * self.size as u64) {
+        if !DiskSpace::of(&self.folder)?.has_free(FULL_BYTES + 2 * self.size as u64) {
             return Ok(());
         }
         let new = self.folder.join(format!("{PREFIX}new"));

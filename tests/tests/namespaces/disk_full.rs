@@ -213,7 +213,7 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
         run("host.release", json!({})).await?;
 
         // With space, the checkpoint is written.
-        shell("touch freed && rm filler").await?;
+        shell("touch freed && mount -o remount,size=1g .").await?;
         shell("until find raft/checkpoint.redb -newer freed | grep -q .; do sleep 0.1; done").await?;
         level("room for events", RUN_MAX, async || {
             Ok(send(1).await.map_err(|refusal| refusal.to_string()))
