@@ -83,6 +83,10 @@ impl Report {
                 );
             }
         }
+        for run in incident.runs.iter().filter(|run| state.run(run).is_none()) {
+            let line = format!("run {run} is not in this report: it was deleted, or lost from the archive");
+            push(Section::OpenItems, open_item(None, None, Value::Null, &line));
+        }
         for line in &overview.unreviewed {
             push(Section::OpenItems, open_item(None, None, Value::Null, line));
         }
