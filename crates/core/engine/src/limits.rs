@@ -77,6 +77,10 @@ pub const AUDIT_RECORDS_KEPT: u64 = 10_000;
 pub const AUDIT_ITEM_RECORDS: u64 = 500;
 /// Finished runs of people in the state, and as many of triggers. Beyond this, the oldest that changed nothing move to the archive before their time.
 pub const FINISHED_RUNS_KEPT: usize = 2_000;
+/// Like [`FINISHED_RUNS_KEPT`], for runs that did not succeed: somebody may want to retry them.
+pub(crate) const RETRIABLE_RUNS_KEPT: usize = 20_000;
+/// Custody records in one batch of the archive.
+pub(crate) const BATCH_CUSTODY_RECORDS_MAX: usize = 2_000;
 /// Runs and incidents in one batch of the archive, not counting child runs.
 pub(crate) const BATCH_ITEMS_MAX: usize = 500;
 /// Estimated bytes of runs or of incidents at which a batch of the archive is closed.
@@ -98,6 +102,8 @@ pub(crate) const CERTIFICATES_REMEMBERED_MAX: usize = 16;
 pub(crate) const SUBJECT_BYTES_MAX: usize = 255;
 /// Logins of one person that are valid at once.
 pub(crate) const LOGINS_MAX: usize = 16;
+/// An entry of the denylist stays at least this long. No certificate of a person lasts longer than 365 days.
+pub(crate) const REVOCATION_KEPT_DAYS: u64 = 400;
 /// Entries of the denylist for operators and coordinators.
 pub(crate) const REVOCATIONS_MAX: usize = 10_000;
 /// Roles that the policy names as approvers.
@@ -134,10 +140,12 @@ pub(crate) const APPROVAL_MS_MAX: u64 = playbook::manifest::GATE_MS_MAX;
 pub const CRITICAL_LABEL: (&str, &str) = ("criticality", "critical");
 /// The largest share of the fleet, in percent, that one person alone may act on.
 pub(crate) const FLEET_PERCENT_MAX: usize = 5;
-/// Custody records. At the bound new evidence is refused.
+/// Files that have custody records in the archive. At the bound further records stay in the state.
+pub(crate) const ARCHIVED_FILES_MAX: usize = 5_000_000;
+/// Custody records in the state. At the bound new evidence is refused.
 pub(crate) const CUSTODY_RECORDS_MAX: usize = 1_000_000;
 /// Custody records that one request of a person deletes.
-pub(crate) const DELETED_AT_ONCE_MAX: usize = 10_000;
+pub const DELETED_AT_ONCE_MAX: usize = 10_000;
 /// Deleted files that are known as such. The audit has all.
 pub(crate) const DELETIONS_REMEMBERED_MAX: usize = 10_000;
 /// Copies of deleted files that one holder has still to remove. At the bound nothing more is deleted.

@@ -28,7 +28,7 @@ pub const VERBS: &[&str] = &[
     "agent.replace", "agent.revoke", "agent.split", "allowlist.add", "allowlist.remove", "approval.announce", "approval.answer",
     "approval.approve", "approval.ask", "approval.deny", "approval.end", "approval.escalate", "approval.void",
     "approval.withdraw", "archive.expire",
-    "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.level", "cluster.lift", "cluster.restore",
+    "certificate.forget", "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.level", "cluster.lift", "cluster.restore",
     "cluster.rotate", "cluster.stop", "cluster.time", "constant.set",
     "constant.unset", "document.publish", "document.remove",
     "evidence.copy", "evidence.custody", "evidence.delete", "evidence.handed_in", "evidence.move", "evidence.quarantine", "evidence.read",

@@ -25,7 +25,7 @@ pub struct Document {
     pub kind: DocumentKind,
     /// Unique within its kind.
     pub name: String,
-    /// Counts from 1. A number is not reused after a removal, so it can be a cache key.
+    /// It only rises. A number is not reused after a removal, so it can be a cache key.
     pub version: u64,
     /// The text as it was published.
     pub text: Arc<str>,
@@ -39,10 +39,13 @@ pub struct Document {
 pub(crate) struct Documents {
     revision: u64,
     slots: BTreeMap<DocumentKind, BTreeMap<String, Slot>>,
+    /// The highest version of the removed names that have made room. New names count on from it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    forgotten_version: Option<u64>,
 }
 
-/// A name that was ever published.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+/// A name that was published.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Slot {
     last_version: u64,
     current: Option<Document>,
@@ -51,6 +54,18 @@ struct Slot {
 impl Documents {
     pub(crate) fn is_unused(&self) -> bool {
         self.revision == 0
+    }
+
+    /// Forgets the removed names, once half of all places are taken.
+    fn forget_removed(&mut self) {
+        if self.slots.values().map(BTreeMap::len).sum::<usize>() < DOCUMENT_NAMES_MAX / 2 {
+            return;
+        }
+        for slots in self.slots.values_mut() {
+            for (_, slot) in slots.extract_if(.., |_, slot| slot.current.is_none()) {
+                self.forgotten_version = self.forgotten_version.max(Some(slot.last_version));
+            }
+        }
     }
 
     /// `waiting` has the sizes of the texts that wait for approvers, and so have their room reserved.
@@ -125,7 +140,10 @@ impl State {
     /// Applies a change that was checked, and approved if necessary.
     pub(super) fn store_document(&mut self, set: &SetDocument, operator: &str, ctx: &mut ApplyContext<'_>) {
         let slots = self.documents.slots.entry(set.kind).or_default();
-        let slot = slots.entry(set.name.clone()).or_default();
+        let slot = slots.entry(set.name.clone()).or_insert(Slot {
+            last_version: self.documents.forgotten_version.unwrap_or(0),
+            current: None,
+        });
         slot.last_version += u64::from(set.text.is_some());
         let version = slot.last_version;
         slot.current = set.text.clone().map(|text| Document {
@@ -137,6 +155,9 @@ impl State {
             published_at: self.now,
         });
         self.documents.revision += 1;
+        if set.text.is_none() && self.feature_level() >= 2 {
+            self.documents.forget_removed();
+        }
         if set.kind == DocumentKind::Source && set.text.is_none() {
             self.event_log.cursors.remove(&set.name);
         }

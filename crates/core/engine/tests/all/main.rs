@@ -9,6 +9,7 @@ mod costly;
 mod crowd;
 mod hooks;
 mod leader;
+mod limits;
 mod long_lists;
 mod plan_metadata;
 mod properties;

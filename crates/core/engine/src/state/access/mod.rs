@@ -69,7 +69,7 @@ pub struct Access {
     /// The account of each person who may sign in.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     logins: BTreeMap<String, logins::Link>,
-    /// The denylist, oldest first. It only grows.
+    /// The denylist, oldest first.
     revoked: Vec<Revoked>,
     stop: Option<EmergencyStop>,
     usage: usage::Usage,

@@ -39,11 +39,34 @@ impl State {
         }
     }
 
-    /// Adds a known person, unless the limit is reached. An admin can then still name the person as new.
+    /// Adds a known person, unless there is no room. An admin can then still name the person as new.
     pub(super) fn introduce(&mut self, operator: &str) {
-        if self.access.people.len() < PEOPLE_MAX {
-            self.access.people.entry(operator.to_owned()).or_default();
+        if self.access.people.contains_key(operator) {
+            return;
         }
+        if let Some(former) = self.person_to_forget() {
+            self.access.people.remove(&former);
+            self.access.certificates.remove(&former);
+            self.roles.programs.remove(&former);
+        }
+        if self.access.people.len() < PEOPLE_MAX {
+            self.access.people.insert(operator.to_owned(), Scope::default());
+        }
+    }
+
+    /// Who makes room when the limit is reached: somebody without a role, who is revoked or has nothing to lose.
+    pub(super) fn person_to_forget(&self) -> Option<String> {
+        if self.access.people.len() < PEOPLE_MAX || self.feature_level() < 2 {
+            return None;
+        }
+        let mut people = self.access.people.iter();
+        let former = people.find(|(id, scope)| {
+            let has_nothing = scope.is_whole_fleet() && self.roles.program(id).is_none();
+            self.roles.of(id).next().is_none()
+                && self.account_of(id).is_none()
+                && (has_nothing || self.is_revoked_for_good(Party::Operator, id))
+        });
+        former.map(|(id, _)| id.clone())
     }
 
     pub(in crate::state) fn turn_roles_on(&mut self, admin: &str, policy: Policy, ctx: &ApplyContext<'_>) {

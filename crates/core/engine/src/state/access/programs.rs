@@ -68,6 +68,7 @@ impl State {
                     name: id.into(),
                 });
             }
+            None if self.person_to_forget().is_some() => {}
             None => within("people and programs", self.access.people.len() + 1, PEOPLE_MAX)?,
         }
         self.cancel_links_to(id, ctx);

@@ -6,7 +6,7 @@ use serde_json::json;
 use super::{acting_person, check_reason, unknown};
 use crate::access::{Certificate, Certificates, Party, Revocation};
 use crate::error::Refusal;
-use crate::limits::{CERTIFICATES_REMEMBERED_MAX, REVOCATIONS_MAX};
+use crate::limits::{CERTIFICATES_REMEMBERED_MAX, REVOCATION_KEPT_DAYS, REVOCATIONS_MAX};
 use crate::state::enrolment::within;
 use crate::state::roles::is_name;
 use crate::state::{ApplyContext, State};
@@ -24,7 +24,7 @@ pub struct Revoked {
 }
 
 impl State {
-    /// The denylist, oldest first. It only grows.
+    /// The denylist, oldest first.
     pub fn revocations(&self) -> &[Revoked] {
         &self.access.revoked
     }
@@ -111,12 +111,19 @@ impl State {
             self.check_known_holder(revocation)?;
         }
         is_name("an id", id)?;
-        within("revocations", self.access.revoked.len() + 1, REVOCATIONS_MAX)?;
+        let outlived = self.outlived_revocation();
+        let count = self.access.revoked.len() + usize::from(outlived.is_none());
+        within("revocations", count, REVOCATIONS_MAX)?;
         let for_good = *certificates == Certificates::All;
         match party {
             Party::Operator => self.revoke_operator(id, for_good, ctx)?,
             Party::Coordinator if for_good => self.check_majority_without(id)?,
             Party::Coordinator => {}
+        }
+        if let Some(at) = outlived {
+            let old = self.access.revoked.remove(at).revocation;
+            let detail = json!({"party": old.party.as_str(), "certificates": old.certificates});
+            self.record(ctx, "certificate.forget", old.id, &detail);
         }
         let detail = json!({"party": party.as_str(), "certificates": certificates, "reason": reason});
         self.record(ctx, "certificate.revoke", id.clone(), &detail);
@@ -126,6 +133,26 @@ impl State {
             at: self.now,
         });
         Ok(())
+    }
+
+    /// The entry that makes room in a full denylist: the oldest of a person whose certificates of that time have all
+    /// ended, and who cannot get a new one by signing in.
+    fn outlived_revocation(&self) -> Option<usize> {
+        if self.access.revoked.len() < REVOCATIONS_MAX || self.feature_level() < 2 {
+            return None;
+        }
+        self.access
+            .revoked
+            .iter()
+            .position(|Revoked { revocation, at, .. }| {
+                let last_issued = match revocation.certificates {
+                    Certificates::IssuedBefore(ms) => Timestamp(ms).max(*at),
+                    _ => *at,
+                };
+                revocation.party == Party::Operator
+                    && last_issued.plus_ms(REVOCATION_KEPT_DAYS * 86_400_000) <= self.now
+                    && self.account_of(&revocation.id).is_none()
+            })
     }
 
     fn check_known_holder(&self, revocation: &Revocation) -> Result<(), Refusal> {
