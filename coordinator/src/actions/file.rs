@@ -126,9 +126,14 @@ async fn with_yara(
     artifact: Digest,
     file: Arc<Loaded>,
 ) -> Result<Vec<Match>, CallError> {
-    let (rules, name) = context
-        .control
-        .local(|state| (state.ruleset(ruleset), file_name(state, artifact)));
+    let state = context.control.local(engine::State::clone);
+    let state = context
+        .history
+        .with_custody(state, vec![archive::CustodyKey::File(artifact)]);
+    let (rules, name) = match state.await {
+        Ok(state) => (state.ruleset(ruleset), file_name(&state, artifact)),
+        Err(error) => return Err(CallError::failed(codes::UNAVAILABLE, error.to_string())),
+    };
     let rules = rules.ok_or_else(|| {
         CallError::failed(
             codes::NOT_FOUND,

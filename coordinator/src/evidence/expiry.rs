@@ -2,8 +2,9 @@
 
 use std::time::{Duration, Instant};
 
-use engine::State;
-use engine::command::RetentionCommand;
+use engine::command::{Custody, RetentionCommand, ReturnedCustody};
+use engine::{State, Timestamp};
+use futures::{StreamExt, TryStreamExt};
 
 use super::{Evidence, EvidenceError, blocking};
 
@@ -15,6 +16,8 @@ const PAUSE_MAX: Duration = Duration::from_secs(600);
 const FOUND_MAX: usize = 10_000;
 /// How many records one log entry deletes.
 const BATCH_MAX: usize = 200;
+/// How many parts of the archive return at once.
+const RETURNS_MAX: usize = 16;
 
 impl Evidence {
     /// Runs while this node leads. Never returns.
@@ -31,24 +34,50 @@ impl Evidence {
             }
             searched = Some(Instant::now());
             match self.expire().await {
-                Ok(FOUND_MAX) => searched = None,
-                Ok(_) => {}
+                Ok(true) => searched = None,
+                Ok(false) => {}
                 Err(error) => tracing::warn!(%error, "retention cannot delete evidence now"),
             }
         }
     }
 
-    /// Returns how many records were due.
-    async fn expire(&self) -> Result<usize, EvidenceError> {
+    /// Has custody records return from the archive to the state.
+    pub(crate) async fn bring_back(&self, parts: Vec<ReturnedCustody>) -> Result<(), EvidenceError> {
+        let commits =
+            futures::stream::iter(parts).map(|part| self.record_retention(RetentionCommand::Return(part)));
+        commits.buffered(RETURNS_MAX).try_collect().await
+    }
+
+    /// Returns whether more may be due.
+    async fn bring_back_old(&self, now: Timestamp) -> Result<bool, EvidenceError> {
+        let state = Box::new(self.inner.control.local(State::clone));
+        let store = self.inner.control.raft().archive().clone();
+        let find = move || {
+            let is_old = |record: &Custody| state.is_old(record.kept_since(), now);
+            let parts = store.custody(&state, state.old_custody_parts(now).collect(), is_old);
+            parts
+                .and_then(|parts| archive::first_custody(parts, FOUND_MAX))
+                .map_err(std::io::Error::other)
+        };
+        let parts = blocking("search the archive for expired evidence", find).await?;
+        let count: usize = parts.iter().map(|part| part.records.len()).sum();
+        self.bring_back(parts).await?;
+        Ok(count >= FOUND_MAX)
+    }
+
+    /// Returns whether more may be due.
+    async fn expire(&self) -> Result<bool, EvidenceError> {
         let (control, raft) = (&self.inner.control, self.inner.control.raft());
         // A time that ran ahead is set back later, and a deletion cannot be.
-        if raft.status().clock_disagreement_ms.is_some() {
-            return Ok(0);
+        if raft.status().clock_disagreement_ms.is_some()
+            || control.local(|state| state.emergency_stop().is_some())
+        {
+            return Ok(false);
         }
         let now = raft.now().min(raft.wall());
-        let is_due = |state: &State| state.has_old_evidence(now) && state.emergency_stop().is_none();
-        let Some(state) = control.local(|state| is_due(state).then(|| state.clone())) else {
-            return Ok(0);
+        let has_more = self.bring_back_old(now).await?;
+        let Some(state) = control.local(|state| state.has_old_evidence(now).then(|| state.clone())) else {
+            return Ok(false);
         };
         let search = move || Ok(state.expired_evidence(now, FOUND_MAX));
         let expired = blocking("search for expired evidence", search).await?;
@@ -56,6 +85,6 @@ impl Evidence {
             self.record_retention(RetentionCommand::Expire(batch.to_vec()))
                 .await?;
         }
-        Ok(expired.len())
+        Ok(has_more || expired.len() == FOUND_MAX)
     }
 }

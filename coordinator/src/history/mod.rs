@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
-use archive::{Recall, Store};
+use archive::{CustodyKey, Recall, Store};
 use engine::State;
 use engine::command::incidents::IncidentId;
 use engine::id::RunId;
@@ -68,7 +68,17 @@ impl History {
         self.recall(state, move |recall| recall.runs(&ids))
     }
 
-    /// The state with a run and the audit's records about it.
+    /// The state with the custody records that have these keys.
+    pub fn with_custody(&self, state: State, keys: Vec<CustodyKey>) -> Recalled<'_> {
+        if keys.is_empty() || state.custody_parts().next().is_none() {
+            return Box::pin(ready(Ok(state)));
+        }
+        self.recall(state, move |recall| {
+            keys.iter().try_for_each(|key| recall.custody(key))
+        })
+    }
+
+    /// The state with a run, its custody records, and the audit's records about it.
     pub fn with_audited_run(&self, state: State, id: RunId) -> Recalled<'_> {
         let oldest = state.audit_after(0, 1).next();
         let has_all = |run: &engine::state::Run| oldest.is_some_and(|record| record.at < run.created_at);
@@ -77,19 +87,24 @@ impl History {
         }
         self.recall(state, move |recall| {
             recall.runs(&[id])?;
+            recall.custody_of_runs(&[id])?;
             recall.audit_of(&[id])
         })
     }
 
-    /// The state with an incident and its runs.
+    /// The state with an incident, its runs and its custody records.
     pub fn with_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
-        self.recall(state, move |recall| recall.whole_incident(id))
+        self.recall(state, move |recall| {
+            recall.whole_incident(id)?;
+            recall.custody_of_incident(id)
+        })
     }
 
     /// The state with all that the report of an incident needs.
     pub fn with_audited_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
         self.recall(state, move |recall| {
             recall.whole_incident(id)?;
+            recall.custody_of_incident(id)?;
             recall.runs_related_to(id)?;
             let runs = recall
                 .state()
@@ -168,7 +183,7 @@ impl History {
             )),
             lost => Some(format!(
                 "{lost} of the archive's {last} batches are damaged or missing on every coordinator, so lists lack \
-                 some old runs, incidents or audit records; a backup may still have them"
+                 some old runs, incidents or records; a backup may still have them"
             )),
         }
     }

@@ -1,151 +1,20 @@
-//! Evidence, as operators list, read, verify and delete it.
+//! Evidence, as operators read, verify and delete it.
 
-use std::cmp::Reverse;
-
-use engine::command::{AccessCommand, Custody, Kept, RetentionCommand, SubmittedEvidence};
-use engine::id::{AgentId, Digest, RunId};
-use engine::{Command, State, Timestamp};
+use archive::{CustodyKey, Store, first_custody};
+use engine::Command;
+use engine::command::{AccessCommand, Kept, RetentionCommand};
+use engine::id::Digest;
+use engine::limits::DELETED_AT_ONCE_MAX;
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use proto::v1;
 use tonic::Status;
 
-use super::hosts::LookupPurpose;
-use super::{Operators, fill, page, parse};
-use crate::api::convert;
+use super::{Operators, parse};
 use crate::error::{ApiError, invalid};
 use crate::evidence::EvidenceError;
 
-/// The maximum number of records in one reply.
-const RECORDS_MAX: usize = 5_000;
-
-/// A record of either origin. Only those of the page are converted.
-#[derive(Clone, Copy)]
-enum Record<'a> {
-    Collected(&'a Custody),
-    HandedIn(&'a SubmittedEvidence),
-}
-
-impl Record<'_> {
-    fn kept_at(self) -> Timestamp {
-        match self {
-            Record::Collected(record) => record.collected_at,
-            Record::HandedIn(record) => record.received_at,
-        }
-    }
-
-    /// `text` is in lower case.
-    fn fits(self, text: &str) -> bool {
-        let (sha256, path): (&Digest, &[u8]) = match self {
-            Record::Collected(record) => (&record.sha256, &record.path),
-            Record::HandedIn(record) => (&record.sha256, record.file.as_bytes()),
-        };
-        let may_be_hash = text.bytes().all(|byte| byte.is_ascii_hexdigit());
-        text.is_empty()
-            || may_be_hash && sha256.to_string().starts_with(text)
-            || convert::path_for_people(path).to_lowercase().contains(text)
-    }
-
-    fn run(&self) -> Option<RunId> {
-        match self {
-            Record::Collected(record) => Some(record.task.run),
-            Record::HandedIn(_) => None,
-        }
-    }
-
-    /// A page of the longest paths must fit into an answer.
-    fn weight(&self) -> usize {
-        match self {
-            Record::Collected(record) => record.path.len() * 5 / 8,
-            Record::HandedIn(record) => record.file.len() * 5 / 8,
-        }
-    }
-
-    fn convert(self, state: &State) -> v1::EvidenceRecord {
-        match self {
-            Record::Collected(record) => convert::evidence(state, record),
-            Record::HandedIn(record) => convert::handed_in(state, record),
-        }
-    }
-}
-
-fn collected<'a>(
-    state: &'a State,
-    run: Option<RunId>,
-    agent: Option<&'a AgentId>,
-) -> impl Iterator<Item = &'a Custody> {
-    let records: Box<dyn Iterator<Item = _>> = match (run, agent) {
-        (Some(run), _) => Box::new(state.evidence_of_run(&run)),
-        (None, Some(agent)) => Box::new(state.evidence_of_agent(agent)),
-        (None, None) => Box::new(state.evidence()),
-    };
-    records.filter(move |record| agent.is_none_or(|agent| record.agent == *agent))
-}
-
-/// The runs that decide who may see these records. All other records have the scope of their host.
-pub(super) fn runs_of_calls<'a>(records: impl Iterator<Item = &'a Custody>) -> Vec<RunId> {
-    let leader = Custody::no_host();
-    let of_calls = records.filter(|record| record.agent == leader);
-    of_calls.map(|record| record.task.run).collect()
-}
-
-fn page_of<'a>(
-    state: &'a State,
-    operator: &'a str,
-    asked: &v1::ListEvidenceRequest,
-    run: Option<RunId>,
-    agent: Option<&'a AgentId>,
-) -> (Vec<Record<'a>>, bool) {
-    let view = state.view_of(operator);
-    let collected = collected(state, run, agent).filter(|record| view.has_custody(record));
-    // Submitted files belong to no run or host.
-    let all = run.is_none() && agent.is_none();
-    let handed_in = state.handed_in().filter(|file| all && view.has_submitted(file));
-    let mut all: Box<dyn Iterator<Item = _>> = Box::new(
-        handed_in
-            .map(Record::HandedIn)
-            .chain(collected.map(Record::Collected)),
-    );
-    let mut limit = RECORDS_MAX;
-    if let Some(search) = &asked.search {
-        let text = search.text.to_lowercase();
-        let mut found = Vec::from_iter(all.filter(|record| record.fits(&text)));
-        found.sort_by_cached_key(|record| Reverse(record.kept_at()));
-        (all, limit) = (Box::new(found.into_iter()), page(search.limit));
-    }
-    fill(all.skip(asked.skip as usize), limit, Record::weight)
-}
-
 impl Operators {
-    pub(super) async fn list_evidence(
-        &self,
-        operator: String,
-        asked: v1::ListEvidenceRequest,
-    ) -> Result<v1::ListEvidenceReply, ApiError> {
-        let run: Option<RunId> = match asked.run_id.as_str() {
-            "" => None,
-            id => Some(parse("run_id", id)?),
-        };
-        let agent: Option<AgentId> = match asked.agent_id.as_str() {
-            "" => None,
-            name => Some(self.agent_named(name, LookupPurpose::Looking).await?),
-        };
-        let mut state = self.history().current().await?;
-        if self.has_scope(&operator) {
-            let runs = runs_of_calls(collected(&state, run, agent.as_ref()));
-            state = self.history().with_runs(state, runs).await?;
-        }
-        let (records, more) = page_of(&state, &operator, &asked, run, agent.as_ref());
-        // Only a run knows the names of its steps.
-        let runs = records.iter().filter_map(|record| record.run()).collect();
-        let with_runs = self.history().with_runs(state.clone(), runs).await?;
-        let records = records
-            .into_iter()
-            .map(|record| record.convert(&with_runs))
-            .collect();
-        Ok(v1::ListEvidenceReply { records, more })
-    }
-
     pub(super) async fn get_evidence(
         &self,
         operator: String,
@@ -177,16 +46,35 @@ impl Operators {
         operator: String,
         asked: v1::DeleteEvidenceRequest,
     ) -> Result<v1::DeleteEvidenceReply, ApiError> {
-        let of = match (asked.sha256.as_str(), asked.run_id.as_str()) {
-            (sha256, "") => Kept::File(parse("sha256", sha256)?),
-            ("", run) => Kept::Run(parse("run_id", run)?),
+        let (of, key) = match (asked.sha256.as_str(), asked.run_id.as_str()) {
+            (sha256, "") => parse("sha256", sha256).map(|file| (Kept::File(file), CustodyKey::File(file)))?,
+            ("", run) => parse("run_id", run).map(|run| (Kept::Run(run), CustodyKey::Run(run)))?,
             _ => return Err(invalid("run_id", "name a file or a run, not both")),
         };
+        self.bring_back(of, key.clone()).await?;
         let reason = asked.reason;
         let command = Command::Retention(Box::new(RetentionCommand::Delete { of, reason }));
         self.submit(operator, &asked.request_id, command).await?;
-        let records_left = self.control.query(|state| state.custody_count(of)).await? as u64;
+        let state = Box::new(self.history().current().await?);
+        let last = state.archive().last;
+        let count = move |store: &Store| -> Result<usize, archive::Error> {
+            let mut parts = store.custody_of(&state, &key)?;
+            parts.try_fold(state.custody_count(of), |sum, part| Ok(sum + part?.records.len()))
+        };
+        let records_left = self.history().search(last, count).await? as u64;
         Ok(v1::DeleteEvidenceReply { records_left })
+    }
+
+    /// Returns as many records from the archive as one deletion takes. One more tells the approvers that some will be left.
+    async fn bring_back(&self, of: Kept, key: CustodyKey) -> Result<(), ApiError> {
+        let state = Box::new(self.history().current().await?);
+        let (last, wanted) = (
+            state.archive().last,
+            (DELETED_AT_ONCE_MAX + 1).saturating_sub(state.custody_count(of)),
+        );
+        let find = move |store: &Store| first_custody(store.custody_of(&state, &key)?, wanted);
+        let parts = self.history().search(last, find).await?;
+        Ok(self.evidence.bring_back(parts).await?)
     }
 
     pub(super) async fn verify_evidence(

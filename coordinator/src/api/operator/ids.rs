@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use archive::CustodyKey;
 use engine::access::Permission;
 use engine::command::incidents::IncidentId;
 use engine::id::{AgentId, Digest, RunId};
@@ -48,6 +49,7 @@ impl Operators {
         let prefix = (text != LAST).then_some(text.as_str());
         match (asked.kind.as_str(), prefix) {
             ("run", _) => return Ok(reply(self.find_runs(&operator, prefix).await?)),
+            ("evidence", _) => return Ok(reply(self.find_evidence(&operator, prefix).await?)),
             ("incident", None) => return Ok(reply(self.last_incident(&operator).await?)),
             _ => {}
         }
@@ -55,7 +57,6 @@ impl Operators {
         let find = |state: &State| -> Result<Vec<FoundId>, ApiError> {
             Ok(match (asked.kind.as_str(), prefix) {
                 ("host", _) => hosts(state, &operator, prefix, asked.to_complete),
-                ("evidence", _) => evidence(state, &operator, prefix),
                 ("token", _) => {
                     state.permits(&operator, Permission::Administer)?;
                     tokens(state, prefix)
@@ -104,6 +105,13 @@ impl Operators {
             found.extend(seen.take(wanted - found.len()).map(|run| describe(run, operator)));
         }
         Ok(found)
+    }
+
+    async fn find_evidence(&self, operator: &str, prefix: Option<&str>) -> Result<Vec<FoundId>, ApiError> {
+        let state = self.history().current().await?;
+        let files = archived_evidence(&state, operator, prefix);
+        let state = self.history().with_custody(state, files).await?;
+        Ok(evidence(&state, operator, prefix))
     }
 
     async fn last_incident(&self, operator: &str) -> Result<Vec<FoundId>, ApiError> {
@@ -161,6 +169,20 @@ fn is_short_for(prefix: &str, id: &AgentId) -> bool {
     let is_digit = |character: char| character.is_ascii_digit();
     let rest = id.as_str().strip_prefix(prefix);
     !prefix.is_empty() && rest.is_some_and(|rest| !(prefix.ends_with(is_digit) && rest.starts_with(is_digit)))
+}
+
+/// The files whose archived custody records [`evidence`] needs.
+fn archived_evidence(state: &State, operator: &str, prefix: Option<&str>) -> Vec<CustodyKey> {
+    let view = state.view_of(operator);
+    let files = state.files_with_archived_custody().filter(|(sha256, _)| {
+        prefix.is_none_or(|prefix| begins_with(&sha256.0, prefix)) && view.check_evidence(sha256).is_ok()
+    });
+    let key = |(sha256, _): (&Digest, Timestamp)| CustodyKey::File(*sha256);
+    match prefix {
+        Some(_) => files.take(FOUND_MAX + 1).map(key).collect(),
+        None if state.evidence().any(|record| view.has_custody(record)) => Vec::new(),
+        None => Vec::from_iter(files.max_by_key(|(_, newest)| *newest).map(key)),
+    }
 }
 
 /// Content that came from several places counts once.

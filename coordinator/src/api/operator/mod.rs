@@ -16,6 +16,7 @@ mod compiled;
 mod connections;
 mod constants;
 mod credentials;
+mod custody;
 mod documents;
 mod event_search;
 mod event_test;

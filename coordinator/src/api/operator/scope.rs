@@ -5,6 +5,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use archive::CustodyKey;
 use certs::Leaf;
 use engine::State;
 use engine::access::{Permission, Scope};
@@ -14,7 +15,7 @@ use futures::StreamExt;
 use futures::stream::BoxStream;
 use tonic::{Request, Status};
 
-use super::evidence::runs_of_calls;
+use super::custody::runs_of_calls;
 use super::hosts::LookupPurpose;
 use super::{Operators, parse};
 use crate::api::auth::{self, Authorizer};
@@ -35,6 +36,14 @@ pub(super) enum Object {
 }
 
 impl Object {
+    /// The custody records on which the object's scope depends. They may be in the archive.
+    fn custody(&self) -> Vec<CustodyKey> {
+        match self {
+            Object::Evidence(sha256) => Vec::from_iter(sha256.parse().map(CustodyKey::File)),
+            _ => Vec::new(),
+        }
+    }
+
     /// The runs on which the object's scope depends. They may be in the archive.
     fn runs(&self, state: &State) -> Vec<RunId> {
         match self {
@@ -77,6 +86,7 @@ impl Operators {
             Object::Host(name) if !name.is_empty() => name,
             other => {
                 let state = self.control.local(State::clone);
+                let state = self.history().with_custody(state, other.custody()).await?;
                 let runs = other.runs(&state);
                 return other.check(self.history().with_runs(state, runs).await?.view_of(operator));
             }

@@ -9,11 +9,11 @@ use crate::command::Selection;
 use crate::command::incidents::IncidentId;
 use crate::id::RunId;
 use crate::limits::{
-    AUDIT_ITEM_RECORDS, AUDIT_RECORDS_KEPT, BATCH_AUDIT_RECORDS_MAX, BATCH_BYTES, BATCH_ITEMS_MAX,
-    FINISHED_RUNS_KEPT, FINISHED_TASK_BYTES_MAX, INCIDENTS_BYTES_MAX,
+    AUDIT_ITEM_RECORDS, AUDIT_RECORDS_KEPT, BATCH_AUDIT_RECORDS_MAX, BATCH_BYTES, BATCH_CUSTODY_RECORDS_MAX,
+    BATCH_ITEMS_MAX, FINISHED_RUNS_KEPT, FINISHED_TASK_BYTES_MAX, INCIDENTS_BYTES_MAX, RETRIABLE_RUNS_KEPT,
 };
 use crate::state::archive::ARCHIVE_LEVEL;
-use crate::state::{Run, State};
+use crate::state::{Run, RunStatus, State};
 use crate::time::Timestamp;
 
 /// A batch waits for company until its oldest item is overdue by this share of the rollback window.
@@ -22,7 +22,8 @@ const GATHER_DIVISOR: u64 = 100;
 /// The next batch, if one is due.
 ///
 /// A closed incident or a finished run leaves when the rollback window has passed. A run stays while its incident does,
-/// and while a measure that it asked for is in force. If finished runs pile up, those that changed nothing leave early.
+/// and while a measure that it asked for is in force. If finished runs pile up, those that changed nothing leave early,
+/// and those that could be retried last.
 pub fn select(state: &State, now: Timestamp) -> Option<Selection> {
     if state.feature_level() < ARCHIVE_LEVEL {
         return None;
@@ -37,10 +38,12 @@ pub fn select(state: &State, now: Timestamp) -> Option<Selection> {
     let audit_until = audit_until(state);
     let incidents = chooser.incidents();
     let runs = chooser.runs(&incidents);
+    let custody = chooser.custody(&runs);
     (chooser.is_due || audit_until > 0).then(|| Selection {
         seen_index: state.applied_index(),
         incidents,
         runs,
+        custody,
         audit_until,
     })
 }
@@ -90,6 +93,16 @@ impl Chooser<'_> {
         chosen
     }
 
+    fn custody(&mut self, roots: &[RunId]) -> Vec<RunId> {
+        let state = self.state;
+        let has_left = |run: &RunId| state.run(run).is_none();
+        let all = state.runs_with_custody_to_archive(self.now);
+        let leaving = all.filter(|run| has_left(run) || roots.contains(&state.runs.root_of(*run)));
+        let chosen = Vec::from_iter(leaving.take(BATCH_CUSTODY_RECORDS_MAX));
+        self.is_due |= chosen.iter().any(has_left);
+        chosen
+    }
+
     fn runs(&mut self, incidents: &[IncidentId]) -> Vec<RunId> {
         let state = self.state;
         // Runs of triggers are counted apart, so that a storm of alerts does not push out what people have started.
@@ -122,8 +135,10 @@ impl Chooser<'_> {
                 .iter()
                 .filter_map(|run| run.ended_at)
                 .fold(ended_at, Timestamp::max);
-            let is_time =
-                self.is_old(ended_at) || (may_leave_early && tree.iter().all(|run| changed_nothing(run)));
+            let is_crowded = is_heavy || finished[kind_of(root)] > RETRIABLE_RUNS_KEPT;
+            let is_expendable =
+                |run: &&Run| changed_nothing(run) && (is_crowded || has_nothing_to_retry(run));
+            let is_time = self.is_old(ended_at) || (may_leave_early && tree.iter().all(is_expendable));
             if is_time && holders.can_do_without(&tree, &leaving) {
                 self.note_chosen(ended_at, is_heavy || excess >= BATCH_ITEMS_MAX);
                 chosen.push(root);
@@ -144,4 +159,8 @@ impl Chooser<'_> {
 fn changed_nothing(run: &Run) -> bool {
     (0..run.steps.len() as u16)
         .all(|step| run.impact(step) <= Impact::Collect && run.declared(step).compensate.is_none())
+}
+
+fn has_nothing_to_retry(run: &Run) -> bool {
+    run.status == RunStatus::Succeeded
 }

@@ -128,7 +128,7 @@ fn summarize<'a>(
                 if let Ok(sha256) = record.subject.parse() {
                     summary
                         .hosts
-                        .extend(state.custody(&sha256).filter_map(|custody| known(&custody.agent)));
+                        .extend(state.hosts_of_file(&sha256).filter_map(known));
                 }
             }
             _ => {}

@@ -45,7 +45,7 @@ pub use hosts::{
 pub use plan_metadata::{PlanMetadata, StepMetadata};
 pub(crate) use report::FOUND_DONE;
 pub use report::{CallEnded, CallResponse, Outcome, OutcomeStatus, Report, ReportBody, TaskError};
-pub use retention::{Kept, RecordKey, RetentionCommand};
+pub use retention::{Kept, RecordKey, RetentionCommand, ReturnedCustody};
 pub use rotation::{Follower, RotationCommand, RotationStage};
 pub use start::{FiringOrigin, Publish, Rollback, StartChild, StartRun};
 

@@ -26,7 +26,7 @@ use crate::state::constants::Constants;
 use crate::state::dedup::Dedup;
 use crate::state::documents::Documents;
 use crate::state::event_log::EventLog;
-use crate::state::evidence::Removals;
+use crate::state::evidence::{Archived, Removals};
 use crate::state::holds::Holds;
 use crate::state::hooks::Hooks;
 use crate::state::incidents::Incidents;
@@ -109,6 +109,8 @@ struct BodyRef<'a> {
     holds: &'a Holds,
     #[serde(skip_serializing_if = "Removals::is_unused")]
     removals: &'a Removals,
+    #[serde(skip_serializing_if = "Archived::is_unused")]
+    archived_custody: &'a Archived,
     playbooks: Vec<&'a Published>,
     #[serde(skip_serializing_if = "Option::is_none")]
     triggers: Option<TriggersSnapshotRef<'a>>,
@@ -165,6 +167,8 @@ struct Body {
     holds: Holds,
     #[serde(default)]
     removals: Removals,
+    #[serde(default)]
+    archived_custody: Archived,
     #[serde(default)]
     playbooks: Vec<Published>,
     #[serde(default)]
@@ -227,7 +231,8 @@ impl State {
 
     /// Roughly what [`State::hash`] costs, as a number of agents.
     pub fn hash_cost(&self) -> usize {
-        self.agents.len() + 4 * self.runs.len() + self.evidence.len() + self.dedup.len() / 8
+        let evidence = self.evidence.len() + self.evidence.archived.file_count() / 2;
+        self.agents.len() + 4 * self.runs.len() + evidence + self.dedup.len() / 8
     }
 
     /// This state with all its times corrected. It is encoded and decoded, which also rebuilds the derived data.
@@ -272,6 +277,7 @@ impl State {
             quarantine: &self.evidence.quarantine,
             holds: &self.holds,
             removals: &self.evidence.removals,
+            archived_custody: &self.evidence.archived,
             playbooks: self.playbooks.iter().collect(),
             triggers: (!self.triggers.is_nothing()).then(|| self.triggers.writing()),
             event_log: &self.event_log,
@@ -321,6 +327,7 @@ impl State {
         }
         state.evidence.quarantine = body.quarantine;
         state.evidence.removals = body.removals;
+        state.evidence.read_archived(body.archived_custody);
         for handed_in in body.handed_in {
             state.evidence.push_submitted(handed_in);
         }

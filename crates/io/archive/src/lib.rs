@@ -1,13 +1,15 @@
-//! A coordinator's copy of the archive: finished runs, closed incidents and the audit (docs/design/adr/0103-archive.md).
+//! A coordinator's copy of the archive: finished runs, closed incidents, custody records and the audit
+//! (docs/design/adr/0103-archive.md).
 //!
 //! The engine hands out history in numbered batches. `store` keeps them in one redb file, and knows which are missing.
-//! `tables` is the layout of that file, `format` the bytes of items and batches, `find` the searches, and `recall` puts
-//! items back into a clone of the state.
+//! `tables` is the layout of that file, `format` the bytes of items and batches, `find` and `custody` the searches, and
+//! `recall` puts items back into a clone of the state.
 //!
 //! Invariant: a batch is stored whole with its index entries, or not at all. A damaged item makes its batch count as
 //! missing, until a good copy replaces it. Absent on purpose: any rule about what leaves or is deleted, which is the
 //! engine's, and the network. All functions block, except those that say otherwise.
 
+mod custody;
 mod find;
 mod format;
 mod recall;
@@ -18,6 +20,7 @@ mod tests;
 
 use std::path::PathBuf;
 
+pub use custody::{CustodyKey, first_custody};
 pub use find::{AuditCursor, AuditRange, RunHeader};
 pub use recall::Recall;
 pub use store::Store;

@@ -1,4 +1,4 @@
-//! Puts archived runs, incidents and audit records back into a clone of the state.
+//! Puts archived runs, incidents, custody records and audit records back into a clone of the state.
 
 use std::collections::BTreeSet;
 
@@ -12,7 +12,7 @@ use crate::format::damaged;
 use crate::tables::{
     AUDIT_OF_RUN, INCIDENTS, INCIDENTS_OF_RUN, MANIFESTS, Place, RUNS, key_of, outlasts_retention,
 };
-use crate::{AuditRange, Error, Store};
+use crate::{AuditRange, CustodyKey, Error, Store};
 
 /// The most archived runs that a report considers besides those of its incident.
 const RELATED_RUNS_MAX: usize = 1_000;
@@ -110,6 +110,34 @@ impl<'a> Recall<'a> {
     pub fn whole_incident(&mut self, id: IncidentId) -> Result<(), Error> {
         self.incidents(&[id])?;
         self.runs_of(&[id])
+    }
+
+    /// Recalls the custody records with this key.
+    pub fn custody(&mut self, key: &CustodyKey) -> Result<(), Error> {
+        let parts = self.store.custody_of(&self.state, key)?;
+        for part in parts.collect::<Result<Vec<_>, _>>()? {
+            self.state.recall_custody(&part);
+        }
+        Ok(())
+    }
+
+    /// Recalls the custody records of these runs and their descendants. Call it after the runs are there.
+    pub fn custody_of_runs(&mut self, runs: &[RunId]) -> Result<(), Error> {
+        let all = self.state.with_descendants(runs).into_iter();
+        let keys = Vec::from_iter(all.map(|run| CustodyKey::Run(run.id)));
+        keys.iter().try_for_each(|key| self.custody(key))
+    }
+
+    /// Recalls the custody records of an incident's runs and attached files. Call it after the incident is there.
+    pub fn custody_of_incident(&mut self, id: IncidentId) -> Result<(), Error> {
+        let Some(incident) = self.state.incidents().get(id) else {
+            return Ok(());
+        };
+        let (runs, files) = (incident.runs.clone(), incident.evidence.clone());
+        self.custody_of_runs(&runs)?;
+        files
+            .into_iter()
+            .try_for_each(|sha256| self.custody(&CustodyKey::File(sha256)))
     }
 
     /// Recalls the newest runs that touched the hosts of an incident in its time. Call it after the incident is there.

@@ -8,8 +8,8 @@ use engine::state::Run;
 use engine::state::archive::{Batch, Item};
 use redb::{ReadableTable as _, Table, TableDefinition, WriteTransaction};
 
-use crate::Error;
 use crate::format::{decode_item, encode_item};
+use crate::{CustodyKey, Error};
 
 /// The version of this layout.
 pub(crate) const FORMAT: u64 = 1;
@@ -38,6 +38,9 @@ pub(crate) const INCIDENTS_OF_RUN: TableDefinition<'_, (u128, u64), ()> =
 pub(crate) const AUDIT: TableDefinition<'_, u64, (Place, u64, u64)> = TableDefinition::new("audit");
 /// A run, and the key in [`AUDIT`] of an item with records about it.
 pub(crate) const AUDIT_OF_RUN: TableDefinition<'_, (u128, u64), ()> = TableDefinition::new("audit_of_run");
+pub(crate) const CUSTODY_PARTS: TableDefinition<'_, u64, Place> = TableDefinition::new("custody_parts");
+/// A [`CustodyKey`], and a part with such records.
+pub(crate) const CUSTODY_OF: TableDefinition<'_, (&[u8], u64), ()> = TableDefinition::new("custody_of");
 pub(crate) const ACTORS: TableDefinition<'_, &str, ()> = TableDefinition::new("actors");
 
 /// All tables, open for writing.
@@ -51,6 +54,8 @@ pub(crate) struct Writer<'a> {
     incidents_of_run: Table<'a, (u128, u64), ()>,
     audit: Table<'a, u64, (Place, u64, u64)>,
     audit_of_run: Table<'a, (u128, u64), ()>,
+    custody_parts: Table<'a, u64, Place>,
+    custody_of: Table<'a, (&'static [u8], u64), ()>,
     actors: Table<'a, &'static str, ()>,
 }
 
@@ -67,6 +72,8 @@ impl Writer<'_> {
             incidents_of_run: transaction.open_table(INCIDENTS_OF_RUN)?,
             audit: transaction.open_table(AUDIT)?,
             audit_of_run: transaction.open_table(AUDIT_OF_RUN)?,
+            custody_parts: transaction.open_table(CUSTODY_PARTS)?,
+            custody_of: transaction.open_table(CUSTODY_OF)?,
             actors: transaction.open_table(ACTORS)?,
         })
     }
@@ -111,6 +118,13 @@ impl Writer<'_> {
                     self.incidents_of_run.insert((key_of(*run), incident.id.0), ())?;
                 }
             }
+            Item::Custody(part) => {
+                self.custody_parts.insert(part.number, place)?;
+                let keys = part.records.iter().flat_map(CustodyKey::all_of);
+                for key in BTreeSet::from_iter(keys.map(|key| key.encode())) {
+                    self.custody_of.insert((key.as_slice(), part.number), ())?;
+                }
+            }
             Item::Audit(records) => {
                 let times = || records.iter().map(|record| record.at.0);
                 let (Some(last), Some(earliest), Some(latest)) =
@@ -131,7 +145,7 @@ impl Writer<'_> {
         Ok(())
     }
 
-    /// Removes a batch and its index entries. Those of the audit stay, because each copy of a batch has its records.
+    /// Removes a batch and its index entries. Those of the audit and of custody stay, because each copy has these records.
     fn remove(&mut self, number: u64) -> Result<(), Error> {
         let owners = self.deletable.remove(number)?.map(|entry| entry.value().1);
         for (runs, incident) in owners.into_iter().flatten() {
@@ -161,7 +175,7 @@ fn owner_of(item: &Item) -> Option<Owner> {
     match item {
         Item::Tree(tree) => Some((tree.runs.iter().map(|run| key_of(run.id)).collect(), None)),
         Item::Incident(incident) => Some((Vec::new(), Some(incident.id.0))),
-        Item::Manifest(..) | Item::Audit(_) => None,
+        Item::Manifest(..) | Item::Custody(_) | Item::Audit(_) => None,
     }
 }
 

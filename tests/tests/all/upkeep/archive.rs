@@ -166,3 +166,69 @@ fn retention_deletes_archived_runs_that_are_not_held_and_keeps_the_audit() {
         Ok(cluster.shut_down().await?)
     });
 }
+
+#[test]
+fn archived_custody_reads_as_before_is_deleted_and_expires() {
+    in_world(async |mut world| {
+        let (cluster, admin, approvers, host) = cluster_with_host(&mut world).await?;
+        let near = admin.appoint("sam", "responder --scope site=berlin");
+        let far = admin.appoint("tom", "responder --scope site=paris");
+        // More than one part of the archive holds.
+        let folder = host.files().join("notes");
+        fs::create_dir(&folder)?;
+        let paths = Vec::from_iter((0..70).map(|number| folder.join(format!("note-{number}"))));
+        for (number, path) in paths.iter().enumerate() {
+            fs::write(path, number.to_string())?;
+        }
+        let playbook = serde_json::json!({
+            "playbook": "take", "version": 1, "targets": {"one": {"hosts": ["host-1"]}},
+            "steps": {"take": {"do": "file.collect", "targets": "one", "with": {"paths": paths, "max_bytes": 9999}}},
+        });
+        fs::write(admin.folder().join("take.yaml"), playbook.to_string())?;
+        admin.ok("run start take.yaml --watch --confirm");
+        let run = admin.json("run list")[0]["id"].as_str().unwrap().to_owned();
+        let lists =
+            ["", &format!("--run {run}"), "--host host-1"].map(|flags| format!("evidence list {flags}"));
+        let answers = |desk: &Desk| lists.each_ref().map(|line| desk.json(line));
+        let before = answers(&admin);
+        let count = before[0].as_array().unwrap().len();
+        assert!(count >= 70, "{}", before[0]);
+        let [private, held] = [0, 1].map(|at| before[0][at]["sha256"].as_str().unwrap().to_owned());
+
+        until_says(
+            &admin,
+            &format!("run pause {run} --reason x"),
+            "has moved to the archive",
+        )
+        .await?;
+        assert_eq!(answers(&admin), before);
+        assert_eq!(answers(&near), before);
+        assert_eq!(far.json("evidence list"), Value::Array(Vec::new()));
+        near.ok(&format!("evidence get {} --to got", &held[..12]));
+        far.check(&format!("evidence get {held} --to got"), 5, "scope");
+        admin.ok(&format!("evidence export --run {run} --to all.tar"));
+
+        admin.approved_by(
+            &approvers,
+            &format!("evidence delete {private} --reason private --confirm"),
+        );
+        admin.check(&format!("evidence get {private} --to gone"), 3, "was deleted at");
+        assert_eq!(admin.json("evidence list").as_array().unwrap().len(), count - 1);
+
+        admin.ok(&format!("hold add --file {held} --reason court"));
+        admin.approved_by(&approvers, "policy set --evidence-retention 1m --reason test");
+        level("only the held file", MOVE_MAX, async || {
+            let left = admin.json("evidence list");
+            Ok(if left.get(1).is_none() {
+                Ok(())
+            } else {
+                Err(left.to_string())
+            })
+        })
+        .await?;
+        admin.ok(&format!("evidence verify {held}"));
+        let audit = admin.json("audit list --action evidence.delete --newest --limit 1");
+        assert_eq!(audit[0]["detail"]["agent"], "host-1", "{audit}");
+        Ok(cluster.shut_down().await?)
+    });
+}

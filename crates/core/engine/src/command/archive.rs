@@ -24,6 +24,8 @@ pub struct Selection {
     pub incidents: Vec<IncidentId>,
     /// Finished runs without a parent. Their descendants go with them.
     pub runs: Vec<RunId>,
+    /// Runs that leave or have left, whose custody records follow. What does not fit waits for the next batch.
+    pub custody: Vec<RunId>,
     /// The audit's records up to this sequence number. 0: none.
     pub audit_until: u64,
 }

@@ -48,6 +48,11 @@ pub struct FileMetadata {
 }
 
 impl Custody {
+    /// The time from which retention counts.
+    pub fn kept_since(&self) -> Timestamp {
+        self.stored_at.unwrap_or_else(|| crate::compat::stored_at(self))
+    }
+
     /// Stands for the host in the record of a call's long list.
     pub fn no_host() -> AgentId {
         "cordon-leader".parse().expect("the name is a valid id")

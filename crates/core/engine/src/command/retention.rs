@@ -4,6 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
+use super::Custody;
 use super::incidents::IncidentId;
 use crate::id::{Digest, NodeId, RunId, TaskKey};
 use crate::time::Timestamp;
@@ -37,6 +38,8 @@ pub enum RetentionCommand {
     },
     /// The leader deletes records whose retention time has passed. Those that are needed again stay.
     Expire(Vec<RecordKey>),
+    /// Custody records come back from the archive, to be deleted.
+    Return(ReturnedCustody),
     /// These members have made good copies of a file.
     Copied {
         /// The file.
@@ -60,6 +63,17 @@ pub enum RetentionCommand {
         /// The index of the last entry that was applied before it began.
         seen_index: u64,
     },
+}
+
+/// Some custody records of one part of the archive.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct ReturnedCustody {
+    /// The part's number.
+    pub part: u64,
+    /// Each with its position in the part.
+    pub records: Vec<(u32, Custody)>,
+    /// When the oldest of the part's other records was stored.
+    pub oldest_left: Option<Timestamp>,
 }
 
 /// Names the custody records of one content and origin.
@@ -117,7 +131,7 @@ impl RetentionCommand {
             RetentionCommand::AddHold { on, .. } => ("hold.add", on.id()),
             RetentionCommand::RemoveHold { on, .. } => ("hold.remove", on.id()),
             RetentionCommand::Delete { of, .. } => ("evidence.delete", of.id()),
-            RetentionCommand::Expire(_) | RetentionCommand::Removed { .. } => {
+            RetentionCommand::Expire(_) | RetentionCommand::Return(_) | RetentionCommand::Removed { .. } => {
                 ("evidence.delete", String::new())
             }
             RetentionCommand::Moved { .. } => ("evidence.move", String::new()),

@@ -17,6 +17,7 @@ use crate::error::Refusal;
 use crate::id::{Digest, RunId};
 use crate::limits::{AUDIT_ITEM_RECORDS, AUDIT_RECORDS_MAX};
 use crate::snapshot::SnapshotError;
+use crate::state::evidence::CustodyPart;
 use crate::state::incidents::Incident;
 use crate::state::{ApplyContext, Approval, AuditRecord, Run, State};
 use crate::time::Timestamp;
@@ -54,6 +55,8 @@ pub enum Item {
     Tree(Tree),
     /// A closed incident.
     Incident(Arc<Incident>),
+    /// Custody records. The state says which of them still count.
+    Custody(CustodyPart),
     /// Consecutive records of the audit. They are never deleted.
     Audit(Vec<Arc<AuditRecord>>),
 }
@@ -114,6 +117,7 @@ impl State {
             }
             Item::Incident(incident) if self.incidents.get(incident.id).is_some() => {}
             Item::Incident(incident) => self.incidents.put(Arc::unwrap_or_clone(incident)),
+            Item::Custody(part) => self.recall_custody(&self.custody_in(part, |_| true)),
             Item::Audit(records) => self.audit.recall(records),
         }
         Ok(())
@@ -194,6 +198,11 @@ impl State {
             .ok_or(Refusal::Stale)?;
 
         let mut items = self.take_trees(trees);
+        if self.may_archive_custody(self.now) {
+            let mut runs = selection.custody.clone();
+            runs.retain(|run| self.run(run).is_none());
+            items.extend(self.evidence.take_parts(&runs).into_iter().map(Item::Custody));
+        }
         let incidents = selection
             .incidents
             .iter()

@@ -1,8 +1,10 @@
 //! Custody records: what was collected, where, by which task, and who holds it.
 //!
 //! `files` sums the records up by content, `deletion` removes records, `expiry` decides which are due, and `removals`
-//! tracks the copies that must still leave the disks. `bucket` records the move to S3.
+//! tracks the copies that must still leave the disks. `bucket` records the move to S3, and `archived` that of records to
+//! the archive.
 
+mod archived;
 mod bucket;
 mod deletion;
 mod expiry;
@@ -19,12 +21,14 @@ use crate::id::{AgentId, Digest, NodeId, RunId, TaskKey};
 use crate::state::quarantine::Quarantine;
 use crate::time::Timestamp;
 
+pub(crate) use archived::Archived;
+pub use archived::CustodyPart;
 pub use deletion::Deletion;
 pub use files::FileGroup;
 pub use removals::Deleted;
 pub(crate) use removals::Removals;
 
-/// All custody records in order of arrival, with derived indexes. A clone takes constant time.
+/// The custody records that are not in the archive, in order of arrival, with derived indexes. A clone takes constant time.
 ///
 /// A record's number only orders it here. It differs between nodes, so it must never enter a command or the audit.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +44,7 @@ pub struct Evidence {
     /// Records of both kinds, by [`Record::kept_since`].
     by_age: OrdSet<(Timestamp, u64)>,
     pub(super) files: files::Files,
+    pub(crate) archived: Archived,
     pub(crate) quarantine: Quarantine,
     pub(crate) removals: Removals,
 }
@@ -49,6 +54,7 @@ impl PartialEq for Evidence {
         self.iter().eq(other.iter())
             && self.handed_in().eq(other.handed_in())
             && self.by_age.len() == other.by_age.len()
+            && self.archived == other.archived
             && (&self.files, &self.quarantine, &self.removals)
                 == (&other.files, &other.quarantine, &other.removals)
     }
@@ -91,9 +97,7 @@ impl Record {
     /// The time from which retention counts.
     fn kept_since(&self) -> Timestamp {
         match self {
-            Record::Collected(record) => record
-                .stored_at
-                .unwrap_or_else(|| crate::compat::stored_at(record)),
+            Record::Collected(record) => record.kept_since(),
             Record::Submitted(record) => record.stored_at.unwrap_or(record.received_at),
         }
     }
@@ -187,15 +191,25 @@ impl Evidence {
     /// Replaces the holders in every record. What is in the bucket stays there.
     pub(crate) fn move_to(&mut self, holders: &dyn Fn(&Digest) -> Vec<NodeId>) {
         let before = self.files.clone();
-        for number in Vec::from_iter(self.by_age.iter().map(|(_, number)| *number)) {
-            self.change(number, |record| {
-                let sha256 = record.sha256();
-                *record.nodes_mut() = match before.is_in_bucket(&sha256) {
-                    true => vec![NodeId::BUCKET],
-                    false => sorted(&holders(&sha256)),
-                };
-            });
+        let live = self
+            .by_age
+            .iter()
+            .map(|(_, number)| self.record(*number).sha256());
+        for sha256 in BTreeSet::from_iter(live.chain(self.archived.digests())) {
+            let nodes = match before.is_in_bucket(&sha256) {
+                true => vec![NodeId::BUCKET],
+                false => sorted(&holders(&sha256)),
+            };
+            self.change_holders(sha256, |old| old.clone_from(&nodes));
         }
+    }
+
+    /// Changes the holders in all records of a file.
+    fn change_holders(&mut self, sha256: Digest, mut change: impl FnMut(&mut Vec<NodeId>)) {
+        for number in Vec::from_iter(self.numbers_of_file(sha256)) {
+            self.change(number, |record| change(record.nodes_mut()));
+        }
+        self.change_archived_holders(sha256, change);
     }
 
     pub(crate) fn push_submitted(&mut self, handed_in: SubmittedEvidence) {

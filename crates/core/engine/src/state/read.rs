@@ -228,7 +228,7 @@ impl State {
         &self.triggers
     }
 
-    /// All custody records, in the order in which they came.
+    /// The custody records that are not in the archive, in the order in which they came.
     pub fn evidence(&self) -> impl DoubleEndedIterator<Item = &Custody> {
         self.evidence.iter()
     }

@@ -29,6 +29,7 @@ impl State {
                 Some(stop) => Err(stop.refusal()),
                 None => self.expire_evidence(keys, ctx),
             },
+            RetentionCommand::Return(returned) => self.return_custody(returned),
             RetentionCommand::Moved { files, stored_by } => Ok(self.moved_to_bucket(files, *stored_by, ctx)),
             RetentionCommand::Copied { sha256, nodes } => Ok(self.copies_made(*sha256, nodes, ctx)),
             RetentionCommand::Removed {

@@ -125,13 +125,13 @@ fn incidents_and_the_allow_list_hold() {
     assert!(check(include_str!("../access/incidents.txt")) > 0);
 }
 
+/// Lets one person destroy.
+const ALONE: &str = "policy {\"approvers\":0} => awaits\nann: approve 1\nben: approve 1";
+
 #[test]
 fn retention_holds_and_deletion_follow_the_policy() {
     let cases = include_str!("../access/retention.txt")
-        .replace(
-            "ALONE",
-            "policy {\"approvers\":0} => awaits\nann: approve 1\nben: approve 1",
-        )
+        .replace("ALONE", ALONE)
         .replace("FILE_F", &digest("f").to_string());
     assert!(check(&cases) > 0);
 }
@@ -139,6 +139,7 @@ fn retention_holds_and_deletion_follow_the_policy() {
 #[test]
 fn history_moves_to_the_archive_when_nothing_needs_it() {
     let cases = include_str!("../access/archive.txt")
+        .replace("ALONE", ALONE)
         .replace("A_WEEK", "wait 611000000")
         .replace("A_DAY", "wait 86400000");
     assert!(check(&cases) > 0);

@@ -296,6 +296,12 @@ impl State {
             .collect()
     }
 
+    /// Whether a deletion of evidence waits for approvers.
+    pub(in crate::state) fn has_waiting_deletion(&self) -> bool {
+        let is_deletion = |request: &ChangeRequest| matches!(request.change, Change::DeleteEvidence(_));
+        !self.waiting_changes(is_deletion).is_empty()
+    }
+
     /// Reviews are left out: only an answer ends them.
     fn waiting_changes(&self, is_wanted: impl Fn(&ChangeRequest) -> bool) -> Vec<ApprovalId> {
         let wanted = self

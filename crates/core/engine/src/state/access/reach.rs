@@ -179,9 +179,7 @@ impl View<'_> {
     /// Whether a file came from a host within the scope, or from the person.
     pub(super) fn has_file(&self, sha256: &Digest) -> bool {
         let mut submitted = self.state.submitted_as(sha256);
-        self.state
-            .custody(sha256)
-            .any(|record| self.has_host(&record.agent))
+        self.state.hosts_of_file(sha256).any(|host| self.has_host(host))
             || submitted.any(|file| self.has_submitted(file))
     }
 }

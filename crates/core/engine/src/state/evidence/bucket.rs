@@ -36,6 +36,7 @@ impl State {
             .chain(numbers(&evidence.submitted_by_digest, *sha256));
         self.file(sha256).is_some()
             && last.all(|number| evidence.record(number).kept_since() <= stored_by)
+            && evidence.archived.newest_of(sha256).is_none_or(|newest| newest <= stored_by)
             // An object that is about to be deleted must not become the only copy.
             && !self.is_deleted_from_bucket(sha256)
             && self
@@ -61,12 +62,8 @@ impl State {
                 continue;
             }
             let from = Vec::from_iter(holders.iter().copied().filter(|node| self.node(*node).is_some()));
-            let mut on_disks = Vec::from_iter(self.evidence.numbers_of_file(sha256));
-            on_disks.retain(|number| self.evidence.record(*number).file().2 != [NodeId::BUCKET]);
-            for number in on_disks {
-                self.evidence
-                    .change(number, |record| *record.nodes_mut() = vec![NodeId::BUCKET]);
-            }
+            self.evidence
+                .change_holders(sha256, |holders| *holders = vec![NodeId::BUCKET]);
             for node in &from {
                 self.evidence.removals.demand(sha256, *node, self.applied_index);
             }

@@ -25,7 +25,7 @@ pub struct Deletion {
 }
 
 impl State {
-    /// How many custody records a file or a run has.
+    /// How many custody records a file or a run has outside the archive.
     pub fn custody_count(&self, of: Kept) -> usize {
         self.numbers_of(of).count()
     }

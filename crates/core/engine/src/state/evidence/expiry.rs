@@ -135,7 +135,8 @@ impl State {
         old.map(|(_, number)| *number)
     }
 
-    fn is_old(&self, since: Timestamp, now: Timestamp) -> bool {
+    /// Whether the retention time of evidence has passed for what was stored at `since`.
+    pub fn is_old(&self, since: Timestamp, now: Timestamp) -> bool {
         self.retention()
             .evidence_ms
             .is_some_and(|ms| since.plus_ms(ms) <= now)

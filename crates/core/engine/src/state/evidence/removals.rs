@@ -144,11 +144,8 @@ impl State {
         }
         self.evidence.removals.cancel(&sha256, nodes);
         let mut is_new = false;
-        for number in Vec::from_iter(self.evidence.numbers_of_file(sha256)) {
-            is_new |= self
-                .evidence
-                .change(number, |record| merge_nodes(record.nodes_mut(), nodes));
-        }
+        self.evidence
+            .change_holders(sha256, |holders| is_new |= merge_nodes(holders, nodes));
         if is_new {
             self.record(ctx, "evidence.copy", sha256.to_string(), &json!({"nodes": nodes}));
         }

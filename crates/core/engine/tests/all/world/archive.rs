@@ -2,12 +2,12 @@
 
 use std::fmt::Write as _;
 
-use engine::command::{ArchiveCommand, Selection};
-use engine::id::RunId;
+use engine::command::{ArchiveCommand, Custody, RetentionCommand, ReturnedCustody, Selection};
+use engine::id::{NodeId, RunId};
 use engine::state::archive::{Batch, Item};
 use engine::{Actor, Command, State, Timestamp};
 
-use super::{Words, World, short, uuid};
+use super::{Words, World, digest, short, uuid};
 
 impl World {
     /// Whether the verb was one of these.
@@ -28,6 +28,24 @@ impl World {
                 ..Selection::default()
             }),
             "archive-expire" => ArchiveCommand::Expire(words.plain[0].parse().expect("a number")),
+            // return PART FILE: the records of that file, whether they are still in the archive or not
+            "return" => {
+                let part = &self.custody_parts[words.plain[0].parse::<usize>().expect("a number") - 1];
+                let is_wanted = |record: &Custody| record.sha256 == digest(words.plain[1]);
+                let records = (0..).zip(part.records.iter().cloned());
+                let returned = ReturnedCustody {
+                    records: records.filter(|(_, record)| is_wanted(record)).collect(),
+                    ..self.state.custody_in(part.clone(), is_wanted)
+                };
+                let command = Command::Retention(Box::new(RetentionCommand::Return(returned)));
+                self.ask(Actor::Node(NodeId(1)), command);
+                return true;
+            }
+            "old-parts" => {
+                let parts = Vec::from_iter(self.state.old_custody_parts(Timestamp(self.now)));
+                let _ = writeln!(self.out, "  {parts:?}");
+                return true;
+            }
             _ => return false,
         };
         self.ask(Actor::Leader, Command::Archive(Box::new(command)));
@@ -43,11 +61,17 @@ impl World {
             match item {
                 Item::Tree(tree) => names.extend(tree.runs.iter().map(|run| short(run.id))),
                 Item::Incident(incident) => names.push(incident.id.to_string()),
+                Item::Custody(part) => {
+                    names.push(format!("custody:{}", part.records.len()));
+                    self.custody_parts.push(part.clone());
+                }
                 Item::Audit(_) | Item::Manifest(..) => {}
             }
         }
         assert!(recalled.runs_newest_first().eq(before.runs_newest_first()));
         assert_eq!(recalled.incidents(), before.incidents());
+        assert!(self.state.held().eq(before.held()));
+        assert_eq!(recalled.evidence().count(), before.evidence().count());
         names.sort();
         let _ = writeln!(self.out, "  batch {}: {}", batch.number, names.join(" "));
     }

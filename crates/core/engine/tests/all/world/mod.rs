@@ -65,6 +65,8 @@ pub struct World {
     children: u32,
     /// What another leader has drawn and not proposed yet.
     drawn_elsewhere: Vec<(AttemptKey, Command)>,
+    /// What the archive has of custody records.
+    custody_parts: Vec<engine::state::evidence::CustodyPart>,
 }
 
 impl World {
@@ -86,6 +88,7 @@ impl World {
             actor: Actor::Operator("alice".into()),
             shown: None,
             begins: true,
+            custody_parts: Vec::new(),
             undrawn: Vec::new(),
             children: 0,
             drawn_elsewhere: Vec::new(),
