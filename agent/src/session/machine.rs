@@ -53,6 +53,8 @@ use crate::attempt::AttemptKey;
 /// The coordinators' limit on attempts listed in Hello. Running attempts come first; the outcomes of the others are
 /// reported right afterwards.
 const HELLO_RUNNING_MAX: usize = 1_000;
+/// An attempt that only observes, and ends within this time, reports its start and its end together, in one commit.
+const QUICK_MS: u64 = 50;
 
 /// The bounds of one agent.
 #[derive(Clone, Debug)]
@@ -558,10 +560,14 @@ impl Machine {
         );
         self.tasks.note_impact(key, impact);
         self.running += 1;
-        self.outbox.push(Report::Started {
+        let started = Report::Started {
             key: key.clone(),
             at_ms: now.wall_ms,
-        });
+        };
+        match impact {
+            Impact::Observe => self.outbox.push_due(started, now.monotonic_ms + QUICK_MS),
+            _ => self.outbox.push(started),
+        }
         self.outputs.push_back(Output::Run(assignment));
     }
 

@@ -27,6 +27,8 @@ pub struct Outbox {
 #[derive(Debug)]
 struct Pending {
     report: Report,
+    /// A start that was still held back when the attempt ended. It goes with the first try.
+    start: Option<Report>,
     due_ms: u64,
     tries: u32,
 }
@@ -34,7 +36,15 @@ struct Pending {
 impl Outbox {
     /// To be sent as soon as there is a session. Replaces an earlier report of the attempt.
     pub fn push(&mut self, report: Report) {
+        self.push_due(report, 0);
+    }
+
+    /// Like [`Outbox::push`], but the report waits until this time, unless a new session begins or the attempt ends.
+    pub(crate) fn push_due(&mut self, report: Report, due_ms: u64) {
         let key = key_of(&report).clone();
+        let earlier = self.places.get(&key).map(|place| &self.pending[place]);
+        let held = earlier.filter(|earlier| earlier.tries == 0 && earlier.due_ms > 0);
+        let start = held.map(|held| held.report.clone());
         self.remove(&key);
         let place = self.next_place;
         self.next_place += 1;
@@ -42,12 +52,13 @@ impl Outbox {
             place,
             Pending {
                 report,
-                due_ms: 0,
+                start,
+                due_ms,
                 tries: 0,
             },
         );
         self.places.insert(key, place);
-        self.due.insert((0, place));
+        self.due.insert((due_ms, place));
     }
 
     /// Removes a start report that the cluster has committed.
@@ -96,15 +107,18 @@ impl Outbox {
         let mut reports = Vec::new();
         let mut size_bytes = 0;
         while let Some((due_ms, place)) = self.due.first().copied() {
-            if due_ms > now_ms || reports.len() >= REPORTS_PER_MESSAGE_MAX {
+            if due_ms > now_ms {
                 break;
             }
             let Some(pending) = self.pending.get_mut(&place) else {
                 self.due.pop_first();
                 continue;
             };
-            let report_bytes = size_of_report(&pending.report);
-            if !reports.is_empty() && size_bytes + report_bytes > message_bytes_max {
+            let both = || pending.start.iter().chain([&pending.report]);
+            let report_bytes: usize = both().map(size_of_report).sum();
+            let fits = reports.len() + both().count() <= REPORTS_PER_MESSAGE_MAX
+                && size_bytes + report_bytes <= message_bytes_max;
+            if !reports.is_empty() && !fits {
                 break;
             }
             size_bytes += report_bytes;
@@ -115,6 +129,7 @@ impl Outbox {
             pending.due_ms = now_ms + pause;
             self.due.pop_first();
             self.due.insert((pending.due_ms, place));
+            reports.extend(pending.start.take());
             reports.push(pending.report.clone());
         }
         reports

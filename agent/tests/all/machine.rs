@@ -373,6 +373,33 @@ fn a_task_is_journaled_run_reported_and_kept_until_committed() {
 }
 
 #[test]
+fn a_quick_observation_reports_its_start_with_its_end() {
+    for (impact, lasts_ms, together) in [
+        (Impact::Observe, 49, 2),
+        (Impact::Observe, 50, 1),
+        (Impact::Collect, 0, 1),
+        (Impact::Contain, 0, 1),
+    ] {
+        let mut world = World::attached();
+        let k = key(0, 1, 10);
+        world.assign(assignment(k.clone(), impact));
+        world.settle();
+        world.pass(lasts_ms);
+        world.end(&k, succeeded());
+        world.settle();
+        world.pass(1_000);
+        let with_start = world.sent.iter().filter_map(|message| match message {
+            OutgoingMessage::Reports(reports) => {
+                matches!(reports[..], [Report::Started { .. }, ..]).then_some(reports.len())
+            }
+            _ => None,
+        });
+        assert_eq!(Vec::from_iter(with_start), [together], "{impact:?} {lasts_ms}");
+        assert_eq!(world.ends_sent(&k), [Status::Succeeded]);
+    }
+}
+
+#[test]
 fn a_repeat_is_answered_and_an_older_token_is_dropped() {
     let mut world = World::attached();
     let k = key(0, 2, 20);
