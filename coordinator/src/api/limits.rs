@@ -29,8 +29,8 @@ pub fn server(party: Party) -> Server {
     };
     // The stream window limits data in flight, and so the memory that a slow reader can cost.
     let (stream_window, connection_window) = match party {
-        Party::Agent | Party::Enroll => (64 << 10, 256 << 10),
-        Party::Operator => (256 << 10, 1 << 20),
+        Party::Enroll => (64 << 10, 256 << 10),
+        Party::Agent | Party::Operator => (256 << 10, 1 << 20),
         Party::Peer => (2 << 20, 8 << 20),
     };
     Server::builder()
