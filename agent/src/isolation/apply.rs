@@ -16,20 +16,14 @@ use super::state::Saved;
 /// The retry limit. Links can appear and disappear while their rules are built.
 const ATTEMPTS_MAX: usize = 5;
 
-/// Removes features from `spec` that this kernel or nft lacks, and returns warnings for them.
-pub(super) async fn narrow_to_kernel(nft: &Nft, spec: &mut Spec) -> Result<Vec<&'static str>, ActionError> {
-    let unguarded = ["egress_guard_off", "ingress_guard_off"];
-    for (frames, warnings) in [
-        (Frames::Both, &[][..]),
-        (Frames::Received, &unguarded[..1]),
-        (Frames::Neither, &unguarded[..]),
-    ] {
+/// Removes features from `spec` that this kernel or nft lacks.
+pub(super) async fn narrow_to_kernel(nft: &Nft, spec: &mut Spec) -> Result<(), ActionError> {
+    for frames in [Frames::Both, Frames::Received, Frames::Neither] {
         spec.frames = frames;
         let mut attempts = 0;
         loop {
             match nft.check(&ruleset::isolation(spec, 1)).await {
-                Ok(()) if spec.guarded.iter().all(Link::can_be_guarded) => return Ok(warnings.to_vec()),
-                Ok(()) => return Ok(unguarded.to_vec()),
+                Ok(()) => return Ok(()),
                 Err(NftError::Refused(_)) if frames != Frames::Neither => {}
                 Err(error) => return Err(error.into()),
             }
@@ -46,6 +40,15 @@ pub(super) async fn narrow_to_kernel(nft: &Nft, spec: &mut Spec) -> Result<Vec<&
         "refused",
         "nft refuses the rules of an isolation",
     ))
+}
+
+/// The warnings for the protection that `spec` lacks.
+pub(super) fn missing_guards(spec: &Spec) -> &'static [&'static str] {
+    match (spec.frames, spec.guarded.iter().all(Link::can_be_guarded)) {
+        (Frames::Both, true) => &[],
+        (Frames::Received, true) => &["egress_guard_off"],
+        _ => &["egress_guard_off", "ingress_guard_off"],
+    }
 }
 
 /// Applies the rules to the current links, with a lease of `lasts`.

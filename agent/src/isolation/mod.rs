@@ -45,7 +45,7 @@ use program::now_ms;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use self::apply::{apply_and_list, narrow_to_kernel, put_in_place, remember, remove};
+use self::apply::{apply_and_list, missing_guards, narrow_to_kernel, put_in_place, remember, remove};
 pub use self::cut::Cut;
 pub use self::hold::{Restored, hold, restore};
 pub use self::holder_thread::IsolationGuard;
@@ -172,8 +172,8 @@ pub async fn isolate(
     let lock = Lock::take(state_dir).await?;
     let nft = Nft::find()?;
     let confirm_within = order.confirm_within.max(CONFIRM_WITHIN_MIN);
-    warnings.extend(narrow_to_kernel(&nft, &mut spec).await?);
-
+    // This also fails early for an agent that may not use nft. The rules get no dry run: the kernel takes longer to undo
+    // one than to apply them.
     let before = observe(&nft).await?;
     // An unreadable record must not prevent isolation. It is replaced below.
     let saved = Saved::load(state_dir).unwrap_or_default();
@@ -230,6 +230,7 @@ pub async fn isolate(
             };
         }
     };
+    warnings.extend(missing_guards(&spec));
     let lease_until_ms = now_ms() + seconds(lasts()) * 1000;
     let mut saved = held(&spec);
     if let Ok(saved) = &mut saved {
@@ -402,7 +403,7 @@ async fn check(mut spec: Spec, mut warnings: Vec<&'static str>) -> Result<Isolat
         nft => match narrow_to_kernel(&nft?, &mut spec).await {
             // Even `nft -c` asks the kernel, which answers root only.
             Err(error) if error.code == "denied" => warnings.push("nft_denied"),
-            narrowed => warnings.extend(narrowed?),
+            narrowed => warnings.extend(narrowed.map(|()| missing_guards(&spec))?),
         },
     }
     Ok(Isolated {

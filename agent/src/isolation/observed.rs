@@ -29,12 +29,13 @@ pub struct Observed {
 /// Looks at both tables.
 pub async fn observe(nft: &Nft) -> Result<Observed, NftError> {
     let mut observed = Observed::default();
-    if let Some(objects) = nft.list(INET).await? {
+    let (inet, netdev) = tokio::join!(nft.list(INET), nft.list(NETDEV));
+    if let Some(objects) = inet? {
         observed.present = true;
         observed.take(objects);
     }
     // A kernel without this family has no such table either.
-    match nft.list(NETDEV).await {
+    match netdev {
         Ok(Some(objects)) => observed.take(objects),
         Ok(None) | Err(NftError::Refused(_)) => {}
         Err(error) => return Err(error),

@@ -26,6 +26,9 @@ const FILE: &str = "isolation.nft";
 /// The timeout for creating or removing a copy, which normally takes milliseconds.
 const WITHIN: Duration = Duration::from_secs(3);
 
+/// A copy that is still missing at this look gets a dry run of its rules. One at the start would delay every copy.
+const CHECK_AT_LOOK: u32 = 4;
+
 /// The delay before retrying on a host that did not support owned tables.
 const AGAIN_AFTER: Duration = Duration::from_secs(600);
 
@@ -121,8 +124,6 @@ async fn make(
     name: &str,
     rules: &NftTransaction,
 ) -> Result<Option<Child>, Box<dyn std::error::Error>> {
-    // A link may have gone, which must not be taken for a host without owned tables.
-    nft.check(rules).await?;
     let text = rules.owned(name).text();
     let path = state_dir.join(FILE);
     let mut file = std::fs::File::options()
@@ -145,7 +146,13 @@ async fn make(
         return Ok(None);
     }
     let made = async {
+        let mut looks = 0;
         while !nft.has_table(INET, |table| table == name).await? {
+            looks += 1;
+            // A link may have gone, which must not be taken for a host without owned tables.
+            if looks == CHECK_AT_LOOK {
+                nft.check(rules).await?;
+            }
             if owner.try_wait()?.is_some() {
                 return Ok(false);
             }
