@@ -29,7 +29,7 @@ steps:
 const COPIES: usize = 2;
 const MIB: usize = 1 << 20;
 
-/// Prints one line for the disk, and one for the cluster.
+/// Prints two lines for the disk, and one for the cluster.
 pub async fn run(hosts: usize, mib: usize) -> anyhow::Result<()> {
     let folder = tempfile::tempdir()?;
     let mut deployment = Deployment::start().await?;
@@ -50,14 +50,11 @@ pub async fn run(hosts: usize, mib: usize) -> anyhow::Result<()> {
     };
 
     let began = Instant::now();
-    let mut expected = std::thread::scope(|scope| {
-        let copies: Vec<_> = files.iter().map(|file| scope.spawn(|| copy(file))).collect();
-        let ended = copies.into_iter().map(|copy| copy.join());
-        ended
-            .map(|hash| hash.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
-            .collect::<anyhow::Result<Vec<String>>>()
-    })?;
+    let mut expected = copy_all(&files, 1)?;
     println!("{}", line_of("disk", began));
+    let began = Instant::now();
+    copy_all(&files, COPIES)?;
+    println!("{}", line_of("disk, two copies", began));
 
     let mut api = deployment.api(0).await?;
     let began = Instant::now();
@@ -94,9 +91,23 @@ fn random_file(folder: &Path, name: &str, mib: usize) -> anyhow::Result<PathBuf>
     Ok(path)
 }
 
+/// Makes this many new copies of each file, all at once.
+fn copy_all(files: &[PathBuf], count: usize) -> anyhow::Result<Vec<String>> {
+    std::thread::scope(|scope| {
+        let all = files.iter().flat_map(|file| {
+            (0..count).map(move |number| (file, file.with_extension(format!("{number}-of-{count}"))))
+        });
+        let copies = Vec::from_iter(all.map(|(from, to)| scope.spawn(move || copy(from, &to))));
+        let ended = copies.into_iter().map(|copy| copy.join());
+        ended
+            .map(|hash| hash.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+            .collect()
+    })
+}
+
 /// Writes one durable copy, and returns its SHA-256.
-fn copy(path: &Path) -> anyhow::Result<String> {
-    let (mut from, mut to) = (File::open(path)?, File::create(path.with_extension("copy"))?);
+fn copy(from: &Path, to: &Path) -> anyhow::Result<String> {
+    let (mut from, mut to) = (File::open(from)?, File::create(to)?);
     let (mut block, mut hash) = (vec![0; MIB], Sha256::new());
     loop {
         let length = from.read(&mut block)?;

@@ -4,8 +4,10 @@
 
 mod line;
 
+use std::io::Read as _;
 use std::path::{Path, PathBuf};
 use std::process::Stdio;
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use clap::ValueEnum;
@@ -213,26 +215,36 @@ async fn scan() -> anyhow::Result<()> {
         };
         let ours = rate(&ours).context("the scan has no time")?;
         let theirs = rate(&theirs).ok_or_else(|| "install the package yara".to_owned());
+        let work = format!("scan.yara over {name} files");
+        print(&work, "yara", "mib_per_s", &ours, &theirs)?;
+        let reading = rate(&json!({"p50_us": read_all(folder.path())?.as_micros() as u64}));
         print(
-            &format!("scan.yara over {name} files"),
-            "yara",
+            &work,
+            "only reading them",
             "mib_per_s",
             &ours,
-            &theirs,
+            &Ok(reading.context("the reading has no time")?),
         )?;
     }
     Ok(())
 }
 
 async fn collect() -> anyhow::Result<()> {
-    let [disk, cluster] = cordon(&["collect", "--hosts", "10", "--mib", "64"]).await?;
+    let [one, two, cluster] = cordon(&["collect", "--hosts", "10", "--mib", "64"]).await?;
     let work = "collecting 64 MiB from each of ten hosts";
     print(
         work,
         "writing and hashing locally",
         "mib_per_s",
         &cluster,
-        &Ok(disk),
+        &Ok(one),
+    )?;
+    print(
+        work,
+        "writing and hashing two copies locally",
+        "mib_per_s",
+        &cluster,
+        &Ok(two),
     )
 }
 
@@ -302,4 +314,26 @@ fn files((_, count, size_bytes): (&str, usize, usize)) -> anyhow::Result<tempfil
     // Otherwise the kernel would write them during the measurement.
     rustix::fs::syncfs(std::fs::File::open(folder.path())?)?;
     Ok(folder)
+}
+
+/// How long it takes to read each file of a folder, on all cores.
+fn read_all(folder: &Path) -> anyhow::Result<Duration> {
+    let began = Instant::now();
+    let paths = std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
+    let paths = paths.collect::<std::io::Result<Vec<_>>>()?;
+    let share = paths.len().div_ceil(std::thread::available_parallelism()?.get());
+    std::thread::scope(|scope| {
+        let read = |paths: &[PathBuf]| {
+            let mut buffer = vec![0; 128 << 10];
+            for path in paths {
+                let mut file = std::fs::File::open(path)?;
+                while file.read(&mut buffer)? > 0 {}
+            }
+            anyhow::Ok(())
+        };
+        let threads = Vec::from_iter(paths.chunks(share).map(|paths| scope.spawn(move || read(paths))));
+        let mut ended = threads.into_iter().map(|thread| thread.join());
+        ended.try_for_each(|read| read.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })?;
+    Ok(began.elapsed())
 }
