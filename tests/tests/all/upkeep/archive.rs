@@ -174,11 +174,12 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
         let near = admin.appoint("sam", "responder --scope site=berlin");
         let far = admin.appoint("tom", "responder --scope site=paris");
         // More than one part of the archive holds.
-        let folder = host.files().join("notes");
+        let folder = host.disk_outside.join("notes");
         fs::create_dir(&folder)?;
-        let paths = Vec::from_iter((0..70).map(|number| folder.join(format!("note-{number}"))));
-        for (number, path) in paths.iter().enumerate() {
-            fs::write(path, number.to_string())?;
+        let names = (0..70).map(|number| format!("notes/{number}"));
+        let paths = Vec::from_iter(names.map(|name| host.disk.join(name)));
+        for number in 0..paths.len() {
+            fs::write(folder.join(number.to_string()), number.to_string())?;
         }
         let playbook = serde_json::json!({
             "playbook": "take", "version": 1, "targets": {"one": {"hosts": ["host-1"]}},
