@@ -22,6 +22,8 @@
 //!
 //! Identical inputs give identical outputs if `election_ticks_fixed` is set.
 
+mod apply;
+mod checkpoints;
 mod health;
 mod level;
 mod proposals;
@@ -33,13 +35,13 @@ use std::sync::Arc;
 
 use bytes::Bytes;
 use catalogue::fault::Fault;
+use engine::State;
 use engine::id::Digest;
-use engine::state::event_log::LastBlock;
-use engine::{Command, State};
 use parking_lot::RwLock;
-use raft::eraftpb::{Entry, EntryType, Message, MessageType};
+use raft::eraftpb::{Message, MessageType};
 use raft::{RawNode, SnapshotStatus, StateRole};
 
+pub(super) use apply::accepted_events;
 use health::{LeadershipTransfer, PRIORITY_HEALTHY};
 pub(super) use level::check_level;
 pub(crate) use level::explain_held_level;
@@ -50,9 +52,8 @@ use super::boot::Boot;
 use super::cache::Cache;
 use super::contact::Contact;
 use super::io::*;
-use super::membership::Change;
 use super::memory;
-use super::message::{PeerMessage, conf_from_raft, describe, entry_to_log};
+use super::message::{PeerMessage, entry_to_log};
 use super::reads::Reads;
 use super::snapshots::{IncomingSnapshot, SnapshotTransfers};
 use super::time::ClusterTime;
@@ -66,14 +67,10 @@ const INFLIGHT_MESSAGES_MAX: usize = 256;
 const UNCOMMITTED_BYTES_MAX: u64 = 32 << 20;
 /// The maximum bytes of commands applied per round. This limits how long other inputs wait.
 const APPLY_BYTES_MAX: u64 = 256 << 10;
-/// The entries that are kept for lagging followers. Entries with events are large, and the log is also in memory.
-const RETAINED_BYTES_MAX: usize = 64 << 20;
 /// The maximum number of pending reads. Further ones fail immediately.
 const READS_MAX: usize = 65_536;
 /// Hashes of this node's own state that are kept to be compared with the leader's.
 const HASHES_KEPT: usize = 16;
-/// Up to this [`State::hash_cost`], a state is hashed as often as configured.
-const HASH_COST_SMALL: usize = 2_048;
 
 /// Raft and the state machine, without IO. The module doc describes the drive loop.
 pub struct Replica {
@@ -367,24 +364,6 @@ impl Replica {
         self.raft_step(message)
     }
 
-    fn snapshot_announced(&mut self, message: Message) -> Result<(), Halt> {
-        let Some(meta) = describe(message.get_snapshot()) else {
-            return Ok(());
-        };
-        let log = &self.node.raft.raft_log;
-        if message.term >= self.node.raft.term {
-            memory::check_committed_term(log, meta.index, meta.term, message.from)?;
-        }
-        let known = meta.index <= log.committed || log.match_term(meta.index, meta.term);
-        if message.term < self.node.raft.term || known {
-            return self.raft_step(message);
-        }
-        if let Some(wanted) = self.arriving.announced(message, meta) {
-            self.fetch = Some(wanted);
-        }
-        Ok(())
-    }
-
     fn raft_step(&mut self, message: Message) -> Result<(), Halt> {
         match self.node.step(message) {
             Ok(())
@@ -505,104 +484,6 @@ impl Replica {
         }
     }
 
-    fn take_install(&mut self, ready: &raft::Ready) -> Option<Fetched> {
-        let arrived = self.arriving.take();
-        if ready.snapshot().is_empty() {
-            return None;
-        }
-        let index = ready.snapshot().get_metadata().index;
-        let fetched = arrived.expect("raft restores only a snapshot that has arrived");
-        assert_eq!(
-            fetched.checkpoint.meta.index, index,
-            "raft restores the snapshot that has arrived"
-        );
-        Some(fetched)
-    }
-
-    fn install(&mut self, fetched: Fetched, hard_state: HardState) -> Write {
-        self.time
-            .reset(fetched.state.now(), fetched.state.applied_index());
-        *self.state.write() = fetched.state;
-        self.hashes.clear();
-        self.bytes_since_checkpoint = 0;
-        self.installing = Some((self.last_ready, fetched.checkpoint.meta.clone()));
-        Write {
-            number: self.last_ready,
-            install: Some(fetched.checkpoint),
-            entries: Vec::new(),
-            hard_state,
-        }
-    }
-
-    fn apply(&mut self, committed: Vec<Entry>, output: &mut Output) -> Result<(), Halt> {
-        let Some(last) = committed.last() else {
-            return Ok(());
-        };
-        let last_index = last.index;
-        let state = Arc::clone(&self.state);
-        let mut state = state.write();
-        for entry in committed {
-            self.bytes_since_checkpoint += (entry.data.len() + 24) as u64;
-            let index = entry.index;
-            match entry.entry_type {
-                EntryType::EntryNormal if entry.data.is_empty() => state.skip_to(index),
-                EntryType::EntryNormal => {
-                    let command =
-                        super::codec::decode(&entry.data).map_err(|why| Halt::Entry { index, why })?;
-                    check_level(
-                        command.envelope.command.feature_level(),
-                        self.config.feature_level,
-                    )?;
-                    let before = state.now();
-                    let last_block = state.last_event_block();
-                    let applied = state.apply(index, command.at, &command.envelope);
-                    if state.now() < before {
-                        self.time.reset(state.now(), index);
-                    }
-                    let proposal = self.waiters.pop_front_if(|w| w.index == index).map(|w| w.id);
-                    output.applied.push(AppliedEntry {
-                        index,
-                        proposal,
-                        reply: applied.reply,
-                        effects: Arc::new(applied.effects),
-                        archived: applied.archived.map(Arc::new),
-                        events: accepted_events(command.envelope.command, last_block, &state),
-                    });
-                }
-                EntryType::EntryConfChange | EntryType::EntryConfChangeV2 => {
-                    state.skip_to(index);
-                    self.apply_change(index, &entry.context, output)?;
-                }
-            }
-            if is_hash_due(&state, self.config.hash_entries) {
-                output.hash = Some(state.clone());
-            }
-        }
-        drop(state);
-        self.node.advance_apply_to(last_index);
-        Ok(())
-    }
-
-    fn apply_change(&mut self, index: u64, context: &[u8], output: &mut Output) -> Result<(), Halt> {
-        let change = Change::decode(context).ok_or_else(|| Halt::Entry {
-            index,
-            why: "not a membership change".to_owned(),
-        })?;
-        let conf = conf_from_raft(&self.node.apply_conf_change(&change.to_raft())?);
-        self.node.mut_store().set_conf(conf.clone());
-        // Raft 0.7 panics in a leader that is not a member. A leader normally transfers leadership before its removal.
-        // If an old change removes it anyway, it steps down here.
-        if self.is_leader() && !conf.voters.contains(&self.config.id) {
-            let term = self.node.raft.term;
-            self.node.raft.become_follower(term, 0);
-        }
-        output.removed |= change == Change::Remove(self.config.id);
-        if let Some(waiter) = self.change.take_if(|w| w.index == index) {
-            output.changed.push((waiter.id, conf));
-        }
-        Ok(())
-    }
-
     fn note_role(&mut self, output: &mut Output) {
         let is_leader = self.is_leader();
         let role = Role {
@@ -620,87 +501,6 @@ impl Replica {
             output.conf = Some(self.conf_told.clone());
         }
     }
-
-    fn begin_checkpoint(&mut self) -> Option<CheckpointJob> {
-        let store = self.node.mut_store();
-        self.checkpoint_wanted |= store.take_snapshot_missing();
-        if self.checkpoint_running.is_some() || self.installing.is_some() {
-            return None;
-        }
-        let index = self.node.raft.raft_log.applied;
-        let last = self.checkpoint().map_or(0, |c| c.index);
-        let due = index - last.min(index) >= self.config.checkpoint_entries
-            || self.bytes_since_checkpoint >= self.config.checkpoint_bytes
-            || self.checkpoint_wanted;
-        let term = self.node.store().term_at(index)?;
-        if !due || index <= last {
-            return None;
-        }
-        self.checkpoint_wanted = false;
-        self.checkpoint_running = Some(index);
-        self.bytes_since_checkpoint = 0;
-        Some(CheckpointJob {
-            index,
-            term,
-            conf: self.conf().clone(),
-            state: self.state.read().clone(),
-        })
-    }
-
-    fn checkpoint_durable(&mut self, meta: CheckpointMeta) {
-        self.checkpoint_running.take_if(|index| *index == meta.index);
-        if self.checkpoint().is_some_and(|c| c.index >= meta.index) {
-            return;
-        }
-        // Keep the log back to the previous checkpoint, so that a run that has just ended can always be replayed.
-        let before = self.checkpoint().map_or(0, |c| c.index);
-        let below = meta
-            .index
-            .saturating_sub(self.config.retained_entries)
-            .max(self.node.store().index_before_last(RETAINED_BYTES_MAX))
-            .min(before);
-        let store = self.node.mut_store();
-        store.set_checkpoint(meta);
-        if below > store.start_index() {
-            store.compact(below);
-            self.compact = Some(below);
-        }
-    }
-
-    fn compare_hashes(&self) -> Result<(), Halt> {
-        if let Some((index, leader, hash)) = self.leader_hash
-            && let Some(own) = self.hashes.get(&index)
-            && *own != hash
-        {
-            return Err(Halt::Diverged { index, leader });
-        }
-        Ok(())
-    }
-}
-
-/// The distance between hashes doubles with the state, so that they cost each entry the same. It depends only on the
-/// state, so all members hash at the same entries.
-fn is_hash_due(state: &State, entries: u64) -> bool {
-    let factor = (state.hash_cost() / HASH_COST_SMALL).next_power_of_two() as u64;
-    entries != 0 && state.applied_index().is_multiple_of(entries * factor)
-}
-
-/// The block of a command that was just applied. A refused or repeated command leaves the last block as it was.
-pub(super) fn accepted_events(
-    command: Command,
-    before: LastBlock,
-    state: &State,
-) -> Option<eventstore::Record> {
-    let (Command::Events(taken), after) = (command, state.last_event_block()) else {
-        return None;
-    };
-    let block = taken.block.filter(|_| after.number > before.number)?;
-    Some(eventstore::Record {
-        number: after.number,
-        at_ms: after.at.0,
-        previous_at_ms: before.at.0,
-        block: block.0,
-    })
 }
 
 fn has_pending_work(output: &Output) -> bool {
