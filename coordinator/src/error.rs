@@ -606,6 +606,11 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
             "bucket",
             "check [evidence.s3] of this coordinator, and the S3 service",
         ),
+        EvidenceError::Lost(_) => (
+            Code::DataLoss,
+            "lost",
+            "if a backup or an export has the file, put it back: see \"Copies of evidence\" in docs/guides/operations.md",
+        ),
         EvidenceError::Damaged { .. } => (
             Code::DataLoss,
             "damaged",

@@ -159,6 +159,7 @@ impl Evidence {
             }
             if is_survey_due {
                 self.survey(&held, &now).await;
+                self.adopt_lost().await;
                 (members, surveyed) = (now, Some(Instant::now()));
             }
         }
@@ -226,6 +227,23 @@ impl Evidence {
         repair_all("a second copy", alone, |digest| self.add_holder(digest)).await;
     }
 
+    /// Becomes a holder of the lost files that somebody has put into this node's folder.
+    async fn adopt_lost(&self) {
+        let lost = match self.shortfall(&BTreeSet::new()).await {
+            Ok(shortfall) => shortfall.lost,
+            Err(error) => return tracing::warn!(%error, "cannot list the lost evidence"),
+        };
+        let mut found = Vec::new();
+        for digest in lost {
+            match self.inspect(digest).await {
+                Ok(_) => found.push(digest),
+                Err(Fault::Missing) => {}
+                Err(fault) => tracing::warn!(%digest, %fault, "this file is not the lost evidence"),
+            }
+        }
+        repair_all("a holder", found, |digest| self.add_holder(digest)).await;
+    }
+
     async fn replace_bad(&self, held: &Held) {
         let findings = &self.inner.findings;
         // Damage that cannot be repaired must still be known after a restart.
@@ -251,7 +269,7 @@ impl Evidence {
         }
     }
 
-    /// Copies an object whose other holder has left the cluster, and adds the new holder to its records.
+    /// Copies an object that no other member holds, and adds both holders to its records.
     async fn add_holder(&self, digest: Digest) -> Result<(), EvidenceError> {
         let (inner, digest) = (&self.inner, &digest);
         let size = inner.store.size(digest).await?;

@@ -173,6 +173,9 @@ pub enum EvidenceError {
     /// There is a record, but no node that answers holds it.
     #[error("no reachable node holds {0}")]
     Unreachable(Digest),
+    /// There is a record, but none of its holders is a member.
+    #[error("all copies of {0} are lost")]
+    Lost(Digest),
     /// A stored copy does not match its digest.
     #[error("the copy of {digest} on node {node} is damaged: {problem}")]
     Damaged {

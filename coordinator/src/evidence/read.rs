@@ -60,6 +60,9 @@ impl Evidence {
     /// The content of recorded evidence, from the first good copy.
     pub async fn read(&self, digest: Digest, offset: u64) -> Result<Content, EvidenceError> {
         let (size_bytes, holders) = self.holders(&digest).await?;
+        if holders.is_empty() {
+            return Err(EvidenceError::Lost(digest));
+        }
         let mut opening = self
             .clone()
             .open_good_copy(digest, size_bytes, holders, offset)

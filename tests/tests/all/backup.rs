@@ -21,6 +21,18 @@ struct Site {
 }
 
 impl Site {
+    /// Writes a configuration with which the operator asks only this member. Returns its path.
+    fn config_for(&self, member: &str) -> String {
+        let address = |name: &str| format!("{}.{}:", self.computer.network, &name[1..]);
+        let config = fs::read_to_string(self.path("old/operators/alice/config.toml")).unwrap();
+        let only = ["c1", "c2", "c3"].into_iter().fold(config, |config, other| {
+            config.replace(&address(other), &address(member))
+        });
+        let path = format!("old/operators/alice/{member}.toml");
+        self.append(&path, &only);
+        path
+    }
+
     fn new() -> Site {
         let computer = Computer::new();
         let members = [1, 2, 3].map(|at| format!("--member c{at}={}.{at}", computer.network));
@@ -41,6 +53,10 @@ impl Site {
     fn append(&self, name: &str, text: &str) {
         let file = OpenOptions::new().create(true).append(true).open(self.path(name));
         writeln!(file.unwrap(), "{text}").unwrap();
+    }
+
+    fn run(&self, line: &str) -> std::process::Output {
+        self.computer.run(&format!("{CONFIG} {line}"))
     }
 
     #[track_caller]
@@ -288,6 +304,43 @@ fn backup_restores_a_cluster_that_hosts_join_and_that_repeats_nothing() {
 }
 
 #[test]
+fn evidence_that_a_survivor_lacked_can_be_put_back() {
+    let mut site = Site::new();
+    site.enroll("web-1");
+    let sha256 = site.collect("note", b"evidence");
+    let holders = site.json("evidence list")[0]["nodes"].to_string();
+    let survivor = ["c1", "c2", "c3"]
+        .into_iter()
+        .find(|name| !holders.contains(name))
+        .unwrap();
+    // A member that answers a read has all that was acknowledged before.
+    site.computer
+        .ok(&format!("--config {} evidence list", site.config_for(survivor)));
+    site.kill("old/");
+    let salvage =
+        format!("__coordinator backup survivor.backup --config old/coordinators/{survivor}/coordinator.toml");
+    assert_eq!(site.computer.run(&salvage).status.code(), Some(10));
+    site.run("cluster restore survivor.backup --from old --to new");
+    site.start_cluster("new");
+    site.until_online(1);
+    let get = site.run(&format!("evidence get {sha256} --to got"));
+    assert!(
+        String::from_utf8_lossy(&get.stderr).contains("are lost"),
+        "{get:?}"
+    );
+
+    let folder = site.path(&format!(
+        "new/coordinators/c2/data/evidence/sha256/{}",
+        &sha256[..2]
+    ));
+    fs::create_dir_all(&folder).unwrap();
+    fs::write(folder.join(&sha256), b"evidence").unwrap();
+    until("two good copies", || {
+        site.run(&format!("evidence verify {sha256}")).status.success()
+    });
+}
+
+#[test]
 fn backup_of_one_survivor_becomes_a_cluster() {
     let mut site = Site::new();
     site.enroll("web-1");
@@ -306,17 +359,10 @@ fn backup_of_one_survivor_becomes_a_cluster() {
     site.ok("event send event.json");
     site.ok("constant set site berlin");
     // A member that answers a read has all that was acknowledged before.
-    let config = fs::read_to_string(site.path("old/operators/alice/config.toml")).unwrap();
-    let others = ["c1", "c2", "c3"].into_iter().filter(|name| *name != holder);
-    let others: Vec<&str> = others.collect();
-    let only = others.iter().fold(config, |config, other| {
-        let address = |name: &str| format!("{}.{}:", site.computer.network, &name[1..]);
-        config.replace(&address(other), &address(&holder))
-    });
-    site.append("old/operators/alice/survivor.toml", &only);
     site.computer
-        .ok("--config old/operators/alice/survivor.toml constant list");
+        .ok(&format!("--config {} constant list", site.config_for(&holder)));
 
+    let others = Vec::from_iter(["c1", "c2", "c3"].into_iter().filter(|name| *name != holder));
     site.kill("old/");
     for other in &others {
         fs::remove_dir_all(site.path(&format!("old/coordinators/{other}"))).unwrap();
@@ -335,15 +381,8 @@ fn backup_of_one_survivor_becomes_a_cluster() {
     site.kill("new/");
     site.start(&format!("old/{holder}"));
     others.iter().for_each(|name| site.start(&format!("new/{name}")));
-    let address = |name: &str| format!("{}.{}:", site.computer.network, &name[1..]);
-    site.append(
-        "old/operators/alice/rest.toml",
-        &only.replace(&address(&holder), &address(others[0])),
-    );
-    let cordon = |line: &str| {
-        site.computer
-            .run(&format!("--config old/operators/alice/rest.toml {line}"))
-    };
+    let config = site.config_for(others[0]);
+    let cordon = |line: &str| site.computer.run(&format!("--config {config} {line}"));
     until("two members serve the host", || {
         cordon("do host.info web-1").status.success()
     });

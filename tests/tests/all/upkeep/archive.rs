@@ -206,7 +206,7 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
         assert_eq!(answers(&near), before);
         assert_eq!(far.json("evidence list"), Value::Array(Vec::new()));
         near.ok(&format!("evidence get {} --to got", &held[..12]));
-        far.check(&format!("evidence get {held} --to got"), 5, "scope");
+        far.check(&format!("evidence get {held} --to far"), 5, "scope");
         admin.ok(&format!("evidence export --run {run} --to all.tar"));
 
         admin.approved_by(
