@@ -22,7 +22,12 @@ client::view! {
 }
 
 pub async fn run(out: Output, global: &Global, client: &mut Client) -> Result<u8> {
-    let Health { status, unready, .. } = health::check(client).await?;
+    let Health {
+        endpoint,
+        status,
+        unready,
+        ..
+    } = health::check(client).await?;
     super::audit::heads::remember(global, status.audit_head.as_ref());
     let leader = match status.leader_id.as_str() {
         "" => "none known".to_owned(),
@@ -47,12 +52,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client) -> Result<u8
         ("trust domain", status.trust_domain.clone()),
         (
             "answered by",
-            format!(
-                "{} at {}, version {}",
-                status.node_id,
-                client.endpoint(),
-                status.version
-            ),
+            format!("{} at {}, version {}", status.node_id, endpoint, status.version),
         ),
         ("leader", leader),
         ("problems", status.problems.join("; ")),

@@ -7,6 +7,8 @@ use crate::{Api, Client, Result, view};
 /// The state of a cluster.
 #[derive(Clone, Debug)]
 pub struct Health {
+    /// The address of the coordinator that gave the status. Later calls may have tried others.
+    pub endpoint: String,
     /// With all problems.
     pub status: view::Status,
     /// Without the hash of the state. None: the members could not be listed, which is one of the problems.
@@ -21,6 +23,7 @@ pub struct Health {
 /// No coordinator answers.
 pub async fn check(client: &mut Client) -> Result<Health> {
     let status = client.status().await?;
+    let endpoint = client.endpoint().to_owned();
     let (mut problems, mut unready) = (Vec::new(), Vec::new());
     let cluster = ask(
         client,
@@ -57,6 +60,7 @@ pub async fn check(client: &mut Client) -> Result<Health> {
     let unoptimised = cluster.as_ref().map(|cluster| cluster.unoptimised.clone());
     let warnings = cluster.as_ref().map(|cluster| cluster.warnings.clone());
     Ok(Health {
+        endpoint,
         status: view::Status::new(
             &status,
             problems,

@@ -24,6 +24,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
         status,
         cluster,
         unready,
+        ..
     } = health::check(&mut console.client()).await?;
     let state = match (status.leader_id.is_empty(), status.problems.is_empty()) {
         (true, _) => ui::badge(Tone::Bad, "no leader"),
