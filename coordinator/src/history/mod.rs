@@ -169,23 +169,25 @@ impl History {
         }
     }
 
-    /// A sentence for `status`, if this node's archive is not whole.
+    /// A sentence for `status`, if this node lacks batches that others may have.
     pub fn shortfall(&self) -> Option<String> {
+        // The newest batch may be on its way from the log.
         let last = self.control.local(|state| state.archive().last);
-        let missing = self.control.raft().archive().missing(last);
-        let lost = self.lost.lock();
-        match missing.iter().filter(|number| lost.contains(number)).count() {
-            // The newest batch may be on its way from the log.
-            0 if missing.iter().all(|number| *number == last) => None,
-            0 => Some(format!(
-                "it is still fetching {} of the archive's {last} batches: remove no other coordinator meanwhile",
-                missing.len()
-            )),
-            lost => Some(format!(
-                "{lost} of the archive's {last} batches are damaged or missing on every coordinator, so lists lack \
-                 some old runs, incidents or records; a backup may still have them"
-            )),
-        }
+        let lacking = self.lacking(last.saturating_sub(1));
+        (lacking > 0).then(|| format!(
+            "it is still fetching {lacking} of the archive's {last} batches: remove no other coordinator meanwhile"
+        ))
+    }
+
+    /// A sentence, if no member has a good copy of some batches.
+    pub fn loss(&self) -> Option<String> {
+        let last = self.control.local(|state| state.archive().last);
+        let (missing, lost) = (self.control.raft().archive().missing(last), self.lost.lock());
+        let count = missing.iter().filter(|number| lost.contains(number)).count();
+        (count > 0).then(|| format!(
+            "{count} of the archive's {last} batches are damaged or missing on every coordinator, so some old runs, \
+             incidents or records are missing; a backup may still have them"
+        ))
     }
 
     /// How many batches up to `last` another member may have.

@@ -36,6 +36,10 @@ pub(super) async fn run(out: Output, client: &mut Client, args: ExportEvidence) 
         ));
         text.push('\n');
     }
+    for gap in &exported.gaps {
+        text += &clean(&format!("INCOMPLETE: {gap}"));
+        text.push('\n');
+    }
     out.one(&text, &exported)?;
     Ok(if exported.complete {
         exit_codes::OK

@@ -74,6 +74,7 @@ impl Health {
             );
         }
         warnings.extend(actions.history.shortfall());
+        problems.extend(actions.history.loss());
         problems.extend(announcements::unreachable_recipients(actions));
         let failure = actions.evidence.removal_failure();
         problems.extend(failure.map(|why| format!("it cannot remove deleted evidence: {why}")));

@@ -1,10 +1,10 @@
 //! Evidence, as operators read, verify and delete it.
 
 use archive::{CustodyKey, Store, first_custody};
-use engine::Command;
 use engine::command::{AccessCommand, Kept, RetentionCommand};
 use engine::id::Digest;
 use engine::limits::DELETED_AT_ONCE_MAX;
+use engine::{Command, Refusal, State};
 use futures::stream::BoxStream;
 use futures::{StreamExt, TryStreamExt};
 use proto::v1;
@@ -66,6 +66,7 @@ impl Operators {
     }
 
     /// Returns as many records from the archive as one deletion takes. One more tells the approvers that some will be left.
+    /// Refuses a file that would stay, because some of its records are lost.
     async fn bring_back(&self, of: Kept, key: CustodyKey) -> Result<(), ApiError> {
         let state = Box::new(self.history().current().await?);
         let (last, wanted) = (
@@ -74,7 +75,20 @@ impl Operators {
         );
         let find = move |store: &Store| first_custody(store.custody_of(&state, &key)?, wanted);
         let parts = self.history().search(last, find).await?;
-        Ok(self.evidence.bring_back(parts).await?)
+        let is_all = parts.iter().map(|part| part.records.len()).sum::<usize>() < wanted;
+        self.evidence.bring_back(parts).await?;
+        let Kept::File(sha256) = of else {
+            return Ok(());
+        };
+        let has_archived =
+            |state: &State| state.hosts_of_file(&sha256).count() > state.custody(&sha256).count();
+        match is_all && self.control.query(has_archived).await? {
+            true => Err(ApiError::Refused(Refusal::State(format!(
+                "some custody records of {of} cannot be read from the archive, so a legal hold may cover it: \
+                 `cordon status` says what is wrong"
+            )))),
+            false => Ok(()),
+        }
     }
 
     pub(super) async fn verify_evidence(

@@ -2,6 +2,7 @@
 
 use engine::State;
 use engine::command::incidents::IncidentId;
+use engine::id::RunId;
 use proto::v1;
 
 use super::Operators;
@@ -26,6 +27,7 @@ impl Operators {
             Some(run) => format!("run-{run}"),
             None => asked.incident_id.parse::<IncidentId>()?.to_string(),
         };
+        let gaps = self.gaps_of_export(&state, &asked.incident_id, &runs);
         let reply = |state: &State| {
             let runs = runs
                 .iter()
@@ -53,6 +55,7 @@ impl Operators {
             ];
             v1::PlanExportReply {
                 name,
+                gaps,
                 cluster_id: self.about.cluster.to_string(),
                 runs: runs.collect(),
                 other_records: attached
@@ -64,5 +67,21 @@ impl Operators {
             }
         };
         Ok(reply(&state))
+    }
+
+    /// `state` has what the archive gave of the incident and its `runs`.
+    fn gaps_of_export(&self, state: &State, incident: &str, runs: &[RunId]) -> Vec<String> {
+        let incident = incident.parse().ok().and_then(|id| state.incidents().get(id));
+        let members = incident.into_iter().flat_map(|incident| &incident.runs);
+        let gone = members.filter(|run| state.run(run).is_none());
+        let mut gaps =
+            Vec::from_iter(gone.map(|run| format!("run {run} was deleted, or lost from the archive")));
+        // Nobody knows whose records a lost batch had.
+        let needs_archive = incident.is_some_and(|incident| !incident.evidence.is_empty())
+            || self
+                .control
+                .local(|live| runs.iter().any(|run| live.run(run).is_none()));
+        gaps.extend(self.history().loss().filter(|_| needs_archive));
+        gaps
     }
 }

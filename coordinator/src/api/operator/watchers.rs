@@ -39,7 +39,7 @@ impl Watchers {
                     }
                 }
                 Ok(_) | Err(RecvError::Lagged(_)) => {
-                    watched.values().for_each(|watchers| watchers.send_replace(()))
+                    watched.values().for_each(|watchers| watchers.send_replace(()));
                 }
                 Err(RecvError::Closed) => return watched.clear(),
             }

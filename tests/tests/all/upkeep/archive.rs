@@ -233,3 +233,49 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
         Ok(cluster.shut_down().await?)
     });
 }
+
+#[test]
+fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
+    in_world(async |mut world| {
+        let (cluster, admin, _, host) = cluster_with_host(&mut world).await?;
+        fs::write(host.disk_outside.join("note"), "a note")?;
+        let path = host.disk.join("note");
+        let playbook = serde_json::json!({
+            "playbook": "take", "version": 1, "targets": {"one": {"hosts": ["host-1"]}},
+            "steps": {"take": {"do": "file.collect", "targets": "one", "with": {"paths": [path], "max_bytes": 99}}},
+        });
+        fs::write(admin.folder().join("take.yaml"), playbook.to_string())?;
+        admin.ok("incident open theft");
+        admin.ok("run start take.yaml --watch --confirm --incident INC-1");
+        admin.ok("incident close INC-1 --verdict benign");
+        let record = admin.json("evidence list --host host-1")[0].take();
+        let [run, sha256] = ["run_id", "sha256"].map(|field| record[field].as_str().unwrap());
+        until_says(
+            &admin,
+            &format!("run pause {run} --reason x"),
+            "has moved to the archive",
+        )
+        .await?;
+
+        for node in &cluster.nodes {
+            node.stop().await?;
+        }
+        for node in &cluster.nodes {
+            // This damages the run and the custody record, and leaves the incident.
+            let file = node.home().join("data/raft/archive.redb");
+            let mut bytes = fs::read(&file)?;
+            let places = Vec::from_iter((0..bytes.len() - 4).filter(|at| bytes[*at..].starts_with(b"path")));
+            places.into_iter().for_each(|at| bytes[at] ^= 1);
+            fs::write(&file, bytes)?;
+            node.start().await?;
+        }
+        until_says(&admin, "status", "damaged or missing on every coordinator").await?;
+        admin.check("evidence export --incident INC-1", 1, "INCOMPLETE");
+        admin.check(
+            &format!("evidence delete {sha256} --reason x --confirm"),
+            6,
+            "cannot be read",
+        );
+        Ok(cluster.shut_down().await?)
+    });
+}

@@ -58,7 +58,7 @@ client::view! {
     /// An archive that was written.
     pub struct Exported(plan: &v1::PlanExportReply, to: &Path, sha256: String, files: usize, missing: Vec<Entry>) {
         to: String = to.display().to_string(), sha256: String = sha256, files: usize = files,
-        complete: bool = missing.is_empty(), missing: Vec<Entry> = missing,
+        complete: bool = missing.is_empty() && plan.gaps.is_empty(), missing: Vec<Entry> = missing, gaps: Vec<String>,
         #[serde(skip)] runs: Vec<ExportedRun>,
         /// The folder that it unpacks to.
         #[serde(skip)] root: String = escape(plan.name.as_bytes()),
@@ -74,7 +74,7 @@ client::view! {
     struct Manifest(plan: &v1::PlanExportReply, exported_by: String, version: &'static str, evidence: Vec<Entry>) {
         name: String, cluster_id: String, exported_by: String = exported_by,
         exported_at_ms: u64 = program::now_ms(), cordon_version: &'static str = version,
-        complete: bool = evidence.iter().all(|entry| entry.file.is_some()),
+        complete: bool = evidence.iter().all(|entry| entry.file.is_some()) && plan.gaps.is_empty(), gaps: Vec<String>,
         runs: Vec<ExportedRun>, evidence: Vec<Entry> = evidence,
     }
 
