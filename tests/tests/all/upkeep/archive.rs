@@ -258,6 +258,19 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
         .await?;
 
         for node in &cluster.nodes {
+            // A batch that is only in memory would be made again from the log.
+            level("the batch is on the disk", MOVE_MAX, async || {
+                let bytes = fs::read(node.home().join("data/raft/archive.redb")).unwrap();
+                let is_there = bytes.windows(4).any(|word| word == b"path");
+                Ok(if is_there {
+                    Ok(())
+                } else {
+                    Err(node.name().to_owned())
+                })
+            })
+            .await?;
+        }
+        for node in &cluster.nodes {
             node.stop().await?;
         }
         for node in &cluster.nodes {

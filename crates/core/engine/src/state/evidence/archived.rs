@@ -53,6 +53,8 @@ struct Present {
 struct File {
     size_bytes: u64,
     nodes: Vec<NodeId>,
+    /// The holders have changed since a record left, so those that the records name are outdated.
+    has_moved: bool,
     newest: Timestamp,
     /// Sorted, each with the number of its records.
     hosts: Vec<(AgentId, u32)>,
@@ -78,6 +80,15 @@ impl Archived {
 }
 
 impl File {
+    fn holders_of(&self, record: &Custody) -> Vec<NodeId> {
+        if self.has_moved {
+            &self.nodes
+        } else {
+            &record.nodes
+        }
+        .clone()
+    }
+
     fn place_of(&self, host: &AgentId) -> Result<usize, usize> {
         self.hosts.binary_search_by(|(other, _)| other.cmp(host))
     }
@@ -95,7 +106,10 @@ impl Evidence {
     /// Changes the holders that a file's archived records name, if it has any.
     pub(super) fn change_archived_holders(&mut self, sha256: Digest, change: impl FnOnce(&mut Vec<NodeId>)) {
         if self.archived.files.contains_key(&sha256) {
-            self.change_archived(sha256, |file| change(&mut file.nodes));
+            self.change_archived(sha256, |file| {
+                change(&mut file.nodes);
+                file.has_moved = true;
+            });
         }
     }
 
@@ -145,7 +159,7 @@ impl Evidence {
             let bit = 1_u64.checked_shl(*position).unwrap_or(0) & present.records;
             let file = self.archived.files.get(&custody.sha256).filter(|_| bit != 0);
             let Some((at, nodes)) =
-                file.and_then(|file| Some((file.place_of(&custody.agent).ok()?, file.nodes.clone())))
+                file.and_then(|file| Some((file.place_of(&custody.agent).ok()?, file.holders_of(custody))))
             else {
                 continue;
             };
@@ -212,7 +226,7 @@ impl State {
         live.chain(archived.flat_map(|file| &file.hosts).map(|(host, _)| host))
     }
 
-    /// The wanted records of a part that are still in the archive, with the holders that their files have now.
+    /// The wanted records of a part that are still in the archive, with their present holders.
     pub fn custody_in(&self, part: CustodyPart, is_wanted: impl Fn(&Custody) -> bool) -> ReturnedCustody {
         let archived = &self.evidence.archived;
         let present = archived
@@ -224,7 +238,7 @@ impl State {
         let (mut records, left): (Vec<_>, Vec<_>) = all.partition(|(_, record)| is_wanted(record));
         for (_, record) in &mut records {
             if let Some(file) = archived.files.get(&record.sha256) {
-                record.nodes.clone_from(&file.nodes);
+                record.nodes = file.holders_of(record);
             }
         }
         ReturnedCustody {
