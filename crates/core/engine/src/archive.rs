@@ -13,7 +13,7 @@ use crate::limits::{
     BATCH_ITEMS_MAX, FINISHED_RUNS_KEPT, FINISHED_TASK_BYTES_MAX, INCIDENTS_BYTES_MAX, RETRIABLE_RUNS_KEPT,
 };
 use crate::state::archive::ARCHIVE_LEVEL;
-use crate::state::{Run, RunStatus, State};
+use crate::state::{Run, RunStatus, State, StepStatus};
 use crate::time::Timestamp;
 
 /// A batch waits for company until its oldest item is overdue by this share of the rollback window.
@@ -161,6 +161,11 @@ fn changed_nothing(run: &Run) -> bool {
         .all(|step| run.impact(step) <= Impact::Collect && run.declared(step).compensate.is_none())
 }
 
+/// A run succeeds despite the failures that it allows, and those can be retried.
 fn has_nothing_to_retry(run: &Run) -> bool {
     run.status == RunStatus::Succeeded
+        && run.steps.iter().all(|step| {
+            matches!(step.status, StepStatus::Succeeded | StepStatus::Skipped)
+                && step.counts.succeeded == step.counts.total()
+        })
 }
