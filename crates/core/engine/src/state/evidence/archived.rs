@@ -54,7 +54,7 @@ struct File {
     size_bytes: u64,
     nodes: Vec<NodeId>,
     /// The holders have changed since a record left, so those that the records name are outdated.
-    has_moved: bool,
+    has_new_holders: bool,
     newest: Timestamp,
     /// Sorted, each with the number of its records.
     hosts: Vec<(AgentId, u32)>,
@@ -81,7 +81,7 @@ impl Archived {
 
 impl File {
     fn holders_of(&self, record: &Custody) -> Vec<NodeId> {
-        if self.has_moved {
+        if self.has_new_holders {
             &self.nodes
         } else {
             &record.nodes
@@ -108,7 +108,7 @@ impl Evidence {
         if self.archived.files.contains_key(&sha256) {
             self.change_archived(sha256, |file| {
                 change(&mut file.nodes);
-                file.has_moved = true;
+                file.has_new_holders = true;
             });
         }
     }
@@ -209,7 +209,7 @@ impl State {
     pub fn old_custody_parts(&self, now: Timestamp) -> impl Iterator<Item = u64> {
         let has_room = self.evidence.len() < CUSTODY_RECORDS_MAX / 10 * 9;
         let parts = self.evidence.archived.parts.iter().take_while(move |_| has_room);
-        let old = parts.filter(move |(_, present)| self.is_old(present.oldest, now));
+        let old = parts.filter(move |(_, present)| self.is_past_evidence_retention(present.oldest, now));
         old.map(|(number, _)| *number)
     }
 
@@ -256,7 +256,8 @@ impl State {
     pub(in crate::state) fn return_custody(&mut self, returned: &ReturnedCustody) -> Result<Reply, Refusal> {
         let count = self.evidence.len() + returned.records.len();
         within("custody records", count, CUSTODY_RECORDS_MAX)?;
-        let is_for_retention = |(_, record): &(u32, Custody)| self.is_old(record.kept_since(), self.now);
+        let is_for_retention =
+            |(_, record): &(u32, Custody)| self.is_past_evidence_retention(record.kept_since(), self.now);
         if !returned.records.iter().all(is_for_retention) {
             self.evidence.archived.returned_at = Some(self.now);
         }
@@ -279,8 +280,9 @@ impl State {
         let index = &self.evidence.by_run;
         let first = index.get_min().filter(|_| self.may_archive_custody(now));
         let firsts = std::iter::successors(first, |(run, _)| index.range((*run, u64::MAX)..).next());
-        let young =
-            firsts.filter(move |(_, number)| !self.is_old(self.evidence.collected[number].kept_since(), now));
+        let young = firsts.filter(move |(_, number)| {
+            !self.is_past_evidence_retention(self.evidence.collected[number].kept_since(), now)
+        });
         young.map(|(run, _)| *run)
     }
 }

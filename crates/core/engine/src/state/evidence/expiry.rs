@@ -131,12 +131,12 @@ impl State {
             .evidence
             .by_age
             .iter()
-            .take_while(move |(since, _)| self.is_old(*since, now));
+            .take_while(move |(since, _)| self.is_past_evidence_retention(*since, now));
         old.map(|(_, number)| *number)
     }
 
     /// Whether the retention time of evidence has passed for what was stored at `since`.
-    pub fn is_old(&self, since: Timestamp, now: Timestamp) -> bool {
+    pub fn is_past_evidence_retention(&self, since: Timestamp, now: Timestamp) -> bool {
         self.retention()
             .evidence_ms
             .is_some_and(|ms| since.plus_ms(ms) <= now)
@@ -150,7 +150,7 @@ impl State {
             Record::Submitted(file) => file.submission == YaraRules::SUBMISSION,
         };
         let mut runs = record.run().into_iter().chain(self.quarantined_by(&sha256));
-        self.is_old(record.kept_since(), now)
+        self.is_past_evidence_retention(record.kept_since(), now)
             && !is_needed
             && !attached.contains(&sha256)
             && self.hold_over_record(record).is_none()
