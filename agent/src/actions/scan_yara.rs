@@ -266,6 +266,7 @@ fn scan(
             let subject = Subject {
                 item,
                 files: vec![file],
+                size_bytes: Some(u64::try_from(stat.st_size).unwrap_or(0)),
                 process: None,
             };
             hand_over(&mut queue, subject, &mut results)

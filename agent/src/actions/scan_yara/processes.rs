@@ -105,6 +105,7 @@ impl Processes<'_> {
         Ok(Subject {
             item,
             files,
+            size_bytes: None,
             process: Some(process),
         })
     }

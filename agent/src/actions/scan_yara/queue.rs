@@ -1,5 +1,7 @@
 //! Pipelines files and processes through the scanner child, and delivers the results in order.
 //!
+//! Small files travel in batches, because waking the child costs more than scanning one of them.
+//!
 //! When a child dies, its pending subjects are retried one at a time in new children. This identifies the subject that
 //! caused the death and lets all others be scanned.
 
@@ -10,13 +12,18 @@ use std::ops::ControlFlow;
 use host::ActionError;
 use host::process::Process;
 use tokio_util::sync::CancellationToken;
-use yara::scan::{Answer, ChildKiller, ExitReason, Item, Match, Outcome, Request, StartError, Worker};
+use yara::scan::{
+    Answer, BATCH_FILES_MAX, ChildKiller, ExitReason, Item, Match, Outcome, Request, StartError, Worker,
+};
 
 /// The scan ends after this many children have died.
 const CHILDREN_MAX: usize = 16;
 
 /// Subjects without a result, for each thread of the child.
-const AHEAD_PER_THREAD: usize = 8;
+const AHEAD_PER_THREAD: usize = 3 * BATCH_FILES_MAX;
+
+/// A batch is sent when it has this much content, so large files spread over the threads.
+const BATCH_BYTES: u64 = 256 << 10;
 
 /// Results that may wait behind a slow subject. The other threads stay busy while one scans a large file.
 const WAITING_MAX: usize = 1024;
@@ -27,6 +34,8 @@ pub struct Subject {
     pub item: Item,
     /// Its open files, until it has a result.
     pub files: Vec<File>,
+    /// The size of a file. A process has none, and travels alone.
+    pub size_bytes: Option<u64>,
     /// The process, or `None` for a file.
     pub process: Option<Process>,
 }
@@ -52,8 +61,10 @@ pub struct Queue<'a> {
     order: ScanSettings<'a>,
     worker: Worker,
     waiting: VecDeque<Waiting>,
-    /// How many subjects the current child has received.
-    sent: u64,
+    /// The number of the next subject.
+    next_number: u64,
+    /// How many of the last subjects in `waiting` the child does not have yet, and their size.
+    unsent: (usize, u64),
     /// Children that have died.
     deaths: usize,
     /// A limit of the scan as a whole was hit.
@@ -107,7 +118,8 @@ impl<'a> Queue<'a> {
             worker: order.start_worker()?,
             order,
             waiting: VecDeque::new(),
-            sent: 0,
+            next_number: 0,
+            unsent: (0, 0),
             deaths: 0,
             is_over: false,
         })
@@ -118,18 +130,22 @@ impl<'a> Queue<'a> {
     /// # Errors
     /// The scan was cancelled, or no new child could be started.
     pub fn push(&mut self, subject: Subject, sink: Sink<'_>) -> Result<ControlFlow<()>, ActionError> {
-        let sent = self.worker.send(&subject.item, &subject.files);
+        if subject.size_bytes.is_none() {
+            self.send()?;
+        }
+        self.unsent.0 += 1;
+        self.unsent.1 += subject.size_bytes.unwrap_or(BATCH_BYTES);
         self.waiting.push_back(Waiting {
-            number: self.sent,
+            number: self.next_number,
             subject,
             verdict: None,
         });
-        self.sent += 1;
-        if sent.is_err() {
-            self.recover()?;
-        }
-        while self.is_full() && !self.is_settled() {
-            self.receive()?;
+        self.next_number += 1;
+        if self.unsent.0 == BATCH_FILES_MAX || self.unsent.1 >= BATCH_BYTES {
+            self.send()?;
+            while self.is_full() && !self.is_settled() {
+                self.receive()?;
+            }
         }
         Ok(self.deliver(sink))
     }
@@ -139,6 +155,7 @@ impl<'a> Queue<'a> {
     /// # Errors
     /// As [`Queue::push`].
     pub fn finish(&mut self, sink: Sink<'_>) -> Result<ControlFlow<()>, ActionError> {
+        self.send()?;
         while self.unanswered() > 0 {
             self.receive()?;
         }
@@ -178,16 +195,34 @@ impl<'a> Queue<'a> {
         }
     }
 
+    fn send(&mut self) -> Result<(), ActionError> {
+        let (count, _) = std::mem::take(&mut self.unsent);
+        let batch = || {
+            self.waiting
+                .range(self.waiting.len() - count..)
+                .map(|one| &one.subject)
+        };
+        let items = Vec::from_iter(batch().map(|subject| &subject.item));
+        let files = Vec::from_iter(batch().flat_map(|subject| &subject.files));
+        match count > 0 && self.worker.send(&items, &files).is_err() {
+            true => self.recover(),
+            false => Ok(()),
+        }
+    }
+
+    /// Call it only when all subjects are sent.
     fn receive(&mut self) -> Result<(), ActionError> {
-        if let Ok(Answer::Scanned { item, outcome }) = self.worker.answer() {
-            let mut open = self
-                .waiting
-                .iter_mut()
-                .filter(|waiting| waiting.verdict.is_none());
-            if let Some(waiting) = open.find(|waiting| waiting.number == item) {
-                waiting.verdict = Some(verdict(outcome));
-                // Waiting results must not use up the agent's file descriptors.
-                waiting.subject.files.clear();
+        if let Ok(Answer::Scanned { first, outcomes }) = self.worker.answer() {
+            let open = self.waiting.iter_mut().filter(|one| one.verdict.is_none());
+            let open = open.skip_while(|one| one.number != first).zip(first..);
+            let batch = open.take_while(|(one, number)| one.number == *number);
+            let batch = Vec::from_iter(batch.take(outcomes.len()));
+            if !batch.is_empty() && batch.len() == outcomes.len() {
+                for ((waiting, _), outcome) in batch.into_iter().zip(outcomes) {
+                    waiting.verdict = Some(verdict(outcome));
+                    // Waiting results must not use up the agent's file descriptors.
+                    waiting.subject.files.clear();
+                }
                 return Ok(());
             }
         }
@@ -209,12 +244,14 @@ impl<'a> Queue<'a> {
                 }
                 let answer = self
                     .worker
-                    .send(&one.subject.item, &one.subject.files)
+                    .send(&[&one.subject.item], &Vec::from_iter(&one.subject.files))
                     .and_then(|()| self.worker.answer());
-                self.sent += 1;
+                self.next_number += 1;
                 death = None;
                 match answer {
-                    Ok(Answer::Scanned { outcome, .. }) => one.verdict = Some(verdict(outcome)),
+                    Ok(Answer::Scanned { mut outcomes, .. }) if outcomes.len() == 1 => {
+                        one.verdict = outcomes.pop().map(verdict)
+                    }
                     _ => death = Some(self.handle_death()?),
                 }
             }
@@ -243,7 +280,7 @@ impl<'a> Queue<'a> {
 
     fn restart(&mut self) -> Result<(), ActionError> {
         self.worker = self.order.start_worker()?;
-        self.sent = 0;
+        self.next_number = 0;
         Ok(())
     }
 }

@@ -19,8 +19,8 @@ const MESSAGE_BYTES_MAX: usize = 4 << 20;
 /// A long text, at most.
 const TEXT_BYTES_MAX: usize = 16 << 20;
 
-/// Open files that come with an item, at most.
-pub const FILES_MAX: usize = 2;
+/// Open files that come with an item, at most. A child may have 64, and works on up to four items at once.
+pub const FILES_MAX: usize = 12;
 
 /// Sends the request that a child starts with.
 pub fn send_request(socket: &UnixStream, request: &impl Serialize) -> Result<()> {

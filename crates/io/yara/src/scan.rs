@@ -1,6 +1,6 @@
 //! The child that scans with YARA rules: compiles them, then answers each file and process that it is handed.
 //!
-//! Everything here runs inside the sandbox. Several threads scan one item each, so answers carry the item's number.
+//! Everything here runs inside the sandbox. Several threads scan one batch of items each, so answers carry their numbers.
 //! Together they hold at most half of the child's limit on memory.
 
 mod bytes;
@@ -26,6 +26,7 @@ use crate::{CompileError, Scanner, compile};
 
 pub use bytes::{ScanFailed, scan_bytes};
 pub use confine::child::ExitReason;
+pub use confine::handover::FILES_MAX as BATCH_FILES_MAX;
 pub use confine::sandbox::Limits;
 pub use worker::{ChildKiller, StartError, Worker};
 
@@ -76,7 +77,7 @@ pub struct Item {
     pub memory: Option<Vec<(u64, u64)>>,
 }
 
-/// A reply from the child: one for the rules, then one per item.
+/// A reply from the child: one for the rules, then one per batch.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Answer {
@@ -91,12 +92,12 @@ pub enum Answer {
     InvalidRules(String),
     /// The rule set is too large.
     TooManyRules(String),
-    /// An item was dealt with.
+    /// A batch was dealt with.
     Scanned {
-        /// The item's index, from 0.
-        item: u64,
-        /// The result of the scan.
-        outcome: Outcome,
+        /// The index of its first item among all items, from 0.
+        first: u64,
+        /// The result of each item.
+        outcomes: Vec<Outcome>,
     },
 }
 
@@ -202,7 +203,7 @@ fn serve() -> anyhow::Result<()> {
     })
 }
 
-/// Scans item after item, until there are no more.
+/// Scans batch after batch, until there are no more.
 fn scan_all(
     mut scanner: Scanner,
     items: &Mutex<(UnixStream, u64)>,
@@ -211,29 +212,35 @@ fn scan_all(
 ) -> anyhow::Result<()> {
     let mut buffer = Vec::new();
     loop {
-        let (number, item, files) = {
+        let (first, batch, files) = {
             let mut items = locked(items);
-            let received = receive_item::<Item>(&items.0).context("receiving an item")?;
-            let Some((item, files)) = received else {
+            let received = receive_item::<Vec<Item>>(&items.0).context("receiving a batch")?;
+            let Some((batch, files)) = received else {
                 return Ok(());
             };
-            items.1 += 1;
-            (items.1 - 1, item, files)
+            let first = items.1;
+            items.1 += batch.len() as u64;
+            (first, batch, files)
         };
-        scanner.set_scan_params(
-            ScanParams::default()
-                .compute_full_matches(true)
-                .process_memory(item.memory.is_some())
-                .timeout_duration(Some(Duration::from_secs(item.timeout_s.max(1)))),
-        );
-        let outcome = match &item.memory {
-            None => file::scan(&mut scanner, &item, files, request, memory, &mut buffer),
-            Some(regions) => process::scan(&mut scanner, &item, regions, files, request.page_bytes, memory),
+        let mut files = files.into_iter();
+        let scan = |item: &Item| {
+            scanner.set_scan_params(
+                ScanParams::default()
+                    .compute_full_matches(true)
+                    .process_memory(item.memory.is_some())
+                    .timeout_duration(Some(Duration::from_secs(item.timeout_s.max(1)))),
+            );
+            let outcome = match &item.memory {
+                None => file::scan(&mut scanner, item, files.next(), request, memory, &mut buffer),
+                Some(regions) => {
+                    let files = files.by_ref().take(2).collect();
+                    process::scan(&mut scanner, item, regions, files, request.page_bytes, memory)
+                }
+            };
+            outcome.unwrap_or_else(|code| Outcome::Skipped(code.to_owned()))
         };
-        write_answer(&Answer::Scanned {
-            item: number,
-            outcome: outcome.unwrap_or_else(|code| Outcome::Skipped(code.to_owned())),
-        })?;
+        let outcomes = batch.iter().map(scan).collect();
+        write_answer(&Answer::Scanned { first, outcomes })?;
     }
 }
 

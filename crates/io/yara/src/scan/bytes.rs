@@ -54,12 +54,14 @@ pub fn scan_bytes(
         timeout_s: limits.cpu_s_max,
         memory: None,
     };
-    match worker.send(&item, &[file]).and_then(|()| worker.answer()) {
-        Ok(Answer::Scanned { outcome, .. }) => match outcome {
-            Outcome::Done { matches, .. } => Ok(matches),
-            Outcome::Skipped(code) => Err(ScanFailed::Unfinished(code)),
-        },
-        _ => Err(ScanFailed::Unfinished(worker.end().code().to_owned())),
+    let outcome = match worker.send(&[&item], &[&file]).and_then(|()| worker.answer()) {
+        Ok(Answer::Scanned { mut outcomes, .. }) => outcomes.pop(),
+        _ => None,
+    };
+    match outcome {
+        Some(Outcome::Done { matches, .. }) => Ok(matches),
+        Some(Outcome::Skipped(code)) => Err(ScanFailed::Unfinished(code)),
+        None => Err(ScanFailed::Unfinished(worker.end().code().to_owned())),
     }
 }
 

@@ -59,12 +59,12 @@ const TYPES: &[(&[u8], &str)] = &[
 pub(super) fn scan(
     scanner: &mut Scanner,
     item: &Item,
-    files: Vec<File>,
+    file: Option<File>,
     request: &Request,
     memory: &Memory,
     buffer: &mut Vec<u8>,
 ) -> Result<Outcome, &'static str> {
-    let mut file = files.into_iter().next().ok_or("io")?;
+    let mut file = file.ok_or("io")?;
     let metadata = file.metadata().map_err(|_| "io")?;
     let size = metadata.len().min(request.file_bytes_max);
     let _share = memory.take(size);

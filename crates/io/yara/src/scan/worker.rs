@@ -12,9 +12,9 @@ use confine::child::{self, ExitReason, STDERR_BYTES_MAX};
 use confine::handover::{send_item, send_request, send_text};
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 
-use super::{ARGUMENT, Answer, Item, Request};
+use super::{ARGUMENT, Answer, BATCH_FILES_MAX, Item, Request};
 
-/// The size limit for a reply. The child limits its replies too, but is not trusted.
+/// The size limit for a reply, for each item of a batch. The child limits its replies too, but is not trusted.
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
 /// The capacity of the reply channel. It exceeds the number of replies that can be outstanding.
@@ -102,14 +102,13 @@ impl Worker {
         }
     }
 
-    /// Sends an item and its open files to the child.
+    /// Sends a batch of items, with their open files in the same order. There may be [`BATCH_FILES_MAX`] files.
     ///
     /// # Errors
     /// The child is gone.
-    pub fn send(&self, item: &Item, files: &[std::fs::File]) -> std::io::Result<()> {
+    pub fn send(&self, items: &[&Item], files: &[&std::fs::File]) -> std::io::Result<()> {
         let socket = self.socket.as_ref().ok_or(std::io::ErrorKind::NotConnected)?;
-        let files: Vec<&std::fs::File> = files.iter().collect();
-        send_item(socket, item, &files)
+        send_item(socket, &items, files)
     }
 
     /// Waits for the next answer.
@@ -159,7 +158,9 @@ fn read_answers(stdout: ChildStdout, sender: &SyncSender<std::io::Result<Answer>
     let mut stdout = BufReader::new(stdout);
     loop {
         let mut line = Vec::new();
-        let read = (&mut stdout).take(ANSWER_BYTES_MAX).read_until(b'\n', &mut line);
+        let read = (&mut stdout)
+            .take(ANSWER_BYTES_MAX * BATCH_FILES_MAX as u64)
+            .read_until(b'\n', &mut line);
         let answer = match read {
             Ok(0) => return,
             Ok(_) => serde_json::from_slice(&line).map_err(std::io::Error::from),
