@@ -1,13 +1,12 @@
 //! JSON with sorted keys and no spaces: the same value gives the same bytes, in whatever order its keys came
 //! and however `serde_json` was built (its maps keep that order where a dependency asks for it).
 
+use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 /// The canonical text of a value.
 pub fn canonical_json(value: &Value) -> String {
-    let mut text = String::new();
-    write(value, &mut text);
-    text
+    serde_json::to_string(&Sorted(value)).expect("a value has only text as keys")
 }
 
 /// A copy of the value with sorted keys, for builds whose maps keep insertion order.
@@ -17,33 +16,19 @@ pub fn sorted(value: &Value) -> Value {
     value
 }
 
-fn write(value: &Value, to: &mut String) {
-    match value {
-        Value::Object(entries) => {
-            let mut entries: Vec<_> = entries.iter().collect();
-            entries.sort_by_key(|(name, _)| *name);
-            to.push('{');
-            for (n, (name, value)) in entries.into_iter().enumerate() {
-                if n > 0 {
-                    to.push(',');
-                }
-                to.push_str(&Value::from(name.as_str()).to_string());
-                to.push(':');
-                write(value, to);
+struct Sorted<'a>(&'a Value);
+
+impl Serialize for Sorted<'_> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        match self.0 {
+            Value::Object(entries) => {
+                let mut entries = Vec::from_iter(entries.iter().map(|(name, value)| (name, Sorted(value))));
+                entries.sort_by_key(|(name, _)| *name);
+                serializer.collect_map(entries)
             }
-            to.push('}');
+            Value::Array(items) => serializer.collect_seq(items.iter().map(Sorted)),
+            plain => plain.serialize(serializer),
         }
-        Value::Array(items) => {
-            to.push('[');
-            for (n, item) in items.iter().enumerate() {
-                if n > 0 {
-                    to.push(',');
-                }
-                write(item, to);
-            }
-            to.push(']');
-        }
-        plain => to.push_str(&plain.to_string()),
     }
 }
 
