@@ -356,7 +356,7 @@ async fn wait_until_held(nft: &Nft, spec: &Spec) -> Result<(), ActionError> {
     let deadline = Instant::now() + HELD_WITHIN;
     let mut looks = 0;
     while looks < STABLE_CHECKS_MIN {
-        if owned::is_there(nft).await? {
+        if owned::appears(nft, LOOK_AGAIN).await? {
             return Ok(());
         }
         looks = match observe(nft).await?.lines.len() == objects {
@@ -368,7 +368,6 @@ async fn wait_until_held(nft: &Nft, spec: &Spec) -> Result<(), ActionError> {
                            out; the agent goes on putting them back. Stop what reloads the firewall";
             return Err(ActionError::new("not_held", message).uncertain());
         }
-        tokio::time::sleep(LOOK_AGAIN).await;
     }
     Ok(())
 }

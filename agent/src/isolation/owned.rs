@@ -26,8 +26,11 @@ const FILE: &str = "isolation.nft";
 /// The timeout for creating or removing a copy, which normally takes milliseconds.
 const WITHIN: Duration = Duration::from_secs(3);
 
+/// The pause between two looks for a copy.
+const LOOK_EVERY: Duration = Duration::from_millis(2);
+
 /// A copy that is still missing at this look gets a dry run of its rules. One at the start would delay every copy.
-const CHECK_AT_LOOK: u32 = 4;
+const CHECK_AT_LOOK: u32 = 25;
 
 /// The delay before retrying on a host that did not support owned tables.
 const AGAIN_AFTER: Duration = Duration::from_secs(600);
@@ -101,21 +104,30 @@ impl ProtectedTable {
 /// # Errors
 /// As nft's; `Held` when the owner does not let go.
 pub async fn wait_until_removed(nft: &Nft) -> Result<(), NftError> {
-    let wait = async {
-        while nft.has_table(INET, |name| name.starts_with(OWNED)).await? {
-            sleep(Duration::from_millis(10)).await;
-        }
-        Ok(())
-    };
-    timeout(WITHIN, wait).await.map_err(|_| NftError::Held)?
+    match wait_for(nft, false, WITHIN).await? {
+        true => Ok(()),
+        false => Err(NftError::Held),
+    }
 }
 
-/// Whether a copy is in force, whoever holds it.
+/// Whether a copy is in force, whoever holds it. Waits for one at most `within`.
 ///
 /// # Errors
 /// As nft's.
-pub async fn is_there(nft: &Nft) -> Result<bool, NftError> {
-    nft.has_table(INET, |name| name.starts_with(OWNED)).await
+pub async fn appears(nft: &Nft, within: Duration) -> Result<bool, NftError> {
+    wait_for(nft, true, within).await
+}
+
+/// Whether a copy is there, or none, as `wanted`, before the time is up.
+async fn wait_for(nft: &Nft, wanted: bool, within: Duration) -> Result<bool, NftError> {
+    let deadline = Instant::now() + within;
+    while nft.has_table(INET, |name| name.starts_with(OWNED)).await? != wanted {
+        if Instant::now() >= deadline {
+            return Ok(false);
+        }
+        sleep(LOOK_EVERY).await;
+    }
+    Ok(true)
 }
 
 async fn make(
@@ -156,7 +168,7 @@ async fn make(
             if owner.try_wait()?.is_some() {
                 return Ok(false);
             }
-            sleep(Duration::from_millis(10)).await;
+            sleep(LOOK_EVERY).await;
         }
         Ok::<_, Box<dyn std::error::Error>>(true)
     };

@@ -10,7 +10,7 @@ use rustix::io::Errno;
 use crate::error::ActionError;
 
 /// Between two attempts to take the lock.
-pub const LOCK_EVERY: Duration = Duration::from_millis(20);
+pub const LOCK_EVERY: Duration = Duration::from_millis(5);
 
 /// An exclusive lock, across processes, on the state in a folder.
 pub struct Lock(#[expect(dead_code, reason = "closing it lets the next one in")] OwnedFd);

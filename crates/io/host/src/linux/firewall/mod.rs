@@ -6,3 +6,4 @@ pub mod connections;
 pub mod document;
 pub mod links;
 pub mod nft;
+mod tables;

@@ -4,11 +4,13 @@ use std::path::PathBuf;
 use std::process::Stdio;
 use std::time::Duration;
 
+use rustix::io::Errno;
 use serde_json::Value;
 use tokio::io::AsyncWriteExt;
 use tokio::process::{Child, Command};
 
 use super::document::{NftTransaction, TABLE};
+use super::tables;
 use crate::error::ActionError;
 
 /// Where nft is looked for before PATH: a user's PATH often lacks these.
@@ -52,6 +54,9 @@ pub enum NftError {
         "another process still holds this host's isolation: look for `cordon-agent hold`, and for `nft -i` that it started"
     )]
     Held,
+    /// The kernel did not list its tables.
+    #[error("cannot list the firewall's tables: {0}. Check that the kernel has nftables")]
+    Tables(#[source] std::io::Error),
     /// Not JSON.
     #[error("nft's listing cannot be read: {0}")]
     Listing(#[source] serde_json::Error),
@@ -101,6 +106,9 @@ impl Nft {
 
     /// The objects of a table, or none if it does not exist.
     pub async fn list_table(&self, family: &str, table: &str) -> Result<Option<Vec<Value>>, NftError> {
+        if !self.has_table(family, |name| name == table).await? {
+            return Ok(None);
+        }
         let listing = match self.run(&["-j", "list", "table", family, table], None).await {
             Err(NftError::Refused(text)) if text.contains("No such file") => return Ok(None),
             other => other?,
@@ -114,12 +122,11 @@ impl Nft {
 
     /// Whether there is a table with such a name.
     pub async fn has_table(&self, family: &str, is_such: impl Fn(&str) -> bool) -> Result<bool, NftError> {
-        let tables = self.run(&["list", "tables", family], None).await?;
-        let tables = String::from_utf8_lossy(&tables).into_owned();
-        Ok(tables
-            .lines()
-            .filter_map(|line| line.split_whitespace().nth(2))
-            .any(is_such))
+        match tables::names(family).await {
+            Ok(names) => Ok(names.iter().any(|name| is_such(name))),
+            Err(error @ (Errno::PERM | Errno::ACCESS)) => Err(NftError::Denied(error.to_string())),
+            Err(error) => Err(NftError::Tables(error.into())),
+        }
     }
 
     /// Starts an interactive nft, which executes lines until its input is closed.
@@ -181,7 +188,9 @@ impl From<NftError> for ActionError {
             NftError::Missing => ActionError::new("unsupported", message),
             NftError::Denied(_) => ActionError::new("denied", message),
             NftError::Refused(_) => ActionError::new("refused", message),
-            NftError::Io { .. } | NftError::Listing(_) => ActionError::new("io", message),
+            NftError::Io { .. } | NftError::Tables(_) | NftError::Listing(_) => {
+                ActionError::new("io", message)
+            }
             NftError::Held => ActionError::new("held", message).uncertain(),
             NftError::Timeout => ActionError::new("timeout", message).uncertain(),
         }
