@@ -64,7 +64,7 @@ impl Backtest {
             // The file may still have the number of a published version.
             version: u32::MAX,
             text,
-            manifest_hash: manifest.sha256().parse::<Digest>().expect("a SHA-256 in hex"),
+            manifest_hash: Digest::of_manifest(manifest),
             note: String::new(),
             triggers: manifest.triggers.clone(),
         };

@@ -8,7 +8,7 @@ use playbook::YaraRules;
 use proto::v1;
 
 use super::plans::CpuPermit;
-use super::{Operators, not_found, parse};
+use super::{Operators, not_found};
 use crate::error::ApiError;
 
 impl Operators {
@@ -27,7 +27,7 @@ impl Operators {
         let rules = YaraRules::written(&compiled.manifest, &compiled.loops);
         self.check_rules(&operator, &asked.playbook_yaml, &rules).await?;
         let manifest = compiled.manifest;
-        let manifest_hash: Digest = parse("manifest", &manifest.sha256())?;
+        let manifest_hash = Digest::of_manifest(&manifest);
         let (name, version) = (manifest.playbook.clone(), manifest.version);
         let publish = Publish {
             name: name.clone(),

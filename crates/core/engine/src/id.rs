@@ -142,6 +142,13 @@ impl FromStr for TriggerId {
 #[derive(Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Digest(pub [u8; 32]);
 
+impl Digest {
+    /// The hash that names a manifest.
+    pub fn of_manifest(manifest: &playbook::manifest::Manifest) -> Digest {
+        manifest.sha256().parse().expect("a SHA-256 in hex")
+    }
+}
+
 impl From<(RunId, u16, u32)> for TaskKey {
     fn from((run, step, item): (RunId, u16, u32)) -> TaskKey {
         TaskKey { run, step, item }

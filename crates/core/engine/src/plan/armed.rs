@@ -14,7 +14,7 @@ use super::left_out::HostExclusions;
 use super::policy::{self, PolicyView};
 use super::untrusted_targeting::NamedHosts;
 use super::{ClusterView, PlannedStep, Sets, bad_parameters_of, empty_sets, resolve, step};
-use crate::id::AgentId;
+use crate::id::{AgentId, Digest};
 use crate::state::State;
 
 /// An armed playbook with a copy of the state that its runs would be planned in.
@@ -43,7 +43,7 @@ impl Armed {
     /// Copies the state. `publisher` is the requester of the playbook's triggered runs.
     pub fn of(state: &State, manifest: Manifest, publisher: &str) -> Armed {
         let mut cluster_view = ClusterView::of(state, None)
-            .with_playbooks(state, &manifest)
+            .with_playbooks(state, &manifest, Digest::of_manifest(&manifest))
             .unattended(true);
         cluster_view.policy = PolicyView::of(state, state.now());
         let fixed = manifest.inputs.iter().filter(|(_, input)| input.from.is_none());

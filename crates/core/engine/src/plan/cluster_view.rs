@@ -9,7 +9,7 @@ use playbook::manifest::{Kind, Manifest};
 use serde_json::{Map, Value};
 
 use crate::access::{Scope, is_containment};
-use crate::id::{AgentId, RunId};
+use crate::id::{AgentId, Digest, RunId};
 use crate::names::{HostNames, Names, aliases_of_devices};
 use crate::plan::child::{Source, source};
 use crate::plan::policy::PolicyView;
@@ -180,9 +180,9 @@ impl ClusterView {
     }
 
     /// Adds the published playbooks that the manifest's steps start, and their publishers.
-    pub(crate) fn with_playbooks(mut self, state: &State, manifest: &Manifest) -> ClusterView {
+    pub(crate) fn with_playbooks(mut self, state: &State, manifest: &Manifest, hash: Digest) -> ClusterView {
         let own = state.playbooks().get(&manifest.playbook, Some(manifest.version));
-        let mut published = Vec::from_iter(own.filter(|own| is_written_by_publisher(manifest, own)));
+        let mut published = Vec::from_iter(own.filter(|own| is_written_by_publisher(manifest, hash, own)));
         for step in manifest.steps.iter().chain(&manifest.finally) {
             if let Kind::Playbook { name, version, .. } = &step.kind
                 && let Some(source) = source(state, None, name, *version)
@@ -290,10 +290,10 @@ impl AgentView {
 
 /// Whether a manifest is that of a published playbook. The library's own text does not count: `agent isolate` must not
 /// lose an approver because somebody has also published `isolate`.
-fn is_written_by_publisher(manifest: &Manifest, published: &Published) -> bool {
+fn is_written_by_publisher(manifest: &Manifest, hash: Digest, published: &Published) -> bool {
     let is_same = || {
         // An earlier version may have compiled the same text to another hash.
-        published.manifest_hash.to_string() == manifest.sha256()
+        published.manifest_hash == hash
             || playbook::compile(&published.text).is_ok_and(|compiled| compiled.manifest == *manifest)
     };
     playbook::library::find(&published.name) != Some(&*published.text) && is_same()

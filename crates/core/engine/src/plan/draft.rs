@@ -12,7 +12,7 @@ use serde_json::Value;
 
 use super::{ClusterView, Plan, PlanError, make_plan};
 use crate::effect::Reply;
-use crate::id::{RequestId, RunId};
+use crate::id::{Digest, RequestId, RunId};
 use crate::state::State;
 use crate::time::Timestamp;
 
@@ -20,6 +20,7 @@ use crate::time::Timestamp;
 #[derive(Clone, Debug)]
 pub struct Draft {
     manifest: Manifest,
+    manifest_hash: Digest,
     inputs: Value,
     /// Notes on the inputs that were given defanged.
     refanged: Vec<String>,
@@ -41,6 +42,7 @@ impl Draft {
         let named = playbook::named_hosts(&manifest, &inputs, &config);
         Ok(Draft {
             refanged: playbook::refanged_inputs(&manifest, given),
+            manifest_hash: Digest::of_manifest(&manifest),
             manifest,
             inputs,
             config,
@@ -84,7 +86,7 @@ impl Draft {
     pub fn cluster_view(&self, state: &State, excluded_runs: &BTreeSet<RunId>) -> ClusterView {
         ClusterView::of(state, self.named.as_ref())
             .with_claims(state, &self.manifest, excluded_runs)
-            .with_playbooks(state, &self.manifest)
+            .with_playbooks(state, &self.manifest, self.manifest_hash)
             .with_event(state, self.event.clone(), self.group.clone())
     }
 
@@ -110,7 +112,14 @@ impl Draft {
     /// # Errors
     /// Why there can be no such run.
     pub fn make_plan(self, cluster_view: &ClusterView, requester: &str) -> Result<Plan, PlanError> {
-        let mut plan = make_plan(self.manifest, self.inputs, self.config, cluster_view, requester)?;
+        let mut plan = make_plan(
+            self.manifest,
+            self.manifest_hash,
+            self.inputs,
+            self.config,
+            cluster_view,
+            requester,
+        )?;
         plan.warnings.extend(self.refanged);
         Ok(plan)
     }

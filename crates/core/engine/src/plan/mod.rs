@@ -173,6 +173,7 @@ pub enum PlanError {
 /// Why there can be no such run.
 fn make_plan(
     manifest: Manifest,
+    manifest_hash: Digest,
     mut inputs: Value,
     config: Value,
     cluster_view: &ClusterView,
@@ -221,7 +222,6 @@ fn make_plan(
         })
         .collect();
     policy::add_gates(&mut steps, &targets, &ways, cluster_view, requester);
-    let manifest_hash: Digest = manifest.sha256().parse().expect("a SHA-256 in hex");
     let foreseen: Vec<_> = steps.iter().map(PlannedStep::metadata).collect();
     let frozen = PlanContent {
         manifest: &manifest,

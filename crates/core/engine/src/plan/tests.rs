@@ -54,6 +54,17 @@ fn cluster_view() -> ClusterView {
     }
 }
 
+fn make_plan(
+    manifest: Manifest,
+    inputs: Value,
+    config: Value,
+    view: &ClusterView,
+    by: &str,
+) -> Result<Plan, PlanError> {
+    let hash = Digest::of_manifest(&manifest);
+    super::make_plan(manifest, hash, inputs, config, view, by)
+}
+
 fn planned(text: &str, inputs: &Value, cluster_view: &ClusterView) -> Result<Plan, PlanError> {
     let manifest = playbook::compile(text).expect("a playbook").manifest;
     let inputs = playbook::bind_inputs(&manifest, inputs).expect("inputs");
