@@ -420,11 +420,11 @@ pub async fn start_run(
     reply.run_id
 }
 
-/// Watches a run to its end.
+/// Waits for the end of a run.
 pub async fn run_to_end(operator: &mut OperatorServiceClient<Channel>, run_id: &str) -> v1::Run {
     let request = v1::WatchRunRequest {
         run_id: run_id.into(),
-        after_revision: 0,
+        after_revision: u64::MAX,
     };
     let mut events = operator.watch_run(request).await.unwrap().into_inner();
     let mut last = None;
@@ -433,6 +433,7 @@ pub async fn run_to_end(operator: &mut OperatorServiceClient<Channel>, run_id: &
         .expect("an event in time")
         .unwrap()
     {
+        assert_eq!(last, None, "only the ended run is sent");
         last = event.run;
     }
     last.expect("a run")

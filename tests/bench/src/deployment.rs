@@ -129,12 +129,12 @@ pub async fn start(api: &mut Api, playbook: &str, inputs: &serde_json::Value) ->
     Ok(reply.into_inner().run_id)
 }
 
-/// Watches a run to its end, which must be a success.
+/// Waits for the end of a run, which must be a success.
 pub async fn succeeded(api: &mut Api, run_id: &str) -> anyhow::Result<v1::Run> {
     let watched = async {
         let request = v1::WatchRunRequest {
             run_id: run_id.to_owned(),
-            after_revision: 0,
+            after_revision: u64::MAX,
         };
         let mut events = api.watch_run(request).await?.into_inner();
         while let Some(event) = events.message().await? {
