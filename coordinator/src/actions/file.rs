@@ -174,7 +174,7 @@ async fn with_yara(
 fn file_name(state: &engine::State, artifact: Digest) -> String {
     let handed_in = state
         .submitted_as(&artifact)
-        .next_back()
+        .max_by_key(|record| record.received_at)
         .map(|record| record.file.clone());
     let collected = || Some(String::from_utf8_lossy(&state.custody(&artifact).next()?.path).into_owned());
     handed_in.or_else(collected).unwrap_or_default()

@@ -109,8 +109,8 @@ async fn keep_polling(context: &Context, connection: &str) {
 /// Whether this mail came from a report mailbox.
 pub(super) fn is_report(state: &State, mail: Digest) -> bool {
     state
-        .submitted_as(&mail)
-        .any(|record| record.operator.starts_with(OPERATOR_PREFIX))
+        .submitters_of_file(&mail)
+        .any(|name| name.starts_with(OPERATOR_PREFIX))
 }
 
 impl Poller<'_> {

@@ -2,7 +2,7 @@
 
 use std::time::{Duration, Instant};
 
-use engine::command::{Custody, RetentionCommand, ReturnedCustody};
+use engine::command::{CustodyRecord, RetentionCommand, ReturnedCustody};
 use engine::{State, Timestamp};
 use futures::{StreamExt, TryStreamExt};
 
@@ -53,7 +53,7 @@ impl Evidence {
         let state = Box::new(self.inner.control.local(State::clone));
         let store = self.inner.control.raft().archive().clone();
         let find = move || {
-            let is_old = |record: &Custody| state.is_past_evidence_retention(record.kept_since(), now);
+            let is_old = |record: &CustodyRecord| state.is_past_evidence_retention(record.kept_since(), now);
             let parts = store.custody(&state, state.old_custody_parts(now).collect(), is_old);
             parts
                 .and_then(|parts| archive::first_custody(parts, FOUND_MAX))

@@ -149,12 +149,10 @@ impl Evidence {
         let control = &self.inner.control;
         // A task may use only what the requester of its run may read. Rule sets are part of playbooks, and open to all.
         let is_handed_in = |state: &engine::State| {
+            let mut records = state.submitted_as(&digest);
             state.run(&attempt.run).is_some_and(|run| {
-                let view = state.view_of(&run.requester);
-                let mut records = state.submitted_as(&digest);
-                records.any(|record| {
-                    record.submission == playbook::YaraRules::SUBMISSION || view.has_submitted(record)
-                })
+                state.view_of(&run.requester).has_submission_of(&digest)
+                    || records.any(|record| record.submission == playbook::YaraRules::SUBMISSION)
             })
         };
         let is_named = names(&assignment.parameters, &digest);

@@ -125,7 +125,16 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
         .map_err(unavailable)?;
     let reader = state.scoped_requester(run);
     let report = Report::new(&state, state.incident_for(reader, id).map_err(refused)?, reader);
-    let texts = records::write_report(context, &state, report, reader, formats.clone(), sections).await;
+    let reader = reader.map(str::to_owned);
+    let texts = records::write_report(
+        context,
+        state,
+        report,
+        reader.as_deref(),
+        formats.clone(),
+        sections,
+    );
+    let texts = Box::pin(texts).await.map_err(unavailable)?;
     let mut reports = Vec::new();
     for (format, text) in formats.into_iter().zip(texts) {
         let size_bytes = text.len();
@@ -133,7 +142,7 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
             submission: "incident-report",
             stem: id.to_string(),
             format,
-            owner: reader.map(str::to_owned),
+            owner: reader.clone(),
         };
         let artifact = records::store(context, file, text.into_bytes()).await?;
         reports.push(Written {

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use archive::CustodyKey;
 use connect::{CallError, codes};
 use engine::State;
 use engine::command::SubmittedEvidence;
@@ -12,6 +13,7 @@ use futures::{StreamExt, TryStreamExt};
 use report::{Format, Report, RunRecord, Section};
 
 use crate::actions::Context;
+use crate::error::ApiError;
 use crate::evidence::EvidenceError;
 
 /// How often the leader looks for finished runs.
@@ -31,39 +33,49 @@ pub(super) struct File {
     pub owner: Option<String>,
 }
 
-/// Adds the record of each run to a report, which was begun with this state.
-pub(crate) async fn add_runs(context: &Context, state: &State, mut report: Report) -> Report {
+/// Adds the record of each run to a report, which was begun with this state. The state gains the custody records of the
+/// files that they name.
+pub(crate) async fn add_runs(
+    context: &Context,
+    state: State,
+    mut report: Report,
+) -> Result<(State, Report), ApiError> {
     for id in report.runs() {
         let run = state.run(&id).expect("a report names only runs of its state");
-        let record = record_of(context, state, run).await;
+        let record = record_of(context, &state, run).await;
         report = off_thread(move || {
             report.add_run(&record);
             report
         })
         .await;
     }
-    report
+    let archived = report
+        .named_files()
+        .filter(|sha256| state.has_archived_custody(sha256));
+    let submitted = archived.filter(|sha256| state.submitters_of_file(sha256).next().is_some());
+    let keys = submitted.copied().map(CustodyKey::File).collect();
+    Ok((context.history.with_custody(state, keys).await?, report))
 }
 
 /// Completes a report and returns its text in each format.
 pub(crate) async fn write_report(
     context: &Context,
-    state: &State,
+    state: State,
     report: Report,
     reader: Option<&str>,
     formats: Vec<Format>,
     sections: Vec<Section>,
-) -> Vec<String> {
-    let mut report = add_runs(context, state, report).await;
-    report.add_files(state, reader);
-    off_thread(move || {
+) -> Result<Vec<String>, ApiError> {
+    let (state, mut report) = Box::pin(add_runs(context, state, report)).await?;
+    report.add_files(&state, reader);
+    let texts = off_thread(move || {
         let report = report.finish();
         formats
             .iter()
             .map(|format| report.render(*format, &sections))
             .collect()
-    })
-    .await
+    });
+    Ok(texts.await)
 }
 
 /// Stores the record of each run of an incident once it has ended, and again after a retry or a rollback.

@@ -1,11 +1,11 @@
-//! Lists custody records: those of submitted files, then the archived ones, then those in the state.
+//! Lists custody records: the archived ones, then those in the state.
 
 use std::borrow::Cow;
 use std::cmp::Reverse;
 use std::sync::Arc;
 
 use archive::{CustodyKey, Store};
-use engine::command::{Custody, SubmittedEvidence};
+use engine::command::{Custody, CustodyRecord, SubmittedEvidence};
 use engine::id::{AgentId, Digest, RunId};
 use engine::{State, Timestamp};
 use proto::v1;
@@ -22,6 +22,15 @@ const RECORDS_MAX: usize = 5_000;
 enum Record<'a> {
     Collected(Cow<'a, Custody>),
     HandedIn(Cow<'a, SubmittedEvidence>),
+}
+
+impl From<CustodyRecord> for Record<'_> {
+    fn from(record: CustodyRecord) -> Self {
+        match record {
+            CustodyRecord::Collected(record) => Record::Collected(Cow::Owned(Arc::unwrap_or_clone(record))),
+            CustodyRecord::Submitted(record) => Record::HandedIn(Cow::Owned(Arc::unwrap_or_clone(record))),
+        }
+    }
 }
 
 impl Record<'_> {
@@ -120,8 +129,7 @@ impl Listing {
         let (mut parts, mut skip) = (state.custody_parts().peekable(), self.skip);
         if self.search.is_none() && state.scope_of(&self.operator).is_whole_fleet() {
             // All records count, so the parts of earlier pages need not be read.
-            let submitted = state.handed_in().count();
-            while let Some((_, count)) = parts.next_if(|(_, count)| submitted + count <= skip) {
+            while let Some((_, count)) = parts.next_if(|(_, count)| *count <= skip) {
                 skip -= count;
             }
         }
@@ -132,21 +140,25 @@ impl Listing {
         let (view, (parts, skip)) = (state.view_of(&self.operator), self.parts(state, store)?);
         // Submitted files belong to no run or host.
         let is_about_all = self.key().is_none();
-        let handed_in = state
-            .handed_in()
-            .filter(|file| is_about_all && view.has_submitted(file));
+        let is_wanted = |record: &CustodyRecord| {
+            record
+                .collected()
+                .map_or(is_about_all, |record| self.fits(record))
+        };
         let mut failure = None;
         let archived = store
-            .custody(state, parts, |record| self.fits(record))?
+            .custody(state, parts, is_wanted)?
             .map_while(|part| part.map_err(|error| failure = Some(error)).ok())
             .flat_map(|part| part.records)
-            .map(|(_, record)| Cow::Owned(record));
-        let collected = archived.chain(self.in_state(state).map(Cow::Borrowed));
-        let all = handed_in.map(|file| Record::HandedIn(Cow::Borrowed(file))).chain(
-            collected
-                .filter(|record| view.has_custody(record))
-                .map(Record::Collected),
-        );
+            .map(|(_, record)| Record::from(record));
+        let handed_in = state.handed_in().take_while(|_| is_about_all);
+        let all = archived
+            .chain(handed_in.map(Cow::Borrowed).map(Record::HandedIn))
+            .chain(self.in_state(state).map(Cow::Borrowed).map(Record::Collected))
+            .filter(|record| match record {
+                Record::Collected(record) => view.has_custody(record),
+                Record::HandedIn(record) => view.has_submitted(record),
+            });
         let (records, more) = match &self.search {
             Some((text, limit)) => {
                 let found = newest(all.filter(|record| record.fits(text)), skip + limit + 1);

@@ -80,8 +80,7 @@ impl Operators {
         let Kept::File(sha256) = of else {
             return Ok(());
         };
-        let has_archived =
-            |state: &State| state.hosts_of_file(&sha256).count() > state.custody(&sha256).count();
+        let has_archived = |state: &State| state.has_archived_custody(&sha256);
         match is_all && self.control.query(has_archived).await? {
             true => Err(ApiError::Refused(Refusal::State(format!(
                 "some custody records of {of} cannot be read from the archive, so a legal hold may cover it: \

@@ -21,7 +21,7 @@ impl Operators {
             .begin_report(&operator, &asked.incident_id, &asked.run_id)
             .await?;
         // Only the records of the runs say which submitted files they name.
-        let report = add_runs(&self.actions, &state, report).await;
+        let (state, report) = Box::pin(add_runs(&self.actions, state, report)).await?;
         let runs = report.runs();
         let name = match runs.first().filter(|_| asked.incident_id.is_empty()) {
             Some(run) => format!("run-{run}"),

@@ -82,7 +82,7 @@ impl Operators {
         };
         let _turn = self.reporting.acquire().await;
         let (state, report) = self.begin_report(operator, &incident, &run).await?;
-        let (state, report) = (&state, add_runs(&self.actions, &state, report).await);
+        let (state, report) = &Box::pin(add_runs(&self.actions, state, report)).await?;
         let attached = report
             .attached_files(state, None)
             .into_iter()

@@ -1,10 +1,12 @@
 //! Finds the objects that the beginning of an id, or `last`, may mean. Only objects within the caller's scope count.
 
+use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use archive::CustodyKey;
 use engine::access::Permission;
 use engine::command::incidents::IncidentId;
+use engine::command::{Custody, SubmittedEvidence};
 use engine::id::{AgentId, Digest, RunId};
 use engine::names::NoHost;
 use engine::state::Run;
@@ -180,7 +182,6 @@ fn archived_evidence(state: &State, operator: &str, prefix: Option<&str>) -> Vec
     let key = |(sha256, _): (&Digest, Timestamp)| CustodyKey::File(*sha256);
     match prefix {
         Some(_) => files.take(FOUND_MAX + 1).map(key).collect(),
-        None if state.evidence().any(|record| view.has_custody(record)) => Vec::new(),
         None => Vec::from_iter(files.max_by_key(|(_, newest)| *newest).map(key)),
     }
 }
@@ -191,22 +192,24 @@ fn evidence(state: &State, operator: &str, prefix: Option<&str>) -> Vec<FoundId>
     let fits = |sha256: &Digest| prefix.is_none_or(|prefix| begins_with(&sha256.0, prefix));
     let collected = state.evidence().rev();
     let collected = collected.filter(|record| fits(&record.sha256) && view.has_custody(record));
-    let collected = collected.map(|record| {
+    let of_collected = |record: &Custody| {
         let about = format!("{}:{}", record.agent, String::from_utf8_lossy(&record.path));
-        (record.collected_at, found(record.sha256, about))
-    });
+        found(record.sha256, about)
+    };
     let submitted = state.handed_in().rev();
     let submitted = submitted.filter(|file| fits(&file.sha256) && view.has_submitted(file));
-    let submitted = submitted.map(|file| (file.received_at, found(file.sha256, file.file.clone())));
+    let of_submitted = |file: &SubmittedEvidence| found(file.sha256, file.file.clone());
     if prefix.is_none() {
-        let newest = collected
-            .take(1)
-            .chain(submitted.take(1))
-            .max_by_key(|(at, _)| *at);
+        // The order of arrival does not tell, because recalled records come last.
+        let collected = collected.min_by_key(|record| Reverse(record.kept_since()));
+        let submitted = submitted.min_by_key(|file| Reverse(file.received_at));
+        let collected = collected.map(|record| (record.kept_since(), of_collected(record)));
+        let submitted = submitted.map(|file| (file.received_at, of_submitted(file)));
+        let newest = collected.into_iter().chain(submitted).max_by_key(|(at, _)| *at);
         return Vec::from_iter(newest.map(|(_, found)| found));
     }
     let mut seen = BTreeSet::new();
-    let all = collected.chain(submitted).map(|(_, found)| found);
+    let all = collected.map(of_collected).chain(submitted.map(of_submitted));
     all.filter(|found| seen.insert(found.id.clone()))
         .take(FOUND_MAX + 1)
         .collect()

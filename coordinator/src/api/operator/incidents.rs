@@ -170,16 +170,15 @@ impl Operators {
         }
         let _turn = self.reporting.acquire().await;
         let (state, report) = self.begin_report(&operator, &asked.id, &asked.run_id).await?;
-        let text = write_report(
+        let texts = write_report(
             &self.actions,
-            &state,
+            state,
             report,
             Some(&operator),
             vec![format],
             sections,
-        )
-        .await
-        .concat();
+        );
+        let text = Box::pin(texts).await?.concat();
         Ok(v1::GetIncidentReportReply { text })
     }
 

@@ -1,16 +1,17 @@
 //! Chooses what moves from the state to the archive. It reads all runs, so the leader calls it with a clone of the state.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Impact;
 
 use crate::active::Holders;
 use crate::command::Selection;
 use crate::command::incidents::IncidentId;
-use crate::id::RunId;
+use crate::id::{AgentId, Digest, RunId};
 use crate::limits::{
     AUDIT_ITEM_RECORDS, AUDIT_RECORDS_KEPT, BATCH_AUDIT_RECORDS_MAX, BATCH_BYTES, BATCH_CUSTODY_RECORDS_MAX,
-    BATCH_ITEMS_MAX, FINISHED_RUNS_KEPT, FINISHED_TASK_BYTES_MAX, INCIDENTS_BYTES_MAX, RETRIABLE_RUNS_KEPT,
+    BATCH_ITEMS_MAX, CUSTODY_RECORDS_MAX, FINISHED_RUNS_KEPT, FINISHED_TASK_BYTES_MAX, INCIDENTS_BYTES_MAX,
+    RETRIABLE_RUNS_KEPT,
 };
 use crate::state::archive::ARCHIVE_LEVEL;
 use crate::state::{Run, RunStatus, State, StepStatus};
@@ -23,7 +24,7 @@ const GATHER_DIVISOR: u64 = 100;
 ///
 /// A closed incident or a finished run leaves when the rollback window has passed. A run stays while its incident does,
 /// and while a measure that it asked for is in force. If finished runs pile up, those that changed nothing leave early,
-/// and those that could be retried last.
+/// and last those that could be retried or that an open incident offers.
 pub fn select(state: &State, now: Timestamp) -> Option<Selection> {
     if state.feature_level() < ARCHIVE_LEVEL {
         return None;
@@ -39,11 +40,13 @@ pub fn select(state: &State, now: Timestamp) -> Option<Selection> {
     let incidents = chooser.incidents();
     let runs = chooser.runs(&incidents);
     let custody = chooser.custody(&runs);
+    let submitted = chooser.submitted();
     (chooser.is_due || audit_until > 0).then(|| Selection {
         seen_index: state.applied_index(),
         incidents,
         runs,
         custody,
+        submitted,
         audit_until,
     })
 }
@@ -103,6 +106,17 @@ impl Chooser<'_> {
         chosen
     }
 
+    fn submitted(&mut self) -> Vec<Digest> {
+        let (state, now) = (self.state, self.now);
+        let is_crowded = state.evidence.len() > CUSTODY_RECORDS_MAX / 2;
+        let until = Timestamp(now.0.saturating_sub(if is_crowded { 0 } else { self.window_ms }));
+        let chosen = state
+            .submitted_to_archive(until, now)
+            .take(BATCH_CUSTODY_RECORDS_MAX);
+        let chosen = chosen.inspect(|(since, _)| self.note_chosen(*since, is_crowded));
+        chosen.map(|(_, sha256)| sha256).collect()
+    }
+
     fn runs(&mut self, incidents: &[IncidentId]) -> Vec<RunId> {
         let state = self.state;
         // Runs of triggers are counted apart, so that a storm of alerts does not push out what people have started.
@@ -116,6 +130,7 @@ impl Chooser<'_> {
         roots.sort_unstable();
 
         let holders = Holders::new(state, self.now);
+        let offers = std::cell::LazyCell::new(|| Offers::new(state));
         let (mut chosen, mut leaving, mut bytes) = (Vec::new(), BTreeSet::new(), 0);
         for (ended_at, root) in roots {
             if chosen.len() == BATCH_ITEMS_MAX || bytes >= BATCH_BYTES {
@@ -139,7 +154,8 @@ impl Chooser<'_> {
             let is_expendable =
                 |run: &&Run| changed_nothing(run) && (is_crowded || has_nothing_to_retry(run));
             let is_time = self.is_old(ended_at) || (may_leave_early && tree.iter().all(is_expendable));
-            if is_time && holders.can_do_without(&tree, &leaving) {
+            let is_offered = || !is_crowded && tree.iter().any(|run| offers.include(run));
+            if is_time && !is_offered() && holders.can_do_without(&tree, &leaving) {
                 self.note_chosen(ended_at, is_heavy || excess >= BATCH_ITEMS_MAX);
                 chosen.push(root);
                 finished[kind_of(root)] -= tree.len();
@@ -152,6 +168,28 @@ impl Chooser<'_> {
             }
         }
         chosen
+    }
+}
+
+/// The hosts of open incidents, each with the time from which its runs are offered. Only a run in the state can be attached.
+struct Offers<'a>(BTreeMap<&'a AgentId, Timestamp>);
+
+impl<'a> Offers<'a> {
+    fn new(state: &'a State) -> Offers<'a> {
+        let mut hosts = BTreeMap::new();
+        for incident in state.incidents().open() {
+            let start = *incident.period_of_related_runs().start();
+            for host in state.hosts_of_incident(incident) {
+                let since = hosts.entry(host).or_insert(start);
+                *since = start.min(*since);
+            }
+        }
+        Offers(hosts)
+    }
+
+    fn include(&self, run: &Run) -> bool {
+        let mut hosts = run.targets.values().flatten();
+        hosts.any(|host| self.0.get(host).is_some_and(|since| *since <= run.created_at))
     }
 }
 

@@ -77,7 +77,7 @@ pub const AUDIT_RECORDS_KEPT: u64 = 10_000;
 pub const AUDIT_ITEM_RECORDS: u64 = 500;
 /// Finished runs of people in the state, and as many of triggers. Beyond this, the oldest that changed nothing move to the archive before their time.
 pub const FINISHED_RUNS_KEPT: usize = 2_000;
-/// Like [`FINISHED_RUNS_KEPT`], for runs that have something to retry.
+/// Like [`FINISHED_RUNS_KEPT`], for runs that have something to retry or that an open incident offers.
 pub(crate) const RETRIABLE_RUNS_KEPT: usize = 20_000;
 /// Custody records in one batch of the archive.
 pub(crate) const BATCH_CUSTODY_RECORDS_MAX: usize = 2_000;

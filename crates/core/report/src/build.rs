@@ -178,12 +178,23 @@ impl Report {
             .collect()
     }
 
-    /// The submitted files that were attached or that the runs name, and that `reader` may see.
+    /// The files that were attached or that the runs name.
+    pub fn named_files(&self) -> impl Iterator<Item = &Digest> {
+        self.totals.hashes.union(&self.attached)
+    }
+
+    /// The first record that `reader` may see of each submitted file among [`Report::named_files`], the oldest first.
     pub fn submitted_files<'a>(&self, state: &'a State, reader: Option<&str>) -> Vec<&'a SubmittedEvidence> {
-        let mut wanted = &self.totals.hashes | &self.attached;
         let is_visible = |file: &&_| reader.is_none_or(|reader| state.view_of(reader).has_submitted(file));
-        let visible = state.handed_in().filter(is_visible);
-        visible.filter(|file| wanted.remove(&file.sha256)).collect()
+        let first_of = |sha256| {
+            state
+                .submitted_as(sha256)
+                .filter(is_visible)
+                .min_by_key(|file| file.received_at)
+        };
+        let mut files = Vec::from_iter(self.named_files().filter_map(first_of));
+        files.sort_by_key(|file| file.received_at);
+        files
     }
 
     /// Adds the attached and the submitted files.

@@ -1,7 +1,7 @@
 //! Finds archived custody records.
 
 use engine::State;
-use engine::command::{Custody, ReturnedCustody};
+use engine::command::{CustodyRecord, ReturnedCustody};
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::archive::Item;
 
@@ -21,20 +21,22 @@ pub enum CustodyKey {
 
 impl CustodyKey {
     /// Whether a record has this key.
-    pub fn fits(&self, record: &Custody) -> bool {
+    pub fn fits(&self, record: &CustodyRecord) -> bool {
         match self {
-            CustodyKey::File(sha256) => record.sha256 == *sha256,
-            CustodyKey::Run(run) => record.task.run == *run,
-            CustodyKey::Host(host) => record.agent == *host,
+            CustodyKey::File(sha256) => record.sha256() == *sha256,
+            CustodyKey::Run(run) => record.run() == Some(*run),
+            CustodyKey::Host(host) => record.collected().is_some_and(|record| record.agent == *host),
         }
     }
 
-    pub(crate) fn all_of(record: &Custody) -> [CustodyKey; 3] {
-        [
-            CustodyKey::File(record.sha256),
-            CustodyKey::Run(record.task.run),
-            CustodyKey::Host(record.agent.clone()),
-        ]
+    pub(crate) fn all_of(record: &CustodyRecord) -> impl Iterator<Item = CustodyKey> {
+        let of_task = record.collected().into_iter().flat_map(|record| {
+            [
+                CustodyKey::Run(record.task.run),
+                CustodyKey::Host(record.agent.clone()),
+            ]
+        });
+        of_task.chain([CustodyKey::File(record.sha256())])
     }
 
     /// Its form in the index.
@@ -66,7 +68,7 @@ impl Store {
         &'a self,
         state: &'a State,
         parts: Vec<u64>,
-        is_wanted: impl Fn(&Custody) -> bool + 'a,
+        is_wanted: impl Fn(&CustodyRecord) -> bool + 'a,
     ) -> Result<impl Iterator<Item = Result<ReturnedCustody, Error>> + 'a, Error> {
         let transaction = self.read()?;
         let places = transaction.open_table(CUSTODY_PARTS)?;

@@ -235,6 +235,57 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
 }
 
 #[test]
+fn an_archived_submission_reads_as_before_and_is_deleted() {
+    in_world(async |mut world| {
+        let (cluster, admin, approvers, _host) = cluster_with_host(&mut world).await?;
+        let [sender, other] = ["sam", "tom"].map(|name| admin.appoint(name, "responder"));
+        // A run names the file, so only the run's record leads a report to it.
+        let playbook = "playbook: mail\nversion: 1\ntriggers: [{submission: mail}]\n\
+                        steps: {read: {do: email.parse, with: {message: '${event.raw.sha256}'}}}";
+        fs::write(admin.folder().join("mail.yaml"), playbook)?;
+        admin.ok("playbook publish mail.yaml");
+        fs::write(
+            sender.folder().join("a.eml"),
+            "From: a@example.org\r\nSubject: x\r\n\r\nHello\r\n",
+        )?;
+        sender.ok("event send --submission mail --file a.eml");
+        until_says(&admin, "run list", "succeeded").await?;
+        let run = admin.json("run list")[0]["id"].as_str().unwrap().to_owned();
+        let before = admin.json("evidence list");
+        let file = before[0]["sha256"].as_str().unwrap().to_owned();
+        assert_eq!(before[0]["operator"], "sam");
+        for name in ["sam", "tom"] {
+            admin.ok(&format!("user scope {name} site=berlin"));
+        }
+
+        // The record is older than the run, so it leaves no later.
+        until_says(
+            &admin,
+            &format!("run pause {run} --reason x"),
+            "has moved to the archive",
+        )
+        .await?;
+        assert_eq!(
+            [&admin, &sender].map(|desk| desk.json("evidence list")),
+            [before.clone(), before]
+        );
+        assert_eq!(other.json("evidence list"), Value::Array(Vec::new()));
+        sender.ok("evidence get last --to got");
+        other.check(&format!("evidence get {file} --to got"), 5, "scope");
+        admin.ok(&format!("evidence export --run {run} --to all.tar"));
+        let export = fs::read(admin.folder().join("all.tar"))?;
+        assert!(String::from_utf8_lossy(&export).contains("Subject: x\r\n\r\nHello"));
+
+        admin.approved_by(
+            &approvers,
+            &format!("evidence delete {file} --reason private --confirm"),
+        );
+        admin.check(&format!("evidence get {file} --to gone"), 3, "was deleted at");
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+#[test]
 fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
     in_world(async |mut world| {
         let (cluster, admin, _, host) = cluster_with_host(&mut world).await?;

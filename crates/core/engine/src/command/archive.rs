@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::incidents::IncidentId;
-use crate::id::RunId;
+use crate::id::{Digest, RunId};
 
 /// A change of the archive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -26,6 +26,8 @@ pub struct Selection {
     pub runs: Vec<RunId>,
     /// Runs that leave or have left, whose custody records follow. What does not fit waits for the next batch.
     pub custody: Vec<RunId>,
+    /// Files whose records of submission leave.
+    pub submitted: Vec<Digest>,
     /// The audit's records up to this sequence number. 0: none.
     pub audit_until: u64,
 }

@@ -1,8 +1,10 @@
 //! Records of files that are stored on enough nodes.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
-use crate::id::{AgentId, Digest, NodeId, TaskKey};
+use crate::id::{AgentId, Digest, NodeId, RunId, TaskKey};
 use crate::time::Timestamp;
 
 /// Evidence and where it came from.
@@ -81,6 +83,64 @@ pub struct SubmittedEvidence {
     /// When the cluster last received it, by the cluster's time. `apply` sets it, from feature level 2 on.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stored_at: Option<Timestamp>,
+}
+
+/// A custody record of either kind.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum CustodyRecord {
+    /// Of a file that a task collected.
+    Collected(Arc<Custody>),
+    /// Of a file that was handed in.
+    Submitted(Arc<SubmittedEvidence>),
+}
+
+impl CustodyRecord {
+    /// The hash of its file.
+    pub fn sha256(&self) -> Digest {
+        self.file().0
+    }
+
+    /// The record, if its file was collected.
+    pub fn collected(&self) -> Option<&Custody> {
+        match self {
+            CustodyRecord::Collected(record) => Some(record),
+            CustodyRecord::Submitted(_) => None,
+        }
+    }
+
+    /// The run that collected its file.
+    pub fn run(&self) -> Option<RunId> {
+        Some(self.collected()?.task.run)
+    }
+
+    /// The time from which retention counts.
+    pub fn kept_since(&self) -> Timestamp {
+        match self {
+            CustodyRecord::Collected(record) => record.kept_since(),
+            CustodyRecord::Submitted(record) => record.stored_at.unwrap_or(record.received_at),
+        }
+    }
+
+    /// The content's hash and size, and its holders by this record.
+    pub(crate) fn file(&self) -> (Digest, u64, &[NodeId]) {
+        match self {
+            CustodyRecord::Collected(record) => (record.sha256, record.size_bytes, &record.nodes),
+            CustodyRecord::Submitted(record) => (record.sha256, record.size_bytes, &record.nodes),
+        }
+    }
+
+    pub(crate) fn nodes_mut(&mut self) -> &mut Vec<NodeId> {
+        match self {
+            CustodyRecord::Collected(record) => &mut Arc::make_mut(record).nodes,
+            CustodyRecord::Submitted(record) => &mut Arc::make_mut(record).nodes,
+        }
+    }
+
+    /// Whether its file holds rules. Any version of a playbook may name those by their hash, so they never leave.
+    pub(crate) fn is_of_rules(&self) -> bool {
+        matches!(self, CustodyRecord::Submitted(file) if file.submission == playbook::YaraRules::SUBMISSION)
+    }
 }
 
 /// How a run changes the quarantine of a file.

@@ -4,7 +4,7 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::Custody;
+use super::CustodyRecord;
 use super::incidents::IncidentId;
 use crate::id::{Digest, NodeId, RunId, TaskKey};
 use crate::time::Timestamp;
@@ -71,7 +71,7 @@ pub struct ReturnedCustody {
     /// The part's number.
     pub part: u64,
     /// Each with its position in the part.
-    pub records: Vec<(u32, Custody)>,
+    pub records: Vec<(u32, CustodyRecord)>,
     /// When the oldest of the part's other records was stored.
     pub oldest_left: Option<Timestamp>,
 }

@@ -201,7 +201,8 @@ impl State {
         if self.may_archive_custody(self.now) {
             let mut runs = selection.custody.clone();
             runs.retain(|run| self.run(run).is_none());
-            items.extend(self.evidence.take_parts(&runs).into_iter().map(Item::Custody));
+            let parts = self.evidence.take_parts(&runs, &selection.submitted);
+            items.extend(parts.into_iter().map(Item::Custody));
         }
         let incidents = selection
             .incidents

@@ -16,7 +16,7 @@ use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 
-use crate::command::{Custody, SubmittedEvidence};
+use crate::command::{Custody, CustodyRecord, SubmittedEvidence};
 use crate::id::{AgentId, Digest, NodeId, RunId, TaskKey};
 use crate::state::quarantine::Quarantine;
 use crate::time::Timestamp;
@@ -41,7 +41,7 @@ pub struct Evidence {
     by_task: OrdSet<((TaskKey, Digest), u64)>,
     by_agent: OrdSet<(AgentId, u64)>,
     submitted_by_digest: OrdSet<(Digest, u64)>,
-    /// Records of both kinds, by [`Record::kept_since`].
+    /// Records of both kinds, by [`CustodyRecord::kept_since`].
     by_age: OrdSet<(Timestamp, u64)>,
     pub(super) files: files::Files,
     pub(crate) archived: Archived,
@@ -57,49 +57,6 @@ impl PartialEq for Evidence {
             && self.archived == other.archived
             && (&self.files, &self.quarantine, &self.removals)
                 == (&other.files, &other.quarantine, &other.removals)
-    }
-}
-
-/// A record of either kind.
-#[derive(Clone, Debug)]
-enum Record {
-    Collected(Arc<Custody>),
-    Submitted(Arc<SubmittedEvidence>),
-}
-
-impl Record {
-    fn sha256(&self) -> Digest {
-        self.file().0
-    }
-
-    /// The content's hash and size, and its holders by this record.
-    fn file(&self) -> (Digest, u64, &[NodeId]) {
-        match self {
-            Record::Collected(record) => (record.sha256, record.size_bytes, &record.nodes),
-            Record::Submitted(record) => (record.sha256, record.size_bytes, &record.nodes),
-        }
-    }
-
-    fn run(&self) -> Option<RunId> {
-        match self {
-            Record::Collected(record) => Some(record.task.run),
-            Record::Submitted(_) => None,
-        }
-    }
-
-    fn nodes_mut(&mut self) -> &mut Vec<NodeId> {
-        match self {
-            Record::Collected(record) => &mut Arc::make_mut(record).nodes,
-            Record::Submitted(record) => &mut Arc::make_mut(record).nodes,
-        }
-    }
-
-    /// The time from which retention counts.
-    fn kept_since(&self) -> Timestamp {
-        match self {
-            Record::Collected(record) => record.kept_since(),
-            Record::Submitted(record) => record.stored_at.unwrap_or(record.received_at),
-        }
     }
 }
 
@@ -174,7 +131,7 @@ impl Evidence {
         });
         if let Some(number) = same {
             return self.change(number, |record| {
-                if let Record::Submitted(record) = record {
+                if let CustodyRecord::Submitted(record) = record {
                     Arc::make_mut(record).stored_at = stored_at;
                 }
                 merge_nodes(record.nodes_mut(), &file.nodes)
@@ -213,13 +170,16 @@ impl Evidence {
     }
 
     pub(crate) fn push_submitted(&mut self, handed_in: SubmittedEvidence) {
-        self.next_number += 1;
-        self.insert(self.next_number, Record::Submitted(Arc::new(handed_in)));
+        self.push_record(CustodyRecord::Submitted(Arc::new(handed_in)));
     }
 
     pub(crate) fn push(&mut self, custody: Custody) {
+        self.push_record(CustodyRecord::Collected(Arc::new(custody)));
+    }
+
+    fn push_record(&mut self, record: CustodyRecord) {
         self.next_number += 1;
-        self.insert(self.next_number, Record::Collected(Arc::new(custody)));
+        self.insert(self.next_number, record);
     }
 
     /// The records of both kinds with this content, the collected ones first.
@@ -227,51 +187,51 @@ impl Evidence {
         numbers(&self.by_digest, sha256).chain(numbers(&self.submitted_by_digest, sha256))
     }
 
-    fn record(&self, number: u64) -> Record {
+    fn record(&self, number: u64) -> CustodyRecord {
         match self.collected.get(&number) {
-            Some(custody) => Record::Collected(Arc::clone(custody)),
-            None => Record::Submitted(Arc::clone(&self.submitted[&number])),
+            Some(custody) => CustodyRecord::Collected(Arc::clone(custody)),
+            None => CustodyRecord::Submitted(Arc::clone(&self.submitted[&number])),
         }
     }
 
-    fn change<R>(&mut self, number: u64, change: impl FnOnce(&mut Record) -> R) -> R {
+    fn change<R>(&mut self, number: u64, change: impl FnOnce(&mut CustodyRecord) -> R) -> R {
         let mut record = self.remove(number);
         let result = change(&mut record);
         self.insert(number, record);
         result
     }
 
-    fn insert(&mut self, number: u64, record: Record) {
+    fn insert(&mut self, number: u64, record: CustodyRecord) {
         self.files.add(record.file());
         self.by_age.insert((record.kept_since(), number));
         match record {
-            Record::Collected(custody) => {
+            CustodyRecord::Collected(custody) => {
                 self.by_digest.insert((custody.sha256, number));
                 self.by_run.insert((custody.task.run, number));
                 self.by_task.insert(((custody.task, custody.sha256), number));
                 self.by_agent.insert((custody.agent.clone(), number));
                 self.collected.insert(number, custody);
             }
-            Record::Submitted(file) => {
+            CustodyRecord::Submitted(file) => {
                 self.submitted_by_digest.insert((file.sha256, number));
                 self.submitted.insert(number, file);
             }
         }
     }
 
-    fn remove(&mut self, number: u64) -> Record {
+    fn remove(&mut self, number: u64) -> CustodyRecord {
         let record = self.record(number);
         self.files.subtract(record.file());
         self.by_age.remove(&(record.kept_since(), number));
         match &record {
-            Record::Collected(custody) => {
+            CustodyRecord::Collected(custody) => {
                 self.by_digest.remove(&(custody.sha256, number));
                 self.by_run.remove(&(custody.task.run, number));
                 self.by_task.remove(&((custody.task, custody.sha256), number));
                 self.by_agent.remove(&(custody.agent.clone(), number));
                 self.collected.remove(&number);
             }
-            Record::Submitted(file) => {
+            CustodyRecord::Submitted(file) => {
                 self.submitted_by_digest.remove(&(file.sha256, number));
                 self.submitted.remove(&number);
             }

@@ -233,12 +233,12 @@ impl State {
         self.evidence.iter()
     }
 
-    /// The files that people submitted, in order of arrival.
+    /// The records of submitted files that are not in the archive, in order of arrival.
     pub fn handed_in(&self) -> impl DoubleEndedIterator<Item = &SubmittedEvidence> {
         self.evidence.handed_in()
     }
 
-    /// The records of submitted files with this content, in order of arrival.
+    /// Those of [`State::handed_in`] with this content. The records of rules are never in the archive.
     pub fn submitted_as(
         &self,
         sha256: &Digest,

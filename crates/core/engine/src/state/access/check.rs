@@ -150,6 +150,12 @@ impl View<'_> {
         self.is_whole_fleet() || file.operator == self.operator
     }
 
+    /// Like [`View::has_submitted`], for any record of this content, also in the archive.
+    pub fn has_submission_of(&self, sha256: &Digest) -> bool {
+        let mut submitters = self.state.submitters_of_file(sha256);
+        submitters.any(|name| self.is_whole_fleet() || name == self.operator)
+    }
+
     /// # Errors
     /// The host is outside the scope.
     pub fn check_host(&self, host: &AgentId) -> Result<(), Denial> {

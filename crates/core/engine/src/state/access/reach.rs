@@ -178,9 +178,7 @@ impl View<'_> {
 
     /// Whether a file came from a host within the scope, or from the person.
     pub(super) fn has_file(&self, sha256: &Digest) -> bool {
-        let mut submitted = self.state.submitted_as(sha256);
-        self.state.hosts_of_file(sha256).any(|host| self.has_host(host))
-            || submitted.any(|file| self.has_submitted(file))
+        self.state.hosts_of_file(sha256).any(|host| self.has_host(host)) || self.has_submission_of(sha256)
     }
 }
 

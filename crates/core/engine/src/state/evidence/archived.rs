@@ -1,6 +1,6 @@
-//! Custody records follow their runs to the archive (docs/design/adr/0103-archive.md).
+//! Custody records move to the archive (docs/design/adr/0103-archive.md): with their run, or by age if they have none.
 //!
-//! Of a file, the state keeps what its upkeep and its access need: size, holders and hosts. A record is always in exactly
+//! Of a file, the state keeps what its upkeep and its access need: size, holders and origins. A record is always in exactly
 //! one place. It returns through the log to be deleted, so a deletion has one implementation.
 
 use std::sync::Arc;
@@ -8,8 +8,8 @@ use std::sync::Arc;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
-use super::{Evidence, Record, merge_nodes, numbers};
-use crate::command::{Custody, ReturnedCustody};
+use super::{Evidence, merge_nodes, numbers};
+use crate::command::{CustodyRecord, ReturnedCustody};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, NodeId, RunId};
@@ -29,7 +29,7 @@ pub struct CustodyPart {
     /// Counts from 1.
     pub number: u64,
     /// In the order of their arrival.
-    pub records: Vec<Custody>,
+    pub records: Vec<CustodyRecord>,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -57,7 +57,24 @@ struct File {
     has_new_holders: bool,
     newest: Timestamp,
     /// Sorted, each with the number of its records.
-    hosts: Vec<(AgentId, u32)>,
+    origins: Vec<(Origin, u32)>,
+}
+
+/// Where a file came from. It decides who may read the file.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+enum Origin {
+    Host(AgentId),
+    Submitter(String),
+}
+
+impl Origin {
+    fn of(record: &CustodyRecord) -> Origin {
+        match record {
+            CustodyRecord::Collected(record) => Origin::Host(record.agent.clone()),
+            CustodyRecord::Submitted(record) => Origin::Submitter(record.operator.clone()),
+        }
+    }
 }
 
 impl Archived {
@@ -77,20 +94,22 @@ impl Archived {
     pub(super) fn newest_of(&self, sha256: &Digest) -> Option<Timestamp> {
         Some(self.files.get(sha256)?.newest)
     }
+
+    fn origins_of(&self, sha256: &Digest) -> impl Iterator<Item = &Origin> + use<'_> {
+        let origins = self.files.get(sha256).into_iter().flat_map(|file| &file.origins);
+        origins.map(|(origin, _)| origin)
+    }
 }
 
 impl File {
-    fn holders_of(&self, record: &Custody) -> Vec<NodeId> {
+    fn update_holders_of(&self, record: &mut CustodyRecord) {
         if self.has_new_holders {
-            &self.nodes
-        } else {
-            &record.nodes
+            record.nodes_mut().clone_from(&self.nodes);
         }
-        .clone()
     }
 
-    fn place_of(&self, host: &AgentId) -> Result<usize, usize> {
-        self.hosts.binary_search_by(|(other, _)| other.cmp(host))
+    fn place_of(&self, origin: &Origin) -> Result<usize, usize> {
+        self.origins.binary_search_by(|(other, _)| other.cmp(origin))
     }
 }
 
@@ -113,10 +132,14 @@ impl Evidence {
         }
     }
 
-    /// Removes the first records of these runs, as many as fit in a batch.
-    pub(in crate::state) fn take_parts(&mut self, runs: &[RunId]) -> Vec<CustodyPart> {
-        let all = runs.iter().flat_map(|run| numbers(&self.by_run, *run));
-        let mut leaving = Vec::from_iter(all.take(BATCH_CUSTODY_RECORDS_MAX));
+    /// Removes the first records of these runs, and of the submissions of these files, as many as fit in a batch.
+    pub(in crate::state) fn take_parts(&mut self, runs: &[RunId], submitted: &[Digest]) -> Vec<CustodyPart> {
+        let collected = runs.iter().flat_map(|run| numbers(&self.by_run, *run));
+        let submitted = submitted
+            .iter()
+            .flat_map(|sha256| numbers(&self.submitted_by_digest, *sha256))
+            .filter(|number| !self.record(*number).is_of_rules());
+        let mut leaving = Vec::from_iter(collected.chain(submitted).take(BATCH_CUSTODY_RECORDS_MAX));
         leaving.sort_unstable();
         leaving.dedup();
         let parts = leaving.chunks(PART_RECORDS_MAX);
@@ -126,19 +149,18 @@ impl Evidence {
     fn take_part(&mut self, numbers: &[u64]) -> CustodyPart {
         let (mut records, mut oldest) = (Vec::new(), Timestamp(u64::MAX));
         for number in numbers {
-            let Record::Collected(custody) = self.remove(*number) else {
-                unreachable!("only collected files have a run");
-            };
-            oldest = oldest.min(custody.kept_since());
-            self.change_archived(custody.sha256, |file| {
-                (file.size_bytes, file.newest) = (custody.size_bytes, file.newest.max(custody.kept_since()));
-                merge_nodes(&mut file.nodes, &custody.nodes);
-                match file.place_of(&custody.agent) {
-                    Ok(at) => file.hosts[at].1 += 1,
-                    Err(at) => file.hosts.insert(at, (custody.agent.clone(), 1)),
+            let record = self.remove(*number);
+            let ((sha256, size_bytes, nodes), origin) = (record.file(), Origin::of(&record));
+            oldest = oldest.min(record.kept_since());
+            self.change_archived(sha256, |file| {
+                (file.size_bytes, file.newest) = (size_bytes, file.newest.max(record.kept_since()));
+                merge_nodes(&mut file.nodes, nodes);
+                match file.place_of(&origin) {
+                    Ok(at) => file.origins[at].1 += 1,
+                    Err(at) => file.origins.insert(at, (origin, 1)),
                 }
             });
-            records.push(Arc::unwrap_or_clone(custody));
+            records.push(record);
         }
         self.archived.last_part += 1;
         let number = self.archived.last_part;
@@ -155,21 +177,20 @@ impl Evidence {
         let Some(mut present) = self.archived.parts.remove(&returned.part) else {
             return;
         };
-        for (position, custody) in &returned.records {
+        for (position, record) in &returned.records {
             let bit = 1_u64.checked_shl(*position).unwrap_or(0) & present.records;
-            let file = self.archived.files.get(&custody.sha256).filter(|_| bit != 0);
-            let Some((at, nodes)) =
-                file.and_then(|file| Some((file.place_of(&custody.agent).ok()?, file.holders_of(custody))))
-            else {
+            let Some(file) = self.archived.files.get(&record.sha256()).filter(|_| bit != 0) else {
+                continue;
+            };
+            let Ok(at) = file.place_of(&Origin::of(record)) else {
                 continue;
             };
             present.records ^= bit;
-            self.push(Custody {
-                nodes,
-                ..custody.clone()
-            });
-            self.change_archived(custody.sha256, |file| match &mut file.hosts[at].1 {
-                1 => drop(file.hosts.remove(at)),
+            let mut back = record.clone();
+            file.update_holders_of(&mut back);
+            self.push_record(back);
+            self.change_archived(record.sha256(), |file| match &mut file.origins[at].1 {
+                1 => drop(file.origins.remove(at)),
                 count => *count -= 1,
             });
         }
@@ -186,7 +207,7 @@ impl Evidence {
         }
         let mut file = known.unwrap_or_default();
         change(Arc::make_mut(&mut file));
-        if !file.hosts.is_empty() {
+        if !file.origins.is_empty() {
             self.files.add((sha256, file.size_bytes, &file.nodes));
             self.archived.files.insert(sha256, file);
         }
@@ -219,15 +240,37 @@ impl State {
         files.map(|(sha256, file)| (sha256, file.newest))
     }
 
+    /// Whether any of a file's custody records is in the archive.
+    pub fn has_archived_custody(&self, sha256: &Digest) -> bool {
+        self.evidence.archived.files.contains_key(sha256)
+    }
+
     /// The hosts on which a file was read, by all its records. A host may repeat.
     pub fn hosts_of_file(&self, sha256: &Digest) -> impl Iterator<Item = &AgentId> + use<'_> {
-        let archived = self.evidence.archived.files.get(sha256).into_iter();
+        let archived = self.evidence.archived.origins_of(sha256);
         let live = self.evidence.of_digest(sha256).map(|record| &record.agent);
-        live.chain(archived.flat_map(|file| &file.hosts).map(|(host, _)| host))
+        live.chain(archived.filter_map(|origin| match origin {
+            Origin::Host(host) => Some(host),
+            Origin::Submitter(_) => None,
+        }))
+    }
+
+    /// Who submitted a file, by all its records. A name may repeat.
+    pub fn submitters_of_file(&self, sha256: &Digest) -> impl Iterator<Item = &str> + use<'_> {
+        let archived = self.evidence.archived.origins_of(sha256);
+        let live = self.submitted_as(sha256).map(|record| record.operator.as_str());
+        live.chain(archived.filter_map(|origin| match origin {
+            Origin::Submitter(name) => Some(name.as_str()),
+            Origin::Host(_) => None,
+        }))
     }
 
     /// The wanted records of a part that are still in the archive, with their present holders.
-    pub fn custody_in(&self, part: CustodyPart, is_wanted: impl Fn(&Custody) -> bool) -> ReturnedCustody {
+    pub fn custody_in(
+        &self,
+        part: CustodyPart,
+        is_wanted: impl Fn(&CustodyRecord) -> bool,
+    ) -> ReturnedCustody {
         let archived = &self.evidence.archived;
         let present = archived
             .parts
@@ -237,8 +280,8 @@ impl State {
         let all = all.filter(|(position, _)| present >> position & 1 == 1);
         let (mut records, left): (Vec<_>, Vec<_>) = all.partition(|(_, record)| is_wanted(record));
         for (_, record) in &mut records {
-            if let Some(file) = archived.files.get(&record.sha256) {
-                record.nodes = file.holders_of(record);
+            if let Some(file) = archived.files.get(&record.sha256()) {
+                file.update_holders_of(record);
             }
         }
         ReturnedCustody {
@@ -256,8 +299,9 @@ impl State {
     pub(in crate::state) fn return_custody(&mut self, returned: &ReturnedCustody) -> Result<Reply, Refusal> {
         let count = self.evidence.len() + returned.records.len();
         within("custody records", count, CUSTODY_RECORDS_MAX)?;
-        let is_for_retention =
-            |(_, record): &(u32, Custody)| self.is_past_evidence_retention(record.kept_since(), self.now);
+        let is_for_retention = |(_, record): &(u32, CustodyRecord)| {
+            self.is_past_evidence_retention(record.kept_since(), self.now)
+        };
         if !returned.records.iter().all(is_for_retention) {
             self.evidence.archived.returned_at = Some(self.now);
         }
@@ -284,5 +328,21 @@ impl State {
             !self.is_past_evidence_retention(self.evidence.collected[number].kept_since(), now)
         });
         young.map(|(run, _)| *run)
+    }
+
+    /// The submitted files that were stored by `until` and whose records may leave, the oldest first, each with its time.
+    pub(crate) fn submitted_to_archive(
+        &self,
+        until: Timestamp,
+        now: Timestamp,
+    ) -> impl Iterator<Item = (Timestamp, Digest)> {
+        let may_leave = self.may_archive_custody(now);
+        let all = self.evidence.by_age.iter();
+        let old = all.take_while(move |(since, _)| may_leave && *since <= until);
+        let young = old.filter(move |(since, _)| !self.is_past_evidence_retention(*since, now));
+        young.filter_map(|(since, number)| {
+            let record = self.evidence.record(*number);
+            (record.run().is_none() && !record.is_of_rules()).then(|| (*since, record.sha256()))
+        })
     }
 }

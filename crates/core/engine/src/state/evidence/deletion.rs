@@ -3,8 +3,8 @@
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Deleted, Record, numbers};
-use crate::command::Kept;
+use super::{Deleted, numbers};
+use crate::command::{CustodyRecord, Kept};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::NodeId;
@@ -106,7 +106,7 @@ impl State {
         }
     }
 
-    pub(super) fn hold_over_record(&self, record: &Record) -> Option<&Hold> {
+    pub(super) fn hold_over_record(&self, record: &CustodyRecord) -> Option<&Hold> {
         self.hold_over(Kept::File(record.sha256()))
             .or_else(|| self.hold_over(Kept::Run(record.run()?)))
     }
@@ -152,10 +152,10 @@ impl State {
     }
 
     /// The audit's subject for a record, which is that of its arrival, and all its fields.
-    fn describe(&self, record: &Record) -> (String, Value) {
+    fn describe(&self, record: &CustodyRecord) -> (String, Value) {
         let custody = match record {
-            Record::Submitted(file) => return (file.submission.clone(), json!(**file)),
-            Record::Collected(custody) => custody,
+            CustodyRecord::Submitted(file) => return (file.submission.clone(), json!(**file)),
+            CustodyRecord::Collected(custody) => custody,
         };
         let (key, mut detail) = (custody.task, json!(**custody));
         detail["path"] = json!(String::from_utf8_lossy(&custody.path));

@@ -7,10 +7,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::format_duration;
-use playbook::YaraRules;
 
-use super::{Record, numbers};
-use crate::command::{Custody, DocumentKind, RecordKey};
+use super::numbers;
+use crate::command::{Custody, CustodyRecord, DocumentKind, RecordKey};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId};
@@ -38,8 +37,8 @@ impl State {
         let expired =
             old.filter(|record| is_free(&record.sha256()) && self.may_expire(record, now, &attached));
         let key = |record| match record {
-            Record::Collected(custody) => RecordKey::Collected(custody.task, custody.sha256),
-            Record::Submitted(file) => RecordKey::Submitted(file.sha256),
+            CustodyRecord::Collected(custody) => RecordKey::Collected(custody.task, custody.sha256),
+            CustodyRecord::Submitted(file) => RecordKey::Submitted(file.sha256),
         };
         expired.take(limit).map(key).collect()
     }
@@ -142,13 +141,10 @@ impl State {
             .is_some_and(|ms| since.plus_ms(ms) <= now)
     }
 
-    fn may_expire(&self, record: &Record, now: Timestamp, attached: &BTreeSet<Digest>) -> bool {
+    fn may_expire(&self, record: &CustodyRecord, now: Timestamp, attached: &BTreeSet<Digest>) -> bool {
         let sha256 = record.sha256();
-        let is_needed = match record {
-            Record::Collected(custody) => self.is_quarantined_on_its_host(custody),
-            // Any version of a playbook may name rules by their hash.
-            Record::Submitted(file) => file.submission == YaraRules::SUBMISSION,
-        };
+        let is_quarantined = |custody| self.is_quarantined_on_its_host(custody);
+        let is_needed = record.is_of_rules() || record.collected().is_some_and(is_quarantined);
         let mut runs = record.run().into_iter().chain(self.quarantined_by(&sha256));
         self.is_past_evidence_retention(record.kept_since(), now)
             && !is_needed

@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use engine::command::{ArchiveCommand, Custody, RetentionCommand, ReturnedCustody, Selection};
+use engine::command::{ArchiveCommand, CustodyRecord, RetentionCommand, ReturnedCustody, Selection};
 use engine::id::{NodeId, RunId};
 use engine::state::archive::{Batch, Item};
 use engine::{Actor, Command, State, Timestamp};
@@ -31,7 +31,7 @@ impl World {
             // return PART FILE: the records of that file, whether they are still in the archive or not
             "return" => {
                 let part = &self.custody_parts[words.plain[0].parse::<usize>().expect("a number") - 1];
-                let is_wanted = |record: &Custody| record.sha256 == digest(words.plain[1]);
+                let is_wanted = |record: &CustodyRecord| record.sha256() == digest(words.plain[1]);
                 let records = (0..).zip(part.records.iter().cloned());
                 let returned = ReturnedCustody {
                     records: records.filter(|(_, record)| is_wanted(record)).collect(),
@@ -72,6 +72,7 @@ impl World {
         assert_eq!(recalled.incidents(), before.incidents());
         assert!(self.state.held().eq(before.held()));
         assert_eq!(recalled.evidence().count(), before.evidence().count());
+        assert_eq!(recalled.handed_in().count(), before.handed_in().count());
         names.sort();
         let _ = writeln!(self.out, "  batch {}: {}", batch.number, names.join(" "));
     }
