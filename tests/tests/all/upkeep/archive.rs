@@ -271,7 +271,7 @@ fn an_archived_submission_reads_as_before_and_is_deleted() {
         );
         assert_eq!(other.json("evidence list"), Value::Array(Vec::new()));
         sender.ok("evidence get last --to got");
-        other.check(&format!("evidence get {file} --to got"), 5, "scope");
+        other.check(&format!("evidence get {file} --to other"), 5, "scope");
         admin.ok(&format!("evidence export --run {run} --to all.tar"));
         let export = fs::read(admin.folder().join("all.tar"))?;
         assert!(String::from_utf8_lossy(&export).contains("Subject: x\r\n\r\nHello"));
