@@ -1,11 +1,14 @@
 //! Three nodes in one process: real disks, real mutual TLS over loopback.
 
+use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context, bail};
 use certs::tls::{ClientTls, ServerTls};
 use certs::{Identity, IssuingCa, Role, SpiffeId};
 use coordinator::raft::{PeerDirectory, RaftConfig, RaftHandle, start};
+use engine::command::ArchiveCommand;
+use engine::{Actor, Command, Envelope, Reply, State};
 use proto::v1::raft_service_server::RaftServiceServer;
 
 const DOMAIN: &str = "bench.cordon";
@@ -68,6 +71,29 @@ impl Cluster {
             tokio::time::sleep(Duration::from_millis(50)).await;
         }
         bail!("no leader within 30 s")
+    }
+
+    /// Moves the audit to the archive as a coordinator does, until an error. Otherwise each checkpoint would have all of it.
+    pub async fn keep_state_small(&self, leader: &RaftHandle) -> anyhow::Result<Infallible> {
+        loop {
+            let (state, now, nodes) = (leader.with_state(State::clone), leader.now(), self.nodes.clone());
+            let select = move || {
+                nodes.iter().try_for_each(|node| node.archive().flush())?;
+                anyhow::Ok(engine::archive::select(&state, now))
+            };
+            let Some(selection) = tokio::task::spawn_blocking(select).await?? else {
+                tokio::time::sleep(Duration::from_secs(1)).await;
+                continue;
+            };
+            let envelope = Envelope {
+                request: None,
+                actor: Actor::Leader,
+                command: Command::Archive(Box::new(ArchiveCommand::Move(selection))),
+            };
+            if let (_, Reply::Refused(refusal)) = leader.propose(envelope).await? {
+                bail!("the audit does not move to the archive: {refusal}");
+            }
+        }
     }
 
     /// Stops every node.

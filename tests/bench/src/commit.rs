@@ -22,7 +22,10 @@ pub async fn run(clients: &[usize], seconds: u64) -> anyhow::Result<()> {
     let leader = cluster.leader().await?;
     let agent = found(&leader).await?;
     for &clients in clients {
-        measure(&leader, &agent, clients, seconds).await?;
+        tokio::select! {
+            measured = measure(&leader, &agent, clients, seconds) => measured?,
+            Err(error) = cluster.keep_state_small(&leader) => return Err(error),
+        }
     }
     cluster.stop().await;
     Ok(())
