@@ -1,14 +1,18 @@
 //! What belongs in the export of an incident or a run. The client fetches the files and writes the archive.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use engine::State;
 use engine::command::incidents::IncidentId;
 use engine::id::RunId;
 use proto::v1;
+use report::Report;
 
 use super::Operators;
 use crate::actions::incident::records::add_runs;
 use crate::api::convert;
 use crate::error::ApiError;
+use crate::evidence::EvidenceError;
 
 impl Operators {
     pub(super) async fn plan_export(
@@ -27,7 +31,12 @@ impl Operators {
             Some(run) => format!("run-{run}"),
             None => asked.incident_id.parse::<IncidentId>()?.to_string(),
         };
-        let gaps = self.gaps_of_export(&state, &asked.incident_id, &runs);
+        let mut gaps = self.gaps_of_export(&state, &asked.incident_id, &runs);
+        gaps.extend(deleted_from_runs(&state, &runs));
+        // As in `evidence get`, people with a scope do not learn whether any other file was deleted.
+        if state.scope_of(&operator).is_whole_fleet() {
+            gaps.extend(deleted_among_named(&state, &report));
+        }
         let reply = |state: &State| {
             let runs = runs
                 .iter()
@@ -84,4 +93,30 @@ impl Operators {
         gaps.extend(self.history().loss().filter(|_| needs_archive));
         gaps
     }
+}
+
+/// A sentence for each run that has collected files which were deleted since. `state` has the audit of the runs.
+fn deleted_from_runs(state: &State, runs: &[RunId]) -> Vec<String> {
+    let mut counts = BTreeMap::from_iter(runs.iter().map(|run| (run.to_string(), 0_u64)));
+    let audit = state.audit_after(0, usize::MAX);
+    for record in audit.filter(|record| record.verb == "evidence.delete") {
+        if let Some(count) = counts.get_mut(&record.subject) {
+            *count += 1;
+        }
+    }
+    counts.retain(|_, count| *count > 0);
+    let describe = |(run, count)| {
+        format!(
+            "deleted files of run {run}: {count}. `cordon audit list --run {run} --action evidence.delete` lists them"
+        )
+    };
+    counts.into_iter().map(describe).collect()
+}
+
+/// A sentence for each deleted file that was attached, or that a run names.
+fn deleted_among_named(state: &State, report: &Report) -> Vec<String> {
+    let mut named = BTreeSet::from_iter(report.named_files());
+    let deleted = state.deletions().filter(|deleted| named.remove(&deleted.sha256));
+    let describe = |deleted| EvidenceError::Deleted(deleted).to_string();
+    deleted.cloned().map(describe).collect()
 }

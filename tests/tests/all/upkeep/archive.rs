@@ -214,6 +214,13 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
             &format!("evidence delete {private} --reason private --confirm"),
         );
         admin.check(&format!("evidence get {private} --to gone"), 3, "was deleted at");
+        near.check(
+            &format!("evidence export --run {run} --to rest.tar"),
+            1,
+            &format!("deleted files of run {run}: 1."),
+        );
+        let deleted = admin.json(&format!("audit list --run {run} --action evidence.delete"));
+        assert_eq!(deleted[0]["detail"]["sha256"], private);
         assert_eq!(admin.json("evidence list").as_array().unwrap().len(), count - 1);
 
         admin.ok(&format!("hold add --file {held} --reason court"));
@@ -281,6 +288,11 @@ fn an_archived_submission_reads_as_before_and_is_deleted() {
             &format!("evidence delete {file} --reason private --confirm"),
         );
         admin.check(&format!("evidence get {file} --to gone"), 3, "was deleted at");
+        admin.check(
+            &format!("evidence export --run {run} --to rest.tar"),
+            1,
+            &format!("{file} was deleted at"),
+        );
         Ok(cluster.shut_down().await?)
     });
 }

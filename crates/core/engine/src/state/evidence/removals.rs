@@ -84,7 +84,13 @@ impl Removals {
 }
 
 impl State {
-    /// The deletion of a file that has no custody record now, if it is among the newest deletions.
+    /// The newest deletions of files that have no custody record now, the newest first.
+    pub fn deletions(&self) -> impl Iterator<Item = &Deleted> {
+        let newest_first = self.evidence.removals.newest.iter().rev();
+        newest_first.filter(|deleted| self.file(&deleted.sha256).is_none())
+    }
+
+    /// The deletion of a file, if it is among [`State::deletions`].
     pub fn deletion_of(&self, sha256: &Digest) -> Option<&Deleted> {
         let mut newest_first = self.evidence.removals.newest.iter().rev();
         newest_first
