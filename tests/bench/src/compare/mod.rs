@@ -156,7 +156,7 @@ async fn fleet(options: &Options) -> anyhow::Result<()> {
     )?;
     let (work, arguments) = (
         "one task on each of 10000 agents",
-        ["fanout", "--agents", "10000", "--rounds", "3"],
+        ["fanout", "--agents", "10000", "--rounds", "9"],
     );
     let before = earlier(options, &arguments).await?;
     let [fanout] = cordon(&arguments).await?;
