@@ -58,15 +58,8 @@ async fn list(out: Output, client: &mut Client, run: &str, hosts: Option<Vec<Str
         };
         found.extend(records(client, request).await?.iter().map(view::Evidence::new));
     }
-    // The cluster's order changes when records move to the archive.
-    found.sort_by_cached_key(|one| {
-        (
-            one.collected_at_ms,
-            one.agent_id.clone(),
-            one.path.clone(),
-            one.sha256.clone(),
-        )
-    });
+    // The cluster's order changes when records move to the archive. Submitted files have no host, and come first.
+    found.sort_by_key(|one| (!one.agent_id.is_empty(), one.collected_at_ms));
     let columns = [
         column::id("sha256"),
         column::text("size"),
