@@ -56,10 +56,11 @@ async fn list(out: Output, client: &mut Client, run: &str, hosts: Option<Vec<Str
             agent_id,
             ..ListEvidenceRequest::default()
         };
-        found.extend(records(client, request).await?.iter().map(view::Evidence::new));
+        let mut records = records(client, request).await?;
+        // The cluster's order changes when records move to the archive. Submitted files have no host, and come first.
+        records.sort_by_key(|one| (!one.agent_id.is_empty(), one.collected_at_ms));
+        found.extend(records.iter().map(view::Evidence::new));
     }
-    // The cluster's order changes when records move to the archive. Submitted files have no host, and come first.
-    found.sort_by_key(|one| (!one.agent_id.is_empty(), one.collected_at_ms));
     let columns = [
         column::id("sha256"),
         column::text("size"),
