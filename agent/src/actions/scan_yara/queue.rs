@@ -250,7 +250,7 @@ impl<'a> Queue<'a> {
                 death = None;
                 match answer {
                     Ok(Answer::Scanned { mut outcomes, .. }) if outcomes.len() == 1 => {
-                        one.verdict = outcomes.pop().map(verdict)
+                        one.verdict = outcomes.pop().map(verdict);
                     }
                     _ => death = Some(self.handle_death()?),
                 }
