@@ -104,10 +104,13 @@ impl ProtectedTable {
 /// # Errors
 /// As nft's; `Held` when the owner does not let go.
 pub async fn wait_until_removed(nft: &Nft) -> Result<(), NftError> {
-    match wait_for(nft, false, WITHIN).await? {
-        true => Ok(()),
-        false => Err(NftError::Held),
-    }
+    let wait = async {
+        while is_there(nft).await? {
+            sleep(LOOK_EVERY).await;
+        }
+        Ok(())
+    };
+    timeout(WITHIN, wait).await.map_err(|_| NftError::Held)?
 }
 
 /// Whether a copy is in force, whoever holds it. Waits for one at most `within`.
@@ -115,19 +118,18 @@ pub async fn wait_until_removed(nft: &Nft) -> Result<(), NftError> {
 /// # Errors
 /// As nft's.
 pub async fn appears(nft: &Nft, within: Duration) -> Result<bool, NftError> {
-    wait_for(nft, true, within).await
-}
-
-/// Whether a copy is there, or none, as `wanted`, before the time is up.
-async fn wait_for(nft: &Nft, wanted: bool, within: Duration) -> Result<bool, NftError> {
     let deadline = Instant::now() + within;
-    while nft.has_table(INET, |name| name.starts_with(OWNED)).await? != wanted {
+    while !is_there(nft).await? {
         if Instant::now() >= deadline {
             return Ok(false);
         }
         sleep(LOOK_EVERY).await;
     }
     Ok(true)
+}
+
+async fn is_there(nft: &Nft) -> Result<bool, NftError> {
+    nft.has_table(INET, |name| name.starts_with(OWNED)).await
 }
 
 async fn make(

@@ -122,7 +122,8 @@ impl Nft {
 
     /// Whether there is a table with such a name.
     pub async fn has_table(&self, family: &str, is_such: impl Fn(&str) -> bool) -> Result<bool, NftError> {
-        match tables::names(family).await {
+        let names = tokio::time::timeout(WITHIN, tables::names(family)).await;
+        match names.map_err(|_| NftError::Timeout)? {
             Ok(names) => Ok(names.iter().any(|name| is_such(name))),
             Err(error @ (Errno::PERM | Errno::ACCESS)) => Err(NftError::Denied(error.to_string())),
             Err(error) => Err(NftError::Tables(error.into())),
@@ -187,10 +188,8 @@ impl From<NftError> for ActionError {
         match error {
             NftError::Missing => ActionError::new("unsupported", message),
             NftError::Denied(_) => ActionError::new("denied", message),
-            NftError::Refused(_) => ActionError::new("refused", message),
-            NftError::Io { .. } | NftError::Tables(_) | NftError::Listing(_) => {
-                ActionError::new("io", message)
-            }
+            NftError::Refused(_) | NftError::Tables(_) => ActionError::new("refused", message),
+            NftError::Io { .. } | NftError::Listing(_) => ActionError::new("io", message),
             NftError::Held => ActionError::new("held", message).uncertain(),
             NftError::Timeout => ActionError::new("timeout", message).uncertain(),
         }

@@ -15,7 +15,7 @@ const NFTA_TABLE_NAME: u16 = 1;
 /// linux/netfilter.h: `NFPROTO_INET` and `NFPROTO_NETDEV`.
 const FAMILIES: [(&str, u8); 2] = [(INET, 1), (NETDEV, 5)];
 
-/// The limit on lists in a row, while tables come and go.
+/// After this many lists that differ, the last one counts. Failing would let changes to other tables stop an isolation.
 const LISTS_MAX: usize = 20;
 
 /// The names of the tables of a family.
