@@ -14,6 +14,8 @@ use crate::state::archive::Item;
 
 /// Deeper nesting of lists and maps is refused.
 const DEPTH_MAX: usize = 1024;
+/// The room with which an encoding begins. A small entry fits, and is not moved again and again as it grows.
+const FIRST_BYTES: usize = 256;
 
 /// Bytes that are damaged, or of an unknown version.
 #[derive(Debug, thiserror::Error)]
@@ -48,7 +50,9 @@ codec!(Item, "item of the archive");
 
 /// Cannot fail: our types have string keys and infallible serializers, and the output is in memory.
 pub(crate) fn to_bytes<T: Serialize>(value: &T) -> Vec<u8> {
-    rmp_serde::to_vec_named(value).expect("every type of ours can be encoded")
+    let mut bytes = Vec::with_capacity(FIRST_BYTES);
+    rmp_serde::encode::write_named(&mut bytes, value).expect("every type of ours can be encoded");
+    bytes
 }
 
 /// Reads bytes that hold exactly one value.

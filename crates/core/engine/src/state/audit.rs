@@ -12,11 +12,10 @@ use std::sync::Arc;
 use catalogue::Impact;
 use imbl::Vector;
 use serde::{Deserialize, Serialize};
-use serde_json::json;
 use sha2::Digest as _;
 
 use crate::command::Actor;
-use crate::id::{Digest, RunId};
+use crate::id::{AgentId, Digest, RunId};
 use crate::state::runs::Runs;
 use crate::state::tasks::TaskStatus;
 use crate::time::Timestamp;
@@ -152,11 +151,29 @@ impl Audit {
 
     pub(crate) fn push(
         &mut self,
-        (index, at): (u64, Timestamp),
+        stamp: (u64, Timestamp),
         actor: &Actor,
         verb: &str,
         subject: String,
         detail: &serde_json::Value,
+    ) {
+        self.push_text(
+            stamp,
+            actor,
+            verb,
+            subject,
+            expr::canonical::canonical_json(detail),
+        );
+    }
+
+    /// `detail` must be canonical JSON.
+    fn push_text(
+        &mut self,
+        (index, at): (u64, Timestamp),
+        actor: &Actor,
+        verb: &str,
+        subject: String,
+        detail: String,
     ) {
         debug_assert!(VERBS.contains(&verb), "{verb} is missing in VERBS");
         self.sequence += 1;
@@ -167,7 +184,7 @@ impl Audit {
             actor: actor.to_string(),
             verb: verb.to_owned(),
             subject,
-            detail: expr::canonical::canonical_json(detail),
+            detail,
             hash: Digest::default(),
         };
         record.hash = record.chain_hash(&self.head);
@@ -258,54 +275,85 @@ impl TaskEvents {
         }
         for ((id, number, event), mut each_item) in self.by_kind {
             each_item.sort_unstable();
-            let items = ranges(&each_item);
             let run = runs.get(&id);
-            let step = run.map_or("", |run| &run.declared(number).name);
-            let is_named = names_hosts && matches!(event, TaskEvent::Assign { .. } | TaskEvent::End { .. });
-            let (verb, mut detail) = match event {
-                TaskEvent::Gate => ("task.gate", json!({"step": step, "items": items})),
-                TaskEvent::Release => ("task.release", json!({"step": step, "items": items})),
-                TaskEvent::Assign { attempt } => (
-                    "task.assign",
-                    json!({"step": step, "items": items, "attempt": attempt, "token": stamp.0}),
-                ),
-                TaskEvent::Stop { attempt, reason } => (
-                    "task.stop",
-                    json!({"step": step, "items": items, "attempt": attempt, "reason": reason}),
-                ),
-                TaskEvent::Start { attempt } => (
-                    "task.start",
-                    json!({"step": step, "items": items, "attempt": attempt}),
-                ),
-                TaskEvent::Retry { attempt, code } => (
-                    "task.retry",
-                    json!({"step": step, "items": items, "attempt": attempt, "code": code}),
-                ),
-                TaskEvent::Probe { attempt, code } => (
-                    "task.probe",
-                    json!({"step": step, "items": items, "attempt": attempt, "code": code}),
-                ),
+            let mut detail = TaskDetail {
+                step: run.map_or("", |run| &run.declared(number).name),
+                items: ranges(&each_item),
+                ..TaskDetail::default()
+            };
+            let (verb, attempt) = match &event {
+                TaskEvent::Gate => ("task.gate", None),
+                TaskEvent::Release => ("task.release", None),
+                TaskEvent::Assign { attempt } => {
+                    detail.token = Some(stamp.0);
+                    ("task.assign", Some(attempt))
+                }
+                TaskEvent::Stop { attempt, reason } => {
+                    detail.reason = Some(reason);
+                    ("task.stop", Some(attempt))
+                }
+                TaskEvent::Start { attempt } => ("task.start", Some(attempt)),
+                TaskEvent::Retry { attempt, code } => {
+                    detail.code = Some(code);
+                    ("task.retry", Some(attempt))
+                }
+                TaskEvent::Probe { attempt, code } => {
+                    detail.code = Some(code);
+                    ("task.probe", Some(attempt))
+                }
                 TaskEvent::End {
                     attempt,
                     status,
                     code,
-                } => (
-                    "task.end",
-                    json!({"step": step, "items": items, "attempt": attempt, "status": status.as_str(), "code": code}),
-                ),
-                TaskEvent::Late { attempt, said } => (
-                    "task.late",
-                    json!({"step": step, "items": items, "attempt": attempt, "said": said}),
-                ),
+                } => {
+                    (detail.status, detail.code) = (Some(status.as_str()), Some(code.as_str()));
+                    ("task.end", Some(attempt))
+                }
+                TaskEvent::Late { attempt, said } => {
+                    detail.said = Some(said);
+                    ("task.late", Some(attempt))
+                }
             };
+            detail.attempt = attempt.copied();
+            let is_named = names_hosts && matches!(event, TaskEvent::Assign { .. } | TaskEvent::End { .. });
             if let Some(run) = run.filter(|run| is_named && run.impact(number) > Impact::Observe) {
                 let hosts = each_item.iter().filter_map(|&item| run.agent_of(number, item));
-                detail["hosts"] = json!(hosts.collect::<BTreeSet<_>>());
-                detail["action"] = json!(run.kind(number).1);
+                detail.hosts = Some(hosts.collect());
+                detail.action = Some(run.kind(number).1);
             }
-            audit.push(stamp, actor, verb, id.to_string(), &detail);
+            let detail = serde_json::to_string(&detail).expect("a detail has only text as keys");
+            audit.push_text(stamp, actor, verb, id.to_string(), detail);
         }
     }
+}
+
+/// The detail of a record about tasks. Most records are of this kind, so it is written without building a JSON value.
+/// The fields must stay sorted by name, as in canonical JSON.
+#[derive(Default, Serialize)]
+struct TaskDetail<'a> {
+    /// Null for a step without an action.
+    #[expect(
+        clippy::option_option,
+        reason = "a missing field and null give different hashes"
+    )]
+    #[serde(skip_serializing_if = "Option::is_none")]
+    action: Option<Option<&'a str>>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    attempt: Option<u32>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    code: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    hosts: Option<BTreeSet<&'a AgentId>>,
+    items: Vec<(u32, u32)>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    reason: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    said: Option<&'a str>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    status: Option<&'a str>,
+    step: &'a str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    token: Option<u64>,
 }
 
 /// Sorted numbers as inclusive ranges: `[1,2,3,7]` is `[[1,3],[7,7]]`.
@@ -318,4 +366,29 @@ fn ranges(sorted: &[u32]) -> Vec<(u32, u32)> {
         }
     }
     ranges
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_detail_of_tasks_is_canonical() {
+        let host: AgentId = "web-1".parse().unwrap();
+        let detail = TaskDetail {
+            action: Some(None),
+            attempt: Some(1),
+            code: Some("a \"code\""),
+            hosts: Some(BTreeSet::from([&host])),
+            items: vec![(0, 1)],
+            reason: Some(""),
+            said: Some(""),
+            status: Some(""),
+            step: "s",
+            token: Some(2),
+        };
+        let canonical = expr::canonical::canonical_json(&serde_json::to_value(&detail).unwrap());
+        assert_eq!(serde_json::to_string(&detail).unwrap(), canonical);
+        assert!(canonical.starts_with(r#"{"action":null,"#), "{canonical}");
+    }
 }
