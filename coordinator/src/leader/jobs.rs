@@ -7,6 +7,7 @@ use engine::command::CallEnded;
 use engine::id::AttemptKey;
 use engine::leader::{DraftResult, Input, RunRequest};
 use engine::lists::{List, ListError, ListId, ListRequest};
+use engine::plan::CompiledPlaybooks;
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 
 use super::LoadList;
@@ -18,6 +19,7 @@ pub(super) struct BackgroundTasks {
     context: actions::Context,
     done: JoinSet<JobResult>,
     calls: HashMap<AttemptKey, AbortHandle>,
+    playbooks: CompiledPlaybooks,
 }
 
 enum JobResult {
@@ -34,6 +36,7 @@ impl BackgroundTasks {
             context,
             done: JoinSet::new(),
             calls: HashMap::new(),
+            playbooks: CompiledPlaybooks::default(),
         }
     }
 
@@ -56,9 +59,9 @@ impl BackgroundTasks {
 
     /// Plans a run on separate threads, so that requests and log application continue.
     pub fn make_plan(&mut self, request: RunRequest) {
-        let (id, control) = (request.id(), self.context.control.clone());
+        let (id, control, playbooks) = (request.id(), self.context.control.clone(), self.playbooks.clone());
         self.done.spawn(async move {
-            let drafted = make_plan(&control, request).await;
+            let drafted = make_plan(&control, playbooks, request).await;
             JobResult::Drafted(Box::new(
                 drafted.unwrap_or_else(|error| id.not_drafted(&format!("planning failed: {error}"))),
             ))
@@ -106,8 +109,12 @@ impl BackgroundTasks {
     }
 }
 
-async fn make_plan(control: &Control, request: RunRequest) -> Result<DraftResult, JoinError> {
-    let bound = match tokio::task::spawn_blocking(|| request.bind()).await? {
+async fn make_plan(
+    control: &Control,
+    playbooks: CompiledPlaybooks,
+    request: RunRequest,
+) -> Result<DraftResult, JoinError> {
+    let bound = match tokio::task::spawn_blocking(move || request.bind(&playbooks)).await? {
         Ok(bound) => bound,
         Err(drafted) => return Ok(*drafted),
     };

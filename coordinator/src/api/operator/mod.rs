@@ -12,7 +12,6 @@ mod backtest;
 mod backup;
 mod board;
 mod cluster;
-mod compiled;
 mod connections;
 mod constants;
 mod credentials;
@@ -103,7 +102,7 @@ pub(crate) struct Operators {
     /// Limits the submitted mails that are read at once.
     reading_mails: Arc<Semaphore>,
     pub watchers: watchers::Watchers,
-    compiled: compiled::CompiledPlaybooks,
+    compiled: engine::plan::CompiledPlaybooks,
     /// Sets of YARA rules that were checked before.
     rules: rules::Checked,
     /// A replay takes a second copy of the state: one at a time.
@@ -150,7 +149,7 @@ impl Operators {
             publishing: Arc::new(Semaphore::new(1)),
             reading_mails: Arc::new(Semaphore::new(CONCURRENT_EVALUATIONS_MAX)),
             watchers: watchers::Watchers::default(),
-            compiled: compiled::CompiledPlaybooks::default(),
+            compiled: engine::plan::CompiledPlaybooks::default(),
             rules: rules::Checked::default(),
             replaying: Arc::new(Semaphore::new(1)),
             reporting: Semaphore::new(1),

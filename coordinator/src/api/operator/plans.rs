@@ -4,14 +4,13 @@ use std::sync::Arc;
 
 use engine::Refusal;
 use engine::id::RequestId;
-use engine::plan::{Draft, Plan, PlanError};
+use engine::plan::{CompiledPlaybooks, Draft, Plan, PlanError};
 use playbook::YaraRules;
 use proto::v1;
 use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::Operators;
-use super::compiled::CompiledPlaybooks;
 use super::scope::Object;
 use crate::api::plan;
 use crate::error::ApiError;

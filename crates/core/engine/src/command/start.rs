@@ -1,6 +1,7 @@
 //! Runs to begin, and playbooks to publish.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
@@ -18,7 +19,7 @@ pub struct StartRun {
     /// SHA-256 of the manifest.
     pub manifest_hash: Digest,
     /// The manifest itself; stored once per hash.
-    pub manifest: playbook::manifest::Manifest,
+    pub manifest: Arc<playbook::manifest::Manifest>,
     /// Bound and checked: a JSON object.
     pub inputs: serde_json::Value,
     /// Resolved and frozen, each sorted.
@@ -95,7 +96,7 @@ pub struct Publish {
     /// The version declared in the text.
     pub version: u32,
     /// The source text as submitted.
-    pub text: std::sync::Arc<str>,
+    pub text: Arc<str>,
     /// SHA-256 of the manifest that it compiles to.
     pub manifest_hash: Digest,
     /// The author's change note; may be empty.

@@ -5,7 +5,7 @@
 
 use crate::command::{Outcome, StartChild, StartRun};
 use crate::id::{AttemptKey, RunId};
-use crate::plan::{ClusterView, child, firing};
+use crate::plan::{ClusterView, CompiledPlaybooks, child, firing};
 use crate::state::State;
 
 /// A run that is asked for, copied out of the state.
@@ -63,20 +63,24 @@ impl RunRequest {
         }
     }
 
-    /// Compiles the playbook and binds its inputs. The cost grows with the size of the text.
+    /// Binds the inputs, and compiles the playbook if it is not among `playbooks`.
     ///
     /// # Errors
     /// The request's final result, if it starts no run.
-    pub fn bind(self) -> Result<BoundRequest, Box<DraftResult>> {
+    pub fn bind(self, playbooks: &CompiledPlaybooks) -> Result<BoundRequest, Box<DraftResult>> {
         match self {
             RunRequest::Child(asked) => {
                 let attempt = asked.attempt();
-                let bound = asked.bind().map(|bound| BoundRequest::Child(attempt, bound));
+                let bound = asked
+                    .bind(playbooks)
+                    .map(|bound| BoundRequest::Child(attempt, bound));
                 bound.map_err(|why| Box::new(DraftResult::Child(attempt, Err(why))))
             }
             RunRequest::Firing(asked) => {
                 let firing = asked.firing();
-                let bound = asked.bind().map(|bound| BoundRequest::Firing(firing, bound));
+                let bound = asked
+                    .bind(playbooks)
+                    .map(|bound| BoundRequest::Firing(firing, bound));
                 bound.map_err(|why| Box::new(DraftResult::Firing(firing, Err(why))))
             }
         }
@@ -84,7 +88,7 @@ impl RunRequest {
 
     /// Runs all stages at once, for callers that do not share the state.
     pub fn make_plan(self, state: &State, run: RunId) -> DraftResult {
-        match self.bind() {
+        match self.bind(&CompiledPlaybooks::default()) {
             Ok(bound) => {
                 let cluster_view = bound.cluster_view(state);
                 bound.make_plan(&cluster_view, run)

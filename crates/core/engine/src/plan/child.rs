@@ -1,7 +1,7 @@
 //! Plans the child run of a `playbook` step: its version, inputs and hosts.
 //!
 //! [`ChildRequest::of`] copies the request out of the state, [`ChildRequest::bind`] compiles and binds it, and [`BoundChildRequest::make_plan`] builds
-//! the plan. The stages are separate so that compiling and planning do not hold the state; [`child`] runs them all. Any
+//! the plan. The stages are separate so that compiling and planning do not hold the state. Any
 //! error becomes the attempt's outcome, with a code that playbooks can match on. If an operator retried an earlier
 //! attempt's child run and it succeeded, this attempt reuses its result, so no work is done twice.
 
@@ -12,7 +12,7 @@ use catalogue::Impact;
 use playbook::manifest::{Kind, Manifest};
 use serde_json::Value;
 
-use super::{ClusterView, Draft, PlanError};
+use super::{ClusterView, CompiledPlaybooks, Draft, HashedManifest, PlanError};
 use crate::codes::{EXPECTATION, INPUTS, NO_SUCH_PLAYBOOK, REFUSED, TARGETS, TOO_DEEP};
 use crate::command::{CallEnded, Outcome, OutcomeStatus, StartChild, StepMetadata};
 use crate::id::{AgentId, AttemptKey, RunId};
@@ -27,7 +27,7 @@ use crate::state::{Run, State};
 #[derive(Clone, Debug)]
 pub(crate) enum Source {
     /// It is compiled already.
-    Manifest(Arc<Manifest>),
+    Manifest(HashedManifest),
     /// As it was published.
     Text(Arc<str>),
 }
@@ -118,20 +118,24 @@ impl ChildRequest {
         }))
     }
 
-    /// Compiles the playbook and binds its inputs. The cost grows with the size of the text.
+    /// Binds the inputs, and compiles the playbook if it is not among `playbooks`.
     ///
     /// # Errors
     /// The attempt's outcome, if the playbook no longer compiles, rejects the inputs, or already succeeded with them.
-    pub fn bind(self) -> Result<BoundChildRequest, Box<Outcome>> {
-        let manifest = self
-            .source
-            .manifest()
-            .map_err(|problems| failed(REFUSED, problems))?;
+    pub fn bind(self, playbooks: &CompiledPlaybooks) -> Result<BoundChildRequest, Box<Outcome>> {
+        let manifest = match &self.source {
+            Source::Manifest(manifest) => manifest.clone(),
+            Source::Text(text) => match playbooks.compile(text) {
+                Ok(compiled) => compiled.manifest.clone(),
+                Err(problems) => return Err(failed(REFUSED, problems.in_short())),
+            },
+        };
         let given: Value =
             serde_json::from_str(&self.given).map_err(|why| failed(INPUTS, why.to_string()))?;
-        let draft = Draft::bind((*manifest).clone(), &given, (*self.config).clone())
+        let draft = Draft::bind(manifest, &given, (*self.config).clone())
             .map_err(|problems| failed(INPUTS, problems.in_short()))?;
-        let is_this = |done: &&ChildResult| done.manifest == manifest && *done.inputs == *draft.inputs();
+        let is_this =
+            |done: &&ChildResult| *done.manifest == *draft.manifest() && *done.inputs == *draft.inputs();
         if let Some(done) = self.done.as_ref().filter(is_this) {
             return Err(Box::new(Outcome {
                 status: OutcomeStatus::Succeeded,
@@ -196,32 +200,13 @@ impl BoundChildRequest {
 }
 
 impl Source {
-    /// The playbook, compiled.
-    ///
-    /// # Errors
-    /// Why it does not compile.
-    pub fn manifest(&self) -> Result<Arc<Manifest>, String> {
+    /// The playbook, if it compiles.
+    pub fn manifest(&self) -> Option<Arc<Manifest>> {
         match self {
-            Source::Manifest(manifest) => Ok(manifest.clone()),
-            Source::Text(text) => match playbook::compile(text) {
-                Ok(compiled) => Ok(Arc::new(compiled.manifest)),
-                Err(problems) => Err(problems.in_short()),
-            },
+            Source::Manifest(hashed) => Some(hashed.manifest.clone()),
+            Source::Text(text) => Some(Arc::new(playbook::compile(text).ok()?.manifest)),
         }
     }
-}
-
-/// Builds the command that starts an attempt's child run. None: the attempt no longer needs one.
-///
-/// # Errors
-/// How the attempt ends instead.
-pub fn child(state: &State, attempt: AttemptKey, run: RunId) -> Option<Result<StartChild, Box<Outcome>>> {
-    let bound = match ChildRequest::of(state, attempt)?.and_then(ChildRequest::bind) {
-        Ok(bound) => bound,
-        Err(why) => return Some(Err(why)),
-    };
-    let cluster_view = bound.cluster_view(state);
-    Some(bound.make_plan(&cluster_view, run))
 }
 
 /// The report for an attempt that starts no run.
@@ -247,21 +232,24 @@ fn failed(code: &str, why: String) -> Box<Outcome> {
 pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Option<u32>) -> Option<Source> {
     let published = state.playbooks().get(name, version);
     let asked = version.or(published.map(|published| published.version));
-    let is_own =
-        |own: &&Arc<Manifest>| own.playbook == name && asked.is_none_or(|asked| asked == own.version);
-    if let Some(own) = run.map(Run::manifest).filter(is_own) {
-        return Some(Source::Manifest(own.clone()));
+    let is_own = |own: &Manifest| own.playbook == name && asked.is_none_or(|asked| asked == own.version);
+    let stored = |manifest: &Arc<Manifest>, hash| {
+        let manifest = manifest.clone();
+        Source::Manifest(HashedManifest { manifest, hash })
+    };
+    if let Some(run) = run.filter(|run| is_own(run.manifest())) {
+        return Some(stored(run.manifest(), run.manifest_hash));
     }
     let published = published?;
     Some(match state.manifest(&published.manifest_hash) {
-        Some(manifest) => Source::Manifest(manifest.clone()),
+        Some(manifest) => stored(manifest, published.manifest_hash),
         None => Source::Text(published.text.clone()),
     })
 }
 
 /// The worst-case impact of a named playbook. An unknown playbook has the highest impact.
 pub(crate) fn impact_of(state: &State, run: &Run, name: &str, version: Option<u32>) -> Impact {
-    let manifest = source(state, Some(run), name, version).and_then(|source| source.manifest().ok());
+    let manifest = source(state, Some(run), name, version).and_then(|source| source.manifest());
     manifest.map_or(Impact::Configure, |manifest| worst(&manifest))
 }
 

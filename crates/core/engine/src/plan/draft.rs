@@ -10,17 +10,16 @@ use playbook::Problems;
 use playbook::manifest::Manifest;
 use serde_json::Value;
 
-use super::{ClusterView, Plan, PlanError, make_plan};
+use super::{ClusterView, HashedManifest, Plan, PlanError, make_plan};
 use crate::effect::Reply;
-use crate::id::{Digest, RequestId, RunId};
+use crate::id::{RequestId, RunId};
 use crate::state::State;
 use crate::time::Timestamp;
 
 /// A run that is asked for: a playbook with its inputs bound.
 #[derive(Clone, Debug)]
 pub struct Draft {
-    manifest: Manifest,
-    manifest_hash: Digest,
+    hashed: HashedManifest,
     inputs: Value,
     /// Notes on the inputs that were given defanged.
     refanged: Vec<String>,
@@ -37,13 +36,17 @@ impl Draft {
     ///
     /// # Errors
     /// Every problem with the inputs.
-    pub fn bind(manifest: Manifest, given: &Value, config: Value) -> Result<Draft, Problems> {
-        let inputs = playbook::bind_inputs(&manifest, given)?;
-        let named = playbook::named_hosts(&manifest, &inputs, &config);
+    pub fn bind(
+        manifest: impl Into<HashedManifest>,
+        given: &Value,
+        config: Value,
+    ) -> Result<Draft, Problems> {
+        let hashed = manifest.into();
+        let inputs = playbook::bind_inputs(&hashed.manifest, given)?;
+        let named = playbook::named_hosts(&hashed.manifest, &inputs, &config);
         Ok(Draft {
-            refanged: playbook::refanged_inputs(&manifest, given),
-            manifest_hash: Digest::of_manifest(&manifest),
-            manifest,
+            refanged: playbook::refanged_inputs(&hashed.manifest, given),
+            hashed,
             inputs,
             config,
             named,
@@ -54,7 +57,7 @@ impl Draft {
 
     /// The compiled playbook.
     pub fn manifest(&self) -> &Manifest {
-        &self.manifest
+        &self.hashed.manifest
     }
 
     /// The hosts as they were named; none if a target set selects its hosts.
@@ -85,8 +88,8 @@ impl Draft {
     /// Copies the part of the state that planning reads. The claims of `excluded_runs` are ignored.
     pub fn cluster_view(&self, state: &State, excluded_runs: &BTreeSet<RunId>) -> ClusterView {
         ClusterView::of(state, self.named.as_ref())
-            .with_claims(state, &self.manifest, excluded_runs)
-            .with_playbooks(state, &self.manifest, self.manifest_hash)
+            .with_claims(state, self.manifest(), excluded_runs)
+            .with_playbooks(state, self.manifest(), self.hashed.hash)
             .with_event(state, self.event.clone(), self.group.clone())
     }
 
@@ -112,14 +115,7 @@ impl Draft {
     /// # Errors
     /// Why there can be no such run.
     pub fn make_plan(self, cluster_view: &ClusterView, requester: &str) -> Result<Plan, PlanError> {
-        let mut plan = make_plan(
-            self.manifest,
-            self.manifest_hash,
-            self.inputs,
-            self.config,
-            cluster_view,
-            requester,
-        )?;
+        let mut plan = make_plan(self.hashed, self.inputs, self.config, cluster_view, requester)?;
         plan.warnings.extend(self.refanged);
         Ok(plan)
     }

@@ -11,7 +11,7 @@ use expr::eval::{HostAliases, Scope};
 use serde_json::Value;
 
 use super::firing_key::{dedupe_key, key_of_newest};
-use super::{ClusterView, Draft, PlanError};
+use super::{ClusterView, CompiledPlaybooks, Draft, PlanError};
 use crate::command::{FiringOrigin, StartRun};
 use crate::id::{Digest, RunId};
 use crate::names::aliases_of_devices;
@@ -72,11 +72,11 @@ impl FiringRequest {
         })
     }
 
-    /// Compiles the playbook and binds its inputs. The cost grows with the size of the text.
+    /// Binds the inputs, and compiles the playbook if it is not among `playbooks`.
     ///
     /// # Errors
     /// Why there can be no such run.
-    pub fn bind(self) -> Result<BoundFiringRequest, String> {
+    pub fn bind(self, playbooks: &CompiledPlaybooks) -> Result<BoundFiringRequest, String> {
         let short = |problems: playbook::Problems| problems.in_short();
         let Firing {
             id,
@@ -85,7 +85,8 @@ impl FiringRequest {
             group,
             ..
         } = self.firing;
-        let manifest = playbook::compile(&self.text).map_err(short)?.manifest;
+        let compiled = playbooks.compile(&self.text).map_err(short)?;
+        let manifest = &compiled.manifest.manifest;
         let value = |text: Option<Arc<str>>| text.map_or(Value::Null, |text| parsed(&text));
         let (event, mut group) = (value(event), value(group));
         let config = self.config;
@@ -101,8 +102,8 @@ impl FiringRequest {
             }
         }
         let given =
-            playbook::inputs_of_event(&manifest, &event, &group, &config, &self.aliases).map_err(short)?;
-        let draft = Draft::bind(manifest, &Value::Object(given), config).map_err(short)?;
+            playbook::inputs_of_event(manifest, &event, &group, &config, &self.aliases).map_err(short)?;
+        let draft = Draft::bind(compiled.manifest.clone(), &Value::Object(given), config).map_err(short)?;
         Ok(BoundFiringRequest {
             firing: id,
             published_by: self.published_by,
@@ -147,7 +148,8 @@ impl BoundFiringRequest {
 /// # Errors
 /// Why there can be no such run.
 pub fn fired(state: &State, firing: u64, run: RunId) -> Option<Result<StartRun, String>> {
-    let bound = match FiringRequest::of(state, firing)?.and_then(FiringRequest::bind) {
+    let asked = FiringRequest::of(state, firing)?;
+    let bound = match asked.and_then(|asked| asked.bind(&CompiledPlaybooks::default())) {
         Ok(bound) => bound,
         Err(why) => return Some(Err(why)),
     };

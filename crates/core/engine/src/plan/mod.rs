@@ -9,6 +9,7 @@ pub mod armed;
 pub mod child;
 mod claims;
 mod cluster_view;
+mod compiled;
 mod draft;
 pub mod firing;
 mod firing_key;
@@ -19,6 +20,7 @@ mod step;
 pub(crate) mod untrusted_targeting;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
 
 use catalogue::{Impact, RunsOn};
 use expr::canonical::canonical_json;
@@ -35,6 +37,7 @@ use crate::two_people::is_critical;
 
 use claims::claims_of;
 pub use cluster_view::ClusterView;
+pub use compiled::{CompiledPlaybook, CompiledPlaybooks, HashedManifest};
 pub use draft::Draft;
 pub use gate::PlannedGate;
 use left_out::HostExclusions;
@@ -49,7 +52,7 @@ pub struct Plan {
     /// The plan's identity. People approve this hash, and a run that differs from it does not start.
     pub hash: Digest,
     /// The compiled playbook.
-    pub manifest: Manifest,
+    pub manifest: Arc<Manifest>,
     /// The SHA-256 of the manifest.
     pub manifest_hash: Digest,
     /// Bound and checked: an object.
@@ -172,13 +175,13 @@ pub enum PlanError {
 /// # Errors
 /// Why there can be no such run.
 fn make_plan(
-    manifest: Manifest,
-    manifest_hash: Digest,
+    hashed: HashedManifest,
     mut inputs: Value,
     config: Value,
     cluster_view: &ClusterView,
     requester: &str,
 ) -> Result<Plan, PlanError> {
+    let (manifest, manifest_hash) = (hashed.manifest, hashed.hash);
     untrusted_targeting::refuse_fact_selectors(&manifest)?;
     let named = untrusted_targeting::NamedHosts::of(cluster_view);
     named.put_ids(&manifest, &mut inputs)?;

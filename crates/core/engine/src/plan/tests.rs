@@ -61,8 +61,7 @@ fn make_plan(
     view: &ClusterView,
     by: &str,
 ) -> Result<Plan, PlanError> {
-    let hash = Digest::of_manifest(&manifest);
-    super::make_plan(manifest, hash, inputs, config, view, by)
+    super::make_plan(manifest.into(), inputs, config, view, by)
 }
 
 fn planned(text: &str, inputs: &Value, cluster_view: &ClusterView) -> Result<Plan, PlanError> {

@@ -79,7 +79,7 @@ impl State {
         }
         // A stored manifest was hashed when it was stored, and comparing is much cheaper than hashing.
         let stored = self.runs.manifests().get(&start.manifest_hash);
-        let is_stored = stored.is_some_and(|stored| **stored == *manifest);
+        let is_stored = stored.is_some_and(|stored| stored == manifest);
         if !is_stored && Digest::of_manifest(manifest) != start.manifest_hash {
             return Err(Refusal::Invalid(
                 "the manifest is not the one that its hash names".into(),

@@ -3,7 +3,10 @@
 use crate::world::World;
 use engine::command::{Command, TakeEvents};
 use engine::events::{Event, Listeners, match_triggers, read};
+use engine::id::RunId;
 use engine::limits::{EVENTS_MAX, FIRINGS_MAX, TRIGGER_SEEN_MAX, WINDOW_KEYS_MAX};
+use engine::plan::CompiledPlaybooks;
+use engine::plan::firing::FiringRequest;
 use engine::state::triggers::Trigger;
 use engine::{Actor, Refusal, Reply, Timestamp};
 
@@ -191,4 +194,18 @@ fn who_asks_may_stop_and_what_was_seen_meanwhile_is_not_taken_again() {
     assert_eq!(matched, [(1, 1), (2, 0)]);
     let taken = matched_events.command.expect("one is new");
     assert_eq!((taken.events.len(), taken.deduplicated.len()), (1, 1));
+}
+
+#[test]
+fn the_firings_of_a_playbook_share_one_compilation() {
+    let mut world = published("{event: authentication}");
+    send(&mut world, &[event(1, "a"), event(2, "b")]);
+    let (state, playbooks) = (&world.state, CompiledPlaybooks::default());
+    let manifests = Vec::from_iter(state.triggers().firings().map(|firing| {
+        let asked = FiringRequest::of(state, firing.id).expect("it waits");
+        let bound = asked.and_then(|asked| asked.bind(&playbooks)).expect("inputs");
+        let (view, run) = (bound.cluster_view(state), RunId(uuid::Uuid::nil()));
+        bound.make_plan(&view, run).expect("a run").manifest
+    }));
+    assert!(std::sync::Arc::ptr_eq(&manifests[0], &manifests[1]));
 }
