@@ -175,7 +175,7 @@ async fn accept_loop(listener: TcpListener, tls: ServerTls, limits: Limits, read
 
 async fn handshake(acceptor: TlsAcceptor, stream: TcpStream, addr: SocketAddr) -> io::Result<TlsStream> {
     stream.set_nodelay(true)?;
-    let stream = acceptor.accept(stream).await?;
+    let stream = Box::new(acceptor.accept(stream).await?);
     let (_, session) = stream.get_ref();
     // rustls refuses clients that offer only other protocols. Refuse clients that offer none here.
     if session.alpn_protocol() != Some(ALPN_H2) {
@@ -211,7 +211,8 @@ async fn pause_if_exhausted(error: &io::Error) {
 
 /// A connection with a verified other side.
 pub struct TlsStream {
-    stream: tokio_rustls::server::TlsStream<TcpStream>,
+    /// Boxed, because a connection's task has room for several copies of this type.
+    stream: Box<tokio_rustls::server::TlsStream<TcpStream>>,
     peer: Peer,
 }
 
