@@ -29,6 +29,8 @@ use crate::protocol::{CHUNK_BYTES_MAX, CONTROL_MESSAGE_BYTES_MAX};
 const HELLO_WITHIN_MS: u64 = 10_000;
 /// The limit on unacknowledged reports per session. At the limit, the stream is not read.
 const UNANSWERED_MAX: usize = 256;
+/// How long the acknowledgement of a report waits, so that it can share a packet with the next task.
+const ACKNOWLEDGE_WITHIN_MS: u64 = 50;
 
 /// The TLS-verified identity of a stream's client.
 #[derive(Clone, Debug)]
@@ -87,6 +89,8 @@ pub struct Session {
     reports: VecDeque<v1::Report>,
     /// The number of unacknowledged reports.
     unanswered: usize,
+    /// Acknowledgements that leave with the next order or answer, and the time at which they leave anyway.
+    held: Option<(Vec<Answer>, u64)>,
     /// Whether the session is committed. Its machine is identified only then.
     is_recorded: bool,
     is_renewing: bool,
@@ -116,6 +120,7 @@ impl Session {
             outputs: VecDeque::new(),
             reports: VecDeque::new(),
             unanswered: 0,
+            held: None,
             is_recorded: false,
             is_renewing: false,
             members_sent: Vec::new(),
@@ -142,6 +147,12 @@ impl Session {
 
     /// When [`Session::wake`] is due, on the node's monotonic clock.
     pub fn deadline_ms(&self) -> u64 {
+        let held_until_ms = self.held.as_ref().map_or(u64::MAX, |(_, until_ms)| *until_ms);
+        self.end_ms().min(held_until_ms)
+    }
+
+    /// When the session ends, unless the agent speaks or renews its certificate.
+    fn end_ms(&self) -> u64 {
         match (&self.stage, self.caller.certified_until_ms) {
             (Stage::Attached(_), Some(until_ms)) => until_ms.min(self.silent_until_ms),
             _ => self.silent_until_ms,
@@ -165,10 +176,13 @@ impl Session {
         self.end(None);
     }
 
-    /// Ends the session if its deadline has passed.
+    /// Sends the answers that have waited long enough, and ends the session if its time is over.
     pub fn wake(&mut self, node: &impl Node) {
         let now_ms = node.now().monotonic_ms;
-        if now_ms < self.deadline_ms() {
+        if now_ms >= self.deadline_ms() {
+            self.send_held();
+        }
+        if now_ms < self.end_ms() {
             return;
         }
         match self.stage {
@@ -205,8 +219,26 @@ impl Session {
         if updates.assignments || self.is_recorded != was_recorded {
             self.hand_out(node);
         }
-        for message in wire::answers(updates.answers) {
-            self.outputs.push_back(Output::Send(message));
+        let is_acknowledgement = |answer: &Answer| matches!(answer, Answer::Report { refused: None, .. });
+        let can_wait = updates.answers.iter().all(is_acknowledgement);
+        if !updates.answers.is_empty() {
+            let until_ms = node.now().monotonic_ms + ACKNOWLEDGE_WITHIN_MS;
+            let (held, _) = self.held.get_or_insert((Vec::new(), until_ms));
+            held.extend(updates.answers);
+        }
+        let is_full = self
+            .held
+            .as_ref()
+            .is_some_and(|(held, _)| held.len() >= UNANSWERED_MAX);
+        if !can_wait || is_full || !self.outputs.is_empty() {
+            self.send_held();
+        }
+    }
+
+    fn send_held(&mut self) {
+        if let Some((answers, _)) = self.held.take() {
+            self.outputs
+                .extend(wire::answers(answers).into_iter().map(Output::Send));
         }
     }
 
@@ -416,6 +448,9 @@ impl Session {
         if let Some(mark) = self.mark_hash.filter(|_| may_act) {
             orders.extend(outbox.status_queries(node.local(|state| state.unanswered(agent, &mark))));
         }
+        if !orders.is_empty() {
+            self.send_held();
+        }
         for order in orders {
             self.outputs.push_back(Output::Send(match order {
                 Instruction::Assign(assignment) => wire::assign(&assignment, now),
@@ -448,6 +483,7 @@ impl Session {
     }
 
     fn close(&mut self, close: Close) {
+        self.send_held();
         self.outputs.push_back(Output::Send(wire::goodbye(close)));
         self.end(None);
     }
@@ -490,3 +526,6 @@ fn is_behind_rotation(node: &impl Node, agent: &AgentId) -> bool {
 fn agent_endpoints(node: &impl Node) -> Vec<String> {
     node.local(|state| state.nodes().map(|node| node.agent_endpoint.clone()).collect())
 }
+
+#[cfg(test)]
+mod tests;
