@@ -2,6 +2,8 @@
 //!
 //! A real agent applies real nftables rules in a network namespace, so this needs root.
 
+mod scans;
+
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -12,7 +14,8 @@ use serde_json::json;
 use testbed::{AgentProcess, IsolationSupport, all_online, namespace};
 
 use crate::deployment::{self, Deployment};
-use crate::{door, percentile, scan};
+use crate::{door, percentile};
+use scans::Scans;
 
 const ISOLATE: &str = r#"
 playbook: bench-alert
@@ -41,10 +44,7 @@ const PROBE_EVERY: Duration = Duration::from_millis(4);
 /// How long a host may stay connected.
 const ROUND_MAX: Duration = Duration::from_secs(30);
 
-/// Rules of the scan that keeps the host busy.
-const SCAN_RULES: usize = 100;
-
-/// Prints one line. The host scans the folder `scanning` meanwhile.
+/// Prints one line. With `scanning`, the fleet scans that folder meanwhile.
 pub fn run(rounds: usize, scanning: Option<PathBuf>) -> anyhow::Result<()> {
     let support = namespace::survey_with(&std::env::current_exe()?, false);
     if let IsolationSupport::Loopback { why, .. } = support {
@@ -64,6 +64,10 @@ async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Pat
     namespace::loopback_up().await?;
     let mut deployment = Deployment::start_in(support).await?;
     let agent = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "web-1", "").await?;
+    let mut scans = None;
+    if let Some(folder) = scanning {
+        scans = Some(Scans::prepare(&deployment, agent.id(), folder).await?);
+    }
     agent.enroll(&deployment.cluster, &deployment.operator).await?;
     agent.start().await?;
     all_online(&deployment.operator, std::slice::from_ref(&agent)).await?;
@@ -75,8 +79,8 @@ async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Pat
     let mut api = deployment.api(0).await?;
     let (mut answered_us, mut isolated_us, mut reported_us) = (Vec::new(), Vec::new(), Vec::new());
     for round in 0..rounds {
-        if let Some(folder) = scanning {
-            keep_scanning(&deployment, folder).await?;
+        if let Some(scans) = &mut scans {
+            scans.keep_up(&deployment).await?;
         }
         ensure!(
             agent.machine.probe(outside).await?.reachable,
@@ -113,6 +117,9 @@ async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Pat
         let release = deployment::start(&mut api, RELEASE, &json!({})).await?;
         deployment::succeeded(&mut api, &release).await?;
     }
+    if let Some(scans) = scans {
+        scans.finish().await?;
+    }
     answered_us.sort_unstable();
     isolated_us.sort_unstable();
     reported_us.sort_unstable();
@@ -123,16 +130,6 @@ async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Pat
     println!("{line}");
     agent.shut_down().await?;
     deployment.stop().await
-}
-
-/// Starts scans until one runs and another one waits behind it.
-async fn keep_scanning(deployment: &Deployment, folder: &Path) -> anyhow::Result<()> {
-    let inputs = json!({"host": "web-1", "rules": scan::rules_text(SCAN_RULES), "folder": folder});
-    let mut api = deployment.api(0).await?;
-    for _ in deployment.operator.status().await?.runs_active..2 {
-        deployment::start(&mut api, scan::PLAYBOOK, &inputs).await?;
-    }
-    Ok(())
 }
 
 /// The time until the start of the first connection that fails.

@@ -259,7 +259,7 @@ enum Bench {
         /// Alerts, one after another.
         #[arg(long, default_value_t = 30)]
         rounds: usize,
-        /// The host scans this folder with YARA rules all the while.
+        /// All the while, the host scans this folder with YARA rules, and 1,000 more agents report on scans.
         #[arg(long, value_name = "FOLDER")]
         scanning: Option<PathBuf>,
     },
@@ -274,6 +274,12 @@ enum Bench {
         /// For how long commands are committed.
         #[arg(long, default_value_t = 30)]
         seconds: u64,
+    },
+    /// The server of bare gRPC, which `compare` starts.
+    #[command(hide = true)]
+    GrpcServer {
+        address: std::net::SocketAddr,
+        identity: PathBuf,
     },
     /// SIGKILL of the leader to the next task that is done.
     Failover {
@@ -359,6 +365,9 @@ fn main() -> anyhow::Result<ExitCode> {
                 agents,
                 seconds,
             } => Box::pin(aged::run(&runs, agents, Duration::from_secs(seconds))).await,
+            Bench::GrpcServer { address, identity } => {
+                Box::pin(peers::grpc::server::run(address, &identity)).await
+            }
             Bench::Failover { agents, rounds } => Box::pin(failover::run(agents, rounds)).await,
         }
     })?;

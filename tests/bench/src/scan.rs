@@ -22,14 +22,14 @@ pub const PLAYBOOK: &str = "
 playbook: bench-scan
 version: 1
 inputs:
-  host: {type: host}
+  hosts: {type: list<host>}
   rules: {type: string}
   folder: {type: path}
 targets:
-  host: {hosts: \"${[inputs.host]}\"}
+  hosts: {hosts: \"${inputs.hosts}\"}
 steps:
   scan:
-    targets: host
+    targets: hosts
     do: scan.yara
     with: {rules: \"${inputs.rules}\", roots: [\"${inputs.folder}\"], max_file_bytes: 1GiB, memory_max: 4GiB}
 ";
@@ -46,7 +46,7 @@ pub async fn run(folder: &Path, rules: usize, rounds: usize) -> anyhow::Result<(
     let processes = [process];
     all_online(&deployment.operator, &processes).await?;
     let mut api = deployment.api(0).await?;
-    let inputs = json!({"host": HOST, "rules": text, "folder": folder});
+    let inputs = json!({"hosts": [HOST], "rules": text, "folder": folder});
     let mut took_us = Vec::new();
     let mut output = Value::Null;
     // The first round is not counted: it fills the cache of files, for the command too.

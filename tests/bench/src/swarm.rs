@@ -44,6 +44,8 @@ const ENROLLING: usize = 8;
 const TOKEN_MS: u64 = 3_600_000;
 /// How long a stopped agent may take to say goodbye.
 const GOODBYE_MAX: Duration = Duration::from_secs(30);
+/// The scans of a swarm end evenly over this time.
+const SCAN_MS_MAX: u64 = 5_000;
 /// Runs that are compared at once.
 const CHECKING: usize = 8;
 
@@ -182,6 +184,7 @@ impl Swarm {
                 agent: id.into(),
                 log: self.log.clone(),
                 is_held: self.is_held.subscribe(),
+                scan_ms: SCAN_MS_MAX * number as u64 / self.members.len() as u64,
             };
             let parts = Parts {
                 agent_id: id.to_owned(),
@@ -256,6 +259,8 @@ struct Noop {
     agent: Arc<str>,
     log: Arc<Log>,
     is_held: watch::Receiver<bool>,
+    /// How long a scan takes. A real host spends that time on its own processors.
+    scan_ms: u64,
 }
 
 impl Executor for Noop {
@@ -265,7 +270,7 @@ impl Executor for Noop {
             key: context.key,
             at: Instant::now(),
         });
-        let (agent, mut is_held) = (self.agent.clone(), self.is_held.clone());
+        let (agent, mut is_held, scan_ms) = (self.agent.clone(), self.is_held.clone(), self.scan_ms);
         Box::pin(async move {
             if is_held.wait_for(|is_held| !is_held).await.is_err() {
                 return Err(ActionError::cancelled());
@@ -276,6 +281,10 @@ impl Executor for Noop {
                     "boot_id": "", "uptime_s": 1, "cpus": 1, "memory_bytes": 1, "interfaces": [], "disks": [],
                 })),
                 "host.query" => Ok(crate::query::answer(&context.parameters)),
+                "scan.yara" => {
+                    tokio::time::sleep(Duration::from_millis(scan_ms)).await;
+                    Ok(json!({"matches": [], "scanned": 1, "skipped": [], "truncated": false}))
+                }
                 "account.disable" => Ok(json!({"user": "guest", "disabled": true})),
                 ENDLESS => {
                     context.cancel.cancelled().await;

@@ -15,11 +15,13 @@ use serde_json::{Value, json};
 use testbed::{IsolationSupport, namespace};
 
 use crate::peers::restate::{self, Restate};
-use crate::peers::{etcd, find_program, tls};
+use crate::peers::{etcd, find_program, grpc, tls};
 use line::{Measured, Row};
 
 /// The name of the peer that `--earlier` gives.
 const EARLIER: &str = "an earlier build";
+/// The name of the peer that [`grpc`] measures.
+const BARE_GRPC: &str = "bare gRPC";
 /// Files for a scan: what they are called, their number and their size.
 const LARGE_FILES: (&str, usize, usize) = ("large", 32, 16 << 20);
 const SMALL_FILES: (&str, usize, usize) = ("small", 20_000, 4 << 10);
@@ -145,15 +147,12 @@ async fn commits(options: &Options) -> anyhow::Result<()> {
 }
 
 async fn fleet(options: &Options) -> anyhow::Result<()> {
-    let (handshakes, mut round_trips) = tls::measure(5_000).await?;
+    let handshakes = tls::measure(5_000).await?;
     let [attach] = cordon(&["attach", "--agents", "5000"]).await?;
-    print(
-        "5000 agents attach at once",
-        "bare TLS handshakes",
-        "per_s",
-        &attach,
-        &Ok(handshakes),
-    )?;
+    let work = "5000 agents attach at once";
+    print(work, "bare TLS handshakes", "per_s", &attach, &Ok(handshakes))?;
+    let bare = json!({"per_s": grpc::measure(5_000, 1).await?["sessions_per_s"]});
+    print(work, BARE_GRPC, "per_s", &attach, &Ok(bare))?;
     let (work, arguments) = (
         "one task on each of 10000 agents",
         ["fanout", "--agents", "10000", "--rounds", "9"],
@@ -161,14 +160,8 @@ async fn fleet(options: &Options) -> anyhow::Result<()> {
     let before = earlier(options, &arguments).await?;
     let [fanout] = cordon(&arguments).await?;
     print(work, EARLIER, "tasks_per_s", &fanout, &before)?;
-    round_trips["tasks_per_s"] = round_trips["per_s"].clone();
-    print(
-        work,
-        "bare TLS round trips",
-        "tasks_per_s",
-        &fanout,
-        &Ok(round_trips),
-    )
+    let bare = grpc::measure(10_000, 9).await?;
+    print(work, BARE_GRPC, "tasks_per_s", &fanout, &Ok(bare))
 }
 
 async fn alert(options: &Options) -> anyhow::Result<()> {
@@ -190,12 +183,14 @@ async fn alert(options: &Options) -> anyhow::Result<()> {
     ] {
         let work = format!("an alert until {until}");
         print(&work, EARLIER, figure, &idle, &before)?;
+        let work = format!("{work}, during a fleet-wide scan");
+        print(&work, "without a scan", figure, &busy, &Ok(idle.clone()))?;
         print(
-            &format!("{work}, during a scan"),
-            "without a scan",
+            &work,
+            &format!("{EARLIER}, without a scan"),
             figure,
             &busy,
-            &Ok(idle.clone()),
+            &before,
         )?;
     }
     Ok(())
@@ -252,13 +247,10 @@ async fn memory(options: &Options) -> anyhow::Result<()> {
     let arguments = ["memory", "--agents", "5000", "--settle-s", "12"];
     let before = earlier(options, &arguments).await?;
     let [_agent, coordinator] = cordon(&arguments).await?;
-    print(
-        "a coordinator's memory for an agent",
-        EARLIER,
-        "per_agent_kib",
-        &coordinator,
-        &before,
-    )
+    let work = "a coordinator's memory for an agent";
+    print(work, EARLIER, "per_agent_kib", &coordinator, &before)?;
+    let bare = grpc::measure(5_000, 1).await?;
+    print(work, BARE_GRPC, "per_agent_kib", &coordinator, &Ok(bare))
 }
 
 fn print(work: &str, peer: &str, figure: &str, ours: &Value, theirs: &Measured) -> anyhow::Result<()> {
