@@ -54,7 +54,7 @@ impl Compiled {
     ///
     /// # Errors
     /// A literal is not a value of its type. [`compile`] only warns about that: published playbooks are compiled again
-    /// for each run, and must keep starting.
+    /// by later versions, and must keep starting.
     pub fn validated(self, text: &str) -> Result<Compiled, Problems> {
         match self.warnings.iter().all(Problem::is_warning) {
             true => Ok(self),
