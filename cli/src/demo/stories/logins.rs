@@ -306,15 +306,26 @@ impl Site<'_> {
 
     /// Opens a session that stays, as a process of `client` that is named after the user.
     async fn log_in(&self, client: &Machine, from: IpAddr, user: &str) -> Result<()> {
-        let stay = r#"echo {\"ready\": true}; exec sleep 1h"#;
-        let script = format!("sshpass -p correct-horse {} '{stay}'", self.ssh(from, user));
+        let script = format!(
+            "sshpass -p correct-horse {} 'exec sleep 1h'",
+            self.ssh(from, user)
+        );
         client.spawn(user, Launch::shell(&script)).await?;
-        client.ready(user, WAIT_MAX).await?;
+        // Look on the server, because an intruder may be blocked before the session's first output reaches them.
+        level(&format!("a session of {user}"), WAIT_MAX, async || {
+            let users = self.sessions().await?;
+            Ok(users
+                .split(' ')
+                .any(|other| other == user)
+                .then_some(())
+                .ok_or(users))
+        })
+        .await?;
         Ok(())
     }
 
     /// The accounts that have a live process on the server, separated by blanks.
-    async fn sessions(&self) -> Result<String> {
+    async fn sessions(&self) -> Result<String, WorldError> {
         let script = "ps -u alice,bob -o user=,state= | awk '$2 != \"Z\" {print $1}' | sort -u | xargs";
         Ok(self.server.shell(script).await?.trim().to_owned())
     }
