@@ -1,5 +1,7 @@
 //! What must hold of every action, and of the words that checks answer with.
 
+mod released;
+
 use catalogue::{Impact, RunsOn, all, find, format_duration, parse_duration, parse_size};
 use serde_json::{Value, json};
 

@@ -1,0 +1,50 @@
+//! Programs, playbooks and older coordinators rely on the fields of released versions.
+
+use std::collections::BTreeSet;
+
+use serde_json::Value;
+
+/// A line for each released field, with all that its schema demands. A release adds the lines of its new fields.
+const RELEASED: &str = include_str!("released.txt");
+
+#[test]
+fn released_fields_keep_their_names_types_and_limits() {
+    let mut today = BTreeSet::new();
+    for action in catalogue::all() {
+        add_lines(
+            &format!("{} parameters", action.name),
+            action.parameters_schema(),
+            &mut today,
+        );
+        add_lines(
+            &format!("{} output", action.name),
+            action.output_schema(),
+            &mut today,
+        );
+    }
+    for line in RELEASED.lines() {
+        let (place, _) = line.split_once('{').expect("a schema");
+        let now = today.iter().find(|now| now.starts_with(place));
+        assert_eq!(
+            now.map(String::as_str),
+            Some(line),
+            "a released field has changed"
+        );
+    }
+}
+
+fn add_lines(place: &str, schema: &Value, lines: &mut BTreeSet<String>) {
+    let mut own = schema.as_object().expect("a schema").clone();
+    own.remove("description");
+    if let Some(items) = own.remove("items") {
+        add_lines(&format!("{place}[]"), &items, lines);
+    }
+    if let Some(Value::Object(fields)) = own.remove("properties") {
+        for (name, field) in &fields {
+            add_lines(&format!("{place}.{name}"), field, lines);
+        }
+    }
+    let mut own = Value::Object(own);
+    own.sort_all_objects();
+    lines.insert(format!("{place} {own}"));
+}
