@@ -2,12 +2,11 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
-
 use crate::identity::user;
+use crate::output::{outputs, returns};
 use crate::parameters::parameters;
 use crate::placement::connection;
-use crate::schema::{TEXT_LENGTH_MAX, about, boolean, list, object, text};
+use crate::schema::{TEXT_LENGTH_MAX, list, text};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn disable() -> Action {
@@ -24,7 +23,7 @@ pub(crate) const fn disable() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 60_000,
         parameters: Account::schema,
-        output: disable_output,
+        output: returns::<Disabled>(),
         schemas: OnceLock::new(),
     }
 }
@@ -43,7 +42,7 @@ pub(crate) const fn enable() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 60_000,
         parameters: Account::schema,
-        output: enable_output,
+        output: returns::<Enabled>(),
         schemas: OnceLock::new(),
     }
 }
@@ -58,27 +57,25 @@ parameters! {
     }
 }
 
-fn disable_output() -> Value {
-    object(
-        json!({
-            "user": text(TEXT_LENGTH_MAX),
-            "user_id": text(256),
-            "disabled": boolean(),
-            "was_disabled": about(boolean(), "Whether it was disabled before."),
-        }),
-        &["user", "disabled"],
-    )
-}
+outputs! {
+    /// The output of `account.disable`.
+    pub struct Disabled {
+        user: String => text(TEXT_LENGTH_MAX),
+        /// The uid on a host, or the id in the directory.
+        user_id: Option<String> => text(256),
+        disabled: bool,
+        /// Whether it was disabled before.
+        was_disabled: Option<bool>,
+    }
 
-fn enable_output() -> Value {
-    object(
-        json!({
-            "user": text(TEXT_LENGTH_MAX),
-            "user_id": text(256),
-            "enabled": boolean(),
-            "was_disabled": boolean(),
-            "disabled_by": about(list(text(64), 100), "After an undo: runs that still disable it."),
-        }),
-        &["user", "enabled"],
-    )
+    /// The output of `account.enable`.
+    pub struct Enabled {
+        user: String => text(TEXT_LENGTH_MAX),
+        /// The uid on a host, or the id in the directory.
+        user_id: Option<String> => text(256),
+        enabled: bool,
+        was_disabled: Option<bool>,
+        /// After an undo: runs that still disable it.
+        disabled_by: Option<Vec<String>> => list(text(64), 100),
+    }
 }

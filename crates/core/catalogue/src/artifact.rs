@@ -2,10 +2,9 @@
 
 use std::sync::OnceLock;
 
-use serde_json::json;
-
+use crate::output::{outputs, returns};
 use crate::parameters::parameters;
-use crate::schema::{artifact, boolean, object};
+use crate::schema::artifact;
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn quarantine() -> Action {
@@ -22,12 +21,7 @@ pub(crate) const fn quarantine() -> Action {
         platforms: &[],
         default_timeout_ms: 30_000,
         parameters: Quarantine::schema,
-        output: || {
-            object(
-                json!({"artifact": artifact(), "was_quarantined": boolean()}),
-                &["artifact", "was_quarantined"],
-            )
-        },
+        output: returns::<Marked>(),
         schemas: OnceLock::new(),
     }
 }
@@ -46,12 +40,7 @@ pub(crate) const fn release() -> Action {
         platforms: &[],
         default_timeout_ms: 30_000,
         parameters: Quarantine::schema,
-        output: || {
-            object(
-                json!({"artifact": artifact(), "was_quarantined": boolean()}),
-                &["artifact", "was_quarantined"],
-            )
-        },
+        output: returns::<Marked>(),
         schemas: OnceLock::new(),
     }
 }
@@ -61,5 +50,13 @@ parameters! {
     pub struct Quarantine<Digest> {
         /// The evidence, by its SHA-256.
         artifact: Digest => artifact(),
+    }
+}
+
+outputs! {
+    /// The output of `artifact.quarantine` and `artifact.release`.
+    pub struct Marked {
+        artifact: String => artifact(),
+        was_quarantined: bool,
     }
 }

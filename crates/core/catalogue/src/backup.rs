@@ -3,13 +3,12 @@
 use std::path::PathBuf;
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use crate::output::{Schema, outputs, returns};
 use crate::parameters::{choice, parameters};
 use crate::placement::connection;
-use crate::schema::{
-    about, count, duration, found_path, host, list, name, object, path, some, text, timestamp,
-};
+use crate::schema::{duration, found_path, host, list, name, path, some, text, timestamp};
 use crate::{Action, Impact, RunsOn};
 
 /// The snapshots of one restore on a host.
@@ -29,7 +28,7 @@ pub(crate) const fn plan() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 900_000,
         parameters: plan_parameters,
-        output: plan_output,
+        output: returns::<Planned>(),
         schemas: OnceLock::new(),
     }
 }
@@ -49,7 +48,7 @@ pub(crate) const fn restore() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 21_600_000,
         parameters: Restore::schema,
-        output,
+        output: returns::<Restored>(),
         schemas: OnceLock::new(),
     }
 }
@@ -73,6 +72,42 @@ parameters! {
     }
 }
 
+outputs! {
+    /// The output of `backup.plan`.
+    pub struct Planned {
+        host: String => host(),
+        /// The newest first.
+        snapshots: Vec<Snapshot> => snapshots(),
+        /// What `outdated: skip` leaves out.
+        skipped: Vec<Snapshot> => snapshots(),
+    }
+
+    /// The output of `backup.restore`.
+    pub struct Restored {
+        host: String => host(),
+        restored_from: String => timestamp(),
+        restored_bytes: Option<u64>,
+        restored_files: Option<u64>,
+        /// The id of the backup. Of several, this and `restored_from` name the newest.
+        snapshot: Option<String> => text(256),
+        snapshots: Option<Vec<Snapshot>> => snapshots(),
+        /// What `outdated: skip` leaves out.
+        skipped: Option<Vec<Snapshot>> => snapshots(),
+        /// Over a connection: the other system's id of the order.
+        job: Option<String> => text(256),
+    }
+
+    /// A snapshot of a backup, with the first of the paths that come from it.
+    pub struct Snapshot {
+        id: String => text(64),
+        time: String => timestamp(),
+        /// When the snapshot was chosen.
+        age: Option<String> => duration(),
+        paths: Option<Vec<String>> => list(found_path(), 10),
+        more_paths: Option<u64>,
+    }
+}
+
 choice! {
     /// What a restore does with data of a backup job that has stopped.
     pub enum Outdated { Fail = "fail", Skip = "skip", Restore = "restore" }
@@ -88,18 +123,7 @@ pub struct NamedSnapshot<Time> {
 }
 
 fn snapshots() -> Value {
-    let snapshot = json!({
-        "id": text(64),
-        "time": timestamp(),
-        "age": about(duration(), "When the snapshot was chosen."),
-        "paths": list(found_path(), 10),
-        "more_paths": count(),
-    });
-    list(object(snapshot, &["id", "time"]), RESTORE_SNAPSHOTS_MAX as u64)
-}
-
-fn skipped() -> Value {
-    about(snapshots(), "What `outdated: skip` leaves out.")
+    list(Snapshot::schema(), RESTORE_SNAPSHOTS_MAX as u64)
 }
 
 fn plan_parameters() -> Value {
@@ -108,27 +132,4 @@ fn plan_parameters() -> Value {
         properties.retain(|name, _| !["connection", "host", "snapshots"].contains(&name.as_str()));
     }
     schema
-}
-
-fn plan_output() -> Value {
-    object(
-        json!({"host": host(), "snapshots": snapshots(), "skipped": skipped()}),
-        &["host", "snapshots", "skipped"],
-    )
-}
-
-fn output() -> Value {
-    object(
-        json!({
-            "host": host(),
-            "restored_from": timestamp(),
-            "restored_bytes": count(),
-            "restored_files": count(),
-            "snapshot": about(text(256), "The id of the backup. Of several, this and `restored_from` name the newest."),
-            "snapshots": snapshots(),
-            "skipped": skipped(),
-            "job": text(256),
-        }),
-        &["host", "restored_from"],
-    )
 }

@@ -4,10 +4,9 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
-use crate::parameters::parameters;
-use crate::schema::{
-    TEXT_LENGTH_MAX, about, artifact, boolean, count, list, name, object, observable, one_of, sha256, text,
-};
+use crate::output::{outputs, returns};
+use crate::parameters::{choice, parameters};
+use crate::schema::{TEXT_LENGTH_MAX, about, artifact, boolean, list, name, sha256, text, truncated};
 use crate::{Action, Impact, RunsOn};
 
 /// Header fields, addresses, links or attachments of one message.
@@ -29,7 +28,7 @@ pub(crate) const fn parse() -> Action {
         platforms: &[],
         default_timeout_ms: 60_000,
         parameters: Examine::schema,
-        output: parse_output,
+        output: returns::<Parsed>(),
         schemas: OnceLock::new(),
     }
 }
@@ -48,7 +47,7 @@ pub(crate) const fn authenticate() -> Action {
         platforms: &[],
         default_timeout_ms: 60_000,
         parameters: authenticate_parameters,
-        output: authenticate_output,
+        output: returns::<Authenticated>(),
         schemas: OnceLock::new(),
     }
 }
@@ -64,90 +63,127 @@ parameters! {
     }
 }
 
+outputs! {
+    /// The output of `email.parse`.
+    pub struct Parsed {
+        subject: String => text(TEXT_LENGTH_MAX),
+        /// The address of `From`; empty if there is none.
+        sender: String => text(ADDRESS_LENGTH_MAX),
+        /// The display name of `From`.
+        sender_name: Option<String> => text(TEXT_LENGTH_MAX),
+        recipients: Option<Vec<String>> => list(text(ADDRESS_LENGTH_MAX), PARTS_MAX),
+        reply_to: Option<Vec<String>> => list(text(ADDRESS_LENGTH_MAX), PARTS_MAX),
+        message_id: Option<String> => text(TEXT_LENGTH_MAX),
+        date_ms: Option<i64>,
+        headers: Option<Vec<Header>> => list(Header::schema(), PARTS_MAX),
+        /// Every link of the text and the HTML, once.
+        urls: Vec<String> => list(text(4 * TEXT_LENGTH_MAX), PARTS_MAX),
+        attachments: Vec<Attachment> => list(Attachment::schema(), PARTS_MAX),
+        observables: Vec<Observable> => list(Observable::schema(), PARTS_MAX),
+        /// Equal for messages that differ only in their recipient: a hash over the sender's domain, the subject without
+        /// names and numbers, and the links' hosts.
+        campaign_hash: String => sha256(),
+        /// How the examined mail was forwarded. An inline forward has lost its headers.
+        forwarded: Option<Forwarded>,
+        /// Whether sender and subject may not be those of the mail that the reporter means. `notes` says why.
+        ambiguous: Option<bool>,
+        /// Links whose visible text is an address on another host.
+        deceptive_urls: Option<Vec<String>> => list(text(4 * TEXT_LENGTH_MAX), PARTS_MAX),
+        /// What is ambiguous, damaged or left out.
+        notes: Option<Vec<String>> => list(text(TEXT_LENGTH_MAX), PARTS_MAX),
+        truncated: Option<bool> => truncated(),
+    }
+
+    /// A header field of a message.
+    pub struct Header {
+        name: String => text(256),
+        value: String => text(4 * TEXT_LENGTH_MAX),
+    }
+
+    /// A file in a message.
+    pub struct Attachment {
+        /// Its content, in evidence.
+        id: String => artifact(),
+        name: String => text(TEXT_LENGTH_MAX),
+        /// Its media type.
+        media: String => text(256),
+        size_bytes: u64,
+    }
+
+    /// A cyber-observable object of STIX 2.1, such as `url` or `ipv4-addr`. The value of a `file` is its hash.
+    pub struct Observable {
+        r#type: String => json!({"type": "string", "pattern": "^[a-z0-9][a-z0-9-]{2,62}$"}),
+        value: String => text(4 * TEXT_LENGTH_MAX),
+        name: Option<String> => text(TEXT_LENGTH_MAX),
+    }
+
+    /// The output of `email.authenticate`.
+    pub struct Authenticated {
+        spf: Spf,
+        dkim: Dkim,
+        dmarc: Dmarc,
+        /// The domain of `From`; empty if it has none.
+        domain: Option<String> => text(253),
+        /// Days since the sender's organisational domain was registered. 0 if that is not known.
+        domain_age_days: u64,
+        domain_age_known: Option<bool>,
+        /// The server that handed the message to yours; empty if no header names it.
+        client_ip: Option<String> => text(64),
+        /// The envelope's sender, for which SPF was checked.
+        mail_from: Option<String> => text(ADDRESS_LENGTH_MAX),
+        /// The domains whose signatures are valid.
+        dkim_domains: Option<Vec<String>> => list(text(253), PARTS_MAX),
+        /// Only if the domain publishes one.
+        dmarc_policy: Option<DmarcPolicy>,
+        /// Why a check did not pass or could not be made.
+        notes: Option<Vec<String>> => list(text(TEXT_LENGTH_MAX), PARTS_MAX),
+    }
+}
+
+choice! {
+    /// How a report holds the mail that it is about.
+    pub enum Forwarded { No = "no", Attached = "attached", Inline = "inline" }
+}
+
+choice! {
+    /// A result of SPF (RFC 8601).
+    pub enum Spf {
+        Pass = "pass",
+        Fail = "fail",
+        SoftFail = "softfail",
+        Neutral = "neutral",
+        None = "none",
+        TempError = "temperror",
+        PermError = "permerror",
+    }
+}
+
+choice! {
+    /// A result of DKIM (RFC 8601).
+    pub enum Dkim {
+        Pass = "pass",
+        Fail = "fail",
+        Policy = "policy",
+        Neutral = "neutral",
+        None = "none",
+        TempError = "temperror",
+        PermError = "permerror",
+    }
+}
+
+choice! {
+    /// A result of DMARC (RFC 7489).
+    pub enum Dmarc { Pass = "pass", Fail = "fail", None = "none", TempError = "temperror", PermError = "permerror" }
+}
+
+choice! {
+    /// What a domain asks receivers to do with mail that fails DMARC.
+    pub enum DmarcPolicy { None = "none", Quarantine = "quarantine", Reject = "reject" }
+}
+
 fn authenticate_parameters() -> Value {
     let mut schema = Examine::schema();
     schema["properties"]["connection"] =
         about(name(), "A connection of the kind `dns`. Default: the only one.");
     schema
-}
-
-fn parse_output() -> Value {
-    let address = || text(ADDRESS_LENGTH_MAX);
-    let attachment = object(
-        json!({
-            "id": about(artifact(), "Its content, in evidence."),
-            "name": text(TEXT_LENGTH_MAX),
-            "media": text(256),
-            "size_bytes": count(),
-        }),
-        &["id", "name", "media", "size_bytes"],
-    );
-    let header = object(
-        json!({"name": text(256), "value": text(4 * TEXT_LENGTH_MAX)}),
-        &["name", "value"],
-    );
-    object(
-        json!({
-            "subject": text(TEXT_LENGTH_MAX),
-            "sender": about(address(), "The address of `From`; empty if there is none."),
-            "sender_name": about(text(TEXT_LENGTH_MAX), "The display name of `From`."),
-            "recipients": list(address(), PARTS_MAX),
-            "reply_to": list(address(), PARTS_MAX),
-            "message_id": text(TEXT_LENGTH_MAX),
-            "date_ms": {"type": "integer"},
-            "headers": list(header, PARTS_MAX),
-            "urls": about(list(text(4 * TEXT_LENGTH_MAX), PARTS_MAX), "Every link of the text and the HTML, once."),
-            "attachments": list(attachment, PARTS_MAX),
-            "observables": list(observable(), PARTS_MAX),
-            "campaign_hash": about(
-                sha256(),
-                "Equal for messages that differ only in their recipient: a hash over the sender's domain, the subject without names and numbers, and the links' hosts.",
-            ),
-            "forwarded": about(
-                one_of(&["no", "attached", "inline"]),
-                "How the examined mail was forwarded. An inline forward has lost its headers.",
-            ),
-            "ambiguous": about(
-                boolean(),
-                "Whether sender and subject may not be those of the mail that the reporter means. `notes` says why.",
-            ),
-            "deceptive_urls": about(
-                list(text(4 * TEXT_LENGTH_MAX), PARTS_MAX),
-                "Links whose visible text is an address on another host.",
-            ),
-            "notes": about(list(text(TEXT_LENGTH_MAX), PARTS_MAX), "What is ambiguous, damaged or left out."),
-            "truncated": boolean(),
-        }),
-        &[
-            "subject",
-            "sender",
-            "urls",
-            "attachments",
-            "observables",
-            "campaign_hash",
-        ],
-    )
-}
-
-/// The results' words are those of RFC 8601.
-fn authenticate_output() -> Value {
-    object(
-        json!({
-            "spf": one_of(&["pass", "fail", "softfail", "neutral", "none", "temperror", "permerror"]),
-            "dkim": one_of(&["pass", "fail", "policy", "neutral", "none", "temperror", "permerror"]),
-            "dmarc": one_of(&["pass", "fail", "none", "temperror", "permerror"]),
-            "domain": text(253),
-            "domain_age_days": about(
-                count(),
-                "Days since the sender's organisational domain was registered. 0 if that is not known.",
-            ),
-            "domain_age_known": boolean(),
-            "client_ip": about(text(64), "The server that handed the message to yours; empty if no header names it."),
-            "mail_from": about(text(ADDRESS_LENGTH_MAX), "The envelope's sender, for which SPF was checked."),
-            "dkim_domains": about(list(text(253), PARTS_MAX), "The domains whose signatures are valid."),
-            "dmarc_policy": one_of(&["none", "quarantine", "reject"]),
-            "notes": about(list(text(TEXT_LENGTH_MAX), PARTS_MAX), "Why a check did not pass or could not be made."),
-        }),
-        &["spf", "dkim", "dmarc", "domain_age_days"],
-    )
 }

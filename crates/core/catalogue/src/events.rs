@@ -2,12 +2,11 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use crate::output::{WholeList, outputs, returns};
 use crate::parameters::{Span, parameters};
-use crate::schema::{
-    about, between, boolean, condition, count, duration, list, listing, name, object, ocsf, text, whole_list,
-};
+use crate::schema::{between, condition, duration, list, listing, name, ocsf, text, truncated, whole_list};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn search() -> Action {
@@ -24,7 +23,7 @@ pub(crate) const fn search() -> Action {
         platforms: &[],
         default_timeout_ms: 60_000,
         parameters: Search::schema,
-        output,
+        output: returns::<Found>(),
         schemas: OnceLock::new(),
     }
 }
@@ -45,15 +44,16 @@ parameters! {
     }
 }
 
-fn output() -> Value {
-    object(
-        json!({
-            "events": listing(ocsf()),
-            "whole_list": whole_list(),
-            "incomplete": about(text(4096), "Why some events of that time could not be checked."),
-            "searched": count(),
-            "truncated": boolean(),
-        }),
-        &["events", "truncated"],
-    )
+outputs! {
+    /// The output of `events.search`.
+    #[derive(Default)]
+    pub struct Found {
+        events: Vec<Value> => listing(ocsf()),
+        whole_list: Option<WholeList> => whole_list(),
+        /// Why some events of that time could not be checked.
+        incomplete: Option<String> => text(4096),
+        /// How many events were checked.
+        searched: Option<u64>,
+        truncated: bool => truncated(),
+    }
 }

@@ -3,14 +3,12 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
-
 use crate::intel::PROVIDERS_MAX;
+use crate::output::{ExactPath, Gap, WholeList, outputs, returns};
 use crate::parameters::{Missing, Size, Span, parameters};
 use crate::schema::{
-    TEXT_LENGTH_MAX, about, any_of, artifact, between, boolean, count, duration, found_path, given_file,
-    globs, list, listing, missing, name, object, path_base64, path_errors, pid, ruleset, secrets, sha256,
-    size, some, text, whole_list,
+    TEXT_LENGTH_MAX, any_of, artifact, between, boolean, copies, count, duration, given_file, globs, list,
+    missing, name, pid, ruleset, secrets, sha256, size, some, text, truncated, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -28,7 +26,7 @@ pub(crate) const fn find() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 900_000,
         parameters: Find::schema,
-        output: find_output,
+        output: returns::<Found>(),
         schemas: OnceLock::new(),
     }
 }
@@ -47,7 +45,7 @@ pub(crate) const fn hash() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 900_000,
         parameters: Hash::schema,
-        output: hash_output,
+        output: returns::<Hashed>(),
         schemas: OnceLock::new(),
     }
 }
@@ -71,7 +69,7 @@ pub(crate) const fn collect() -> Action {
                 &[&["paths"], &["processes"], &["roots", "globs"]],
             )
         },
-        output: collect_output,
+        output: returns::<Collected>(),
         schemas: OnceLock::new(),
     }
 }
@@ -90,7 +88,7 @@ pub(crate) const fn scan() -> Action {
         platforms: &[],
         default_timeout_ms: 300_000,
         parameters: || any_of(Scan::schema(), &[&["yara"], &["clamd"], &["hash_lookup"]]),
-        output: scan_output,
+        output: returns::<Scanned>(),
         schemas: OnceLock::new(),
     }
 }
@@ -114,7 +112,7 @@ parameters! {
         older_than: Option<Span> = None => duration(),
         /// Only files with one of these hashes. Reads every file that fits otherwise.
         sha256: Vec<String> = Vec::new() => some(sha256()),
-        /// Also output the SHA-256 of each match. Reads every match.
+        /// Also output the SHA-256 of each match. Reads every match. Default: false.
         hash: bool = false => boolean(),
         /// Stop after this many matches; `truncated` is then true. Default: 1000.
         max_matches: usize = 1000 => between(1, 10_000),
@@ -167,92 +165,86 @@ parameters! {
     }
 }
 
-fn find_output() -> Value {
-    let found = object(
-        json!({
-            "path": found_path(),
-            "path_base64": path_base64(),
-            "size_bytes": count(),
-            "modified_at_ms": {"type": "integer"},
-            "mode": between(0, 0o777_7777),
-            "uid": count(),
-            "gid": count(),
-            "sha256": sha256(),
-        }),
-        &["path", "size_bytes", "modified_at_ms", "mode", "uid", "gid"],
-    );
-    object(
-        json!({
-            "matches": listing(found),
-            "visited": count(),
-            "whole_list": whole_list(),
-            "truncated": boolean(),
-            "errors": path_errors(),
-        }),
-        &["matches", "visited", "truncated", "errors"],
-    )
-}
+outputs! {
+    /// The output of `file.find`.
+    pub struct Found {
+        matches: Vec<FoundFile>,
+        /// How many entries of folders were looked at.
+        visited: u64,
+        whole_list: Option<WholeList> => whole_list(),
+        truncated: bool => truncated(),
+        /// What was not searched, and why.
+        errors: Vec<Gap>,
+    }
 
-fn hash_output() -> Value {
-    let file = object(
-        json!({
-            "path": found_path(),
-            "path_base64": path_base64(),
-            "size_bytes": count(),
-            "sha256": sha256(),
-            "changed_during_read": boolean(),
-        }),
-        &["path", "size_bytes", "sha256", "changed_during_read"],
-    );
-    object(
-        json!({"files": listing(file), "whole_list": whole_list(), "errors": path_errors(), "truncated": boolean()}),
-        &["files", "errors", "truncated"],
-    )
-}
+    /// A file that fits a search.
+    pub struct FoundFile {
+        path: ExactPath,
+        size_bytes: u64,
+        modified_at_ms: i64,
+        /// The permission bits, as a number.
+        mode: u32 => between(0, 0o777_7777),
+        uid: u64,
+        gid: u64,
+        /// Only with the parameter `hash` or `sha256`.
+        sha256: Option<String> => sha256(),
+    }
 
-fn collect_output() -> Value {
-    let file = object(
-        json!({
-            "path": found_path(),
-            "path_base64": path_base64(),
-            "sha256": sha256(),
-            "size_bytes": count(),
-            "copies": between(0, 1_000),
-            "changed_during_read": boolean(),
-            "unpacked_bytes": about(
-                count(),
-                "Only for a file with holes: its evidence is a tar archive without the holes, and this is its size after `tar -x`.",
-            ),
-        }),
-        &["path", "sha256", "size_bytes", "copies", "changed_during_read"],
-    );
-    object(
-        json!({
-            "files": listing(file),
-            "whole_list": whole_list(),
-            "skipped": path_errors(),
-            "total_bytes": count(),
-            "truncated": boolean(),
-        }),
-        &["files", "skipped", "total_bytes", "truncated"],
-    )
-}
+    /// The output of `file.hash`.
+    pub struct Hashed {
+        files: Vec<HashedFile>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// What was not read, and why.
+        errors: Vec<Gap>,
+        truncated: bool => truncated(),
+    }
 
-fn scan_output() -> Value {
-    let found = object(
-        json!({
-            "source": about(text(128), "`yara`, or the name of the connection or list."),
-            "name": about(text(TEXT_LENGTH_MAX), "The rule, or the provider's name for the threat."),
-            "tags": list(text(128), 64),
-        }),
-        &["source", "name", "tags"],
-    );
-    object(
-        json!({
-            "artifact": artifact(),
-            "matches": listing(found),
-            "unanswered": about(list(name(), PROVIDERS_MAX), "Providers that did not answer."),
-        }),
-        &["artifact", "matches", "unanswered"],
-    )
+    /// A file with its hash.
+    pub struct HashedFile {
+        path: ExactPath,
+        size_bytes: u64,
+        sha256: String => sha256(),
+        changed_during_read: bool,
+    }
+
+    /// The output of `file.collect`.
+    #[derive(Default)]
+    pub struct Collected {
+        files: Vec<CollectedFile>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// What was not collected, and why.
+        skipped: Vec<Gap>,
+        total_bytes: u64,
+        truncated: bool => truncated(),
+    }
+
+    /// A file that is now evidence.
+    pub struct CollectedFile {
+        path: ExactPath,
+        /// The evidence.
+        sha256: String => sha256(),
+        size_bytes: u64,
+        copies: u32 => copies(),
+        changed_during_read: bool,
+        /// Only for a file with holes: its evidence is a tar archive without the holes, and this is its size after `tar
+        /// -x`.
+        unpacked_bytes: Option<u64>,
+    }
+
+    /// The output of `file.scan`.
+    pub struct Scanned {
+        artifact: String => artifact(),
+        matches: Vec<Match>,
+        /// Providers that did not answer.
+        unanswered: Vec<String> => list(name(), PROVIDERS_MAX),
+    }
+
+    /// A threat that a scanner or a provider has recognised.
+    pub struct Match {
+        /// `yara`, or the name of the connection or list.
+        source: String => text(128),
+        /// The rule, or the provider's name for the threat.
+        name: String => text(TEXT_LENGTH_MAX),
+        tags: Vec<String> => list(text(128), 64),
+    }
 }

@@ -7,12 +7,13 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::file::CollectedFile;
+use crate::output::{ExactPath, Gap, Schema, WholeList, outputs, returns};
 use crate::parameters::{Size, Span, choice, parameters};
 use crate::placement::connection;
 use crate::schema::{
-    about, any_of, between, boolean, code, count, duration, filled_text, found_path, globs, list, listing,
-    name, object, one_of, path, path_base64, path_errors, percent, pid, ruleset, secrets, sha256, size, some,
-    text, whole_list,
+    about, any_of, between, boolean, code, copies, duration, filled_text, globs, list, listing, name, object,
+    path, percent, pid, ruleset, secrets, sha256, size, some, text, truncated, whole_list,
 };
 use crate::table::sockets::Socket;
 use crate::table::{Row, row_schema};
@@ -32,7 +33,7 @@ pub(crate) const fn info() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 30_000,
         parameters: || object(json!({}), &[]),
-        output: info_output,
+        output: returns::<Info>(),
         schemas: OnceLock::new(),
     }
 }
@@ -52,7 +53,7 @@ pub(crate) const fn isolate() -> Action {
         // Waiting for the confirmation alone may take 30 s.
         default_timeout_ms: 90_000,
         parameters: Isolate::schema,
-        output: isolate_output,
+        output: returns::<Isolated>(),
         schemas: OnceLock::new(),
     }
 }
@@ -71,22 +72,7 @@ pub(crate) const fn release() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 60_000,
         parameters: Release::schema,
-        output: || {
-            object(
-                json!({
-                    "released": boolean(),
-                    "was_isolated": boolean(),
-                    "device_id": text(256),
-                    "job": text(256),
-                    "foreign_edits": list(text(1024), 100),
-                    "isolated_by": about(
-                        list(text(64), 100),
-                        "After an undo: other runs that still isolate the host, the newest first.",
-                    ),
-                }),
-                &["released", "was_isolated", "foreign_edits"],
-            )
-        },
+        output: returns::<Released>(),
         schemas: OnceLock::new(),
     }
 }
@@ -105,7 +91,7 @@ pub(crate) const fn scan() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 1_800_000,
         parameters: || any_of(Scan::schema(), &[&["yara"], &["sigma"]]),
-        output: scan_output,
+        output: returns::<Scanned>(),
         schemas: OnceLock::new(),
     }
 }
@@ -129,7 +115,7 @@ pub(crate) const fn collect() -> Action {
                 &[&["files"], &["logs"], &["artifacts", "definitions"]],
             )
         },
-        output: collect_output,
+        output: returns::<Collected>(),
         schemas: OnceLock::new(),
     }
 }
@@ -149,7 +135,7 @@ pub(crate) const fn diagnose() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 300_000,
         parameters: Diagnose::schema,
-        output: run_output,
+        output: returns::<Exited>(),
         schemas: OnceLock::new(),
     }
 }
@@ -169,7 +155,7 @@ pub(crate) const fn run() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 300_000,
         parameters: Run::schema,
-        output: run_output,
+        output: returns::<Exited>(),
         schemas: OnceLock::new(),
     }
 }
@@ -186,7 +172,7 @@ parameters! {
         device: Option<String> = None => device(),
         /// Over a connection: why, for the other system's log.
         reason: Option<String> = None => text(1024),
-        /// What to isolate. `network`: all packets in, out and forwarded.
+        /// What to isolate. `network` (default): all packets in, out and forwarded.
         mode: Mode = Mode::Network => mode(),
         /// What stays reachable. `coordinator`: always, also if it is not named. `dns`: the host's resolvers. Addresses
         /// and networks, with all ports or one: `10.0.0.5`, `10.0.0.0/24:22`, `[fd00::5]:443`, `10.0.0.5:123/udp`; the
@@ -258,7 +244,7 @@ parameters! {
         /// The limit for all files together. `skipped` names the others.
         max_bytes: Size => size(),
         secrets: bool = false => secrets(),
-        /// The agent also signs the hashes. A custody record is always made.
+        /// The agent also signs the hashes. A custody record is always made. Default: false.
         chain_of_custody: bool = false => boolean(),
     }
 
@@ -285,46 +271,205 @@ parameters! {
     }
 }
 
-fn info_output() -> Value {
-    let interface = object(
-        json!({"name": text(64), "mac": text(64), "addresses": list(text(64), 256)}),
-        &["name", "addresses"],
-    );
-    let disk = object(
-        json!({"mount": text(4096), "total_bytes": count(), "free_bytes": count()}),
-        &["mount", "total_bytes", "free_bytes"],
-    );
-    object(
-        json!({
-            "hostname": text(253),
-            "os": text(128),
-            "os_version": text(256),
-            "kernel": text(256),
-            "arch": text(64),
-            "boot_id": text(64),
-            "uptime_s": count(),
-            "cpus": count(),
-            "memory_bytes": count(),
-            "users_logged_in": list(text(256), 256),
-            "interfaces": list(interface, 1_000),
-            "disks": list(disk, 1_000),
-            "errors": path_errors(),
-            "truncated": boolean(),
-        }),
-        &[
-            "hostname",
-            "os",
-            "os_version",
-            "kernel",
-            "arch",
-            "boot_id",
-            "uptime_s",
-            "cpus",
-            "memory_bytes",
-            "interfaces",
-            "disks",
-        ],
-    )
+outputs! {
+    /// The output of `host.info`.
+    pub struct Info {
+        hostname: String => text(253),
+        /// The distribution, such as `debian`.
+        os: String => text(128),
+        os_version: String => text(256),
+        kernel: String => text(256),
+        arch: String => text(64),
+        /// It changes whenever the host starts.
+        boot_id: String => text(64),
+        uptime_s: u64,
+        cpus: u64,
+        memory_bytes: u64,
+        /// Agents leave it out: read the table `logins`.
+        users_logged_in: Option<Vec<String>> => list(text(256), 256),
+        interfaces: Vec<Interface> => list(Interface::schema(), 1_000),
+        disks: Vec<Disk> => list(Disk::schema(), 1_000),
+        /// Mounts that are remote, or did not report their size.
+        errors: Option<Vec<Gap>>,
+        truncated: Option<bool> => truncated(),
+    }
+
+    /// A network interface.
+    pub struct Interface {
+        name: String => text(64),
+        mac: Option<String> => text(64),
+        /// Each with its prefix length.
+        addresses: Vec<String> => list(text(64), 256),
+    }
+
+    /// A mounted file system.
+    pub struct Disk {
+        mount: String => text(4096),
+        total_bytes: u64,
+        free_bytes: u64,
+    }
+
+    /// The output of `host.isolate`.
+    #[derive(Default)]
+    pub struct Isolated {
+        isolated: bool,
+        /// Over a connection: whether it was isolated before.
+        was_isolated: Option<bool>,
+        /// Over a connection: the host's id in the other system.
+        device_id: Option<String> => text(256),
+        /// Over a connection: the other system's id of the order.
+        job: Option<String> => text(256),
+        /// 0 over a connection: it lasts until it is released.
+        lease_until_ms: u64,
+        /// What stays reachable.
+        allowed: Vec<String> => listing(text(128)),
+        connections_cut: u64,
+        /// On a host: the TCP connections that were cut, with their processes, as rows of the table `sockets`.
+        cut: Option<Cut>,
+        /// Empty over a connection.
+        ruleset_sha256: String => json!({"type": "string", "title": "sha256", "pattern": "^([0-9a-f]{64})?$"}),
+        /// Codes of limits and differences, e.g. `isolated_by_another_run`: the host stays isolated as long as any run
+        /// isolates it.
+        warnings: Option<Vec<String>> => list(code(), 32),
+    }
+
+    /// The connections that an isolation has cut.
+    pub struct Cut {
+        connections: Vec<Value> => listing(row_schema(Socket::TABLE.columns)),
+        whole_list: Option<WholeList> => whole_list(),
+        truncated: bool => truncated(),
+    }
+
+    /// The output of `host.release`.
+    #[derive(Default)]
+    pub struct Released {
+        released: bool,
+        was_isolated: bool,
+        /// Over a connection: the host's id in the other system.
+        device_id: Option<String> => text(256),
+        /// Over a connection: the other system's id of the order.
+        job: Option<String> => text(256),
+        /// Changes that others made to Cordon's firewall rules.
+        foreign_edits: Vec<String> => list(text(1024), 100),
+        /// After an undo: other runs that still isolate the host, the newest first.
+        isolated_by: Option<Vec<String>> => list(text(64), 100),
+    }
+
+    /// The output of `host.scan`.
+    pub struct Scanned {
+        matches: Vec<Match>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// Files.
+        scanned: u64,
+        /// Records of logs, and processes.
+        records: Option<u64>,
+        /// Only if Sigma rules were loaded.
+        sigma: Option<SigmaRules>,
+        /// What was not searched, and why.
+        skipped: Vec<Gap>,
+        truncated: bool => truncated(),
+    }
+
+    /// A rule that matched a file, a process or a record of a log.
+    pub struct Match {
+        by: Scanner,
+        rule: String => text(256),
+        tags: Vec<String> => list(text(128), 64),
+        /// The file, the log, `log:journal`, or the program of a process.
+        path: ExactPath,
+        /// Of the file that a YARA rule matched.
+        sha256: Option<String> => sha256(),
+        /// The Sigma rule's id.
+        id: Option<String> => text(256),
+        /// The Sigma rule's level, e.g. `high`.
+        level: Option<String> => text(256),
+        /// The Sigma rule's author.
+        author: Option<String> => text(256),
+        /// For a running process.
+        pid: Option<i32> => pid(),
+        start_ticks: Option<u64>,
+        /// The time of the log's record, or the start of the process.
+        at_ms: Option<u64>,
+        /// The log's record, or the command line.
+        record: Option<String> => text(4096),
+    }
+
+    /// Which Sigma rules had something to test.
+    pub struct SigmaRules {
+        /// The rules that had something to test.
+        evaluated: u64,
+        not_evaluated: Vec<NotEvaluated>,
+        whole_list: Option<WholeList> => whole_list(),
+    }
+
+    /// A Sigma rule that had nothing to test.
+    pub struct NotEvaluated {
+        rule: String => text(256),
+        /// Its category or service.
+        source: Option<String> => text(256),
+        /// Why it had nothing to test.
+        code: Untested,
+    }
+
+    /// The output of `host.collect`.
+    pub struct Collected {
+        files: Vec<CollectedFile>,
+        logs: Vec<CollectedLog> => list(CollectedLog::schema(), 64),
+        whole_list: Option<WholeList> => whole_list(),
+        /// As evidence, one JSON object a line: the paths that artifacts of the type `PATH` name.
+        listed_paths: Option<ListedPaths>,
+        /// With `chain_of_custody`, as evidence: the list of hashes, its signature, and the agent's certificate.
+        signed_hashes: Option<SignedHashes>,
+        /// What was not collected, and why.
+        skipped: Vec<Gap>,
+        total_bytes: u64,
+        truncated: bool => truncated(),
+    }
+
+    /// A log that is now evidence.
+    pub struct CollectedLog {
+        name: String => name(),
+        /// The evidence.
+        sha256: String => sha256(),
+        size_bytes: u64,
+        /// Only for a log from the journal.
+        records: Option<u64>,
+        copies: u32 => copies(),
+    }
+
+    /// The evidence with the paths that artifacts of the type `PATH` name.
+    pub struct ListedPaths {
+        sha256: String => sha256(),
+        size_bytes: u64,
+        entries: u64,
+    }
+
+    /// The three pieces of evidence that prove what an agent has collected.
+    pub struct SignedHashes {
+        list: String => sha256(),
+        signature: String => sha256(),
+        certificate: String => sha256(),
+    }
+
+    /// The output of `host.run` and `host.diagnose`.
+    pub struct Exited {
+        exit_code: i32 => between(0, 255),
+        /// Bytes that are not UTF-8 are escaped.
+        stdout: String => text(32 * 1024),
+        /// Bytes that are not UTF-8 are escaped.
+        stderr: String => text(16 * 1024),
+        truncated: bool => truncated(),
+    }
+}
+
+choice! {
+    /// The kind of rule that matched.
+    pub enum Scanner { Yara = "yara", Sigma = "sigma" }
+}
+
+choice! {
+    /// Why a Sigma rule had nothing to test.
+    pub enum Untested { NoLog = "no_log", NoSuchRecords = "no_such_records", Refused = "refused" }
 }
 
 fn mode() -> Value {
@@ -355,146 +500,4 @@ fn allowed() -> Value {
         "maxLength": 64,
         "pattern": ALLOWED_PATTERN,
     })
-}
-
-fn isolate_output() -> Value {
-    object(
-        json!({
-            "isolated": boolean(),
-            "was_isolated": about(boolean(), "Over a connection: whether it was isolated before."),
-            "device_id": text(256),
-            "job": text(256),
-            "lease_until_ms": about(count(), "0 over a connection: it lasts until it is released."),
-            "allowed": listing(text(128)),
-            "connections_cut": count(),
-            "cut": about(
-                object(
-                    json!({
-                        "connections": listing(row_schema(Socket::TABLE.columns)),
-                        "whole_list": whole_list(),
-                        "truncated": boolean(),
-                    }),
-                    &["connections", "truncated"],
-                ),
-                "On a host: the TCP connections that were cut, with their processes, as rows of the table `sockets`.",
-            ),
-            "ruleset_sha256": about(
-                json!({"type": "string", "title": "sha256", "pattern": "^([0-9a-f]{64})?$"}),
-                "Empty over a connection.",
-            ),
-            "warnings": about(
-                list(code(), 32),
-                "Codes of limits and differences, e.g. `isolated_by_another_run`: the host stays isolated as long as any run isolates it.",
-            ),
-        }),
-        &[
-            "isolated",
-            "lease_until_ms",
-            "allowed",
-            "connections_cut",
-            "ruleset_sha256",
-        ],
-    )
-}
-
-fn scan_output() -> Value {
-    let found = object(
-        json!({
-            "by": one_of(&["yara", "sigma"]),
-            "rule": text(256),
-            "tags": list(text(128), 64),
-            "path": about(found_path(), "The file, the log, `log:journal`, or the program of a process."),
-            "path_base64": path_base64(),
-            "sha256": sha256(),
-            "id": about(text(256), "The Sigma rule's id."),
-            "level": about(text(256), "The Sigma rule's level, e.g. `high`."),
-            "author": about(text(256), "The Sigma rule's author."),
-            "pid": about(pid(), "For a running process."),
-            "start_ticks": count(),
-            "at_ms": about(count(), "The time of the log's record, or the start of the process."),
-            "record": about(text(4096), "The log's record, or the command line."),
-        }),
-        &["by", "rule", "tags", "path"],
-    );
-    let not_evaluated = object(
-        json!({
-            "rule": text(256),
-            "source": about(text(256), "Its category or service."),
-            "code": about(one_of(&["no_log", "no_such_records", "refused"]), "Why it had nothing to test."),
-        }),
-        &["rule", "code"],
-    );
-    let sigma = object(
-        json!({
-            "evaluated": about(count(), "The rules that had something to test."),
-            "not_evaluated": listing(not_evaluated),
-            "whole_list": whole_list(),
-        }),
-        &["evaluated", "not_evaluated"],
-    );
-    object(
-        json!({
-            "matches": listing(found),
-            "whole_list": whole_list(),
-            "scanned": about(count(), "Files."),
-            "records": about(count(), "Records of logs, and processes."),
-            "sigma": sigma,
-            "skipped": path_errors(),
-            "truncated": boolean(),
-        }),
-        &["matches", "scanned", "skipped", "truncated"],
-    )
-}
-
-fn collect_output() -> Value {
-    let file = object(
-        json!({
-            "path": found_path(),
-            "path_base64": path_base64(),
-            "sha256": sha256(),
-            "size_bytes": count(),
-            "copies": between(0, 1_000),
-            "changed_during_read": boolean(),
-            "unpacked_bytes": about(count(), "Only for a sparse file, which becomes a tar archive: its size."),
-        }),
-        &["path", "sha256", "size_bytes", "copies", "changed_during_read"],
-    );
-    let log = object(
-        json!({"name": name(), "sha256": sha256(), "size_bytes": count(), "records": count(), "copies": between(0, 1_000)}),
-        &["name", "sha256", "size_bytes", "copies"],
-    );
-    object(
-        json!({
-            "files": listing(file),
-            "logs": list(log, 64),
-            "whole_list": whole_list(),
-            "listed_paths": about(
-                object(json!({"sha256": sha256(), "size_bytes": count(), "entries": count()}), &["sha256", "size_bytes", "entries"]),
-                "As evidence, one JSON object a line: the paths that artifacts of the type `PATH` name.",
-            ),
-            "signed_hashes": about(
-                object(
-                    json!({"list": sha256(), "signature": sha256(), "certificate": sha256()}),
-                    &["list", "signature", "certificate"],
-                ),
-                "With `chain_of_custody`, as evidence: the list of hashes, its signature, and the agent's certificate.",
-            ),
-            "skipped": path_errors(),
-            "total_bytes": count(),
-            "truncated": boolean(),
-        }),
-        &["files", "logs", "skipped", "total_bytes", "truncated"],
-    )
-}
-
-fn run_output() -> Value {
-    object(
-        json!({
-            "exit_code": between(0, 255),
-            "stdout": about(text(32 * 1024), "Bytes that are not UTF-8 are escaped."),
-            "stderr": about(text(16 * 1024), "Bytes that are not UTF-8 are escaped."),
-            "truncated": boolean(),
-        }),
-        &["exit_code", "stdout", "stderr", "truncated"],
-    )
 }

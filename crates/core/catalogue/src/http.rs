@@ -4,10 +4,11 @@ use std::sync::OnceLock;
 
 use serde_json::{Map, Value, json};
 
+use crate::output::{outputs, returns};
 use crate::parameters::parameters;
 use crate::schema::{
-    REQUEST_PATH_PATTERN, TEXT_LENGTH_MAX, about, any_json, between, boolean, list, map, object, one_of,
-    sha256, text, with_connection,
+    REQUEST_PATH_PATTERN, TEXT_LENGTH_MAX, any_json, between, list, map, one_of, sha256, text,
+    with_connection,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -29,7 +30,7 @@ pub(crate) const fn call() -> Action {
         platforms: &[],
         default_timeout_ms: 30_000,
         parameters: || with_connection(Call::schema()),
-        output,
+        output: returns::<Response>(),
         schemas: OnceLock::new(),
     }
 }
@@ -54,6 +55,24 @@ parameters! {
     }
 }
 
+outputs! {
+    /// The output of `http.call`.
+    #[derive(Default)]
+    pub struct Response {
+        status: u16 => between(100, 599),
+        /// The answer's body, if it is JSON.
+        json: Option<Value> => any_json(),
+        /// Why `json` is missing, although the answer claims to be JSON.
+        json_error: Option<String> => text(TEXT_LENGTH_MAX),
+        /// The answer's body, if it is other text.
+        text: Option<String> => text(BODY_LENGTH_MAX),
+        /// Of the answer's whole body. Missing if the body has more than 16 MiB.
+        sha256: Option<String> => sha256(),
+        /// Whether `text` is only the start of the body.
+        truncated: Option<bool>,
+    }
+}
+
 fn query_value() -> Value {
     json!({"type": ["string", "number", "boolean", "null"], "title": "text, number or bool", "maxLength": 4 * TEXT_LENGTH_MAX})
 }
@@ -61,18 +80,4 @@ fn query_value() -> Value {
 /// A request with this method changes nothing, by the rules of HTTP.
 pub(crate) fn only_reads(method: &Value) -> bool {
     matches!(method.as_str(), Some("GET" | "HEAD"))
-}
-
-fn output() -> Value {
-    object(
-        json!({
-            "status": between(100, 599),
-            "json": about(any_json(), "The answer's body, if it is JSON."),
-            "json_error": about(text(TEXT_LENGTH_MAX), "Why `json` is missing, although the answer claims to be JSON."),
-            "text": about(text(BODY_LENGTH_MAX), "The answer's body, if it is other text."),
-            "sha256": about(sha256(), "Of the answer's whole body. Missing if the body has more than 16 MiB."),
-            "truncated": boolean(),
-        }),
-        &["status"],
-    )
 }

@@ -2,11 +2,12 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use crate::output::{outputs, returns};
 use crate::parameters::parameters;
 use crate::placement::connection;
-use crate::schema::{TEXT_LENGTH_MAX, about, count, filled_text, object, text};
+use crate::schema::{TEXT_LENGTH_MAX, about, filled_text, text};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn revoke_sessions() -> Action {
@@ -23,7 +24,7 @@ pub(crate) const fn revoke_sessions() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 30_000,
         parameters: RevokeSessions::schema,
-        output,
+        output: returns::<Revoked>(),
         schemas: OnceLock::new(),
     }
 }
@@ -36,21 +37,22 @@ parameters! {
     }
 }
 
+outputs! {
+    /// The output of `identity.revoke_sessions`.
+    pub struct Revoked {
+        user: String => text(TEXT_LENGTH_MAX),
+        /// The uid on a host, or the id in the directory.
+        user_id: Option<String> => text(256),
+        /// How many sessions ended, if the directory says so.
+        revoked: Option<u64>,
+        /// On a host: how many processes ended.
+        processes: Option<u64>,
+    }
+}
+
 pub(crate) fn user() -> Value {
     about(
         filled_text(TEXT_LENGTH_MAX),
         "The user's name on the host, or in the directory.",
-    )
-}
-
-fn output() -> Value {
-    object(
-        json!({
-            "user": text(TEXT_LENGTH_MAX),
-            "user_id": text(256),
-            "revoked": about(count(), "How many sessions ended, if the directory says so."),
-            "processes": about(count(), "On a host: how many processes ended."),
-        }),
-        &["user"],
     )
 }

@@ -4,12 +4,10 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
-use crate::parameters::parameters;
-use crate::schema::{
-    TEXT_LENGTH_MAX, about, artifact, boolean, count, filled_text, list, name, object, observable, ocsf,
-    one_of, text,
-};
-use crate::{Action, Impact, RunsOn};
+use crate::output::{Schema, outputs, returns};
+use crate::parameters::{choice, parameters};
+use crate::schema::{TEXT_LENGTH_MAX, artifact, filled_text, list, name, object, ocsf, one_of, text};
+use crate::{Action, Impact, RunsOn, email};
 
 /// Observables of one call.
 const OBSERVABLES_MAX: u64 = 1_000;
@@ -36,7 +34,7 @@ pub(crate) const fn open() -> Action {
         platforms: &[],
         default_timeout_ms: 30_000,
         parameters: || with_details(Open::schema(), &["title", "category"]),
-        output: open_output,
+        output: returns::<Opened>(),
         schemas: OnceLock::new(),
     }
 }
@@ -55,7 +53,7 @@ pub(crate) const fn update() -> Action {
         platforms: &[],
         default_timeout_ms: 30_000,
         parameters: || with_details(Update::schema(), &["incident"]),
-        output: update_output,
+        output: returns::<Updated>(),
         schemas: OnceLock::new(),
     }
 }
@@ -74,7 +72,7 @@ pub(crate) const fn report() -> Action {
         platforms: &[],
         default_timeout_ms: 120_000,
         parameters: Report::schema,
-        output: report_output,
+        output: returns::<Reported>(),
         schemas: OnceLock::new(),
     }
 }
@@ -92,7 +90,7 @@ parameters! {
         /// The person or team in charge.
         owner: Option<String> = None => filled_text(320),
         /// What was seen.
-        observables: Vec<Observable> = Vec::new() => list(observable(), OBSERVABLES_MAX),
+        observables: Vec<Observable> = Vec::new() => list(email::Observable::schema(), OBSERVABLES_MAX),
         /// Evidence to attach, besides that of its runs.
         evidence: Vec<Artifact> = Vec::new() => list(artifact(), ITEMS_MAX),
         /// Work for people.
@@ -136,6 +134,51 @@ parameters! {
     }
 }
 
+outputs! {
+    /// The output of `incident.open`.
+    pub struct Opened {
+        id: String => id(),
+        /// Whether it was already open.
+        joined: bool,
+        /// Its id in the ticket system.
+        ticket: Option<String> => text(256),
+        /// The link to its ticket.
+        url: Option<String> => text(4 * TEXT_LENGTH_MAX),
+        /// Why the ticket is missing or behind. The cluster keeps trying.
+        ticket_error: Option<String> => text(TEXT_LENGTH_MAX),
+    }
+
+    /// The output of `incident.update`.
+    pub struct Updated {
+        id: String => id(),
+        status: Status,
+        /// Its id in the ticket system.
+        ticket: Option<String> => text(256),
+        /// The link to its ticket.
+        url: Option<String> => text(4 * TEXT_LENGTH_MAX),
+        /// Why the ticket is missing or behind. The cluster keeps trying.
+        ticket_error: Option<String> => text(TEXT_LENGTH_MAX),
+    }
+
+    /// The output of `incident.report`.
+    pub struct Reported {
+        reports: Vec<ReportFile> => list(ReportFile::schema(), FORMATS.len() as u64),
+    }
+
+    /// A report in one format.
+    pub struct ReportFile {
+        format: String => one_of(FORMATS),
+        /// The report, in evidence.
+        artifact: String => artifact(),
+        size_bytes: u64,
+    }
+}
+
+choice! {
+    /// Whether an incident has its verdict.
+    pub enum Status { Open = "open", Closed = "closed" }
+}
+
 fn id() -> Value {
     json!({"type": "string", "pattern": "^[A-Za-z0-9][A-Za-z0-9_.:-]{0,126}$"})
 }
@@ -154,36 +197,4 @@ fn finding() -> Value {
     // A run that a person started has no event.
     finding["type"] = json!(["object", "null"]);
     finding
-}
-
-fn output_with(field: &str, schema: Value) -> Value {
-    object(
-        json!({
-            "id": id(),
-            field: schema,
-            "ticket": about(text(256), "Its id in the ticket system."),
-            "url": about(text(4 * TEXT_LENGTH_MAX), "The link to its ticket."),
-            "ticket_error": about(text(TEXT_LENGTH_MAX), "Why the ticket is missing or behind. The cluster keeps trying."),
-        }),
-        &["id", field],
-    )
-}
-
-fn open_output() -> Value {
-    output_with("joined", about(boolean(), "Whether it was already open."))
-}
-
-fn update_output() -> Value {
-    output_with("status", one_of(&["open", "closed"]))
-}
-
-fn report_output() -> Value {
-    let report = object(
-        json!({"format": one_of(FORMATS), "artifact": artifact(), "size_bytes": count()}),
-        &["format", "artifact", "size_bytes"],
-    );
-    object(
-        json!({"reports": list(report, FORMATS.len() as u64)}),
-        &["reports"],
-    )
 }

@@ -2,12 +2,12 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::json;
 
+use crate::output::{ExactPath, Gap, Schema, WholeList, outputs, returns};
 use crate::parameters::{Missing, Size, choice, parameters};
 use crate::schema::{
-    about, between, boolean, count, found_path, given_file, list, listing, missing, object, one_of,
-    path_base64, path_errors, pid, size, text, whole_list,
+    between, found_path, given_file, list, listing, missing, one_of, pid, size, text, truncated, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -30,7 +30,7 @@ pub(crate) const fn scan() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 3_600_000,
         parameters: Scan::schema,
-        output,
+        output: returns::<Scanned>(),
         schemas: OnceLock::new(),
     }
 }
@@ -61,51 +61,64 @@ parameters! {
     }
 }
 
-fn output() -> Value {
-    let found = object(
-        json!({
-            "kind": one_of(KINDS),
-            "indicator": text(4096),
-            "found_in": one_of(&["file", "process", "command_line", "socket", "log"]),
-            "path": about(found_path(), "The file, the log, or the program of the process. Empty if it is not known."),
-            "path_base64": path_base64(),
-            "pid": pid(),
-            "start_ticks": count(),
-            "socket": about(text(256), "The protocol, and the local and the remote address."),
-            "line": about(count(), "The first line of the log that has the indicator."),
-            "times": about(count(), "How often the log has the indicator."),
-        }),
-        &["kind", "indicator", "found_in", "path"],
-    );
-    let searched = object(
-        json!({"files": count(), "processes": count(), "sockets": count(), "logs": count()}),
-        &["files", "processes", "sockets", "logs"],
-    );
-    object(
-        json!({
-            "matches": listing(found),
-            "whole_list": whole_list(),
-            "found": about(count(), "The number of matches."),
-            "complete": about(boolean(), "Nothing was skipped, and no limit ended the search."),
-            "searched": searched,
-            "roots": about(listing(found_path()), "The folders and logs that were searched."),
-            "skipped": path_errors(),
-            "skipped_total": about(count(), "The number of skipped places. `skipped` names the first."),
-            "kinds_not_searched": about(list(one_of(KINDS), KINDS.len() as u64), "Kinds of the set that were compared with nothing."),
-            "stopped": about(boolean(), "A limit on matches or files ended the search."),
-            "truncated": boolean(),
-        }),
-        &[
-            "matches",
-            "found",
-            "complete",
-            "searched",
-            "roots",
-            "skipped",
-            "skipped_total",
-            "kinds_not_searched",
-            "stopped",
-            "truncated",
-        ],
-    )
+outputs! {
+    /// The output of `scan.indicators`.
+    pub struct Scanned {
+        matches: Vec<Match>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// The number of matches.
+        found: u64,
+        /// Nothing was skipped, and no limit ended the search.
+        complete: bool,
+        /// How many places of each kind were searched.
+        searched: Counts,
+        /// The folders and logs that were searched.
+        roots: Vec<String> => listing(found_path()),
+        /// What was not searched, and why.
+        skipped: Vec<Gap>,
+        /// The number of skipped places. `skipped` names the first.
+        skipped_total: u64,
+        /// Kinds of the set that were compared with nothing.
+        kinds_not_searched: Vec<String> => list(one_of(KINDS), KINDS.len() as u64),
+        /// A limit on matches or files ended the search.
+        stopped: bool,
+        truncated: bool => truncated(),
+    }
+
+    /// An indicator, and where it was found.
+    pub struct Match {
+        kind: String => one_of(KINDS),
+        indicator: String => text(4096),
+        found_in: FoundIn,
+        /// The file, the log, or the program of the process. Empty if it is not known.
+        path: ExactPath,
+        pid: Option<i32> => pid(),
+        start_ticks: Option<u64>,
+        /// The protocol, and the local and the remote address.
+        socket: Option<String> => text(256),
+        /// The first line of the log that has the indicator.
+        line: Option<u64>,
+        /// How often the log has the indicator.
+        times: Option<u64>,
+    }
+
+    /// How many places of each kind were searched.
+    #[derive(Default)]
+    pub struct Counts {
+        files: u64,
+        processes: u64,
+        sockets: u64,
+        logs: u64,
+    }
+}
+
+choice! {
+    /// The kind of place that has an indicator.
+    pub enum FoundIn {
+        File = "file",
+        Process = "process",
+        CommandLine = "command_line",
+        Socket = "socket",
+        Log = "log",
+    }
 }

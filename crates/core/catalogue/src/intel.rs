@@ -1,14 +1,15 @@
 //! `intel.*`: asks providers of threat intelligence. A question also tells them what you investigate.
 
+use std::cmp::Ordering;
 use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::parameters::{Span, parameters};
+use crate::output::{outputs, returns};
+use crate::parameters::{Span, choice, parameters};
 use crate::schema::{
-    TEXT_LENGTH_MAX, about, between, boolean, code, count, duration, filled_text, list, name, object, one_of,
-    sha256, text, verdict,
+    TEXT_LENGTH_MAX, between, code, duration, filled_text, list, name, one_of, sha256, text,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -31,7 +32,7 @@ pub(crate) const fn lookup() -> Action {
         platforms: &[],
         default_timeout_ms: 30_000,
         parameters: Lookup::schema,
-        output,
+        output: returns::<Finding>(),
         schemas: OnceLock::new(),
     }
 }
@@ -50,40 +51,65 @@ parameters! {
     }
 }
 
-/// One answer is enough. Without any, the error is `unreachable`, or `rate_limited` if all providers say so.
-fn output() -> Value {
-    let answer = object(
-        json!({
-            "provider": name(),
-            "verdict": verdict(),
-            "score": score(),
-            "tags": list(text(256), 64),
-            "last_seen_ms": count(),
-            "link": text(4 * TEXT_LENGTH_MAX),
-            "error": about(code(), "Why it did not answer."),
-            "message": about(text(TEXT_LENGTH_MAX), "The error in words, or why the list is stale."),
-            "matched": about(text(4 * TEXT_LENGTH_MAX), "The entry of a list that matched, such as a network."),
-            "stale": about(boolean(), "The list could not be refreshed, so an older copy answered."),
-        }),
-        &["provider"],
-    );
-    object(
-        json!({
-            "type": one_of(TYPES),
-            "value": about(text(4 * TEXT_LENGTH_MAX), "As in the question."),
-            "sha256": about(sha256(), "The SHA-256 of the value, which is safe in paths. For a hash, the hash itself."),
-            "verdict": about(verdict(), "The worst of the answers."),
-            "score": about(score(), "The greatest of the answers."),
-            "answers": list(answer, PROVIDERS_MAX),
-            "cached": boolean(),
-            "complete": about(boolean(), "False if a provider failed, is not configured, or is stale."),
-            "allowed": about(boolean(), "The value is on the allow list. It is benign, and no provider was asked."),
-        }),
-        &["type", "value", "sha256", "verdict", "score"],
-    )
+outputs! {
+    /// The output of `intel.lookup`. One answer is enough; without any, the task fails.
+    pub struct Finding {
+        r#type: String => one_of(TYPES),
+        /// As in the question.
+        value: String => text(4 * TEXT_LENGTH_MAX),
+        /// The SHA-256 of the value, which is safe in paths. For a hash, the hash itself.
+        sha256: String => sha256(),
+        /// The worst of the answers.
+        verdict: Verdict,
+        /// The greatest of the answers.
+        score: u8 => score(),
+        answers: Option<Vec<Answer>> => list(Answer::schema(), PROVIDERS_MAX),
+        /// Whether some answer is a stored one.
+        cached: Option<bool>,
+        /// False if a provider failed, is not configured, or is stale.
+        complete: Option<bool>,
+        /// The value is on the allow list. It is benign, and no provider was asked.
+        allowed: Option<bool>,
+    }
+
+    /// What one provider said.
+    pub struct Answer {
+        provider: String => name(),
+        verdict: Option<Verdict>,
+        /// From 0 (nothing is known against it) to 100 (certainly malicious).
+        score: Option<u8> => score(),
+        tags: Option<Vec<String>> => list(text(256), 64),
+        last_seen_ms: Option<u64>,
+        link: Option<String> => text(4 * TEXT_LENGTH_MAX),
+        /// Why it did not answer.
+        error: Option<String> => code(),
+        /// The error in words, or why the list is stale.
+        message: Option<String> => text(TEXT_LENGTH_MAX),
+        /// The entry of a list that matched, such as a network.
+        matched: Option<String> => text(4 * TEXT_LENGTH_MAX),
+        /// The list could not be refreshed, so an older copy answered.
+        stale: Option<bool>,
+    }
 }
 
-/// From 0 (nothing is known against it) to 100 (certainly malicious).
+choice! {
+    /// A reputation, the worst first.
+    pub enum Verdict { Malicious = "malicious", Suspicious = "suspicious", Benign = "benign", Unknown = "unknown" }
+}
+
+/// The worse verdict is the greater one.
+impl Ord for Verdict {
+    fn cmp(&self, other: &Verdict) -> Ordering {
+        (*other as u8).cmp(&(*self as u8))
+    }
+}
+
+impl PartialOrd for Verdict {
+    fn partial_cmp(&self, other: &Verdict) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
 fn score() -> Value {
     between(0, 100)
 }

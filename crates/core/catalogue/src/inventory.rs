@@ -1,12 +1,13 @@
 //! `inventory.*`: finds hosts of the organisation.
 
+use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
 use values::Kind;
 
+use crate::output::{outputs, returns};
 use crate::parameters::parameters;
-use crate::schema::{about, any_of, boolean, connection, host, list, listing, map, object, text, typed_text};
+use crate::schema::{any_of, connection, host, list, map, text, typed_text};
 use crate::{Action, Impact, RunsOn};
 
 pub(crate) const fn find() -> Action {
@@ -23,7 +24,7 @@ pub(crate) const fn find() -> Action {
         platforms: &[],
         default_timeout_ms: 30_000,
         parameters: || any_of(Find::schema(), &[&["ip"], &["mac"], &["hostname"], &["user"]]),
-        output,
+        output: returns::<Found>(),
         schemas: OnceLock::new(),
     }
 }
@@ -43,21 +44,25 @@ parameters! {
     }
 }
 
-fn output() -> Value {
-    let found = object(
-        json!({
-            "id": about(host(), "The agent's id. Missing for a host without an agent."),
-            "name": text(253),
-            "online": boolean(),
-            "os": text(128),
-            "addresses": list(text(64), 256),
-            "labels": map(text(256)),
-            "owner": text(320),
-        }),
-        &["name"],
-    );
-    object(
-        json!({"hosts": listing(found), "truncated": boolean()}),
-        &["hosts", "truncated"],
-    )
+outputs! {
+    /// The output of `inventory.find`.
+    #[derive(Default)]
+    pub struct Found {
+        hosts: Vec<Host>,
+        /// Whether more hosts may match.
+        truncated: bool,
+    }
+
+    /// A host of the organisation.
+    #[derive(Default)]
+    pub struct Host {
+        /// The agent's id. Missing for a host without an agent.
+        id: Option<String> => host(),
+        name: String => text(253),
+        online: Option<bool>,
+        os: Option<String> => text(128),
+        addresses: Option<Vec<String>> => list(text(64), 256),
+        labels: Option<BTreeMap<String, String>> => map(text(256)),
+        owner: Option<String> => text(320),
+    }
 }

@@ -12,6 +12,7 @@
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection. `placement` says how the two differ.
 //! - `reach`: what an action touches besides its targets, for scopes and caps.
 //! - `parameters`: declares an action's parameters once, as a schema and as the struct that its executor reads.
+//! - [`output`]: declares what an action returns once, as a schema and as the struct that writers and readers share.
 //! - [`schema`]: the building blocks of the schemas, and what `action describe` shows of them.
 //! - `example`: valid parameters for each action, which `action describe` shows.
 //! - `check`: compiled validators, and their errors as text for people.
@@ -49,6 +50,7 @@ pub mod inventory;
 pub mod mail;
 pub mod measure;
 pub mod net;
+pub mod output;
 mod parameters;
 mod placement;
 pub mod process;
@@ -66,6 +68,7 @@ use std::sync::OnceLock;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
+pub use output::{ExactPath, Gap, Json, Output, WholeList};
 pub use parameters::{Missing, Size, Span};
 pub use placement::{CONNECTION, Placement};
 pub use reach::{Asset, Reach};
@@ -158,8 +161,8 @@ pub struct Action {
     pub default_timeout_ms: u64,
     /// Builds the schema for [`Action::parameters_schema`].
     parameters: fn() -> Value,
-    /// Builds the schema for [`Action::output_schema`].
-    output: fn() -> Value,
+    /// The type of its output, for [`Action::output_schema`] and [`Output::read`].
+    output: output::Returns,
     schemas: OnceLock<check::Schemas>,
 }
 
@@ -298,6 +301,6 @@ impl Action {
 
     fn schemas(&self) -> &check::Schemas {
         self.schemas
-            .get_or_init(|| check::Schemas::new((self.parameters)(), (self.output)()))
+            .get_or_init(|| check::Schemas::new((self.parameters)(), (self.output.schema)()))
     }
 }

@@ -2,13 +2,14 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Number, Value, json};
+use serde_json::{Value, json};
 use values::Kind;
 
+use crate::output::{Returns, Schema, WholeList, outputs, returns};
 use crate::parameters::{Span, parameters};
 use crate::schema::{
-    LISTING_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, between, boolean, code, count, duration, listing,
-    object, one_of, text, typed_text, whole_list, with_connection,
+    LISTING_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, between, code, duration, listing, one_of, text,
+    truncated, typed_text, whole_list, with_connection,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -35,18 +36,7 @@ pub(crate) const fn search() -> Action {
                 &[&["sender"], &["subject"], &["message_id"]],
             )
         },
-        output: || {
-            object(
-                json!({
-                    "messages": listing(Message::schema()),
-                    "truncated": boolean(),
-                    "whole_list": whole_list(),
-                    "unsearched": about(listing(unsearched()), "Mailboxes, folders and messages that could not be searched. `truncated` is then true."),
-                    "unsearched_count": about(count(), "Their number, if the connection names only the first."),
-                }),
-                &["messages", "truncated"],
-            )
-        },
+        output: returns::<Found>(),
         schemas: OnceLock::new(),
     }
 }
@@ -65,7 +55,10 @@ pub(crate) const fn purge() -> Action {
         platforms: &[],
         default_timeout_ms: CAMPAIGN_MS,
         parameters: purge_parameters,
-        output: || moved("purged"),
+        output: Returns {
+            schema: || moved("purged", "restored"),
+            ..returns::<Moved>()
+        },
         schemas: OnceLock::new(),
     }
 }
@@ -84,7 +77,10 @@ pub(crate) const fn restore() -> Action {
         platforms: &[],
         default_timeout_ms: CAMPAIGN_MS,
         parameters: || with_connection(Move::schema()),
-        output: || moved("restored"),
+        output: Returns {
+            schema: || moved("restored", "purged"),
+            ..returns::<Moved>()
+        },
         schemas: OnceLock::new(),
     }
 }
@@ -111,16 +107,61 @@ parameters! {
         /// The messages, from `mail.search`.
         messages: Vec<Message> => listing(Message::schema()),
     }
+}
+
+outputs! {
+    /// The output of `mail.search`.
+    pub struct Found {
+        messages: Vec<Message>,
+        truncated: bool => truncated(),
+        whole_list: Option<WholeList> => whole_list(),
+        /// Mailboxes, folders and messages that could not be searched. `truncated` is then true.
+        unsearched: Option<Vec<Unsearched>>,
+        /// Their number, if the connection names only the first.
+        unsearched_count: Option<u64>,
+    }
 
     /// One copy of a message, in one mailbox.
     pub struct Message {
         id: String => text(TEXT_LENGTH_MAX),
         mailbox: String => text(320),
-        subject: Option<String> = None => text(TEXT_LENGTH_MAX),
-        sender: Option<String> = None => text(320),
-        folder: Option<String> = None => text(TEXT_LENGTH_MAX),
-        received_at_ms: Option<Number> = None => count(),
-        read: Option<bool> = None => boolean(),
+        subject: Option<String> => text(TEXT_LENGTH_MAX),
+        sender: Option<String> => text(320),
+        folder: Option<String> => text(TEXT_LENGTH_MAX),
+        received_at_ms: Option<u64>,
+        read: Option<bool>,
+    }
+
+    /// A mailbox, or a part of one, that was not searched.
+    pub struct Unsearched {
+        mailbox: String => text(320),
+        folder: Option<String> => text(TEXT_LENGTH_MAX),
+        code: String => code(),
+        reason: Option<String> => text(TEXT_LENGTH_MAX),
+    }
+
+    /// The output of `mail.purge`, which has `purged`, and of `mail.restore`, which has `restored`.
+    #[derive(Default)]
+    pub struct Moved {
+        /// How many messages were removed.
+        purged: Option<u64>,
+        /// How many messages were put back.
+        restored: Option<u64>,
+        /// The first of the messages that were not moved.
+        failed: Vec<NotMoved>,
+        /// The number of all that were not moved.
+        failed_count: Option<u64>,
+        /// How many of these no longer exist.
+        not_found_count: Option<u64>,
+        /// Messages that another run has purged too, and that stay purged.
+        purged_by_other_runs: Option<u64>,
+    }
+
+    /// A message that was not moved.
+    pub struct NotMoved {
+        id: String => text(TEXT_LENGTH_MAX),
+        mailbox: String => text(320),
+        code: String => code(),
     }
 }
 
@@ -134,27 +175,12 @@ fn purge_parameters() -> Value {
     schema
 }
 
-fn unsearched() -> Value {
-    object(
-        json!({"mailbox": text(320), "folder": text(TEXT_LENGTH_MAX), "code": code(), "reason": text(TEXT_LENGTH_MAX)}),
-        &["mailbox", "code"],
-    )
-}
-
-/// How many were moved, and which were not.
-fn moved(how: &str) -> Value {
-    let failed = object(
-        json!({"id": text(TEXT_LENGTH_MAX), "mailbox": text(320), "code": code()}),
-        &["id", "mailbox", "code"],
-    );
-    object(
-        json!({
-            how: count(),
-            "failed": about(listing(failed), "The first of the messages that were not moved."),
-            "failed_count": about(count(), "The number of all that were not moved."),
-            "not_found_count": about(count(), "How many of these no longer exist."),
-            "purged_by_other_runs": about(count(), "Messages that another run has purged too, and that stay purged."),
-        }),
-        &[how, "failed"],
-    )
+/// The schema of [`Moved`] for one direction.
+fn moved(counter: &str, other: &str) -> Value {
+    let mut schema = Moved::schema();
+    if let Value::Object(properties) = &mut schema["properties"] {
+        properties.shift_remove(other);
+    }
+    schema["required"] = json!([counter, "failed"]);
+    schema
 }

@@ -6,9 +6,10 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 use values::Kind;
 
+use crate::output::{outputs, returns};
 use crate::parameters::{Span, parameters};
 use crate::placement::connection;
-use crate::schema::{TEXT_LENGTH_MAX, about, boolean, count, duration, list, object, text};
+use crate::schema::{TEXT_LENGTH_MAX, about, duration, list, text};
 use crate::{Action, Impact, RunsOn};
 
 /// The form of an address or a network. [`parse_address`] checks the rest.
@@ -28,7 +29,7 @@ pub(crate) const fn block() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 60_000,
         parameters: Block::schema,
-        output: block_output,
+        output: returns::<Blocked>(),
         schemas: OnceLock::new(),
     }
 }
@@ -47,7 +48,7 @@ pub(crate) const fn unblock() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 60_000,
         parameters: Unblock::schema,
-        output: unblock_output,
+        output: returns::<Unblocked>(),
         schemas: OnceLock::new(),
     }
 }
@@ -69,6 +70,29 @@ parameters! {
         address: Address => address(),
         /// Why, for the audit record.
         reason: Option<String> = None => text(TEXT_LENGTH_MAX),
+    }
+}
+
+outputs! {
+    /// The output of `net.block`.
+    pub struct Blocked {
+        address: String => text(64),
+        blocked: bool,
+        /// Whether it was blocked before.
+        was_blocked: Option<bool>,
+        /// When the block ends. Absent if the system keeps no timeout.
+        until_ms: Option<u64>,
+        /// The other system's name for the block.
+        rule_id: Option<String> => text(256),
+    }
+
+    /// The output of `net.unblock`.
+    pub struct Unblocked {
+        address: String => text(64),
+        unblocked: bool,
+        was_blocked: Option<bool>,
+        /// After an undo: runs that still block it.
+        blocked_by: Option<Vec<String>> => list(text(64), 100),
     }
 }
 
@@ -107,29 +131,4 @@ pub(crate) fn parse_address(text: &str) -> Result<String, String> {
         }
     };
     Ok(format!("{first}/{length}"))
-}
-
-fn block_output() -> Value {
-    object(
-        json!({
-            "address": text(64),
-            "blocked": boolean(),
-            "was_blocked": about(boolean(), "Whether it was blocked before."),
-            "until_ms": about(count(), "When the block ends. Absent if the system keeps no timeout."),
-            "rule_id": about(text(256), "The other system's name for the block."),
-        }),
-        &["address", "blocked"],
-    )
-}
-
-fn unblock_output() -> Value {
-    object(
-        json!({
-            "address": text(64),
-            "unblocked": boolean(),
-            "was_blocked": boolean(),
-            "blocked_by": about(list(text(64), 100), "After an undo: runs that still block it."),
-        }),
-        &["address", "unblocked"],
-    )
 }

@@ -6,6 +6,7 @@ use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer};
 use serde_json::{Map, Value, json};
 
+use crate::output::declare::key;
 use crate::schema::{about, object};
 
 /// Declares structs with `Deserialize` and `schema()`. A field is `NAME: TYPE = DEFAULT => SCHEMA`.
@@ -44,20 +45,44 @@ macro_rules! parameters {
     )*};
 }
 
-/// Declares an enum of texts with `Deserialize` and `schema()`.
+/// Declares an enum of texts, for parameters and outputs.
 macro_rules! choice {
-    ($(#[$meta:meta])* pub enum $name:ident { $($variant:ident = $text:literal),+ }) => {
+    ($(#[$meta:meta])* pub enum $name:ident { $($variant:ident = $text:literal),+ $(,)? }) => {
         $(#[$meta])*
-        #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Deserialize)]
+        #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
         pub enum $name {
-            $(#[serde(rename = $text)] $variant),+
+            $($variant),+
         }
 
         impl $name {
-            pub(crate) fn schema() -> serde_json::Value {
+            /// The text, as in JSON and playbooks.
+            pub fn as_str(self) -> &'static str {
+                match self {
+                    $($name::$variant => $text),+
+                }
+            }
+        }
+
+        impl $crate::output::Schema for $name {
+            fn schema() -> serde_json::Value {
                 $crate::schema::one_of(&[$($text),+])
             }
         }
+
+        impl $crate::output::Json for $name {
+            fn to_json(&self) -> serde_json::Value {
+                self.as_str().into()
+            }
+
+            fn from_json(json: &serde_json::Value) -> Result<Self, $crate::output::ReadError> {
+                match json.as_str() {
+                    $(Some($text) => Ok($name::$variant),)+
+                    _ => Err($crate::output::ReadError::expected(&format!("one of `{}`", [$($text),+].join("`, `")))),
+                }
+            }
+        }
+
+        $crate::output::declare::serde_through_json!($name);
     };
 }
 
@@ -98,11 +123,13 @@ impl<'de> Deserialize<'de> for Span {
     }
 }
 
-/// Each field is its name, whether it is required, its description and its schema.
-pub(crate) fn schema_of(fields: Vec<(&str, bool, &str, Value)>) -> Value {
+/// The name of a field, whether it is required, its description and its schema.
+pub(crate) type Property = (&'static str, bool, &'static str, Value);
+
+pub(crate) fn schema_of(fields: Vec<Property>) -> Value {
     let (mut properties, mut required) = (json!({}), Vec::new());
     for (name, is_required, description, schema) in fields {
-        let name = name.trim_start_matches("r#");
+        let name = key(name);
         required.extend(is_required.then_some(name));
         properties[name] = match description.trim() {
             "" => schema,
@@ -117,7 +144,7 @@ pub(crate) fn take<T: DeserializeOwned, E: Error>(
     name: &'static str,
     default: Option<T>,
 ) -> Result<T, E> {
-    let name = name.trim_start_matches("r#");
+    let name = key(name);
     match given.swap_remove(name) {
         Some(value) => T::deserialize(value).map_err(|error| E::custom(format_args!("`{name}`: {error}"))),
         None => default.ok_or_else(|| E::missing_field(name)),

@@ -2,12 +2,13 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
+use serde_json::Value;
 
+use crate::output::{Gap, Schema, WholeList, outputs, returns};
 use crate::parameters::{Missing, Size, choice, parameters};
 use crate::schema::{
-    about, between, boolean, code, count, found_path, given_file, glob, list, listing, missing, object,
-    path_base64, path_errors, pid, sha256, size, some, text, whole_list,
+    boolean, code, copies, count, found_path, given_file, glob, list, missing, path_base64, pid, sha256,
+    size, some, text, truncated, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -25,7 +26,7 @@ pub(crate) const fn list_processes() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 60_000,
         parameters: List::schema,
-        output: list_output,
+        output: returns::<Listed>(),
         schemas: OnceLock::new(),
     }
 }
@@ -44,7 +45,7 @@ pub(crate) const fn dump() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 1_800_000,
         parameters: Dump::schema,
-        output: dump_output,
+        output: returns::<Dumped>(),
         schemas: OnceLock::new(),
     }
 }
@@ -63,7 +64,7 @@ pub(crate) const fn kill() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 60_000,
         parameters: Kill::schema,
-        output: kill_output,
+        output: returns::<Killed>(),
         schemas: OnceLock::new(),
     }
 }
@@ -80,7 +81,7 @@ parameters! {
         name: Option<String> = None => glob(),
         /// Only processes whose executable's path matches. A map of `path` and `path_base64` names exactly one file.
         exe: Option<Program> = None => or_found_file(glob()),
-        /// Also output the SHA-256 of each executable.
+        /// Also output the SHA-256 of each executable. Default: false.
         with_hash: bool = false => boolean(),
         missing: Missing = Missing::Fail => missing(),
     }
@@ -101,7 +102,7 @@ parameters! {
         processes: Vec<Target<Program>> => some(Target::schema()),
         /// Which signal.
         signal: Signal => Signal::schema(),
-        /// Also end what these started, and what that started in turn: `killed` lists them too.
+        /// Also end what these started, and what that started in turn: `killed` lists them too. Default: false.
         with_children: bool = false => boolean(),
     }
 
@@ -114,6 +115,89 @@ parameters! {
     }
 }
 
+outputs! {
+    /// The output of `process.list`.
+    pub struct Listed {
+        processes: Vec<ListedProcess>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// How many processes run a program that the agent may not see, for example without root. No `exe` fits them.
+        unseen: Option<u64>,
+        truncated: bool => truncated(),
+    }
+
+    /// A running process.
+    pub struct ListedProcess {
+        pid: i32 => pid(),
+        ppid: i32 => pid(),
+        name: String => text(256),
+        /// Its program. Empty if the agent may not see it.
+        exe: String => found_path(),
+        /// Only if `exe` is not UTF-8: its bytes, for use as `path_base64`.
+        exe_base64: Option<String> => path_base64(),
+        /// Only with `with_hash`, if the program could be read.
+        exe_sha256: Option<String> => sha256(),
+        cmdline: Vec<String> => list(text(4096), 1_024),
+        /// The effective user id.
+        uid: u64,
+        /// When it started, in ticks since boot. With `pid` it identifies the process.
+        start_ticks: u64,
+        started_at_ms: u64,
+    }
+
+    /// The output of `process.dump`.
+    pub struct Dumped {
+        pid: i32 => pid(),
+        name: String => text(256),
+        exe: String => found_path(),
+        /// The core file.
+        sha256: String => sha256(),
+        size_bytes: u64,
+        copies: u32 => copies(),
+        /// Mappings that are missing in whole or in part, by their addresses and names.
+        skipped: Vec<Gap>,
+        truncated: bool => truncated(),
+    }
+
+    /// The output of `process.kill`.
+    #[derive(Default)]
+    pub struct Killed {
+        killed: Vec<KilledProcess>,
+        /// Processes that had ended before.
+        gone: Vec<Gone>,
+        /// Processes that may still run.
+        refused: Vec<Refused>,
+        /// Only if a list is too long for an answer, and was cut: the true lengths.
+        counts: Option<KillCounts>,
+    }
+
+    /// A process that the signal has ended.
+    pub struct KilledProcess {
+        pid: i32 => pid(),
+        name: String => text(256),
+        exe: String => found_path(),
+    }
+
+    /// A process that had ended before the signal.
+    pub struct Gone {
+        pid: i32 => pid(),
+    }
+
+    /// A process that got no signal, or did not obey it.
+    pub struct Refused {
+        pid: i32 => pid(),
+        /// Such as `protected`, `other_program` or `still_running`.
+        code: String => code(),
+        reason: String => text(1024),
+    }
+
+    /// The true lengths of the lists of [`Killed`].
+    pub struct KillCounts {
+        killed: u64,
+        gone: u64,
+        refused: u64,
+    }
+}
+
 /// Extends the schema of a text, so that it also takes a file as outputs name it.
 fn or_found_file(mut schema: Value) -> Value {
     let file = given_file();
@@ -121,86 +205,4 @@ fn or_found_file(mut schema: Value) -> Value {
         schema[keyword] = file[keyword].clone();
     }
     schema
-}
-
-fn dump_output() -> Value {
-    object(
-        json!({
-            "pid": pid(),
-            "name": text(256),
-            "exe": found_path(),
-            "sha256": about(sha256(), "The core file."),
-            "size_bytes": count(),
-            "copies": between(0, 1_000),
-            "skipped": about(path_errors(), "Mappings that are missing in whole or in part, by their addresses and names."),
-            "truncated": boolean(),
-        }),
-        &[
-            "pid",
-            "name",
-            "exe",
-            "sha256",
-            "size_bytes",
-            "copies",
-            "skipped",
-            "truncated",
-        ],
-    )
-}
-
-fn list_output() -> Value {
-    let process = object(
-        json!({
-            "pid": pid(),
-            "ppid": pid(),
-            "name": text(256),
-            "exe": found_path(),
-            "exe_base64": about(path_base64(), "Only if `exe` is not UTF-8: its bytes, for use as `path_base64`."),
-            "exe_sha256": sha256(),
-            "cmdline": list(text(4096), 1_024),
-            "uid": count(),
-            "start_ticks": count(),
-            "started_at_ms": count(),
-        }),
-        &[
-            "pid",
-            "ppid",
-            "name",
-            "exe",
-            "cmdline",
-            "uid",
-            "start_ticks",
-            "started_at_ms",
-        ],
-    );
-    object(
-        json!({
-            "processes": listing(process),
-            "whole_list": whole_list(),
-            "unseen": about(count(), "How many processes run a program that the agent may not see, for example without root. No `exe` fits them."),
-            "truncated": boolean(),
-        }),
-        &["processes", "truncated"],
-    )
-}
-
-fn kill_output() -> Value {
-    object(
-        json!({
-            "killed": listing(object(
-                json!({"pid": pid(), "name": text(256), "exe": found_path()}),
-                &["pid", "name", "exe"],
-            )),
-            "gone": listing(object(json!({"pid": pid()}), &["pid"])),
-            "refused": listing(object(
-                json!({"pid": pid(), "code": code(), "reason": text(1024)}),
-                &["pid", "code", "reason"],
-            )),
-            "counts": about(
-                object(json!({"killed": count(), "gone": count(), "refused": count()}), &["killed", "gone", "refused"]),
-                "Only if a list is too long for an answer, and was cut: the true lengths.",
-            ),
-        }),
-        &["killed", "gone", "refused"],
-    )
 }

@@ -8,10 +8,10 @@ use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
+use crate::output::{Gap, WholeList, outputs, returns};
 use crate::parameters::{Missing, parameters};
 use crate::schema::{
-    about, between, boolean, container, given_file, list, listing, map, missing, object, one_of, path_errors,
-    secrets, some, whole_list,
+    between, container, given_file, list, listing, map, missing, one_of, secrets, some, truncated, whole_list,
 };
 use crate::table::{self, TEXT_BYTES_MAX};
 use crate::{Action, Impact, RunsOn};
@@ -36,7 +36,7 @@ pub(crate) const fn query() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 900_000,
         parameters: Query::schema,
-        output,
+        output: returns::<Rows>(),
         schemas: OnceLock::new(),
     }
 }
@@ -51,7 +51,7 @@ parameters! {
         include: Vec<String> = Vec::new() => list(one_of(INCLUDE), INCLUDE.len() as u64),
         /// Where to look, for tables of files.
         paths: Vec<File> = Vec::new() => some(given_file()),
-        /// How many levels of folders are read beneath `paths`.
+        /// How many levels of folders are read beneath `paths`. Default: 1 for `files` without `changed_since`, else all.
         depth: Option<usize> = None => between(0, 128),
         /// Only files whose mtime or ctime is later than this: a time, or a duration before now.
         changed_since: Option<Since> = None => json!({"type": "string", "title": SINCE, "maxLength": 64}),
@@ -60,6 +60,21 @@ parameters! {
         equals: BTreeMap<String, Vec<Value>> = BTreeMap::new() => map(some(cell())),
         secrets: bool = false => secrets(),
         missing: Missing = Missing::Fail => missing(),
+    }
+}
+
+outputs! {
+    /// The output of `host.query`.
+    pub struct Rows {
+        table: String => table_name(),
+        /// Each row has columns of its table.
+        rows: Vec<Value> => listing(table::row_schema(table::all().iter().flat_map(|table| table.columns))),
+        whole_list: Option<WholeList> => whole_list(),
+        /// What could not be read or parsed, and why.
+        gaps: Vec<Gap>,
+        /// Whether there is no gap, and every row is in `rows` or in `whole_list`.
+        complete: bool,
+        truncated: bool => truncated(),
     }
 }
 
@@ -146,19 +161,4 @@ fn table_name() -> Value {
 
 fn cell() -> Value {
     json!({"title": "cell", "type": ["string", "integer", "boolean"], "maxLength": TEXT_BYTES_MAX})
-}
-
-fn output() -> Value {
-    let columns = table::all().iter().flat_map(|table| table.columns);
-    object(
-        json!({
-            "table": table_name(),
-            "rows": about(listing(table::row_schema(columns)), "Each row has columns of its table."),
-            "whole_list": whole_list(),
-            "gaps": about(path_errors(), "What could not be read or parsed, and why."),
-            "complete": about(boolean(), "Whether there is no gap, and every row is in `rows` or in `whole_list`."),
-            "truncated": boolean(),
-        }),
-        &["table", "rows", "gaps", "complete", "truncated"],
-    )
 }

@@ -4,11 +4,12 @@ use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 
+use crate::output::{ExactPath, Returns, Schema, outputs, returns};
 use crate::parameters::parameters;
-use crate::process::Target;
+use crate::process::{Gone, Refused, Target};
 use crate::schema::{
-    PATH_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, boolean, code, count, filled_text, found_path,
-    given_file, list, listing, object, path_base64, pid, sha256, some, text,
+    PATH_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, boolean, filled_text, given_file, list, pid, sha256,
+    some, text,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -25,7 +26,7 @@ const fn action(
     success: &'static str,
     default_timeout_ms: u64,
     parameters: fn() -> Value,
-    output: fn() -> Value,
+    output: Returns,
 ) -> Action {
     Action {
         name,
@@ -52,7 +53,7 @@ pub(crate) const fn quarantine_file() -> Action {
         "The path is gone. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
         900_000,
         || any_of(Quarantine::schema(), &[&["sha256"], &["target"]]),
-        quarantine_output,
+        returns::<Quarantined>(),
     );
     // It uploads evidence, which must not hold up an isolation.
     quarantine.urgent = false;
@@ -66,7 +67,7 @@ pub(crate) const fn restore_file() -> Action {
         "The file is back with its bytes, owner, mode, times and attributes. As an undo, only its own run's order ends: if the file stays in quarantine, `restored` is false, and `held_by` names the other runs.",
         900_000,
         || any_of(Restore::schema(), &[&["sha256"], &["target"]]),
-        restored_output,
+        returns::<Restored>(),
     )
 }
 
@@ -77,7 +78,7 @@ pub(crate) const fn disable_service() -> Action {
         "The unit does not run and cannot be started, or the crontab no longer has the line. A cron job that runs goes on.",
         180_000,
         || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
-        disable_output,
+        returns::<ServiceDisabled>(),
     )
 }
 
@@ -88,7 +89,7 @@ pub(crate) const fn enable_service() -> Action {
         "The unit is unmasked, and runs if it ran before; or the line is in its crontab. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
         180_000,
         || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
-        restored_output,
+        returns::<Restored>(),
     )
 }
 
@@ -99,12 +100,7 @@ pub(crate) const fn remove_key() -> Action {
         "None of the account's files of authorised keys has the key.",
         60_000,
         Key::schema,
-        || {
-            object(
-                json!({"lines": lines(), "was_removed": about(boolean(), "Whether Cordon had removed it before.")}),
-                &["lines", "was_removed"],
-            )
-        },
+        returns::<KeyRemoved>(),
     )
 }
 
@@ -115,7 +111,7 @@ pub(crate) const fn restore_key() -> Action {
         "The key's lines are in their files. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
         60_000,
         Key::schema,
-        restored_output,
+        returns::<Restored>(),
     )
 }
 
@@ -126,7 +122,7 @@ pub(crate) const fn pause() -> Action {
         "The processes in `paused` are stopped; those in `gone` had ended before. The task does not succeed if one runs on, and `refused` says why.",
         60_000,
         Pause::schema,
-        pause_output,
+        returns::<Paused>(),
     )
 }
 
@@ -137,7 +133,7 @@ pub(crate) const fn resume() -> Action {
         "The processes are as before the pause, or have ended. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
         60_000,
         Resume::schema,
-        restored_output,
+        returns::<Restored>(),
     )
 }
 
@@ -192,6 +188,85 @@ parameters! {
     }
 }
 
+outputs! {
+    /// The output of `file.quarantine`.
+    pub struct Quarantined {
+        path: ExactPath,
+        /// Of the file, or of the text of a link's target.
+        sha256: String => sha256(),
+        /// It differs from `sha256` for a sparse file, which becomes a tar archive.
+        evidence: String => sha256(),
+        size_bytes: u64,
+        mode: Option<u64>,
+        uid: Option<u64>,
+        gid: Option<u64>,
+        modified_at_ms: Option<i64>,
+        /// How many other names (hard links) the file had. They stay.
+        other_links: u64,
+        /// Whether it was out of reach before.
+        was_quarantined: bool,
+    }
+
+    /// The output of `service.disable`.
+    #[derive(Default)]
+    pub struct ServiceDisabled {
+        /// The unit's own name, if an alias was given.
+        unit: Option<String> => text(512),
+        /// Only for a unit.
+        was_running: Option<bool>,
+        lines: Option<Vec<RemovedLine>> => lines(),
+        /// Whether Cordon had disabled it before.
+        was_disabled: bool,
+    }
+
+    /// The output of `ssh_key.remove`.
+    pub struct KeyRemoved {
+        lines: Vec<RemovedLine> => lines(),
+        /// Whether Cordon had removed it before.
+        was_removed: bool,
+    }
+
+    /// A line that was taken out of a file.
+    pub struct RemovedLine {
+        path: ExactPath,
+        /// Its number.
+        line: u64,
+        modified_at_ms: i64,
+    }
+
+    /// The output of `process.pause`.
+    #[derive(Default)]
+    pub struct Paused {
+        paused: Vec<PausedProcess>,
+        /// Processes that had ended before.
+        gone: Vec<Gone>,
+        /// Processes that may still run.
+        refused: Vec<Refused>,
+        /// Only if a list is too long for an answer, and was cut: the true lengths.
+        counts: Option<PauseCounts>,
+    }
+
+    /// A process that is now stopped.
+    pub struct PausedProcess {
+        pid: i32 => pid(),
+        name: String => text(256),
+    }
+
+    /// The true lengths of the lists of [`Paused`].
+    pub struct PauseCounts {
+        paused: u64,
+        gone: u64,
+        refused: u64,
+    }
+
+    /// The output of `file.restore`, `service.enable`, `ssh_key.restore` and `process.resume`.
+    pub struct Restored {
+        restored: bool,
+        /// After an undo: the runs whose orders still hold.
+        held_by: Vec<String> => list(text(64), 100),
+    }
+}
+
 fn file() -> Value {
     about(given_file(), "The file, or the symbolic link.")
 }
@@ -214,84 +289,9 @@ fn processes() -> Value {
     )
 }
 
-fn quarantine_output() -> Value {
-    object(
-        json!({
-            "path": found_path(),
-            "path_base64": path_base64(),
-            "sha256": about(sha256(), "Of the file, or of the text of a link's target."),
-            "evidence": about(sha256(), "It differs from `sha256` for a sparse file, which becomes a tar archive."),
-            "size_bytes": count(),
-            "mode": count(),
-            "uid": count(),
-            "gid": count(),
-            "modified_at_ms": {"type": "integer"},
-            "other_links": about(count(), "How many other names (hard links) the file had. They stay."),
-            "was_quarantined": about(boolean(), "Whether it was out of reach before."),
-        }),
-        &[
-            "path",
-            "sha256",
-            "evidence",
-            "size_bytes",
-            "other_links",
-            "was_quarantined",
-        ],
-    )
-}
-
-fn disable_output() -> Value {
-    object(
-        json!({
-            "unit": about(text(512), "The unit's own name, if an alias was given."),
-            "was_running": boolean(),
-            "lines": lines(),
-            "was_disabled": about(boolean(), "Whether Cordon had disabled it before."),
-        }),
-        &["was_disabled"],
-    )
-}
-
 fn lines() -> Value {
-    let line = object(
-        json!({
-            "path": found_path(),
-            "path_base64": path_base64(),
-            "line": count(),
-            "modified_at_ms": {"type": "integer"},
-        }),
-        &["path", "line", "modified_at_ms"],
-    );
     about(
-        list(line, 100),
+        list(RemovedLine::schema(), 100),
         "The first lines that were taken out, each with the time at which its file had last been changed.",
-    )
-}
-
-fn pause_output() -> Value {
-    object(
-        json!({
-            "paused": listing(object(json!({"pid": pid(), "name": text(256)}), &["pid", "name"])),
-            "gone": listing(object(json!({"pid": pid()}), &["pid"])),
-            "refused": listing(object(
-                json!({"pid": pid(), "code": code(), "reason": text(1024)}),
-                &["pid", "code", "reason"],
-            )),
-            "counts": about(
-                object(json!({"paused": count(), "gone": count(), "refused": count()}), &["paused", "gone", "refused"]),
-                "Only if a list is too long for an answer, and was cut: the true lengths.",
-            ),
-        }),
-        &["paused", "gone", "refused"],
-    )
-}
-
-fn restored_output() -> Value {
-    object(
-        json!({
-            "restored": boolean(),
-            "held_by": about(list(text(64), 100), "After an undo: the runs whose orders still hold."),
-        }),
-        &["restored", "held_by"],
     )
 }

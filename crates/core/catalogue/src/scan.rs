@@ -2,13 +2,11 @@
 
 use std::sync::OnceLock;
 
-use serde_json::{Value, json};
-
+use crate::output::{ExactPath, Gap, WholeList, outputs, returns};
 use crate::parameters::{Missing, Size, parameters};
 use crate::schema::{
-    RULES_LENGTH_MAX, about, any_of, between, boolean, code, count, filled_text, found_path, given_file,
-    glob, globs, list, listing, missing, object, path_base64, path_errors, pid, secrets, sha256, size, some,
-    text, whole_list,
+    RULES_LENGTH_MAX, any_of, between, code, count, filled_text, found_path, given_file, glob, globs, list,
+    missing, pid, secrets, sha256, size, some, text, truncated, whole_list,
 };
 use crate::{Action, Impact, RunsOn};
 
@@ -26,7 +24,7 @@ pub(crate) const fn yara() -> Action {
         platforms: &["linux"],
         default_timeout_ms: 1_800_000,
         parameters: || any_of(Yara::schema(), &[&["roots"], &["processes"]]),
-        output: yara_output,
+        output: returns::<Scanned>(),
         schemas: OnceLock::new(),
     }
 }
@@ -66,65 +64,65 @@ parameters! {
     }
 }
 
-fn yara_output() -> Value {
-    let strings = || {
-        let string = object(
-            json!({"identifier": text(128), "offset": count(), "length": count()}),
-            &["identifier", "offset", "length"],
-        );
-        list(string, 256)
-    };
-    let in_file = object(
-        json!({
-            "path": found_path(),
-            "path_base64": path_base64(),
-            "rule": text(128),
-            "namespace": text(128),
-            "tags": list(text(128), 64),
-            "sha256": sha256(),
-            "strings": strings(),
-        }),
-        &["path", "rule", "namespace", "tags", "sha256", "strings"],
-    );
-    let in_process = object(
-        json!({
-            "pid": pid(),
-            "start_ticks": count(),
-            "name": text(256),
-            "exe": found_path(),
-            "rule": text(128),
-            "namespace": text(128),
-            "tags": list(text(128), 64),
-            "strings": about(strings(), "`offset` is a memory address."),
-        }),
-        &[
-            "pid",
-            "start_ticks",
-            "name",
-            "exe",
-            "rule",
-            "namespace",
-            "tags",
-            "strings",
-        ],
-    );
-    let skipped = object(
-        json!({"pid": pid(), "name": text(256), "code": code()}),
-        &["pid", "name", "code"],
-    );
-    let processes = object(
-        json!({"matches": listing(in_process), "whole_list": whole_list(), "scanned": count(), "skipped": listing(skipped)}),
-        &["matches", "scanned", "skipped"],
-    );
-    object(
-        json!({
-            "matches": listing(in_file),
-            "whole_list": whole_list(),
-            "scanned": count(),
-            "skipped": path_errors(),
-            "processes": about(processes, "Only if `processes` was given."),
-            "truncated": boolean(),
-        }),
-        &["matches", "scanned", "skipped", "truncated"],
-    )
+outputs! {
+    /// The output of `scan.yara`.
+    pub struct Scanned {
+        matches: Vec<FileMatch>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// Files.
+        scanned: u64,
+        /// What was not scanned, and why.
+        skipped: Vec<Gap>,
+        /// Only if `processes` was given.
+        processes: Option<ScannedProcesses>,
+        truncated: bool => truncated(),
+    }
+
+    /// A rule that matched a file.
+    pub struct FileMatch {
+        path: ExactPath,
+        rule: String => text(128),
+        namespace: String => text(128),
+        tags: Vec<String> => list(text(128), 64),
+        /// Of the file.
+        sha256: String => sha256(),
+        /// Where the rule's strings were found.
+        strings: Vec<StringMatch> => list(StringMatch::schema(), 256),
+    }
+
+    /// The part of a scan that read memory.
+    pub struct ScannedProcesses {
+        matches: Vec<ProcessMatch>,
+        whole_list: Option<WholeList> => whole_list(),
+        scanned: u64,
+        skipped: Vec<SkippedProcess>,
+    }
+
+    /// A rule that matched the memory of a process.
+    pub struct ProcessMatch {
+        pid: i32 => pid(),
+        start_ticks: u64,
+        name: String => text(256),
+        exe: String => found_path(),
+        rule: String => text(128),
+        namespace: String => text(128),
+        tags: Vec<String> => list(text(128), 64),
+        /// `offset` is a memory address.
+        strings: Vec<StringMatch> => list(StringMatch::schema(), 256),
+    }
+
+    /// One occurrence of a rule's string.
+    pub struct StringMatch {
+        identifier: String => text(128),
+        offset: u64,
+        length: u64,
+    }
+
+    /// A process whose memory was not scanned.
+    pub struct SkippedProcess {
+        pid: i32 => pid(),
+        name: String => text(256),
+        /// Why it was not scanned.
+        code: String => code(),
+    }
 }

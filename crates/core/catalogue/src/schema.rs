@@ -2,6 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
+use crate::output::{Schema, WholeList};
+
 /// The longest path that Linux takes.
 pub(crate) const PATH_LENGTH_MAX: u64 = 4096;
 /// The most entries in one list of an output, where `truncated` says that there were more, or of a parameter.
@@ -151,20 +153,22 @@ pub(crate) fn container() -> Value {
     )
 }
 
-/// Evidence with a list that is too long for an answer. It continues the first required list of the same object.
+/// The field `whole_list` of an output.
 pub(crate) fn whole_list() -> Value {
     about(
-        object(
-            json!({
-                "sha256": sha256(),
-                "size_bytes": count(),
-                "entries": count(),
-                "truncated": about(boolean(), "Whether something is missing even with the whole list."),
-            }),
-            &["sha256", "size_bytes", "entries"],
-        ),
+        WholeList::schema(),
         "Only if the list is too long for an answer: the evidence that has the whole list, one JSON object a line.",
     )
+}
+
+/// The field `truncated` of an output.
+pub(crate) fn truncated() -> Value {
+    about(boolean(), "Whether something is missing from this answer.")
+}
+
+/// The field `copies` of new evidence.
+pub(crate) fn copies() -> Value {
+    about(between(0, 1_000), "How many coordinators have stored it.")
 }
 
 /// A path in an output. If it is not UTF-8 it is escaped here, and exact in `path_base64`. An escape takes up to four
@@ -317,24 +321,6 @@ pub(crate) fn map(values: Value) -> Value {
     json!({"type": "object", "title": format!("map of {}", type_name(&values)), "additionalProperties": values, "maxProperties": MAP_LENGTH_MAX})
 }
 
-/// An observable. Its type is the name of a cyber-observable object of STIX 2.1 (`url`, `ipv4-addr`, `domain-name`,
-/// `email-addr`, `file`, ...). The value of a `file` is its hash.
-pub(crate) fn observable() -> Value {
-    object(
-        json!({
-            "type": {"type": "string", "pattern": "^[a-z0-9][a-z0-9-]{2,62}$"},
-            "value": text(4 * TEXT_LENGTH_MAX),
-            "name": text(TEXT_LENGTH_MAX),
-        }),
-        &["type", "value"],
-    )
-}
-
-/// A verdict about an observable, the worst first.
-pub(crate) fn verdict() -> Value {
-    one_of(&["malicious", "suspicious", "benign", "unknown"])
-}
-
 /// true or false.
 pub(crate) fn boolean() -> Value {
     json!({"type": "boolean"})
@@ -343,14 +329,6 @@ pub(crate) fn boolean() -> Value {
 /// One of these texts.
 pub(crate) fn one_of(options: &[&str]) -> Value {
     json!({"type": "string", "enum": options})
-}
-
-/// `{path, code}`: a file that was skipped, and why.
-pub(crate) fn path_errors() -> Value {
-    listing(object(
-        json!({"path": found_path(), "path_base64": path_base64(), "code": code()}),
-        &["path", "code"],
-    ))
 }
 
 /// The schema with a description.
@@ -362,7 +340,7 @@ pub(crate) fn about(mut schema: Value, description: &str) -> Value {
 }
 
 /// The parameters of an object's schema, required ones first.
-pub(crate) fn parameters_of(schema: &Value) -> Vec<Parameter> {
+pub fn parameters_of(schema: &Value) -> Vec<Parameter> {
     let none = Map::new();
     let properties = schema["properties"].as_object().unwrap_or(&none);
     let required = |name: &str| {

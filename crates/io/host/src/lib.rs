@@ -22,14 +22,13 @@
 //! Deliberately absent: tasks, parameters and the cluster. The agent decides what is done.
 
 mod error;
-mod exact_path;
 mod formats;
 mod missing;
 pub mod patterns;
 pub mod threads;
 
+pub use catalogue::ExactPath;
 pub use error::{ActionError, Refusal};
-pub use exact_path::ExactPath;
 pub use missing::MissingTargets;
 
 #[cfg(target_os = "linux")]

@@ -2,8 +2,8 @@
 
 use std::fmt;
 
+use crate::ExactPath;
 use crate::error::Refusal;
-use crate::exact_path::ExactPath;
 
 /// The maximum number of targets named in the error message. The output lists more.
 const NAMED_MAX: usize = 5;

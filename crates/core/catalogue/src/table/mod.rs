@@ -105,14 +105,6 @@ pub(crate) fn row_schema(columns: impl IntoIterator<Item = &'static Column>) -> 
     crate::schema::object(columns.collect(), &[])
 }
 
-/// The name of a field without the `r#` of a keyword.
-const fn column_name(field: &'static str) -> &'static str {
-    match field.as_bytes() {
-        [b'r', b'#', ..] => field.split_at(2).1,
-        _ => field,
-    }
-}
-
 /// Declares a table: see `mounts.rs`. A field is `NAME: TYPE`, with `= shown` if a narrow list shows it.
 ///
 /// Doc comments are the texts that users see. A type is a [`Cell`]. A row leaves out the cells that are `None`.
@@ -139,7 +131,7 @@ macro_rules! table {
                 summary: concat!($($summary),+).trim_ascii(),
                 takes: &[$($takes),*],
                 columns: &[$($crate::table::Column {
-                    name: $crate::table::column_name(stringify!($field)),
+                    name: $crate::output::declare::key(stringify!($field)),
                     kind: <$type as $crate::table::Cell>::KIND,
                     about: concat!($($about),+).trim_ascii(),
                     is_default: matches!(stringify!($($shown)?).as_bytes(), b"shown"),
@@ -148,7 +140,7 @@ macro_rules! table {
             };
 
             fn has(&self, column: &str, value: &serde_json::Value) -> bool {
-                $(if column == $crate::table::column_name(stringify!($field)) {
+                $(if column == $crate::output::declare::key(stringify!($field)) {
                     return $crate::table::Cell::has(&self.$field, value);
                 })+
                 false
@@ -156,7 +148,7 @@ macro_rules! table {
 
             fn shorten(&mut self, shortened: &mut dyn FnMut(&'static str)) {
                 $(if $crate::table::Cell::shorten(&mut self.$field) {
-                    shortened($crate::table::column_name(stringify!($field)));
+                    shortened($crate::output::declare::key(stringify!($field)));
                 })+
             }
         }

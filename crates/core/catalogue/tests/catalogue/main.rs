@@ -1,5 +1,6 @@
 //! What must hold of every action, and of the words that checks answer with.
 
+mod outputs;
 mod released;
 
 use catalogue::{Impact, RunsOn, all, find, format_duration, parse_duration, parse_size};

@@ -13,8 +13,8 @@ use tokio_util::sync::CancellationToken;
 use super::confined::{RegularFile, code, code_of_io};
 use super::hashing::{Hashed, hash};
 use super::running::{GONE, Running};
+use crate::ExactPath;
 use crate::error::{ActionError, Refusal};
-use crate::exact_path::ExactPath;
 use crate::patterns::Patterns;
 use crate::threads::{FILES, Threads};
 
