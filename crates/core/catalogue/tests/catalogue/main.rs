@@ -1,6 +1,7 @@
 //! What must hold of every action, and of the words that checks answer with.
 
 mod outputs;
+mod reference;
 mod released;
 
 use catalogue::{Impact, RunsOn, all, find, format_duration, parse_duration, parse_size};
@@ -141,72 +142,6 @@ fn where_an_action_runs_fits_what_it_is() {
         assert!(action.success.ends_with('.'), "{name}: what does success mean?");
     }
     assert!(find("host.run").is_some_and(|action| action.opt_in && action.impact == Impact::Destroy));
-}
-
-#[test]
-#[allow(clippy::disallowed_methods, reason = "the test keeps a page up to date")]
-fn the_page_of_actions_says_what_the_catalogue_says() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/actions.md");
-    let page = std::fs::read_to_string(path).expect("the page");
-    let rule = "|---|---|---|---|\n";
-    let (head, rest) = page.split_once(rule).expect("the table");
-    let (_, tail) = rest.split_once("\n\n").expect("the table's end");
-    let row = |action: &catalogue::Action| {
-        let (name, impact) = (action.name, action.impact.as_str());
-        format!(
-            "| `{name}` | {impact} | {} | {} |\n",
-            action.summary, action.success
-        )
-    };
-    let expected = format!(
-        "{head}{rule}{}\n{tail}",
-        all().iter().map(row).collect::<String>()
-    );
-    match std::env::var_os("UPDATE") {
-        Some(_) => std::fs::write(path, expected).expect("written"),
-        None => assert!(
-            page == expected,
-            "docs/reference/actions.md is out of date: run this test with UPDATE=1"
-        ),
-    }
-}
-
-#[test]
-#[allow(clippy::disallowed_methods, reason = "the test keeps a page up to date")]
-fn tables_are_on_their_page() {
-    let path = concat!(env!("CARGO_MANIFEST_DIR"), "/../../../docs/reference/tables.md");
-    let page = std::fs::read_to_string(path).expect("the page");
-    let mut expected = page.split_inclusive("-->\n").next().expect("the head").to_owned();
-    for table in catalogue::table::all() {
-        expected += &format!("\n## {}\n{}\n", table.name, table.summary);
-        let (extras, others): (Vec<&str>, Vec<&str>) = table
-            .takes
-            .iter()
-            .partition(|name| catalogue::query::INCLUDE.contains(name));
-        for (label, names) in [("It takes", others), ("`include` can have", extras)] {
-            if !names.is_empty() {
-                expected += &format!("{label} `{}`.\n", names.join("`, `"));
-            }
-        }
-        expected += "\n| column | type | meaning |\n|---|---|---|\n";
-        for column in table.columns {
-            let (name, kind, about) = (
-                column.name,
-                column.kind.as_str(),
-                column.about.replace('|', "\\|"),
-            );
-            let bold = if column.is_default { "**" } else { "" };
-            let optional = if column.is_optional { "?" } else { "" };
-            expected += &format!("| {bold}`{name}`{bold} | {kind}{optional} | {about} |\n");
-        }
-    }
-    match std::env::var_os("UPDATE") {
-        Some(_) => std::fs::write(path, expected).expect("written"),
-        None => assert!(
-            page == expected,
-            "docs/reference/tables.md is out of date: run this test with UPDATE=1"
-        ),
-    }
 }
 
 #[test]
