@@ -2,7 +2,7 @@
 
 use engine::command::{Custody, SubmittedEvidence};
 use engine::id::{Digest, NodeId};
-use engine::state::machines::BOOT;
+use engine::state::fleet::machines::BOOT;
 use engine::{Command, State};
 use program::config::Table;
 

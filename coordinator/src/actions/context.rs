@@ -6,7 +6,7 @@ use std::sync::Arc;
 use connect::intel::Intel;
 use connect::{Call, CallError, Connections, codes};
 use engine::command::DocumentKind;
-use engine::state::access::View;
+use engine::state::people::access::View;
 use engine::state::{Document, Run};
 use engine::{Actor, Command, Envelope, Reply, State};
 use futures::FutureExt as _;

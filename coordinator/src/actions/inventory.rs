@@ -7,7 +7,7 @@ use std::sync::Arc;
 use catalogue::inventory::Find;
 use connect::{CallError, codes};
 use engine::State;
-use engine::state::access::View;
+use engine::state::people::access::View;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use values::Kind;

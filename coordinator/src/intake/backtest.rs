@@ -7,7 +7,7 @@ use std::sync::Arc;
 use engine::command::{Publish, StartRun};
 use engine::events::{Event, Listeners};
 use engine::id::{Digest, TriggerId};
-use engine::state::triggers::Trigger;
+use engine::state::events::triggers::Trigger;
 use engine::{Actor, Command, Envelope, Reply, State, Timestamp};
 use playbook::manifest::Manifest;
 use serde_json::Value;

@@ -22,7 +22,7 @@ use std::sync::Arc;
 use engine::command::{Delivery, SourceProgress, TakeEvents};
 use engine::events::{Event, Listeners, Matched, MatchedEvents, time_ms};
 use engine::id::{AgentId, Digest, RequestId};
-use engine::state::restore::Restored;
+use engine::state::cluster::restore::Restored;
 use engine::time::Timestamp;
 use engine::{Actor, Command, Envelope, Refusal, Reply, State};
 use tokio::sync::Semaphore;

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use engine::command::StartRun;
 use engine::events::{Event, Listeners, Matched, source_of};
 use engine::id::{RequestId, RunId, TriggerId};
-use engine::state::triggers::{Trigger, TriggerCounts};
+use engine::state::events::triggers::{Trigger, TriggerCounts};
 use engine::time::Timestamp;
 use engine::{Actor, Command, Envelope, Reply, State};
 use playbook::manifest::TriggerOn;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use engine::State;
 use engine::id::RequestId;
 use engine::limits::{ACTIVE_RUNS_MAX, RUNS_FOR_PEOPLE};
-use engine::state::triggers::RequestOutcome;
+use engine::state::events::triggers::RequestOutcome;
 use tokio::time::{Instant, sleep};
 
 use super::{CommittedBatch, Intake};

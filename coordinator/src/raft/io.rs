@@ -182,7 +182,7 @@ pub struct AppliedEntry {
     /// The accepted events, for this node's event store.
     pub events: Option<eventstore::Record>,
     /// The history that has left the state, for this node's archive.
-    pub archived: Option<Arc<engine::state::archive::Batch>>,
+    pub archived: Option<Arc<engine::state::history::archive::Batch>>,
 }
 
 /// Why a proposal was not taken, or why its outcome is not known.

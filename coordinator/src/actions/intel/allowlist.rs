@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 
 use connect::intel::Question;
-use engine::state::allowlist::Allowlist;
+use engine::state::published::allowlist::Allowlist;
 use ipnet::IpNet;
 use values::{Kind, ValueError};
 

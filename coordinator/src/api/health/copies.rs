@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use engine::State;
 use engine::id::{Digest, NodeId};
-use engine::state::access::View;
+use engine::state::people::access::View;
 
 use super::{Answers, Diagnosis};
 use crate::evidence::shortfall::Shortfall;

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use engine::Command;
-use engine::state::allowlist::Allowed;
+use engine::state::published::allowlist::Allowed;
 use proto::v1;
 
 use super::Operators;

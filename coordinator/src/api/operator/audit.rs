@@ -5,7 +5,7 @@ use std::sync::Arc;
 use archive::{AuditCursor as Cursor, AuditRange};
 use engine::access::{Denial, Permission};
 use engine::audit::{Search, Summary};
-use engine::state::audit::{AuditRecord, VERBS};
+use engine::state::history::audit::{AuditRecord, VERBS};
 use engine::{State, Timestamp};
 use proto::v1;
 

@@ -2,7 +2,7 @@
 
 use engine::Command;
 use engine::command::{Kept, RetentionCommand};
-use engine::state::holds::Hold;
+use engine::state::evidence::holds::Hold;
 use proto::v1;
 
 use super::{Operators, not_found, parse};

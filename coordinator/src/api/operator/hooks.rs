@@ -2,7 +2,7 @@
 
 use engine::Command;
 use engine::command::{ChangeHook, HookChange, HookCredential, HookFormat, HookSettings, HookSignature};
-use engine::state::hooks::Hook;
+use engine::state::events::hooks::Hook;
 use engine::time::Timestamp;
 use proto::v1;
 

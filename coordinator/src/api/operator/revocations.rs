@@ -7,7 +7,7 @@ use certs::text::hex_digits;
 use engine::State;
 use engine::access::{Certificate, Certificates, Party, Revocation};
 use engine::command::AccessCommand;
-use engine::state::access::Revoked;
+use engine::state::people::access::Revoked;
 use proto::v1;
 use proto::v1::revocation::Only;
 

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use engine::command::{HookCredential, RotationCommand, RotationStage};
 use engine::id::Digest;
-use engine::state::rotation::Rotation;
+use engine::state::cluster::rotation::Rotation;
 use engine::{Command, Refusal, State};
 use proto::v1;
 use tokio::time::Instant;

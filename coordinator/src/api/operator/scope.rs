@@ -10,7 +10,7 @@ use certs::Leaf;
 use engine::State;
 use engine::access::{Permission, Scope};
 use engine::id::{ApprovalId, RunId};
-use engine::state::access::View;
+use engine::state::people::access::View;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use tonic::{Request, Status};

@@ -2,7 +2,7 @@
 
 use engine::State;
 use engine::command::DocumentKind;
-use engine::state::event_log::FailureCounts;
+use engine::state::events::event_log::FailureCounts;
 use engine::state::{Agent, Document};
 use proto::v1;
 

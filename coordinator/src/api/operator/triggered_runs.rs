@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use engine::command::Cause;
-use engine::state::triggers::NotStarted;
+use engine::state::events::triggers::NotStarted;
 use proto::v1;
 use tokio::time::Instant;
 

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use engine::Command;
 use engine::id::TriggerId;
-use engine::state::access::View;
-use engine::state::triggers::Trigger;
+use engine::state::events::triggers::Trigger;
+use engine::state::people::access::View;
 use engine::{State, Timestamp};
 use playbook::manifest::TriggerOn;
 use proto::v1;

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use engine::state::event_log::LastBlock;
+use engine::state::events::event_log::LastBlock;
 use engine::{Command, State};
 use raft::eraftpb::{Entry, EntryType};
 

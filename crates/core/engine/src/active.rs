@@ -17,8 +17,8 @@ use crate::id::{AgentId, RunId};
 use crate::limits::{MEASURE_ABSENT_SHOWN_MS, MEASURE_REPORTED_MS};
 use crate::names::HostNames;
 use crate::sources::parsed;
-use crate::state::access::View;
-use crate::state::undo::TaskEffect;
+use crate::state::people::access::View;
+use crate::state::runs::undo::TaskEffect;
 use crate::state::{Agent, Run, State, TaskStatus};
 use crate::time::Timestamp;
 

@@ -13,7 +13,7 @@ use crate::limits::{
     BATCH_ITEMS_MAX, CUSTODY_RECORDS_MAX, FINISHED_RUNS_KEPT, FINISHED_TASK_BYTES_MAX, INCIDENTS_BYTES_MAX,
     RETRIABLE_RUNS_KEPT,
 };
-use crate::state::archive::ARCHIVE_LEVEL;
+use crate::state::history::archive::ARCHIVE_LEVEL;
 use crate::state::{Run, RunStatus, State, StepStatus};
 use crate::time::Timestamp;
 

@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::command::{Entry, Envelope};
 use crate::effect::Reply;
-use crate::state::archive::Item;
+use crate::state::history::archive::Item;
 
 /// Deeper nesting of lists and maps is refused.
 const DEPTH_MAX: usize = 1024;

@@ -196,7 +196,7 @@ pub enum Command {
     SplitAgent {
         /// The shared identity.
         agent: AgentId,
-        /// [`crate::state::machines::Machine::number`]. None: the most recently detected machine.
+        /// [`crate::state::fleet::machines::Machine::number`]. None: the most recently detected machine.
         machine: Option<u32>,
         /// The machine's new id. None: derive one from the agent's id.
         becomes: Option<AgentId>,

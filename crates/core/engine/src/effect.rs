@@ -17,7 +17,7 @@ pub struct Applied {
     /// work from the state when it starts.
     pub effects: Vec<Effect>,
     /// What has left the state. The node must store it before it makes a checkpoint of this entry or a later one.
-    pub archived: Option<crate::state::archive::Batch>,
+    pub archived: Option<crate::state::history::archive::Batch>,
 }
 
 /// The answer to a command.

@@ -19,7 +19,7 @@ use values::first_chars;
 
 use crate::id::{AgentId, id_from_hostname};
 use crate::state::State;
-use crate::state::agents::Agent;
+use crate::state::fleet::agents::Agent;
 
 pub(crate) use aliases::aliases_of;
 pub use aliases::{add_aliases, aliases_of_devices};

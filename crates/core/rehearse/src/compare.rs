@@ -1,7 +1,7 @@
 //! Compares the result of a case with its expectations.
 
 use engine::state::Run;
-use engine::state::approvals::Approval;
+use engine::state::people::approvals::Approval;
 use engine::state::runs::{NOTIFY, TaskView};
 use playbook::{Place, Problem, Problems};
 use serde_json::Value;

@@ -3,7 +3,7 @@
 use engine::State;
 use engine::command::{CustodyRecord, ReturnedCustody};
 use engine::id::{AgentId, Digest, RunId};
-use engine::state::archive::Item;
+use engine::state::history::archive::Item;
 
 use crate::tables::{CUSTODY_OF, CUSTODY_PARTS};
 use crate::{Error, Store};

@@ -7,7 +7,7 @@ use engine::Timestamp;
 use engine::command::incidents::IncidentId;
 use engine::id::{AgentId, RunId};
 use engine::state::AuditRecord;
-use engine::state::archive::Item;
+use engine::state::history::archive::Item;
 use redb::ReadTransaction;
 
 use crate::tables::{ACTORS, AUDIT, AUDIT_OF_RUN, HostBits, INCIDENTS, RUNS, bit_of, key_of, run_of};

@@ -6,7 +6,7 @@
 //! ```
 
 use engine::Timestamp;
-use engine::state::archive::{Batch, Item};
+use engine::state::history::archive::{Batch, Item};
 
 use crate::Error;
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use engine::State;
 use engine::command::incidents::IncidentId;
 use engine::id::RunId;
-use engine::state::archive::Item;
+use engine::state::history::archive::Item;
 use redb::ReadTransaction;
 
 use crate::format::damaged;

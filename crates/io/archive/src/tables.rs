@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use engine::command::incidents::IncidentId;
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::Run;
-use engine::state::archive::{Batch, Item};
+use engine::state::history::archive::{Batch, Item};
 use redb::{ReadableTable as _, Table, TableDefinition, WriteTransaction};
 
 use crate::format::{decode_item, encode_item};

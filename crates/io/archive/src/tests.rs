@@ -5,7 +5,7 @@ use std::sync::Arc;
 use engine::command::incidents::IncidentId;
 use engine::id::{Digest, RunId};
 use engine::state::AuditRecord;
-use engine::state::archive::{Batch, Item};
+use engine::state::history::archive::{Batch, Item};
 use engine::state::incidents::Incident;
 use engine::{State, Timestamp};
 

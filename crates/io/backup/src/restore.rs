@@ -10,8 +10,8 @@ use certs::init::{self, Cluster, InitError, Member};
 use engine::command::NodeInfo;
 use engine::id::{Digest, NodeId};
 use engine::state::SnapshotError;
-use engine::state::archive::Batch;
-use engine::state::restore::Interrupted;
+use engine::state::cluster::restore::Interrupted;
+use engine::state::history::archive::Batch;
 use engine::{State, Timestamp};
 use eventstore::{Record, Store};
 
@@ -101,7 +101,7 @@ impl Restore<'_> {
             true => places_of(sha256, nodes.len()).map(|at| nodes[at].node).collect(),
             false => Vec::new(),
         };
-        let interrupted = state.restore(&engine::state::restore::Restore {
+        let interrupted = state.restore(&engine::state::cluster::restore::Restore {
             cluster: cluster.id.parse().expect("a successor's id is a UUID"),
             nodes: &nodes,
             at: self.now,

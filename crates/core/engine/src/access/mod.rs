@@ -1,6 +1,6 @@
 //! The rules of access, as plain values: what roles allow, scopes, the cluster's policy and revocations.
 //!
-//! The state stores these values (`state::access`) and checks them when it applies a command. The coordinator checks
+//! The state stores these values (`state::people::access`) and checks them when it applies a command. The coordinator checks
 //! every call against the same rules.
 
 mod guards;

@@ -7,8 +7,8 @@ use serde::{Deserialize, Serialize};
 
 use super::TaskError;
 use crate::id::RunId;
-use crate::state::probes::ProbeSettings;
-use crate::state::steps::{Shared, StepStatus};
+use crate::state::runs::probes::ProbeSettings;
+use crate::state::runs::steps::{Shared, StepStatus};
 
 /// One decision.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -11,7 +11,7 @@ use crate::time::Timestamp;
 /// Events that the receiving node has matched against the listeners.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TakeEvents {
-    /// The listeners' revision at the time of matching: [`crate::state::triggers::Triggers::revision`].
+    /// The listeners' revision at the time of matching: [`crate::state::events::triggers::Triggers::revision`].
     pub listeners: u64,
     /// The events that matched a listener, in arrival order.
     pub events: Vec<NewEvent>,

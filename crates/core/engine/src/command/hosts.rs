@@ -39,10 +39,10 @@ pub struct SessionClosed {
     pub session: u64,
 }
 
-/// Data that distinguishes a machine from its copies; see [`crate::state::machines`].
+/// Data that distinguishes a machine from its copies; see [`crate::state::fleet::machines`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ShownMachine {
-    /// Generated at each agent start. If the agent sends none: [`crate::state::machines::BOOT`] plus its boot id.
+    /// Generated at each agent start. If the agent sends none: [`crate::state::fleet::machines::BOOT`] plus its boot id.
     pub life: String,
     /// SHA-256 of the newest mark that the agent has kept.
     pub mark: Option<Digest>,

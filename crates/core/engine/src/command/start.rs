@@ -9,7 +9,7 @@ use super::PlanMetadata;
 use super::incidents::IncidentId;
 use crate::compat::LabelRule;
 use crate::id::{AgentId, AttemptKey, Digest, RunId};
-use crate::state::claims::Claims;
+use crate::state::runs::claims::Claims;
 
 /// A plan to carry out.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -4,8 +4,8 @@ use std::collections::BTreeSet;
 
 use crate::id::AgentId;
 use crate::limits::{CRITICAL_LABEL, FLEET_PERCENT_MAX};
-use crate::state::access::Access;
-use crate::state::agents::Agents;
+use crate::state::fleet::agents::Agents;
+use crate::state::people::access::Access;
 use crate::state::{Run, TaskStatus};
 
 /// The rules that depend on whether roles are on.

@@ -6,7 +6,7 @@ use playbook::manifest::{FanOut, NeedState};
 
 use crate::id::AgentId;
 use crate::state::Run;
-use crate::state::tasks::TaskStatus;
+use crate::state::runs::tasks::TaskStatus;
 
 /// Hosts that a step leaves out for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -18,8 +18,8 @@ use values::shorten;
 use self::format::{ago, escape_for_terminal, plural, span};
 pub use self::left_out::{LeftOut, left_out};
 pub use self::request::request_in_words;
-use crate::state::audit::AuditRecord;
-use crate::state::tasks::TaskStatus;
+use crate::state::history::audit::AuditRecord;
+use crate::state::runs::tasks::TaskStatus;
 use crate::state::{Run, RunStatus, State, StepStatus};
 use crate::time::Timestamp;
 

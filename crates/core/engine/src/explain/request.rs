@@ -5,7 +5,7 @@
 
 use super::format::{either, plural};
 use crate::sources::parsed;
-use crate::state::approvals::{Approval, Quorum};
+use crate::state::people::approvals::{Approval, Quorum};
 use crate::state::{Run, State};
 
 /// A sentence names at most this many hosts, and as many people.

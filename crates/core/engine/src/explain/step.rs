@@ -8,9 +8,9 @@ use super::left_out::{LeftOut, left_out};
 use crate::lists::{is_list_name, refusals};
 use crate::planner::{ALL_RULED_OUT, RULED_OUT};
 use crate::state::RunStatus;
-use crate::state::running::OUT_OF_TIME;
-use crate::state::steps::StepStatus;
-use crate::state::tasks::TaskStatus;
+use crate::state::runs::running::OUT_OF_TIME;
+use crate::state::runs::steps::StepStatus;
+use crate::state::runs::tasks::TaskStatus;
 
 /// Steps that are named on the way to a cause; longer chains say how many they leave out.
 const CHAIN_SHOWN: usize = 6;

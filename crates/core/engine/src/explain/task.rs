@@ -5,9 +5,9 @@ use playbook::manifest::OnExpiry;
 use super::Explainer;
 use super::format::{ago, either, escape_for_terminal, plural, span, within};
 use crate::limits::QUEUE_MS_DEFAULT;
-use crate::state::approvals::Approval;
-use crate::state::children::RUN_FAILED;
-use crate::state::tasks::{Stop, Task, TaskStatus};
+use crate::state::people::approvals::Approval;
+use crate::state::runs::children::RUN_FAILED;
+use crate::state::runs::tasks::{Stop, Task, TaskStatus};
 use crate::state::{Run, RunStatus};
 
 impl Explainer<'_> {

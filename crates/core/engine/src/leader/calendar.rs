@@ -8,7 +8,7 @@ use super::proposals::{Purpose, StepContext};
 use super::{BUSY_PAUSE_MS, Notice, Now, Output, ProposalResult};
 use crate::command::{Command, Schedule};
 use crate::limits::SCHEDULE_LATE_MS;
-use crate::state::triggers::Trigger;
+use crate::state::events::triggers::Trigger;
 use crate::time::Timestamp;
 
 /// The most schedule times computed in one step. Some are slow to compute, and the log is not applied meanwhile.

@@ -16,7 +16,7 @@ use crate::error::Refusal;
 use crate::limits::{ACTIVE_RUNS_MAX, MESSAGE_BYTES_MAX, RUNS_FOR_PEOPLE};
 use crate::plan::firing::FiringRequest;
 use crate::state::State;
-use crate::state::triggers::Firing;
+use crate::state::events::triggers::Firing;
 
 /// The most drafts of a run that the state refuses. A retry helps if the state changed during the draft.
 const TRIES_MAX: u32 = 3;

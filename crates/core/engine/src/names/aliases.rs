@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{Called, HostNames, agent_called, agents_called, normal, stem};
 use crate::state::State;
-use crate::state::agents::Agent;
+use crate::state::fleet::agents::Agent;
 
 /// The names of the agents that are devices in these events, or in values that contain events.
 pub fn aliases_of_devices<'a>(

@@ -18,9 +18,9 @@ use crate::command::{CallEnded, Outcome, OutcomeStatus, StartChild, StepMetadata
 use crate::id::{AgentId, AttemptKey, RunId};
 use crate::plan::untrusted_targeting::names_hosts;
 use crate::plan_hash::set_of;
-use crate::state::assignments::assignment_of;
 use crate::state::runs::RunStatus;
-use crate::state::task_lifecycle::error;
+use crate::state::runs::assignments::assignment_of;
+use crate::state::runs::task_lifecycle::error;
 use crate::state::{Run, State};
 
 /// The playbook that a step names, compiled or as text.

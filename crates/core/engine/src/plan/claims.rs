@@ -11,7 +11,7 @@ use super::firing_key::key_of_newest;
 use super::{ClusterView, PlanError};
 use crate::hash::FieldHasher;
 use crate::id::Digest;
-use crate::state::claims::Claims;
+use crate::state::runs::claims::Claims;
 
 /// The claims of a run with these inputs.
 ///

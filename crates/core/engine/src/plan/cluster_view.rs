@@ -14,8 +14,8 @@ use crate::names::{HostNames, Names, aliases_of_devices};
 use crate::plan::child::{Source, source};
 use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
-use crate::state::agents::Agent;
-use crate::state::claims::Claims;
+use crate::state::fleet::agents::Agent;
+use crate::state::runs::claims::Claims;
 use crate::state::{Published, Roles, Run, State};
 use crate::time::Timestamp;
 

@@ -17,7 +17,7 @@ use crate::id::{Digest, RunId};
 use crate::names::aliases_of_devices;
 use crate::sources::parsed;
 use crate::state::State;
-use crate::state::triggers::Firing;
+use crate::state::events::triggers::Firing;
 
 /// A firing's request for a run, copied out of the state.
 #[derive(Clone, Debug)]

@@ -32,7 +32,7 @@ use serde_json::{Value, json};
 use crate::command::{LabelRule, PlanMetadata, StartRun, StepMetadata};
 use crate::id::{AgentId, Digest, RunId};
 use crate::plan_hash::{PlanContent, set_of};
-use crate::state::claims::Claims;
+use crate::state::runs::claims::Claims;
 use crate::two_people::is_critical;
 
 use claims::claims_of;

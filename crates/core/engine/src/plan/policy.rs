@@ -12,7 +12,7 @@ use super::{ClusterView, PlannedStep, Sets};
 use crate::access::{Footprint, Guards, ISOLATE, Policy, Scope};
 use crate::id::AgentId;
 use crate::state::State;
-use crate::state::access::total_with;
+use crate::state::people::access::total_with;
 use crate::time::Timestamp;
 
 /// The policy and what it counts, copied from the state.

@@ -15,7 +15,7 @@ use crate::id::AgentId;
 use crate::limits::{GATE_STEPS_MAX, OUTPUT_BYTES_MAX};
 use crate::plan::untrusted_targeting::HostControlled;
 use crate::sources::{Sources, parsed};
-use crate::state::approvals::push_item;
+use crate::state::people::approvals::push_item;
 
 /// The most characters shown of a condition's first evaluation error.
 const PROBLEM_SHOWN: usize = 300;

@@ -14,7 +14,7 @@ use crate::command::{Decision, TaskError, Verdict};
 use crate::limits::PASS_EVAL_STEPS_MAX;
 use crate::lists::large_bytes;
 use crate::sources::{Sources, parsed};
-use crate::state::probes::ProbeSettings;
+use crate::state::runs::probes::ProbeSettings;
 
 impl RunPlanner<'_> {
     /// Judges a step's pending outcomes, within the evaluation budget.

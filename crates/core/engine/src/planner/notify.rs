@@ -12,7 +12,7 @@ use super::run::RunPlanner;
 use crate::command::{NewTask, NewTasks, TaskError};
 use crate::limits::{NOTIFY_MS_DEFAULT, PARAMETERS_BYTES_MAX, STEP_TASKS_MAX};
 use crate::sources::Sources;
-use crate::state::steps::Shared;
+use crate::state::runs::steps::Shared;
 
 /// A `notify`, as it was written.
 #[derive(Clone, Copy)]

@@ -20,8 +20,8 @@ use crate::limits::{
 };
 use crate::lists::large_bytes;
 use crate::sources::{Sources, parsed};
-use crate::state::steps::Shared;
-use crate::state::tasks::Task;
+use crate::state::runs::steps::Shared;
+use crate::state::runs::tasks::Task;
 use crate::state::{State, StepStatus};
 
 /// A step that can be opened.

@@ -17,7 +17,7 @@ use playbook::manifest::{FanOut, Kind, NeedState};
 use super::lists::{ListState, Lists, Lookup, Reader};
 use crate::command::{Decision, TaskError, Verdict};
 use crate::limits::PASS_EVAL_STEPS_MAX;
-use crate::state::tasks::{TaskCounts, TaskStatus};
+use crate::state::runs::tasks::{TaskCounts, TaskStatus};
 use crate::state::{Run, State, StepStatus};
 
 /// Why a step fails that waited for an event.

@@ -14,7 +14,7 @@ use crate::limits::{LIST_ENTRY_STEPS, LIST_STEPS_MAX};
 use crate::names::{aliases_of, aliases_of_devices};
 use crate::sources::{Sources, parsed};
 use crate::state::StepStatus;
-use crate::state::tasks::TaskStatus;
+use crate::state::runs::tasks::TaskStatus;
 
 impl RunPlanner<'_> {
     /// The scope of the run, with those steps that may be read.

@@ -17,8 +17,8 @@ use crate::command::{Decision, InitialOutcome, NewTask, NewTasks, NewUndo, TaskE
 use crate::id::{AgentId, TaskKey};
 use crate::limits::{CHILD_MS_DEFAULT, PASS_EVAL_STEPS_MAX, RUN_STEPS_MAX};
 use crate::sources::{Sources, parsed};
-use crate::state::steps::Shared;
-use crate::state::undo::TaskEffect;
+use crate::state::runs::steps::Shared;
+use crate::state::runs::undo::TaskEffect;
 use crate::state::{Run, State, StepStatus};
 
 /// The undo action of a `playbook` step, which rolls back each child run.

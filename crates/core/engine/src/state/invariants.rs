@@ -2,13 +2,13 @@
 
 use std::collections::BTreeSet;
 
+use super::State;
+use super::people::approvals::ApprovalStatus;
+use super::runs::RunStatus;
+use super::runs::steps::StepStatus;
+use super::runs::tasks::TaskStatus;
 use crate::limits::DEPTH_MAX;
 use crate::snapshot::SnapshotError;
-use crate::state::State;
-use crate::state::approvals::ApprovalStatus;
-use crate::state::runs::RunStatus;
-use crate::state::steps::StepStatus;
-use crate::state::tasks::TaskStatus;
 
 impl State {
     /// # Panics

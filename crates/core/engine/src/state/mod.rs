@@ -1,62 +1,19 @@
 //! The replicated state, and the one way to change it: [`State::apply`].
 
-pub mod access;
-pub mod agents;
-pub mod allowlist;
-mod announcements;
-pub mod approvals;
-pub mod archive;
-pub mod assignments;
-pub mod audit;
-pub mod call_retries;
-pub mod children;
-pub mod claims;
-pub mod constants;
-mod deadlines;
-mod decisions;
+pub mod cluster;
 pub mod dedup;
-pub mod documents;
-mod enrolment;
-pub mod event_log;
+pub mod events;
 pub mod evidence;
-mod follow;
-pub(crate) mod former_keys;
-mod gates;
-pub(crate) mod groups;
-pub mod holds;
-pub mod hooks;
-mod identities;
+pub mod fleet;
+pub mod history;
 pub mod incidents;
 mod invariants;
-mod level;
-pub mod machines;
-pub mod nodes;
 mod outbox;
-pub mod playbooks;
-pub mod probes;
-pub(crate) mod quarantine;
-mod questions;
+pub mod people;
+pub mod published;
 mod read;
-mod reports;
-pub mod restore;
-mod retention;
-mod rewind;
-pub mod roles;
-pub mod rotation;
-mod rulesets;
-mod run_commands;
-pub(crate) mod running;
 pub mod runs;
-mod sessions;
-mod set_back;
-pub mod steps;
-pub(crate) mod task_lifecycle;
-pub mod tasks;
 pub(crate) mod timers;
-pub mod tokens;
-pub mod triggers;
-pub mod undo;
-mod waits;
 
 use serde_json::{Value, json};
 
@@ -66,21 +23,21 @@ use crate::error::Refusal;
 use crate::id::{RequestId, RunId};
 use crate::time::Timestamp;
 
-pub use agents::{Agent, Session};
-pub use approvals::{Answer, Approval, ApprovalStatus};
-pub use assignments::Assignment;
-pub use audit::AuditRecord;
-pub use documents::Document;
-pub use gates::signing::{Signature, Signing};
-pub use nodes::Cluster;
-pub use playbooks::Published;
-pub use roles::Roles;
+pub use cluster::nodes::Cluster;
+pub use fleet::agents::{Agent, Session};
+pub use fleet::tokens::Token;
+pub use history::audit::AuditRecord;
+pub use people::approvals::{Answer, Approval, ApprovalStatus};
+pub use people::gates::signing::{Signature, Signing};
+pub use people::roles::Roles;
+pub use published::documents::Document;
+pub use published::playbooks::Published;
+pub use runs::assignments::Assignment;
+pub use runs::steps::{StepState, StepStatus};
+pub use runs::tasks::{Task, TaskCounts, TaskStatus};
 pub use runs::{Run, RunStatus, TaskView};
-pub use steps::{StepState, StepStatus};
-pub use tasks::{Task, TaskCounts, TaskStatus};
-pub use tokens::Token;
 
-use audit::TaskEvents;
+use history::audit::TaskEvents;
 use outbox::{Outbox, RunContext};
 use timers::Timer;
 
@@ -98,26 +55,26 @@ pub struct State {
     pub(crate) cluster: Option<Cluster>,
     /// None: the feature level was never raised.
     pub(crate) raised_level: Option<u32>,
-    pub(crate) nodes: nodes::Nodes,
-    pub(crate) agents: agents::Agents,
-    pub(crate) tokens: tokens::Tokens,
-    pub(crate) roles: roles::Roles,
-    pub(crate) access: access::Access,
-    pub(crate) rotation: Option<rotation::Rotation>,
-    pub(crate) constants: constants::Constants,
-    pub(crate) documents: documents::Documents,
+    pub(crate) nodes: cluster::nodes::Nodes,
+    pub(crate) agents: fleet::agents::Agents,
+    pub(crate) tokens: fleet::tokens::Tokens,
+    pub(crate) roles: people::roles::Roles,
+    pub(crate) access: people::access::Access,
+    pub(crate) rotation: Option<cluster::rotation::Rotation>,
+    pub(crate) constants: published::constants::Constants,
+    pub(crate) documents: published::documents::Documents,
     pub(crate) runs: runs::Runs,
-    pub(crate) approvals: approvals::Approvals,
+    pub(crate) approvals: people::approvals::Approvals,
     pub(crate) evidence: evidence::Evidence,
-    pub(crate) holds: holds::Holds,
-    pub(crate) playbooks: playbooks::Playbooks,
-    pub(crate) triggers: triggers::Triggers,
-    pub(crate) hooks: hooks::Hooks,
-    pub(crate) event_log: event_log::EventLog,
+    pub(crate) holds: evidence::holds::Holds,
+    pub(crate) playbooks: published::playbooks::Playbooks,
+    pub(crate) triggers: events::triggers::Triggers,
+    pub(crate) hooks: events::hooks::Hooks,
+    pub(crate) event_log: events::event_log::EventLog,
     pub(crate) incidents: incidents::Incidents,
-    pub(crate) allowlist: allowlist::Allowlist,
-    pub(crate) audit: audit::Audit,
-    pub(crate) archive: archive::ArchiveHead,
+    pub(crate) allowlist: published::allowlist::Allowlist,
+    pub(crate) audit: history::audit::Audit,
+    pub(crate) archive: history::archive::ArchiveHead,
     pub(crate) dedup: dedup::Dedup,
     /// Derived.
     pub(crate) timers: timers::Timers,

@@ -2,22 +2,22 @@
 
 use std::collections::BTreeSet;
 
+use super::fleet::agents::Agents;
+use super::history::audit::TaskEvents;
+use super::people::access::Access;
+use super::people::approvals::Approvals;
+use super::published::allowlist::Allowlist;
+use super::runs::children::Cascade;
+use super::timers::Timers;
 use crate::effect::Effect;
 use crate::id::{AgentId, RunId};
-use crate::state::access::Access;
-use crate::state::agents::Agents;
-use crate::state::allowlist::Allowlist;
-use crate::state::approvals::Approvals;
-use crate::state::audit::TaskEvents;
-use crate::state::children::Cascade;
-use crate::state::timers::Timers;
 use crate::time::Timestamp;
 
 /// Effects, without repeats, in an order that is the same on every node.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     /// What has left the state.
-    pub archived: Option<super::archive::Batch>,
+    pub archived: Option<crate::state::history::archive::Batch>,
     pub runs: BTreeSet<RunId>,
     pub decided: BTreeSet<RunId>,
     pub agents: BTreeSet<AgentId>,

@@ -4,20 +4,20 @@ use std::sync::Arc;
 
 use playbook::manifest::Manifest;
 
+use super::State;
+use super::cluster::nodes::Cluster;
+use super::events::triggers::Triggers;
+use super::fleet::agents::Agent;
+use super::fleet::tokens::Token;
+use super::history::audit::AuditRecord;
+use super::people::approvals::Approval;
+use super::people::roles::Roles;
+use super::published::constants::Constants;
+use super::published::playbooks::Playbooks;
+use super::runs::{Run, TaskView};
 use crate::command::{Custody, NodeInfo, SubmittedEvidence};
 use crate::effect::Reply;
 use crate::id::{AgentId, ApprovalId, Digest, NodeId, RequestId, RunId};
-use crate::state::State;
-use crate::state::agents::Agent;
-use crate::state::approvals::Approval;
-use crate::state::audit::AuditRecord;
-use crate::state::constants::Constants;
-use crate::state::nodes::Cluster;
-use crate::state::playbooks::Playbooks;
-use crate::state::roles::Roles;
-use crate::state::runs::{Run, TaskView};
-use crate::state::tokens::Token;
-use crate::state::triggers::Triggers;
 use crate::time::Timestamp;
 
 impl State {

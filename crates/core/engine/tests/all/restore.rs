@@ -8,7 +8,7 @@
 use engine::command::NodeInfo;
 use engine::command::incidents::{IncidentCommand, IncidentId, Ticket};
 use engine::id::{Digest, NodeId};
-use engine::state::restore::{Interrupted, Restore};
+use engine::state::cluster::restore::{Interrupted, Restore};
 use engine::{Actor, Command, State, Timestamp};
 
 use crate::world::World;

@@ -91,7 +91,7 @@ fn a_fan_out_takes_few_entries_and_ends() {
         targets: BTreeMap::from([("all".to_owned(), hosts)]),
         config: serde_json::json!({}),
         plan_metadata: None,
-        claims: engine::state::claims::Claims::default(),
+        claims: engine::state::runs::claims::Claims::default(),
         inputs_hash: None,
         fired: None,
         left_out: Vec::new(),

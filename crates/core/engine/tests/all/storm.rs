@@ -7,7 +7,7 @@ use engine::id::RunId;
 use engine::limits::{EVENTS_MAX, FIRINGS_MAX, TRIGGER_SEEN_MAX, WINDOW_KEYS_MAX};
 use engine::plan::CompiledPlaybooks;
 use engine::plan::firing::FiringRequest;
-use engine::state::triggers::Trigger;
+use engine::state::events::triggers::Trigger;
 use engine::{Actor, Refusal, Reply, Timestamp};
 
 const STORM: usize = 100_000;

@@ -9,8 +9,8 @@ use values::shorten;
 use super::RunPlanner;
 use crate::planner::ALL_RULED_OUT;
 use crate::sources::Sources;
-use crate::state::running::OUT_OF_TIME;
-use crate::state::tasks::{TaskCounts, TaskStatus};
+use crate::state::runs::running::OUT_OF_TIME;
+use crate::state::runs::tasks::{TaskCounts, TaskStatus};
 use crate::state::{RunStatus, StepStatus};
 
 /// The prefix of a reason that concerns a step's first group.

@@ -15,7 +15,7 @@ use crate::error::Refusal;
 use crate::id::{AgentId, Digest, NodeId, RunId};
 use crate::limits::{ARCHIVED_FILES_MAX, BATCH_CUSTODY_RECORDS_MAX, CUSTODY_RECORDS_MAX};
 use crate::state::State;
-use crate::state::enrolment::within;
+use crate::state::fleet::enrolment::within;
 use crate::time::Timestamp;
 
 /// One bit of [`Present::records`] for each.

@@ -9,8 +9,8 @@ use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::NodeId;
 use crate::limits::DELETED_AT_ONCE_MAX;
-use crate::state::access::{Change, check_reason};
-use crate::state::holds::Hold;
+use crate::state::evidence::holds::Hold;
+use crate::state::people::access::{Change, check_reason};
 use crate::state::{ApplyContext, State};
 
 /// A person's request to delete evidence.

@@ -15,7 +15,7 @@ use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId, TaskKey};
 use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX};
-use crate::state::enrolment::{not_found, within};
+use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
 
 impl State {

@@ -10,7 +10,7 @@ use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
 use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX};
 use crate::state::Run;
-use crate::state::enrolment::{not_found, within};
+use crate::state::fleet::enrolment::{not_found, within};
 use crate::time::Timestamp;
 
 /// The estimated memory of a list's item, without its texts.

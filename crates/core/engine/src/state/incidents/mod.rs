@@ -14,11 +14,11 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
+use super::fleet::enrolment::not_found;
+use super::{Run, State};
 use crate::command::incidents::{IncidentId, IncidentVerdict, OpenIncident, StoredRecord};
 use crate::error::Refusal;
 use crate::id::RunId;
-use crate::state::enrolment::not_found;
-use crate::state::{Run, State};
 
 pub use incident::{Closure, Incident, IncidentTask, Mirror, TimelineEntry};
 

@@ -4,7 +4,7 @@ use std::fmt::Write as _;
 
 use engine::command::{ArchiveCommand, CustodyRecord, RetentionCommand, ReturnedCustody, Selection};
 use engine::id::{NodeId, RunId};
-use engine::state::archive::{Batch, Item};
+use engine::state::history::archive::{Batch, Item};
 use engine::{Actor, Command, State, Timestamp};
 
 use super::{Words, World, digest, short, uuid};

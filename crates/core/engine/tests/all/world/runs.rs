@@ -6,7 +6,7 @@ use engine::Command;
 use engine::command::{Rollback, StartRun};
 use engine::id::RunId;
 use engine::planner::undo_plan;
-use engine::state::claims::Claims;
+use engine::state::runs::claims::Claims;
 use serde_json::json;
 
 use super::{Words, World, agent, uuid};

@@ -1,0 +1,35 @@
+//! The cluster's feature level. See [`crate::level`].
+
+use serde_json::json;
+
+use crate::command::Actor;
+use crate::effect::Reply;
+use crate::error::Refusal;
+use crate::level::FIRST_LEVEL;
+use crate::state::{ApplyContext, State};
+
+impl State {
+    /// The level that every member supports. It never falls.
+    pub fn feature_level(&self) -> u32 {
+        self.raised_level.unwrap_or(FIRST_LEVEL)
+    }
+
+    pub(in crate::state) fn raise_level(
+        &mut self,
+        to: u32,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        if *ctx.actor != Actor::Leader {
+            return Err(Refusal::Invalid(
+                "only the leader raises the feature level".into(),
+            ));
+        }
+        let from = self.feature_level();
+        if to > from {
+            self.raised_level = Some(to);
+            let detail = json!({"from": from, "to": to});
+            self.record(ctx, "cluster.level", String::new(), &detail);
+        }
+        Ok(Reply::Done)
+    }
+}

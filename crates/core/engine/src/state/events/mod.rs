@@ -1,0 +1,6 @@
+//! Events from outside: the hooks that receive them, their numbering, and the triggers that they fire.
+
+pub mod event_log;
+pub mod hooks;
+mod rewind;
+pub mod triggers;

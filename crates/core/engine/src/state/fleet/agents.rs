@@ -1,0 +1,474 @@
+//! Agents: their identities, reported facts, sessions and open tasks.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use catalogue::measure::{REPORTED_MAX, RUNS_MAX, SUBJECT_CHARS_MAX};
+use imbl::OrdMap;
+use serde::{Deserialize, Serialize};
+use values::first_chars;
+
+use super::former_keys::FormerKey;
+use super::machines::Machines;
+use super::sessions::continuity::Continuity;
+use crate::command::{HostStatus, Measure, Measures, Problem};
+use crate::id::{AgentId, Digest, NodeId, TaskKey};
+use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
+use crate::state::cluster::restore::Rejoin;
+use crate::time::Timestamp;
+
+/// The alarm for a machine that replaced an isolated one.
+pub(super) const LOST_ISOLATION: &str =
+    "its host was isolated, and the machine that took its place is not: isolate it again";
+
+/// An enrolled agent. Never removed: its id is never given to another.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Agent {
+    /// Its permanent id.
+    pub id: AgentId,
+    /// SHA-256 of its key.
+    pub key: Digest,
+    /// Its key before the last renewal. Valid until a session presents the new key.
+    pub previous_key: Option<Digest>,
+    /// Set by admins.
+    pub labels: BTreeMap<String, String>,
+    /// The host facts that it reported, as a JSON object. Never used to authorise.
+    pub facts: Arc<str>,
+    /// The version that it reported.
+    pub version: String,
+    /// The id of the join token that it enrolled with.
+    pub token: String,
+    /// When it enrolled.
+    pub enrolled_at: Timestamp,
+    /// When its last session began.
+    pub last_attached_at: Option<Timestamp>,
+    /// When its last session ended, while it has none.
+    pub detached_at: Option<Timestamp>,
+    /// Its current session, if any.
+    pub session: Option<Session>,
+    /// A problem that needs a person's attention.
+    pub alarm: Option<String>,
+    /// The reason for its permanent revocation, if it is revoked.
+    pub revoked: Option<String>,
+    /// Sessions that replaced a live one, and since when they are counted.
+    pub superseded: (u32, Timestamp),
+    /// The agent chose its own id at enrolment, and no admin has confirmed it. No action above `collect` may rely on
+    /// such an id. False for agents enrolled before this field existed.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub unconfirmed: bool,
+    /// The host name with which it enrolled; empty: not recorded.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub enrolled_as: String,
+    /// The last host status that it reported.
+    #[serde(default, skip_serializing_if = "Observed::is_empty")]
+    pub observed: Observed,
+    /// The machines that present its identity.
+    #[serde(default, skip_serializing_if = "Machines::is_empty")]
+    pub machines: Machines,
+    /// Sightings of keys that it no longer uses.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) former_keys: Vec<FormerKey>,
+    /// Additional valid keys, while several machines share its identity and each renews its own key.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) other_keys: Vec<Digest>,
+    /// Keys of machines that were replaced.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub(crate) denied_keys: Vec<Digest>,
+    /// When the isolation of the replaced machine would have ended. Cleared once the new machine is isolated.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(crate) lost_isolation_until: Option<Timestamp>,
+    /// The newest sessions that used one journal. None: the agent keeps no marks.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::state) continuity: Option<Continuity>,
+    /// Set from a restore of the cluster until the agent is back.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(in crate::state) rejoin: Option<Rejoin>,
+    /// Derived: its tasks that have not ended.
+    #[serde(skip)]
+    pub(crate) open: BTreeSet<TaskKey>,
+}
+
+/// The last host status that an agent reported. It can make the host's own tasks wait, and never authorises.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Observed {
+    /// None: the host is not isolated.
+    pub isolation: Option<Isolation>,
+    /// What is wrong on the host.
+    pub problems: Vec<Problem>,
+    /// How many signatures the host demands for what destroys or asks for secrets.
+    #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
+    pub signatures: u32,
+    /// None: the agent does not report them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub measures: Option<Measures<Timestamp>>,
+}
+
+/// An isolation in force.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Isolation {
+    /// When its lease ends.
+    pub until: Timestamp,
+    /// Descriptions of the destinations that stay reachable.
+    pub allowed: Vec<String>,
+    /// The runs that requested the isolation, as reported by the agent.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub runs: Vec<String>,
+}
+
+impl Observed {
+    /// Converts a status report, truncating it to the limits.
+    pub(crate) fn new(status: &HostStatus, now: Timestamp) -> Observed {
+        let cut = |text: &str| first_chars(text, MESSAGE_BYTES_MAX / 4).to_owned();
+        Observed {
+            signatures: status.signatures.min(approval::SIGNATURES_MAX),
+            measures: status.measures.as_ref().map(|reported| {
+                let keep = |one: &Measure| Measure {
+                    kind: first_chars(&one.kind, 64).to_owned(),
+                    subject: first_chars(&one.subject, SUBJECT_CHARS_MAX).to_owned(),
+                    runs: one
+                        .runs
+                        .iter()
+                        .take(RUNS_MAX)
+                        .map(|run| first_chars(run, 64).to_owned())
+                        .collect(),
+                    until: one.until.map(|left_ms| Timestamp(now.0.saturating_add(left_ms))),
+                    is_in_force: one.is_in_force,
+                };
+                let cut_off = reported.measures.len().saturating_sub(REPORTED_MAX);
+                Measures {
+                    measures: reported.measures.iter().take(REPORTED_MAX).map(keep).collect(),
+                    left_out: reported.left_out.saturating_add(cut_off as u32),
+                }
+            }),
+            isolation: status.isolation.as_ref().map(|isolation| Isolation {
+                until: Timestamp(now.0.saturating_add(isolation.left_ms)),
+                allowed: isolation
+                    .allowed
+                    .iter()
+                    .take(ALLOWED_MAX)
+                    .map(|text| cut(text))
+                    .collect(),
+                runs: isolation
+                    .runs
+                    .iter()
+                    .take(ALLOWED_MAX)
+                    .map(|run| cut(run))
+                    .collect(),
+            }),
+            problems: status
+                .problems
+                .iter()
+                .take(PROBLEMS_MAX)
+                .map(|problem| Problem {
+                    code: cut(&problem.code),
+                    message: cut(&problem.message),
+                })
+                .collect(),
+        }
+    }
+
+    /// Nothing was reported, or nothing that differs from a healthy host.
+    pub fn is_empty(&self) -> bool {
+        self.isolation.is_none()
+            && self.problems.is_empty()
+            && self.signatures == 0
+            && self.measures.is_none()
+    }
+}
+
+/// An agent's live stream.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Session {
+    /// The node that holds it.
+    pub node: NodeId,
+    /// The session id, chosen by the node.
+    pub session: u64,
+    /// When the session began.
+    pub since: Timestamp,
+    /// The kernel's boot id, as reported by the agent.
+    pub boot_id: String,
+    /// SHA-256 of the key that the agent presented.
+    pub key: Digest,
+}
+
+impl Agent {
+    /// Creates a newly enrolled agent.
+    pub(crate) fn enrolled(
+        id: AgentId,
+        key: Digest,
+        labels: BTreeMap<String, String>,
+        token: &str,
+        now: Timestamp,
+    ) -> Agent {
+        Agent {
+            id,
+            key,
+            previous_key: None,
+            labels,
+            facts: "{}".into(),
+            version: String::new(),
+            token: token.to_owned(),
+            enrolled_at: now,
+            last_attached_at: None,
+            detached_at: None,
+            session: None,
+            alarm: None,
+            revoked: None,
+            superseded: (0, Timestamp(0)),
+            unconfirmed: false,
+            enrolled_as: String::new(),
+            observed: Observed::default(),
+            machines: Machines::default(),
+            former_keys: Vec::new(),
+            other_keys: Vec::new(),
+            denied_keys: Vec::new(),
+            lost_isolation_until: None,
+            continuity: None,
+            rejoin: None,
+            open: BTreeSet::new(),
+        }
+    }
+
+    /// The current alarms, excluding the problems that the agent itself reports.
+    pub fn alarms(&self, now: Timestamp) -> Vec<String> {
+        let lost = self.lost_isolation_until.filter(|until| *until > now);
+        let former = self.former_keys.iter().map(|former| former.in_words(&self.id));
+        let all = self
+            .alarm
+            .iter()
+            .cloned()
+            .chain(lost.map(|_| LOST_ISOLATION.to_owned()));
+        all.chain(former).collect()
+    }
+
+    /// Whether the agent has a session.
+    pub fn is_online(&self) -> bool {
+        self.session.is_some()
+    }
+
+    /// The number of its unfinished tasks, assigned or not.
+    pub fn tasks_open(&self) -> u32 {
+        self.open.len() as u32
+    }
+
+    /// Whether a certificate with this key may open a session.
+    pub fn accepts_key(&self, key: &Digest) -> bool {
+        let needs_new_key = self.rejoin.is_some_and(|rejoin| rejoin.needs_new_key);
+        self.revoked.is_none() && !needs_new_key && self.good_keys().any(|good| good == *key)
+    }
+
+    pub(crate) fn good_keys(&self) -> impl Iterator<Item = Digest> {
+        let newest = [Some(self.key), self.previous_key].into_iter().flatten();
+        newest.chain(self.other_keys.iter().copied())
+    }
+}
+
+/// All agents.
+#[derive(Clone, Debug, Default, PartialEq)]
+pub struct Agents {
+    by_id: OrdMap<AgentId, Arc<Agent>>,
+    /// Derived: the owner of each key digest, previous keys included.
+    by_key: OrdMap<Digest, AgentId>,
+    /// Derived.
+    online: usize,
+    /// Derived.
+    revoked: usize,
+}
+
+impl Agents {
+    /// Looks up an agent by id.
+    pub fn get(&self, id: &AgentId) -> Option<&Agent> {
+        self.by_id.get(id).map(Arc::as_ref)
+    }
+
+    /// For changes that touch neither its keys nor its session: those have their own methods.
+    pub(crate) fn get_mut(&mut self, id: &AgentId) -> Option<&mut Agent> {
+        self.by_id.get_mut(id).map(Arc::make_mut)
+    }
+
+    /// All agents, ordered by id.
+    pub fn iter(&self) -> impl DoubleEndedIterator<Item = &Agent> {
+        self.by_id.values().map(Arc::as_ref)
+    }
+
+    /// The agents whose ids sort after this one.
+    pub fn after(&self, id: &AgentId) -> impl Iterator<Item = &Agent> {
+        use std::ops::Bound::{Excluded, Unbounded};
+        self.by_id
+            .range::<_, AgentId>((Excluded(id), Unbounded))
+            .map(|(_, agent)| &**agent)
+    }
+
+    /// The agent that owns this key.
+    pub fn by_key(&self, key: &Digest) -> Option<&Agent> {
+        self.by_key.get(key).and_then(|id| self.get(id))
+    }
+
+    /// The number of agents, including revoked ones.
+    pub fn len(&self) -> usize {
+        self.by_id.len()
+    }
+
+    /// Whether no agent is enrolled.
+    pub fn is_empty(&self) -> bool {
+        self.by_id.is_empty()
+    }
+
+    /// How many have a session.
+    pub fn online(&self) -> usize {
+        self.online
+    }
+
+    /// How many are not revoked.
+    pub(crate) fn fleet(&self) -> usize {
+        self.by_id.len() - self.revoked
+    }
+
+    /// Revokes an agent that is not revoked yet.
+    pub(crate) fn revoke(&mut self, id: &AgentId, reason: &str) {
+        if let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) {
+            agent.revoked = Some(reason.to_owned());
+            self.revoked += 1;
+        }
+    }
+
+    /// Adds an agent. Its key must not be in use.
+    pub(crate) fn insert(&mut self, agent: Agent) {
+        for key in agent.good_keys().chain(agent.denied_keys.iter().copied()) {
+            self.by_key.insert(key, agent.id.clone());
+        }
+        self.online += usize::from(agent.session.is_some());
+        self.revoked += usize::from(agent.revoked.is_some());
+        self.by_id.insert(agent.id.clone(), Arc::new(agent));
+    }
+
+    /// Sets or clears an agent's session. Returns the previous one.
+    pub(crate) fn set_session(
+        &mut self,
+        id: &AgentId,
+        session: Option<Session>,
+        now: Timestamp,
+    ) -> Option<Session> {
+        let agent = self.by_id.get_mut(id).map(Arc::make_mut)?;
+        match &session {
+            Some(_) => {
+                agent.last_attached_at = Some(now);
+                agent.detached_at = None;
+                agent.rejoin = None;
+            }
+            None if agent.session.is_some() => agent.detached_at = Some(now),
+            None => {}
+        }
+        self.online += usize::from(session.is_some());
+        let before = std::mem::replace(&mut agent.session, session);
+        self.online -= usize::from(before.is_some());
+        before
+    }
+
+    /// Sets the agent's next key. The key of its current session stays valid until `confirm_key`.
+    pub(crate) fn renew_key(&mut self, id: &AgentId, current: Digest, next: Digest) {
+        self.change_keys(id, |agent| {
+            agent.machines.note_next_key(&current, next);
+            // Each copy of a machine renews its own key, so keep the keys of the other copies.
+            let kept = match agent.machines.is_copied() {
+                true => agent
+                    .good_keys()
+                    .filter(|key| *key != current && agent.machines.hold(key))
+                    .take(KEYS_MAX)
+                    .collect(),
+                false => Vec::new(),
+            };
+            agent.other_keys = kept;
+            agent.previous_key = Some(current);
+            agent.key = next;
+        });
+    }
+
+    /// Accepts the key with which an agent comes back after a restore.
+    pub(crate) fn rejoin(&mut self, id: &AgentId, key: Digest) {
+        self.change_keys(id, |agent| {
+            agent.rejoin = None;
+            if agent.good_keys().all(|good| good != key) {
+                agent.other_keys.push(key);
+            }
+        });
+    }
+
+    /// Invalidates the older keys, once a session has presented the new one.
+    pub(crate) fn confirm_key(&mut self, id: &AgentId) {
+        let is_settled = |agent: &Agent| agent.previous_key.is_none() && agent.other_keys.is_empty();
+        if self
+            .by_id
+            .get(id)
+            .is_none_or(|agent| is_settled(agent) || agent.machines.is_copied())
+        {
+            return;
+        }
+        self.change_keys(id, |agent| {
+            agent.previous_key = None;
+            agent.other_keys.clear();
+        });
+    }
+
+    /// Installs the key of a replacement machine. Denies the previous keys and returns them.
+    pub(crate) fn replace_key(&mut self, id: &AgentId, key: Digest) -> Vec<Digest> {
+        let mut denied = Vec::new();
+        self.change_keys(id, |agent| {
+            denied = agent.good_keys().collect();
+            agent.denied_keys.splice(0..0, denied.iter().copied());
+            agent.denied_keys.truncate(KEYS_MAX);
+            agent.rejoin = None;
+            agent.previous_key = None;
+            agent.other_keys.clear();
+            agent.key = key;
+        });
+        denied
+    }
+
+    /// One of the agent's machines gets an identity of its own. The others keep their keys.
+    pub(crate) fn split(&mut self, id: &AgentId, number: u32, becomes: &AgentId) {
+        if let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) {
+            agent.machines.split(number, becomes.clone());
+        }
+        self.drop_former_keys(id);
+    }
+
+    /// For an agent with several machines, invalidates the keys that none of them still holds.
+    pub(crate) fn drop_former_keys(&mut self, id: &AgentId) {
+        self.change_keys(id, |agent| {
+            let held: Vec<_> = agent.good_keys().filter(|key| agent.machines.hold(key)).collect();
+            // The newest key stays the primary one.
+            if let [key, others @ ..] = held.as_slice() {
+                agent.key = *key;
+                agent.previous_key = others.first().copied();
+                agent.other_keys = others.iter().skip(1).copied().collect();
+            }
+        });
+    }
+
+    /// Whether this id is reserved for a machine, which may not have adopted it yet.
+    pub(crate) fn is_promised(&self, id: &AgentId) -> bool {
+        let mut promised = self.by_id.values().flat_map(|agent| agent.machines.promised());
+        promised.any(|promised| promised == id)
+    }
+
+    /// Changes an agent's keys and keeps `by_key` consistent.
+    fn change_keys(&mut self, id: &AgentId, change: impl FnOnce(&mut Agent)) {
+        let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) else {
+            return;
+        };
+        let known = |agent: &Agent| -> Vec<Digest> {
+            agent
+                .good_keys()
+                .chain(agent.denied_keys.iter().copied())
+                .collect()
+        };
+        for key in known(agent) {
+            self.by_key.remove(&key);
+        }
+        change(agent);
+        for key in known(agent) {
+            self.by_key.insert(key, id.clone());
+        }
+    }
+}

@@ -1,0 +1,9 @@
+//! Hosts: their agents, identities and sessions, and the tokens with which they enrol.
+
+pub mod agents;
+pub(super) mod enrolment;
+pub(crate) mod former_keys;
+mod identities;
+pub mod machines;
+mod sessions;
+pub mod tokens;

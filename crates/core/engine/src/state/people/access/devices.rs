@@ -1,0 +1,72 @@
+//! Hosts that a call changes through another system, such as an EDR. The policy applies to them too, so that a
+//! connection is no way around it.
+
+use std::collections::BTreeMap;
+
+use crate::hash::digest_of;
+use crate::id::AgentId;
+use crate::names::{HostNames, Names, NoHost};
+use crate::sources::parsed;
+use crate::state::Run;
+use crate::state::fleet::agents::Agents;
+use crate::two_people::is_critical;
+
+/// A host that a call names.
+pub(super) struct Device {
+    /// The id under which caps count it: its agent's, or one derived from its name.
+    pub id: AgentId,
+    /// Its name fits a critical host, or several hosts.
+    pub may_be_critical: bool,
+}
+
+impl Run {
+    /// The devices of these tasks, by item. Empty for any other kind of step.
+    pub(super) fn devices_at(&self, step: u16, items: &[u32], agents: &Agents) -> BTreeMap<u32, Device> {
+        let shared = self.steps[usize::from(step)]
+            .shared
+            .as_ref()
+            .filter(|shared| shared.is_call());
+        let Some((shared, parameter)) = shared.zip(self.kind(step).1.and_then(device_parameter)) else {
+            return BTreeMap::new();
+        };
+        let names = Names::new(agents.iter().map(HostNames::of));
+        // Among all hosts an exact id wins, so a new agent could hide a critical host's name. Older runs did not look.
+        let critical = agents
+            .iter()
+            .filter(|agent| self.scope.is_some() && is_critical(&agent.labels));
+        let critical = Names::new(critical.map(HostNames::of));
+        let device = |&item: &u32| {
+            let parameters = parsed(
+                self.task(step, item)
+                    .parameters
+                    .as_ref()
+                    .or(shared.parameters.as_ref())?,
+            );
+            let name = parameters[parameter].as_str()?;
+            let found = names.find(name);
+            let may_be_critical = match &found {
+                Ok(found) => agents
+                    .get(found.id)
+                    .is_some_and(|agent| is_critical(&agent.labels)),
+                Err(error) => matches!(error, NoHost::Several { .. }),
+            } || critical.has(name);
+            let id = match found {
+                Ok(found) if !found.is_reported => found.id.clone(),
+                _ => derived_id(name),
+            };
+            Some((item, Device { id, may_be_critical }))
+        };
+        items.iter().filter_map(device).collect()
+    }
+}
+
+fn device_parameter(action: &str) -> Option<&'static str> {
+    catalogue::find(action)?.device_parameter()
+}
+
+fn derived_id(name: &str) -> AgentId {
+    let hash = digest_of(&name.trim().to_lowercase()).to_string();
+    format!("device-{}", &hash[..32])
+        .parse()
+        .expect("letters, digits and a hyphen make an id")
+}
