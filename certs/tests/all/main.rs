@@ -1,0 +1,5 @@
+//! The tests from outside the crate. They share one program, because each program takes time to build.
+
+mod abuse;
+mod foundry;
+mod issuing;

@@ -1,0 +1,8 @@
+//! The tests from outside the crate. They share one program, because each program takes time to build.
+
+mod cacao;
+mod cacao_imports;
+mod online;
+mod reference;
+mod streams;
+mod transcripts;

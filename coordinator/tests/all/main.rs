@@ -1,0 +1,10 @@
+//! The tests from outside the crate. They share one program, because each program takes time to build.
+
+mod access;
+mod calls;
+mod coming_back;
+mod common;
+mod one_node;
+mod reload;
+mod replication;
+mod three_nodes;

@@ -1,0 +1,10 @@
+//! The tests from outside the crate. They share one program, because each program takes time to build.
+
+mod examples;
+mod expressions;
+mod library;
+mod loops;
+mod never_panics;
+mod problems;
+mod reach;
+mod schema;

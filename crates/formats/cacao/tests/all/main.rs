@@ -1,0 +1,4 @@
+//! The tests from outside the crate. They share one program, because each program takes time to build.
+
+mod documents;
+mod never_panics;
