@@ -1,0 +1,30 @@
+name: Release
+
+on:
+  push:
+    tags: ["v*"]
+
+permissions:
+  contents: read
+
+jobs:
+  checks:
+    uses: ./.github/workflows/checks.yml
+
+  release:
+    needs: checks
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    container: rust:1.95-bookworm
+    permissions:
+      contents: write
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - uses: mamba-org/setup-micromamba@v2
+      - run: .ci/prepare
+      - run: packaging/release "$GITHUB_REF_NAME"
+      - run: packaging/publish "$GITHUB_REF_NAME"
+        env:
+          GH_TOKEN: ${{ github.token }}
