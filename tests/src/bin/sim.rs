@@ -2,9 +2,8 @@
 //! invariant, in how many worlds each thing happened and how often, and last one line of JSON. `--seed N --trace` replays
 //! one exactly.
 
+use std::ops::ControlFlow;
 use std::process::ExitCode;
-use std::sync::Mutex;
-use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Instant;
 
 use catalogue::fault::Fault;
@@ -37,7 +36,7 @@ struct Args {
     fault: Option<Planted>,
     /// Worlds at the same time.
     #[arg(long, default_value_t = 2)]
-    threads: u64,
+    threads: usize,
 }
 
 /// See [`Fault`].
@@ -80,37 +79,27 @@ fn main() -> ExitCode {
         std::panic::set_hook(Box::new(|_| {}));
     }
     let began = Instant::now();
-    let next = AtomicU64::new(from);
-    let failed = AtomicU64::new(0);
-    let done = AtomicU64::new(0);
-    let totals = Mutex::new(Totals::default());
-    std::thread::scope(|scope| {
-        for _ in 0..args.threads.clamp(1, seeds.max(1)) {
-            scope.spawn(|| {
-                loop {
-                    let seed = next.fetch_add(1, Ordering::Relaxed);
-                    if seed >= from + seeds || args.fail_fast && failed.load(Ordering::Relaxed) > 0 {
-                        return;
-                    }
-                    match sim::run(seed, &options) {
-                        Ok(summary) => {
-                            totals.lock().expect("no thread panics").add(&summary.tally);
-                            if args.seed.is_some() {
-                                println!("{summary:?}");
-                            }
-                        }
-                        Err(v) => {
-                            failed.fetch_add(1, Ordering::Relaxed);
-                            println!("seed {}: {} at {} us: {}", v.seed, v.invariant, v.at_us, v.detail);
-                        }
-                    }
-                    done.fetch_add(1, Ordering::Relaxed);
+    let (mut done, mut failed, mut totals) = (0_u64, 0_u64, Totals::default());
+    sim::sweep(from..from + seeds, args.threads, &options, |result| {
+        done += 1;
+        match result {
+            Ok(summary) => {
+                totals.add(&summary.tally);
+                if args.seed.is_some() {
+                    println!("{summary:?}");
                 }
-            });
+            }
+            Err(v) => {
+                failed += 1;
+                println!("seed {}: {} at {} us: {}", v.seed, v.invariant, v.at_us, v.detail);
+                if args.fail_fast {
+                    return ControlFlow::Break(());
+                }
+            }
         }
+        ControlFlow::Continue(())
     });
     if args.stats || args.seed.is_none() {
-        let totals = totals.into_inner().expect("no thread panics");
         for what in Happened::ALL {
             println!(
                 "{:<20} in {:>5.1} % of the worlds, {:>9} times",
@@ -120,8 +109,6 @@ fn main() -> ExitCode {
             );
         }
     }
-    let failed = failed.into_inner();
-    let done = done.into_inner();
     let per_s = done as f64 / began.elapsed().as_secs_f64().max(1e-9);
     println!(
         "{}",

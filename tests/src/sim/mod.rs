@@ -17,9 +17,11 @@ pub mod links;
 pub mod network;
 pub mod rng;
 pub mod shell;
+mod sweep;
 pub mod tally;
 pub(crate) mod workload;
 pub mod world;
 
+pub use sweep::sweep;
 pub use tally::{Happened, Tally, Totals};
 pub use world::{Options, Summary, Violation, run};

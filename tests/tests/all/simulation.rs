@@ -1,5 +1,6 @@
 //! The simulation finds nothing in the product, and finds what is broken on purpose.
 
+use std::ops::ControlFlow;
 use std::process::Command;
 
 use tests::sim::{self, Happened, Options, Totals};
@@ -10,12 +11,11 @@ const SEEDS: u64 = 200;
 #[test]
 fn fixed_seeds_are_clean_and_every_fault_happens_in_them() {
     let mut totals = Totals::default();
-    for seed in 0..SEEDS {
-        match sim::run(seed, &Options::default()) {
-            Ok(summary) => totals.add(&summary.tally),
-            Err(violation) => panic!("{violation:?}"),
-        }
-    }
+    let cores = std::thread::available_parallelism().map_or(1, usize::from);
+    sim::sweep(0..SEEDS, cores, &Options::default(), |result| {
+        totals.add(&result.expect("no violation").tally);
+        ControlFlow::Continue(())
+    });
     for what in Happened::ALL {
         // What needs several things to meet: a snapshot under way, or a node cut off while it has work to hand out.
         let least = match what {

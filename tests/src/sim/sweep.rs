@@ -1,0 +1,30 @@
+//! Many worlds side by side.
+
+use std::ops::{ControlFlow, Range};
+use std::sync::{Mutex, mpsc};
+
+use super::{Options, Summary, Violation, run};
+
+/// Runs a world for each seed, and passes its result to `report` until that breaks off. The order is not fixed.
+pub fn sweep(
+    seeds: Range<u64>,
+    threads: usize,
+    options: &Options,
+    mut report: impl FnMut(Result<Summary, Violation>) -> ControlFlow<()>,
+) {
+    let seeds = Mutex::new(seeds);
+    let next = || seeds.lock().expect("counting does not panic").next();
+    std::thread::scope(|scope| {
+        let (sender, results) = mpsc::sync_channel(0);
+        for sender in vec![sender; threads.max(1)] {
+            scope.spawn(move || {
+                std::iter::from_fn(next).try_for_each(|seed| sender.send(run(seed, options)).ok())
+            });
+        }
+        for result in results {
+            if report(result).is_break() {
+                break;
+            }
+        }
+    });
+}
