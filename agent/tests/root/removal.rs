@@ -21,6 +21,7 @@ pub const TESTS: &[Test] = tests![
     quarantine_takes_a_link_and_not_its_target,
     quarantine_refuses_what_changed_or_is_protected,
     quarantine_loses_nothing_in_a_crash,
+    restore_returns_what_release_39196341_quarantined,
     restore_waits_for_every_run_and_replaces_nothing,
     cron_lines_return_in_any_order,
     pause_stops_a_tree_and_undo_resumes_it,
@@ -149,6 +150,32 @@ fn quarantine_and_undo_keep_bytes_and_every_attribute() {
             "implant\nledger.json\n"
         );
     }
+}
+
+fn restore_returns_what_release_39196341_quarantined() {
+    const RUN: &str = "01a2c0b2-c538-7255-9c17-ceb5518534d5";
+    const FILE: &str = "/srv/cordon-example/hosts/h1/files/implant.dat";
+    const SHA256: &str = "fd6d0d2826e514a20494f6b3655681a70be54e6541254c16fa6295aa0cd4f8ca";
+    with_own_mounts(|| {
+        let mut host = Host::new();
+        let packed = include_bytes!("../../../tests/tests/data/released-39196341.tar.zst");
+        let unpacked = ruzstd::decoding::StreamingDecoder::new(&packed[..]).unwrap();
+        tar::Archive::new(unpacked)
+            .unpack(host.path("d/cordon-example"))
+            .unwrap();
+        rustix::mount::mount_bind(host.path("d"), "/srv").unwrap();
+        host.environment.state_dir = "/srv/cordon-example/hosts/h1/state".into();
+        assert_eq!(host.observed(), [true]);
+
+        host.run_as(RUN, "file.restore", &json!({"path": FILE, "sha256": SHA256}))
+            .unwrap();
+        assert_eq!(hex::encode(Sha256::digest(std::fs::read(FILE).unwrap())), SHA256);
+        assert_eq!(
+            host.shell(&format!("stat -c '%u %a %Y' {FILE}")),
+            "0 750 1700000000\n"
+        );
+        assert!(!host.observed().contains(&true));
+    });
 }
 
 fn quarantine_takes_a_link_and_not_its_target() {

@@ -8,7 +8,7 @@ use serde::Deserialize;
 use crate::{Cluster, Launch, Machine, OperatorClient, World, WorldError};
 
 /// The hidden argument under which this executable is an agent.
-pub(crate) const AGENT_ARGUMENT: &str = "__agent";
+pub const AGENT_ARGUMENT: &str = "__agent";
 /// How long an agent may take to be ready, and a command of it to end.
 const READY_MAX: Duration = Duration::from_secs(30);
 /// How long an agent may take to be seen by the cluster.

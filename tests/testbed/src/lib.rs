@@ -36,7 +36,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
-pub use agent::{AgentProcess, JournalLine, all_online};
+pub use agent::{AGENT_ARGUMENT, AgentProcess, JournalLine, all_online};
 pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles, allow_full_disk};
 pub use hook::HookClient;
 pub use machine::{Machine, Output, Probe};

@@ -9,7 +9,7 @@ use std::sync::Mutex;
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use testbed::{COORDINATOR_ARGUMENT, Launch, Machine, World, level};
+use testbed::{AGENT_ARGUMENT, COORDINATOR_ARGUMENT, Launch, Machine, World, level};
 
 /// All archives use the same ports, and without namespaces all worlds share them.
 static PORTS: Mutex<()> = Mutex::new(());
@@ -70,6 +70,22 @@ fn released_c711c8d_opens_whole() {
     });
 }
 
+#[test]
+fn released_39196341_opens_whole() {
+    let _ports = PORTS.lock();
+    crate::support::in_world(async |mut world| {
+        let release = Release::open(&mut world, include_bytes!("../data/released-39196341.tar.zst")).await?;
+
+        // The records of its archive and those of this version are one chain.
+        let audit = release.path("audit-now.jsonl");
+        release.ask(&["audit", "export", "--to", &audit]).await?;
+        let verified = release.ask(&["audit", "verify", &audit]).await?;
+        assert_eq!(verified["first_sequence"], 1);
+        assert_eq!(verified["heads_matched"], verified["heads_known"]);
+        Ok(())
+    });
+}
+
 impl Release {
     /// Starts a cluster from an archive, and checks all that the archive records.
     async fn open(world: &mut World, archive: &[u8]) -> anyhow::Result<Release> {
@@ -81,6 +97,13 @@ impl Release {
 
         release.check_answers(|_| true).await?;
         release.fetch_evidence().await?;
+        for host in ["h1", "h2"] {
+            let config = release.path(&format!("hosts/{host}/agent.toml"));
+            let launch = Launch::own([AGENT_ARGUMENT, "journal", "--config", &config, "--json"]);
+            let journal = release.machine.run(launch, COMMAND_MAX).await?;
+            assert_eq!(journal.exit.code, Some(0), "{}", journal.stderr);
+            assert!(journal.stdout.contains("scan"), "{}", journal.stdout);
+        }
 
         // It is a cluster that works, not only one that can be read.
         release
@@ -95,10 +118,12 @@ impl Release {
             let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
             let expected = serde_json::from_slice(&std::fs::read(self.expected(name))?)?;
             let mut shown = self.ask(&arguments).await?;
-            // Of a search, only the events are recorded.
-            if name == "events" {
-                shown = shown["events"].take();
-            }
+            // Of some answers, only a part is recorded.
+            let shown = match name.as_str() {
+                "events" => shown["events"].take(),
+                "audit-head" => shown[0].take(),
+                _ => shown,
+            };
             assert_shows(name, &expected, &shown);
         }
         Ok(())
@@ -183,6 +208,10 @@ impl Release {
         Ok(())
     }
 
+    fn path(&self, name: &str) -> String {
+        self.folder.join(name).to_string_lossy().into_owned()
+    }
+
     fn expected(&self, name: &str) -> PathBuf {
         self.folder.join("expected").join(name)
     }
@@ -193,19 +222,30 @@ impl Release {
         for file in std::fs::read_dir(self.folder.join("expected"))? {
             let name = file?.file_name().to_string_lossy().into_owned();
             let command = match name.as_str() {
+                "active" => "active",
                 "agents" => "agent list",
                 "allowlist" => "allowlist list",
                 "approval" => "approval list --all",
                 "audit" => "audit list",
+                "audit-head" => "audit list --after 10677 --limit 1",
+                "audit-verify" => "--config ./auditor/config.toml audit verify ./audit.jsonl",
                 "constant" => "constant list",
+                "deletions" => "audit list --action evidence.delete",
                 "enroll-token" => "enroll-token list",
                 "events" => "event search authentication --within 3650d",
                 "evidence" => "evidence list",
+                "export" => "evidence export --incident INC-1 --to ./export.zip",
+                "hold" => "hold list",
                 "hook" => "hook list",
                 "incident" => "incident list",
+                "incidents-all" => "incident list --all",
                 "mapping" => "mapping show badge",
                 "playbook" => "playbook list",
                 "policy" => "policy show",
+                "restore-encrypted" => {
+                    "cluster restore ./encrypted.backup --from ./cluster --to ./a --passphrase-file ./passphrase.txt"
+                }
+                "restore-plain" => "cluster restore ./plain.backup --from ./cluster --to ./b",
                 "revocations" => "auth revocations",
                 "role" => "role list",
                 "ruleset" => "ruleset list",
@@ -214,15 +254,18 @@ impl Release {
                 "text" => "playbook show sweep",
                 "trigger" => "trigger list",
                 "user" => "user list",
-                other if other.starts_with("incident-") => "incident show",
-                other if other.starts_with("run-") => "run show --tasks",
+                other if other.starts_with("incident-") => &other.replace("incident-", "incident show "),
+                other if other.starts_with("run-") => &other.replace("run-", "run show --tasks "),
+                other if other.starts_with("signed-") => &other.replace("signed-", "approval show "),
+                other if other.starts_with("timeline-") => &other.replace("timeline-", "run timeline "),
                 other if other.starts_with("bytes-") => continue,
                 other => anyhow::bail!("no command is known for the recorded answer `{other}`"),
             };
-            let mut arguments: Vec<String> = command.split(' ').map(str::to_owned).collect();
-            if let Some(id) = name.strip_prefix("run-").or(name.strip_prefix("incident-")) {
-                arguments.push(id.to_owned());
-            }
+            let in_folder = |word: &str| {
+                word.strip_prefix("./")
+                    .map_or(word.to_owned(), |file| self.path(file))
+            };
+            let arguments = command.split(' ').map(in_folder).collect();
             questions.push((name, arguments));
         }
         Ok(questions)
@@ -230,7 +273,9 @@ impl Release {
 
     /// Asks as an operator, and gives the JSON that the command prints.
     async fn ask(&self, arguments: &[&str]) -> anyhow::Result<Value> {
-        Ok(serde_json::from_str(&self.cordon(arguments).await?)?)
+        let printed = self.cordon(arguments).await?;
+        // The answers were recorded within the folder, with relative paths.
+        Ok(serde_json::from_str(&printed.replace(&self.path(""), ""))?)
     }
 
     async fn cordon(&self, arguments: &[&str]) -> anyhow::Result<String> {
@@ -242,10 +287,8 @@ impl Release {
             .folder
             .join(format!("cluster/operators/{person}/config.toml"));
         let config = config.to_string_lossy();
-        let all = ["--config", &config, "-o", "json"]
-            .into_iter()
-            .chain(arguments.iter().copied());
-        let output = self.machine.run(Launch::own(all), COMMAND_MAX).await?;
+        let launch = Launch::own([&["-o", "json"], arguments].concat()).with_env("CORDON_CONFIG", config);
+        let output = self.machine.run(launch, COMMAND_MAX).await?;
         anyhow::ensure!(
             output.exit.code == Some(0),
             "cordon {arguments:?}: {} {}",
@@ -332,6 +375,9 @@ fn compare(path: &str, expected: &Value, shown: &Value, differences: &mut Vec<St
                 if name == "url" && path.starts_with("hook") {
                     continue;
                 }
+                // The recorded hour is over.
+                let is_hourly = path == "policy.used" && name.ends_with("per_hour");
+                let value = if is_hourly { &json!(0) } else { value };
                 let path = format!("{path}.{name}");
                 match shown.get(name) {
                     Some(shown) => compare(&path, value, shown, differences),
