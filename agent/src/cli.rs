@@ -44,7 +44,7 @@ const EXIT_REFUSED: u8 = 6;
 const EXIT_UNREACHED: u8 = 7;
 
 #[derive(Parser)]
-#[command(name = "cordon-agent", version = env!("CORDON_VERSION"), about = "Cordon's agent on an endpoint")]
+#[command(name = "cordon-agent", version = program::version(), about = "Cordon's agent on an endpoint")]
 struct Arguments {
     #[command(subcommand)]
     command: Command,
@@ -168,7 +168,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
     // Start holding the isolation before anything can fail, on its own thread.
     let _held = Config::state_dir_to_hold(&file.path)
         .map(|state_dir| IsolationGuard::start(&state_dir, status.clone()));
-    daemon::log_start(env!("CORDON_VERSION"));
+    daemon::log_start();
     let config = file.load()?;
     let (identity, roots) = identity(&config)?;
     if config.coordinators.is_empty() {

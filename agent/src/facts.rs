@@ -87,7 +87,7 @@ fn host(abilities: &Abilities) -> String {
         connected: connected(&addresses),
         addresses: addresses.into_iter().take(ADDRESSES_MAX).collect(),
         mac_addresses: mac_addresses.into_iter().take(ADDRESSES_MAX).collect(),
-        agent_version: env!("CORDON_VERSION"),
+        agent_version: program::version(),
         abilities,
     };
     let text = serde_json::to_string(&facts).unwrap_or_else(|_| "{}".to_owned());

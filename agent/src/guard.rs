@@ -108,7 +108,7 @@ impl Policy {
         };
         let action = &assignment.action;
         let Some(known) = catalogue::find(action) else {
-            let version = env!("CORDON_VERSION");
+            let version = program::version();
             return failure(
                 NOT_IMPLEMENTED,
                 format!("agent {version} knows no action {action:?}: upgrade it"),

@@ -3,6 +3,7 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    program::set_commit(commit::current!());
     if let Some(code) = agent::child::run_if_child() {
         return code;
     }

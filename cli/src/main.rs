@@ -3,5 +3,6 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    program::set_commit(commit::current!());
     cordon::main()
 }

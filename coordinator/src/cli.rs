@@ -38,7 +38,7 @@ pub(crate) const EXIT_INTERNAL: u8 = 70;
 
 /// A member of a Cordon coordinator cluster.
 #[derive(Debug, Parser)]
-#[command(name = "cordon-coordinator", version = env!("CORDON_VERSION"), about)]
+#[command(name = "cordon-coordinator", version = program::version(), about)]
 struct Arguments {
     #[command(subcommand)]
     command: Option<Verb>,
@@ -117,7 +117,7 @@ impl From<ConfigError> for Failed {
 fn run(file: &Path, log: &str) -> Result<(), Failed> {
     start_logging(log).map_err(|error| Failed::new(EXIT_USAGE, error))?;
     let config = Config::load(file)?;
-    program::daemon::log_start(env!("CORDON_VERSION"));
+    program::daemon::log_start();
     let runtime = app::runtime().map_err(|error| Failed::new(EXIT_INTERNAL, error))?;
     let outcome = runtime.block_on(async {
         let app = App::start(config).await?;

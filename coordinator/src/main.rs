@@ -6,6 +6,7 @@
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
+    program::set_commit(commit::current!());
     if let Some(code) = coordinator::run_if_child() {
         return code;
     }

@@ -5,6 +5,8 @@
 
 mod codec;
 pub mod limits;
+#[cfg(test)]
+mod released;
 
 /// Messages, clients and servers of the package `cordon.v1`.
 #[allow(clippy::all, clippy::semicolon_if_nothing_returned, clippy::large_futures)]

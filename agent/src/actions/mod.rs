@@ -137,7 +137,7 @@ fn no_such_action(action: &str) -> ActionError {
     let message = format!(
         "this agent ({}, version {}) has no action {action:?}; it has: {}. Upgrade the agent, or leave this host out",
         std::env::consts::OS,
-        env!("CORDON_VERSION"),
+        program::version(),
         supported().join(", "),
     );
     ActionError::new(

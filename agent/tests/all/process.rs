@@ -500,7 +500,13 @@ async fn agent_is_ready_without_a_coordinator() {
         format!("state_dir = \"state\"\ncoordinators = [\"{silent}\"]\n[isolation]\nmode = \"check\"\n");
     let mut daemon = Daemon::start(folder.path(), &text).await;
     let log = daemon.reload(&text, "configuration reloaded").await;
-    assert!(log.contains(env!("CORDON_VERSION")), "{log}");
+    let asked = std::process::Command::new(env!("CARGO_BIN_EXE_cordon-agent"))
+        .arg("--version")
+        .output();
+    let printed = String::from_utf8(asked.unwrap().stdout).unwrap();
+    let version = printed.trim().strip_prefix("cordon-agent ").unwrap();
+    assert!(version.starts_with(env!("CARGO_PKG_VERSION")), "{version}");
+    assert!(log.contains(version), "{log}");
 }
 
 #[tokio::test]

@@ -44,7 +44,7 @@ use crate::output::Choice;
 #[derive(Debug, Parser)]
 #[command(
     name = "cordon",
-    version = env!("CORDON_VERSION"),
+    version = program::version(),
     propagate_version = true,
     after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 9 a hunt found something, 10 a result is incomplete, 70 internal. See docs/reference/cli.md."
 )]

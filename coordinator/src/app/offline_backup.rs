@@ -43,7 +43,7 @@ pub(crate) fn write(config: &Config, file: &Path, passphrase_file: Option<&Path>
     let source = Source {
         node: config.node,
         name: &config.name,
-        version: env!("CORDON_VERSION"),
+        version: program::version(),
         retention: Retention {
             since_ms: salvaged.state.now().0.saturating_sub(retention_ms),
             size_bytes_max: config.events.size_bytes_max,

@@ -56,7 +56,7 @@ impl Monitor {
             "build_info",
             "The name and the version of this member",
             ["name", "version"],
-            [([config.name.as_str(), env!("CORDON_VERSION")], 1.0)],
+            [([config.name.as_str(), program::version()], 1.0)],
         );
         let has = |problem| status.problem == Some(problem);
         let problems = [

@@ -148,7 +148,7 @@ fn request(config: &Config, spans: Vec<Span>) -> Vec<u8> {
         KeyValue::text("service.name", "cordon"),
         KeyValue::text("service.namespace", &config.trust_domain),
         KeyValue::text("service.instance.id", &config.name),
-        KeyValue::text("service.version", env!("CORDON_VERSION")),
+        KeyValue::text("service.version", program::version()),
     ];
     let scope = Some(otlp::Scope {
         name: "cordon".to_owned(),

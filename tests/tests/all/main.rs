@@ -10,6 +10,7 @@ mod agent_kill;
 mod approval;
 mod backup;
 mod bad_input;
+mod builds;
 mod certificates;
 mod children;
 mod confined_parser;

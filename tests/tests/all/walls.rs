@@ -444,7 +444,7 @@ fn code_lines(folder: &Path) -> Vec<(PathBuf, usize, String)> {
     lines
 }
 
-fn collect(folder: &Path, files: &mut Vec<PathBuf>) {
+pub fn collect(folder: &Path, files: &mut Vec<PathBuf>) {
     if folder.is_file() {
         files.push(folder.to_owned());
         return;
@@ -510,7 +510,7 @@ fn tree(package: &str) -> BTreeSet<String> {
         .collect()
 }
 
-fn cargo(args: &[&str]) -> String {
+pub fn cargo(args: &[&str]) -> String {
     let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
     let output = Command::new(cargo)
         .args(args)

@@ -104,7 +104,7 @@ impl Driver {
                 Body::Hello(v1::Hello {
                     agent_id: self.agent_id.clone(),
                     trust_domain: self.trust_domain.clone(),
-                    agent_version: env!("CORDON_VERSION").to_owned(),
+                    agent_version: program::version().to_owned(),
                     boot_id: host::boot::boot_id().unwrap_or_default(),
                     facts_json: self.facts_sent.clone(),
                     running: running.iter().map(wire::wire_key).collect(),

@@ -16,7 +16,7 @@ use crate::{
 
 pub(super) async fn run(out: Output, client: &mut Client, args: ExportEvidence) -> Result<u8> {
     let request = subject(&args)?;
-    let exported = export::write(client, &request, args.to, env!("CORDON_VERSION")).await?;
+    let exported = export::write(client, &request, args.to, program::version()).await?;
     for run in exported.runs.iter().filter(|run| run.active) {
         warn(&[format!("run {} has not ended, and may collect more", run.id)]);
     }

@@ -105,7 +105,7 @@ impl Health {
             next_ca_problem: next_ca.err().unwrap_or_default(),
             problems,
             warnings,
-            version: env!("CORDON_VERSION").into(),
+            version: program::version().into(),
             failing_connections: failing.collect(),
             settings: differences::tags(&settings_key, config.shared_settings()),
             certificates: dates.into_iter().map(certificates::to_wire).collect(),

@@ -61,7 +61,7 @@ impl Operators {
             let source = backup::Source {
                 node: control.node(),
                 name: &name,
-                version: env!("CORDON_VERSION"),
+                version: program::version(),
                 state,
                 archive: control.raft().archive(),
                 events: control.raft().event_store(),

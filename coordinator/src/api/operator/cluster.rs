@@ -26,7 +26,7 @@ impl Operators {
             agents_total: state.agents_total() as u32,
             agents_online: state.agents_online() as u32,
             runs_active: state.runs_active() as u32,
-            version: env!("CORDON_VERSION").into(),
+            version: program::version().into(),
             team_warnings: self.team_warnings(state, &operator),
             reviews: super::team::reviews(state, &operator),
             audit_head: super::audit::head_for(state, &operator),

@@ -6,7 +6,8 @@ use sd_notify::NotifyState;
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
 /// Logs the start of a daemon, with a warning if it was built without optimisation.
-pub fn log_start(version: &str) {
+pub fn log_start() {
+    let version = crate::version();
     tracing::info!(version, "starting");
     if crate::is_unoptimised(version) {
         tracing::warn!(

@@ -4,8 +4,11 @@
 pub mod command_line;
 pub mod config;
 pub mod daemon;
+mod version;
 
 use std::time::{SystemTime, UNIX_EPOCH};
+
+pub use version::{is_unoptimised, set_commit, version};
 
 /// This computer's date in milliseconds since 1970. It may be wrong, and it may jump.
 pub fn now_ms() -> u64 {
@@ -16,9 +19,4 @@ pub fn now_ms() -> u64 {
 pub fn unix_ms(date: SystemTime) -> u64 {
     date.duration_since(UNIX_EPOCH)
         .map_or(0, |since| u64::try_from(since.as_millis()).unwrap_or(u64::MAX))
-}
-
-/// Whether a program of this version was built without optimisation. `packaging/version.rs` makes the versions.
-pub fn is_unoptimised(version: &str) -> bool {
-    version.ends_with("unoptimised")
 }
