@@ -6,11 +6,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
+use catalogue::account::{Disabled, Enabled};
 use catalogue::measure::Kind;
 use host::{ActionError, tool};
 use program::now_ms;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::parameters;
 use crate::context::Context;
@@ -47,7 +47,7 @@ struct Record {
     runs: BTreeSet<String>,
 }
 
-pub(super) async fn disable(mut context: Context) -> Result<Value, ActionError> {
+pub(super) async fn disable(mut context: Context) -> Result<Disabled, ActionError> {
     let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
     refuse_protected(&context, &user)?;
     if user == "root" {
@@ -70,12 +70,15 @@ pub(super) async fn disable(mut context: Context) -> Result<Value, ActionError> 
         ..account
     };
     change(&context, &user, account, disabled).await?;
-    Ok(
-        json!({"user": user, "user_id": account.uid.to_string(), "disabled": true, "was_disabled": account.is_expired()}),
-    )
+    Ok(Disabled {
+        user,
+        user_id: Some(account.uid.to_string()),
+        disabled: true,
+        was_disabled: Some(account.is_expired()),
+    })
 }
 
-pub(super) async fn enable(mut context: Context) -> Result<Value, ActionError> {
+pub(super) async fn enable(mut context: Context) -> Result<Enabled, ActionError> {
     let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
     let ledger = Ledger::open(&context.environment.state_dir, LEDGER).await?;
     let account = Account::read(&user)?;
@@ -103,13 +106,13 @@ pub(super) async fn enable(mut context: Context) -> Result<Value, ActionError> {
     }
     change(&context, &user, account, wanted).await?;
     ledger.write(&records).map_err(ActionError::uncertain)?;
-    Ok(json!({
-        "user": user,
-        "user_id": account.uid.to_string(),
-        "enabled": !wanted.is_expired(),
-        "was_disabled": account.is_expired(),
-        "disabled_by": disabled_by,
-    }))
+    Ok(Enabled {
+        user,
+        user_id: Some(account.uid.to_string()),
+        enabled: !wanted.is_expired(),
+        was_disabled: Some(account.is_expired()),
+        disabled_by: Some(disabled_by),
+    })
 }
 
 /// The accounts that Cordon has disabled. One that was deleted since is left out.

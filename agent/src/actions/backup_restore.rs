@@ -12,17 +12,16 @@ mod selection;
 
 use std::collections::BTreeMap;
 
+use catalogue::backup::{Planned, Restored};
 use host::ActionError;
 use host::confined::Fence;
 use host::threads::blocking;
 use jiff::Timestamp;
-use serde::Serialize;
-use serde_json::Value;
 
 use self::install::Installer;
-use self::plan::{Plan, Shown, show};
+use self::plan::{Plan, show};
 use self::restic::Restic;
-use super::{output, parameters};
+use super::parameters;
 use crate::backup::Repository;
 use crate::context::Context;
 
@@ -32,51 +31,28 @@ static TURN: tokio::sync::Mutex<()> = tokio::sync::Mutex::const_new(());
 /// Those of `backup.plan` are a part of these.
 type Parameters = catalogue::backup::Restore<Timestamp>;
 
-#[derive(Serialize)]
-struct Planned<'a> {
-    host: &'a str,
-    snapshots: Vec<Shown>,
-    skipped: Vec<Shown>,
-}
-
-#[derive(Serialize)]
-struct Restored<'a> {
-    #[serde(flatten)]
-    planned: Planned<'a>,
-    snapshot: String,
-    restored_from: Timestamp,
-    restored_files: u64,
-    restored_bytes: u64,
-}
-
-impl Planned<'_> {
-    fn new<'a>(plan: &Plan, context: &'a Context) -> Planned<'a> {
-        Planned {
-            host: &context.environment.agent_id,
-            snapshots: show(&plan.pieces),
-            skipped: show(&plan.skipped),
-        }
-    }
-}
-
-pub(super) async fn plan(context: Context) -> Result<Value, ActionError> {
+pub(super) async fn plan(context: Context) -> Result<Planned, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let repository = choose_repository(&context.environment.backups, parameters.repository.as_deref())?;
     let plan = Plan::make(&Restic::new(repository, &context.cancel)?, &parameters, &context).await?;
-    output::to_json(Planned::new(&plan, &context))
+    Ok(Planned {
+        host: context.environment.agent_id.clone(),
+        snapshots: show(&plan.pieces),
+        skipped: show(&plan.skipped),
+    })
 }
 
 /// # Errors
 /// Only an error while files are moved into place is uncertain. After any other, no file was replaced.
-pub(super) async fn run(context: Context) -> Result<Value, ActionError> {
+pub(super) async fn run(context: Context) -> Result<Restored, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let environment = &context.environment;
     let repository = choose_repository(&environment.backups, parameters.repository.as_deref())?;
     let restic = Restic::new(repository, &context.cancel)?;
     let plan = Plan::make(&restic, &parameters, &context).await?;
-    let planned = Planned::new(&plan, &context);
-    let (snapshot, restored_from) = match planned.snapshots.first() {
-        Some(newest) => (newest.id.clone(), newest.time),
+    let (snapshots, skipped) = (show(&plan.pieces), show(&plan.skipped));
+    let (snapshot, restored_from) = match snapshots.first() {
+        Some(newest) => (newest.id.clone(), newest.time.clone()),
         None => return Err(nothing_found()),
     };
     let is_sparse = restic.has_sparse().await?;
@@ -124,12 +100,15 @@ pub(super) async fn run(context: Context) -> Result<Value, ActionError> {
         }
     })
     .await?;
-    output::to_json(Restored {
-        planned,
-        snapshot,
+    Ok(Restored {
+        host: environment.agent_id.clone(),
         restored_from,
-        restored_files: installed.files,
-        restored_bytes: installed.bytes,
+        restored_bytes: Some(installed.bytes),
+        restored_files: Some(installed.files),
+        snapshot: Some(snapshot),
+        snapshots: Some(snapshots),
+        skipped: Some(skipped),
+        job: None,
     })
 }
 

@@ -12,21 +12,20 @@ use std::os::unix::ffi::{OsStrExt, OsStringExt};
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use catalogue::Missing;
+use catalogue::file::{Collected, CollectedFile};
+use catalogue::{Gap, Missing};
 use host::confined::{Fence, RegularFile};
 use host::threads::blocking;
 use host::walk::{Step, walk};
 use host::{ActionError, ExactPath, MissingTargets, Refusal, process};
 use rustix::fs::Stat;
-use serde::Serialize;
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::Filter;
 use super::missing;
-use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::output::{ERRORS_BYTES_MAX, LISTS_BYTES_MAX, Listing};
 use super::parameters::{self, FilePath};
-use super::whole_list::{LongList, WholeList};
+use super::whole_list::LongList;
 use crate::context::Context;
 use crate::evidence::content::Content;
 use crate::guard::Secrets;
@@ -36,31 +35,9 @@ const FILES_MAX: usize = 10_000;
 
 type Parameters = catalogue::file::Collect<FilePath>;
 
-#[derive(Debug, Default, Serialize)]
-pub(super) struct Output {
-    pub files: Vec<Collected>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub whole_list: Option<WholeList>,
-    pub skipped: Vec<FileProblem>,
-    pub total_bytes: u64,
-    pub truncated: bool,
-}
-
-#[derive(Debug, Serialize)]
-pub(super) struct Collected {
-    #[serde(flatten)]
-    pub path: ExactPath,
-    pub sha256: String,
-    pub size_bytes: u64,
-    pub copies: u32,
-    pub changed_during_read: bool,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub unpacked_bytes: Option<u64>,
-}
-
 /// A finished collection, before it is judged.
 pub(super) struct Gathered {
-    pub output: Output,
+    pub output: Collected,
     pub unseen: MissingTargets,
     /// Files that were found and not kept.
     pub left_out: usize,
@@ -77,7 +54,7 @@ enum Source {
 #[derive(Debug)]
 struct Choice {
     sources: Vec<Source>,
-    skipped: Listing<FileProblem>,
+    skipped: Listing<Gap>,
     /// Requested paths that could not be read.
     unseen: MissingTargets,
     truncated: bool,
@@ -89,7 +66,7 @@ struct Choice {
 /// `incomplete`, with the partial output, if an explicitly named source was unreadable or none of the selected files
 /// was collected. Other unreadable files are skipped. If the cluster cannot store evidence, the action fails with the
 /// sink's code.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Collected, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     if parameters.paths.is_empty() && parameters.roots.is_empty() && parameters.processes.is_empty() {
         return Err(ActionError::new(
@@ -178,7 +155,7 @@ pub(super) async fn gather(
         match result {
             Err(code) => {
                 choice.truncated |= matches!(code, "over_limit" | "too_large");
-                choice.skipped.push(FileProblem::new(&path, code));
+                choice.skipped.push(Gap::new(&path, code));
             }
             Ok(collected) => {
                 left_bytes = left_bytes.saturating_sub(collected.size_bytes);
@@ -191,7 +168,7 @@ pub(super) async fn gather(
     }
     let is_incomplete = choice.truncated || choice.skipped.truncated();
     let files = files.finish(context, list_name, is_incomplete).await?;
-    let output = Output {
+    let output = Collected {
         truncated: files.truncated,
         files: files.items,
         whole_list: files.whole,
@@ -248,7 +225,7 @@ pub(super) async fn collect(
     opened: RegularFile,
     path: &[u8],
     left_bytes: u64,
-) -> Result<Result<Collected, &'static str>, ActionError> {
+) -> Result<Result<CollectedFile, &'static str>, ActionError> {
     let RegularFile { file, stat } = opened;
     let size_bytes = u64::try_from(stat.st_size).unwrap_or(0);
     if size_bytes > left_bytes && Content::measure(&file, size_bytes, left_bytes).is_none() {
@@ -262,7 +239,7 @@ pub(super) async fn collect(
         context.cancel.clone(),
     );
     match sent.await {
-        Ok(receipt) => Ok(Ok(Collected {
+        Ok(receipt) => Ok(Ok(CollectedFile {
             path: ExactPath::new(path),
             sha256: receipt.sha256,
             size_bytes: receipt.size_bytes,
@@ -304,7 +281,7 @@ fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) ->
     let walked = walk(fence, &parameters.roots, &filter.exclude, cancel, |step| {
         match step {
             Step::Problem(path, refusal) => {
-                skipped.push(FileProblem::new(path, refusal));
+                skipped.push(Gap::new(path, refusal));
             }
             Step::File(entry) if filter.admits(entry.relative, entry.absolute, entry.stat) => {
                 let path = PathBuf::from(OsString::from_vec(entry.absolute.to_vec()));

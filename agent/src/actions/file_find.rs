@@ -3,62 +3,39 @@
 use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use catalogue::Gap;
+use catalogue::file::{Found, FoundFile};
 use host::confined::Fence;
 use host::hashing::{HASH_BYTES_MAX, hash};
 use host::threads::blocking;
 use host::walk::{Entry, Step, walk};
 use host::{ActionError, ExactPath, MissingTargets};
 use rustix::fs::Stat;
-use serde::Serialize;
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::Filter;
 use super::missing;
-use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::output::{ERRORS_BYTES_MAX, LISTS_BYTES_MAX, Listing};
 use super::parameters;
-use super::whole_list::{LongList, WholeList};
+use super::whole_list::LongList;
 use crate::context::Context;
 
 type Parameters = catalogue::file::Find<parameters::FilePath>;
 
-#[derive(Debug, Serialize)]
-struct Output {
-    matches: Vec<Match>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    whole_list: Option<WholeList>,
-    visited: u64,
-    truncated: bool,
-    errors: Vec<FileProblem>,
-}
-
 /// The result of the search.
-struct Found {
-    matches: LongList<Match>,
-    errors: Listing<FileProblem>,
+struct Searched {
+    matches: LongList<FoundFile>,
+    errors: Listing<Gap>,
     unseen: MissingTargets,
     visited: u64,
     stopped: bool,
-}
-
-#[derive(Debug, Serialize)]
-struct Match {
-    #[serde(flatten)]
-    path: ExactPath,
-    size_bytes: u64,
-    modified_at_ms: i64,
-    mode: u32,
-    uid: u32,
-    gid: u32,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    sha256: Option<String>,
 }
 
 /// Runs the action.
 ///
 /// # Errors
 /// `incomplete`, with the partial output, if a root could not be read.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Found, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let missing = parameters.missing;
     let fence = Fence::new(&context.environment.roots);
@@ -69,7 +46,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         .matches
         .finish(&context, "file.find/matches.jsonl", is_incomplete)
         .await?;
-    let output = Output {
+    let output = Found {
         truncated: matches.truncated,
         matches: matches.items,
         whole_list: matches.whole,
@@ -79,7 +56,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     missing::end(missing, &found.unseen, output)
 }
 
-fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> Result<Found, ActionError> {
+fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> Result<Searched, ActionError> {
     let filter = Filter::new(parameters)?;
     let wanted: BTreeSet<String> = parameters
         .sha256
@@ -94,7 +71,7 @@ fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> R
         let entry = match step {
             Step::File(entry) => entry,
             Step::Problem(path, refusal) => {
-                errors.push(FileProblem::new(path, refusal));
+                errors.push(Gap::new(path, refusal));
                 return ControlFlow::Continue(());
             }
         };
@@ -110,7 +87,7 @@ fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> R
                 // The walk itself notices the cancel at its next entry.
                 Err("cancelled") => return ControlFlow::Continue(()),
                 Err(refusal) => {
-                    errors.push(FileProblem::new(entry.absolute, refusal));
+                    errors.push(Gap::new(entry.absolute, refusal));
                     return ControlFlow::Continue(());
                 }
             }
@@ -126,7 +103,7 @@ fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> R
     if cancel.is_cancelled() {
         return Err(ActionError::cancelled());
     }
-    Ok(Found {
+    Ok(Searched {
         matches,
         errors,
         unseen: walked.unseen,
@@ -141,14 +118,14 @@ fn hash_entry(entry: &Entry<'_>, cancel: &CancellationToken) -> Result<(Stat, St
     Ok((opened.stat, hashed.sha256))
 }
 
-fn describe(path: &[u8], stat: &Stat, sha256: Option<String>) -> Match {
-    Match {
+fn describe(path: &[u8], stat: &Stat, sha256: Option<String>) -> FoundFile {
+    FoundFile {
         path: ExactPath::new(path),
         size_bytes: u64::try_from(stat.st_size).unwrap_or(0),
         modified_at_ms: stat.st_mtime.saturating_mul(1000) + stat.st_mtime_nsec as i64 / 1_000_000,
         mode: stat.st_mode & 0o7777,
-        uid: stat.st_uid,
-        gid: stat.st_gid,
+        uid: stat.st_uid.into(),
+        gid: stat.st_gid.into(),
         sha256,
     }
 }

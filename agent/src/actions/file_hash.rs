@@ -3,45 +3,27 @@
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use catalogue::Gap;
+use catalogue::file::{self, HashedFile};
 use host::confined::Fence;
 use host::hashing::{HASH_BYTES_MAX, Hashed, hash};
 use host::threads::blocking;
 use host::{ActionError, ExactPath, MissingTargets, Refusal};
-use serde::Serialize;
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::missing;
-use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::output::{ERRORS_BYTES_MAX, LISTS_BYTES_MAX, Listing};
 use super::parameters::{self, FilePath};
-use super::whole_list::{LongList, WholeList};
+use super::whole_list::LongList;
 use crate::context::Context;
 
-type Parameters = catalogue::file::Hash<FilePath>;
-
-#[derive(Debug, Serialize)]
-struct Output {
-    files: Vec<HashedFile>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    whole_list: Option<WholeList>,
-    errors: Vec<FileProblem>,
-    truncated: bool,
-}
-
-#[derive(Debug, Serialize)]
-struct HashedFile {
-    #[serde(flatten)]
-    path: ExactPath,
-    size_bytes: u64,
-    sha256: String,
-    changed_during_read: bool,
-}
+type Parameters = file::Hash<FilePath>;
 
 /// Runs the action.
 ///
 /// # Errors
 /// `incomplete`, with the hashes of the others, when a file could not be read.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<file::Hashed, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let fence = Fence::new(&context.environment.roots);
     let cancel = context.cancel.clone();
@@ -50,7 +32,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     let files = files
         .finish(&context, "file.hash/files.jsonl", errors.truncated())
         .await?;
-    let output = Output {
+    let output = file::Hashed {
         files: files.items,
         whole_list: files.whole,
         errors: errors.into_items(),
@@ -63,7 +45,7 @@ fn hash_all(
     paths: &[FilePath],
     fence: &Fence,
     cancel: &CancellationToken,
-) -> Result<(LongList<HashedFile>, Listing<FileProblem>, MissingTargets), ActionError> {
+) -> Result<(LongList<HashedFile>, Listing<Gap>, MissingTargets), ActionError> {
     let mut files = LongList::new(paths.len(), LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
     let mut errors = Listing::of_problems();
     let mut unseen = MissingTargets::default();
@@ -72,7 +54,7 @@ fn hash_all(
         match hash_one(path, fence, cancel) {
             Err("cancelled") => return Err(ActionError::cancelled()),
             Err(refusal) => {
-                errors.push(FileProblem::new(bytes, refusal));
+                errors.push(Gap::new(bytes, refusal));
                 unseen.add_path(bytes, refusal);
             }
             Ok(Hashed {

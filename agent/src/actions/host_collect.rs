@@ -7,16 +7,17 @@ mod signing;
 use std::fs::File;
 use std::sync::Arc;
 
+use catalogue::Json;
+use catalogue::host::Collected;
 use host::ActionError;
 use rustix::fs::{MemfdFlags, memfd_create};
-use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use self::logs::{Log, Logs};
-use self::signing::{HashList, SignedHashes};
+use self::logs::Logs;
+use self::signing::HashList;
+use super::file_collect;
 use super::mount_roots::Roots;
 use super::parameters::{self, FilePath};
-use super::{file_collect, output};
 use crate::context::{Context, Receipt};
 
 /// The part of the answer for the list of files. The lists of logs and problems need the rest.
@@ -24,20 +25,9 @@ const FILES_SHOWN_BYTES_MAX: usize = 32 * 1024;
 
 type Parameters = catalogue::host::Collect<FilePath>;
 
-#[derive(Serialize)]
-struct Output {
-    #[serde(flatten)]
-    files: file_collect::Output,
-    logs: Vec<Log>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    listed_paths: Option<artifacts::Listed>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    signed_hashes: Option<SignedHashes>,
-}
-
 /// # Errors
 /// `incomplete` if nothing was collected and something that the task names could not be read.
-pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
+pub(super) async fn run(mut context: Context) -> Result<Collected, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.take())?;
     let hashes = Arc::new(HashList::new(&context));
     Arc::make_mut(&mut context.environment).evidence = hashes.clone();
@@ -64,7 +54,7 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     }
 
     let mut is_partial = !logs.skipped.is_empty();
-    let mut files = file_collect::Output::default();
+    let mut files = catalogue::file::Collected::default();
     let mut listed_paths = None;
     if wants_files {
         let are_roots_named = parameters.roots.is_some();
@@ -107,30 +97,36 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     }
     if is_cut {
         files.truncated = true;
-        files.whole_list.iter_mut().for_each(|list| list.truncated = true);
+        files
+            .whole_list
+            .iter_mut()
+            .for_each(|list| list.truncated = Some(true));
     }
     files.total_bytes += logs.total_bytes;
     files.skipped.splice(..0, logs.skipped);
-    let mut result = Output {
-        files,
+    let mut result = Collected {
+        files: files.files,
+        whole_list: files.whole_list,
+        skipped: files.skipped,
+        total_bytes: files.total_bytes,
+        truncated: files.truncated,
         logs: logs.collected,
         listed_paths,
         signed_hashes: None,
     };
-    if is_partial && result.files.files.is_empty() && result.logs.is_empty() && result.listed_paths.is_none()
-    {
+    if is_partial && result.files.is_empty() && result.logs.is_empty() && result.listed_paths.is_none() {
         return Err(
             ActionError::new("incomplete", "nothing was collected: `skipped` says why")
-                .with_output(output::to_json(result)?),
+                .with_output(result.to_json()),
         );
     }
     if parameters.chain_of_custody {
         match hashes.sign(&context).await {
             Ok(signed) => result.signed_hashes = Some(signed),
-            Err(error) => return Err(error.with_output(output::to_json(result)?)),
+            Err(error) => return Err(error.with_output(result.to_json())),
         }
     }
-    output::to_json(result)
+    Ok(result)
 }
 
 pub(super) fn memory_file() -> Result<File, ActionError> {

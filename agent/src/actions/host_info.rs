@@ -3,14 +3,14 @@
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use catalogue::Gap;
+use catalogue::host::{Disk, Info, Interface};
 use host::ActionError;
 use host::mounts::{self, Mount, Mounts};
 use host::threads::blocking;
-use serde::Serialize;
-use serde_json::Value;
 use sysinfo::{MemoryRefreshKind, Networks, RefreshKind, System};
 
-use super::output::{self, FileProblem, Listing};
+use super::output::Listing;
 use crate::context::Context;
 
 /// Interfaces and disks in one answer, at most (containers make many).
@@ -19,44 +19,12 @@ const ITEMS_MAX: usize = 128;
 /// Addresses of one interface, at most.
 const ADDRESSES_MAX: usize = 32;
 
-#[derive(Debug, Serialize)]
-struct Output {
-    hostname: String,
-    os: String,
-    os_version: String,
-    kernel: String,
-    arch: &'static str,
-    boot_id: String,
-    uptime_s: u64,
-    cpus: usize,
-    memory_bytes: u64,
-    interfaces: Vec<Interface>,
-    disks: Vec<Disk>,
-    /// Mounts that were skipped or did not report their size.
-    errors: Vec<FileProblem>,
-    truncated: bool,
-}
-
-#[derive(Debug, Serialize)]
-struct Interface {
-    name: String,
-    mac: String,
-    addresses: Vec<String>,
-}
-
-#[derive(Debug, Serialize)]
-struct Disk {
-    mount: String,
-    total_bytes: u64,
-    free_bytes: u64,
-}
-
 /// Runs the action.
-pub async fn run(_context: Context) -> Result<Value, ActionError> {
-    blocking(host_info).await.and_then(output::to_json)
+pub async fn run(_context: Context) -> Result<Info, ActionError> {
+    blocking(host_info).await
 }
 
-fn host_info() -> Result<Output, ActionError> {
+fn host_info() -> Result<Info, ActionError> {
     let failed = |what: &str| {
         let what = format!("cannot read the system's {what}");
         move |error: sysinfo::Error| ActionError::new("io", format!("{what}: {error}"))
@@ -81,36 +49,37 @@ fn host_info() -> Result<Output, ActionError> {
         let name = name.to_string_lossy().into_owned();
         interfaces.push(Interface {
             name,
-            mac: network.mac_address().to_string(),
+            mac: Some(network.mac_address().to_string()),
             addresses,
         });
     }
 
     let (disks, errors) = disks();
-    Ok(Output {
+    Ok(Info {
         hostname: crate::facts::hostname(),
         os: System::distribution_id(),
         os_version: System::os_version().unwrap_or_default(),
         kernel: System::kernel_version().unwrap_or_default(),
-        arch: std::env::consts::ARCH,
+        arch: std::env::consts::ARCH.to_owned(),
         boot_id: boot_id.trim().to_owned(),
         uptime_s: System::uptime().map_err(failed("uptime"))?,
-        cpus: std::thread::available_parallelism().map_or(1, std::num::NonZero::get),
+        cpus: std::thread::available_parallelism().map_or(1, |cpus| cpus.get() as u64),
         memory_bytes: system.total_memory(),
-        truncated: interfaces.truncated() || disks.truncated() || errors.truncated(),
+        users_logged_in: None,
+        truncated: Some(interfaces.truncated() || disks.truncated() || errors.truncated()),
         interfaces: interfaces.into_items(),
         disks: disks.into_items(),
-        errors: errors.into_items(),
+        errors: Some(errors.into_items()),
     })
 }
 
 /// Lists mounted file systems with their sizes. Remote mounts are only named, because querying one can hang.
-fn disks() -> (Listing<Disk>, Listing<FileProblem>) {
+fn disks() -> (Listing<Disk>, Listing<Gap>) {
     let (mut disks, mut errors) = (Listing::new(ITEMS_MAX, 20 * 1024), Listing::of_problems());
     for mount in Mounts::read().all().iter().filter(|mount| holds_data(mount)) {
         let path = mount.point.as_os_str().as_bytes();
         if mount.is_remote() {
-            errors.push(FileProblem::new(path, "remote_mount"));
+            errors.push(Gap::new(path, "remote_mount"));
             continue;
         }
         match mounts::size(&mount.point) {
@@ -122,7 +91,7 @@ fn disks() -> (Listing<Disk>, Listing<FileProblem>) {
                 });
             }
             None => {
-                errors.push(FileProblem::new(path, "not_responding"));
+                errors.push(Gap::new(path, "not_responding"));
             }
         }
     }

@@ -4,12 +4,13 @@
 
 use std::sync::Arc;
 
+use catalogue::Json;
+use catalogue::host::{Cut, Isolated};
 use catalogue::schema::LISTING_LENGTH_MAX;
 use catalogue::table::Row;
 use catalogue::table::sockets::Socket;
 use host::ActionError;
 use serde::Deserialize;
-use serde_json::{Value, json};
 
 use super::parameters;
 use super::whole_list::LongList;
@@ -46,7 +47,7 @@ impl TryFrom<String> for Allowed {
 }
 
 /// Runs the action.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Isolated, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let ttl = parameters
         .ttl
@@ -65,44 +66,44 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     };
     let environment = isolation_environment(&context.environment, parameters.dry_run)?;
     let isolated = isolate(order, &environment, &context.cancel).await?;
-    let mut output = json!({
-        "isolated": isolated.isolated,
-        "lease_until_ms": isolated.lease_until_ms,
-        "allowed": isolated.allowed,
-        "connections_cut": isolated.cut.count,
-        "ruleset_sha256": isolated.ruleset_sha256,
-        "warnings": isolated.warnings,
-    });
-    if isolated.cut.count > 0 {
-        output["cut"] = list(isolated.cut.rows, &context).await;
-    }
+    let output = Isolated {
+        isolated: isolated.isolated,
+        lease_until_ms: isolated.lease_until_ms,
+        allowed: isolated.allowed,
+        connections_cut: isolated.cut.count as u64,
+        cut: match isolated.cut.count {
+            0 => None,
+            _ => Some(list(isolated.cut.rows, &context).await),
+        },
+        ruleset_sha256: isolated.ruleset_sha256,
+        warnings: Some(isolated.warnings.into_iter().map(str::to_owned).collect()),
+        ..Isolated::default()
+    };
     match isolated.failure {
         None => Ok(output),
-        Some(error) => Err(error.with_output(output)),
+        Some(error) => Err(error.with_output(output.to_json())),
     }
 }
 
 /// The output's `cut`. The host is isolated, so nothing here may fail the task.
-async fn list(rows: Vec<Socket>, context: &Context) -> Value {
+async fn list(rows: Vec<Socket>, context: &Context) -> Cut {
     let mut list = LongList::new(LISTING_LENGTH_MAX as usize, CUT_BYTES_MAX);
     for mut row in rows {
         row.shorten(&mut |_| {});
-        if !list.push(row) {
+        if !list.push_as_json(&row) {
             break;
         }
     }
-    let start = json!(list.shown());
-    let Ok(listed) = list
+    let connections = list.shown().to_vec();
+    let listed = list
         .finish(context, "host.isolate/connections.jsonl", false)
-        .await
-    else {
-        return json!({"connections": start, "truncated": true});
-    };
-    let mut cut = json!({"connections": start, "truncated": listed.truncated});
-    if let Some(whole) = listed.whole {
-        cut["whole_list"] = json!(whole);
+        .await;
+    let (whole_list, truncated) = listed.map_or((None, true), |listed| (listed.whole, listed.truncated));
+    Cut {
+        connections,
+        whole_list,
+        truncated,
     }
-    cut
 }
 
 /// Returns the environment to use. For a dry run, it only checks rules.

@@ -4,7 +4,8 @@ use std::cell::LazyCell;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use catalogue::query::Since;
+use catalogue::Gap;
+use catalogue::query::{Rows, Since};
 use catalogue::schema::LISTING_LENGTH_MAX;
 use host::ActionError;
 use host::confined::{Fence, RegularFile};
@@ -13,30 +14,19 @@ use host::threads::blocking;
 use serde::Serialize;
 use serde_json::Value;
 
-use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
-use super::whole_list::{LongList, WholeList};
+use super::output::{ERRORS_BYTES_MAX, LISTS_BYTES_MAX, Listing};
+use super::whole_list::LongList;
 use super::{missing, parameters};
 use crate::context::Context;
 use crate::guard::Secrets;
 
 type Parameters = catalogue::query::Query<parameters::FilePath>;
 
-#[derive(Debug, Serialize)]
-struct Output {
-    table: String,
-    rows: Vec<Value>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    whole_list: Option<WholeList>,
-    gaps: Vec<FileProblem>,
-    complete: bool,
-    truncated: bool,
-}
-
 /// Runs the action.
 ///
 /// # Errors
 /// `incomplete`, with the partial output, if something that the query names could not be read.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Rows, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let (table, missing) = (parameters.table.clone(), parameters.missing);
     let (rows, gaps) = blocking({
@@ -46,12 +36,12 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
     .await?;
     let mut named = Listing::of_problems();
     for gap in &gaps.all {
-        named.push(FileProblem::new(gap.path.as_os_str().as_bytes(), gap.code));
+        named.push(Gap::new(gap.path.as_os_str().as_bytes(), gap.code));
     }
     let rows = rows
         .finish(&context, "host.query/rows.jsonl", named.truncated())
         .await?;
-    let output = Output {
+    let output = Rows {
         table,
         complete: gaps.all.is_empty() && !rows.is_incomplete(),
         truncated: rows.truncated,

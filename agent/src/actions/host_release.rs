@@ -2,8 +2,8 @@
 //!
 //! When run as an undo, it withdraws only its own run's isolation.
 
+use catalogue::host::Released;
 use host::ActionError;
-use serde_json::{Value, json};
 
 use super::host_isolate::isolation_environment;
 use super::parameters;
@@ -13,18 +13,16 @@ use crate::isolation::release;
 type Parameters = catalogue::host::Release;
 
 /// Runs the action.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Released, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
     let environment = isolation_environment(&context.environment, parameters.dry_run)?;
     let undone_run = context.is_undo.then_some(context.key.run_id.as_str());
     let released = release(&environment, undone_run).await?;
-    let mut output = json!({
-        "released": released.released,
-        "was_isolated": released.was_isolated,
-        "foreign_edits": released.foreign_edits,
-    });
-    if !released.isolated_by.is_empty() {
-        output["isolated_by"] = json!(released.isolated_by);
-    }
-    Ok(output)
+    Ok(Released {
+        released: released.released,
+        was_isolated: released.was_isolated,
+        foreign_edits: released.foreign_edits,
+        isolated_by: Some(released.isolated_by).filter(|runs| !runs.is_empty()),
+        ..Released::default()
+    })
 }

@@ -9,17 +9,16 @@ use std::process::Stdio;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use catalogue::host::Exited;
 use host::threads::blocking;
 use host::tool::PROGRAM_PATH;
 use host::{ActionError, ExactPath};
 use rustix::process::{Pid, Signal, kill_process_group};
-use serde::Serialize;
-use serde_json::Value;
 use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 use tokio::task::JoinHandle;
 
-use super::{output, parameters};
+use super::parameters;
 use crate::context::Context;
 
 /// The limit on captured standard output, measured after JSON escaping.
@@ -33,20 +32,12 @@ const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Parameters = catalogue::host::Run;
 
-#[derive(Debug, Serialize)]
-struct Output {
-    exit_code: i32,
-    stdout: String,
-    stderr: String,
-    truncated: bool,
-}
-
 /// Runs the action.
 ///
 /// # Errors
 /// `not_found`, `denied` or `io` if the program cannot start; `exit_code` if its exit code is not accepted. After
 /// `signal` or `cancelled` (which includes the deadline), the program may still have done its work.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Exited, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
     if context.cancel.is_cancelled() {
         return Err(ActionError::cancelled());
@@ -99,7 +90,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         said => format!(": {}", values::first_chars(said, QUOTED_CHARS_MAX)),
     };
     match status.code() {
-        Some(exit_code) if parameters.accept.contains(&exit_code) => output::to_json(Output {
+        Some(exit_code) if parameters.accept.contains(&exit_code) => Ok(Exited {
             exit_code,
             truncated: stdout_cut || stderr_cut,
             stdout,

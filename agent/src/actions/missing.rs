@@ -11,23 +11,14 @@
 //! missing::end(parameters.missing, &walked.unseen, output)
 //! ```
 
-use catalogue::Missing;
+use catalogue::{Json, Missing};
 use host::{ActionError, MissingTargets};
-use serde::Serialize;
-use serde_json::Value;
-
-use super::output;
 
 /// Ends an action with its output.
 ///
 /// # Errors
 /// `incomplete`, with the partial output, if a target was not examined and the playbook does not allow that.
-pub(super) fn end(
-    missing: Missing,
-    unseen: &MissingTargets,
-    result: impl Serialize,
-) -> Result<Value, ActionError> {
-    let result = output::to_json(result)?;
+pub(super) fn end<T: Json>(missing: Missing, unseen: &MissingTargets, result: T) -> Result<T, ActionError> {
     if missing == Missing::Allow || unseen.is_empty() {
         return Ok(result);
     }
@@ -35,5 +26,5 @@ pub(super) fn end(
         "some targets could not be examined: {unseen}. The output has the results for the others. \
              Correct the targets, or set `missing: allow` if they may be absent"
     );
-    Err(ActionError::new("incomplete", message).with_output(result))
+    Err(ActionError::new("incomplete", message).with_output(result.to_json()))
 }

@@ -1,6 +1,6 @@
 //! The agent's actions, one per file.
 //!
-//! An action takes a [`Context`] and returns a JSON object that matches the catalogue's schema, or an [`ActionError`].
+//! An action takes a [`Context`] and returns the catalogue's type of its output, or an [`ActionError`].
 //! It first parses its parameters into a typed struct ([`parameters`]). It opens files only through [`host::confined`] and
 //! walks trees only through [`host::walk`], so it cannot leave the local policy's roots or follow a symlink. It fails if a
 //! requested target could not be examined ([`missing`]): success means that the work the catalogue describes was done.
@@ -43,7 +43,7 @@ mod sessions;
 mod users;
 mod whole_list;
 
-use catalogue::{NOT_IMPLEMENTED, RunsOn};
+use catalogue::{Json, NOT_IMPLEMENTED, RunsOn};
 use host::ActionError;
 
 use crate::context::Context;
@@ -95,41 +95,41 @@ const SUPPORTED: &[&str] = &[
 /// `not_implemented` for an action that no agent of this version has, `unsupported` for one that this build
 /// lacks; else the action's own.
 pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, ActionError> {
-    match action {
-        "account.disable" => account::disable(context).await,
-        "account.enable" => account::enable(context).await,
-        "backup.plan" => backup_restore::plan(context).await,
-        "backup.restore" => backup_restore::run(context).await,
-        "file.collect" => file_collect::run(context).await,
-        "file.find" => file_find::run(context).await,
-        "file.hash" => file_hash::run(context).await,
-        "file.quarantine" => removal::quarantine::quarantine(context).await,
-        "file.restore" => removal::quarantine::restore(context).await,
-        "host.collect" => host_collect::run(context).await,
-        "host.info" => host_info::run(context).await,
-        "host.isolate" => host_isolate::run(context).await,
-        "host.query" => host_query::run(context).await,
-        "host.release" => host_release::run(context).await,
-        "host.diagnose" | "host.run" => host_run::run(context).await,
+    Ok(match action {
+        "account.disable" => account::disable(context).await?.to_json(),
+        "account.enable" => account::enable(context).await?.to_json(),
+        "backup.plan" => backup_restore::plan(context).await?.to_json(),
+        "backup.restore" => backup_restore::run(context).await?.to_json(),
+        "file.collect" => file_collect::run(context).await?.to_json(),
+        "file.find" => file_find::run(context).await?.to_json(),
+        "file.hash" => file_hash::run(context).await?.to_json(),
+        "file.quarantine" => removal::quarantine::quarantine(context).await?.to_json(),
+        "file.restore" => removal::quarantine::restore(context).await?.to_json(),
+        "host.collect" => host_collect::run(context).await?.to_json(),
+        "host.info" => host_info::run(context).await?.to_json(),
+        "host.isolate" => host_isolate::run(context).await?.to_json(),
+        "host.query" => host_query::run(context).await?.to_json(),
+        "host.release" => host_release::run(context).await?.to_json(),
+        "host.diagnose" | "host.run" => host_run::run(context).await?.to_json(),
         #[cfg(feature = "yara")]
-        "host.scan" => scan_yara::whole_host::run(context).await,
-        "identity.revoke_sessions" => sessions::revoke(context).await,
-        "net.block" => net::block(context).await,
-        "net.unblock" => net::unblock(context).await,
-        "process.dump" => process_dump::run(context).await,
-        "process.kill" => process_kill::run(context).await,
-        "process.list" => process_list::run(context).await,
-        "process.pause" => removal::pause::pause(context).await,
-        "process.resume" => removal::pause::resume(context).await,
-        "scan.indicators" => scan_indicators::run(context).await,
+        "host.scan" => scan_yara::whole_host::run(context).await?.to_json(),
+        "identity.revoke_sessions" => sessions::revoke(context).await?.to_json(),
+        "net.block" => net::block(context).await?.to_json(),
+        "net.unblock" => net::unblock(context).await?.to_json(),
+        "process.dump" => process_dump::run(context).await?.to_json(),
+        "process.kill" => process_kill::run(context).await?.to_json(),
+        "process.list" => process_list::run(context).await?.to_json(),
+        "process.pause" => removal::pause::pause(context).await?.to_json(),
+        "process.resume" => removal::pause::resume(context).await?.to_json(),
+        "scan.indicators" => scan_indicators::run(context).await?.to_json(),
         #[cfg(feature = "yara")]
-        "scan.yara" => scan_yara::run(context).await,
-        "service.disable" => removal::disable_service(context).await,
-        "service.enable" => removal::enable_service(context).await,
-        "ssh_key.remove" => removal::keys::remove(context).await,
-        "ssh_key.restore" => removal::keys::restore(context).await,
-        _ => Err(no_such_action(action)),
-    }
+        "scan.yara" => scan_yara::run(context).await?.to_json(),
+        "service.disable" => removal::disable_service(context).await?.to_json(),
+        "service.enable" => removal::enable_service(context).await?.to_json(),
+        "ssh_key.remove" => removal::keys::remove(context).await?.to_json(),
+        "ssh_key.restore" => removal::keys::restore(context).await?.to_json(),
+        _ => return Err(no_such_action(action)),
+    })
 }
 
 fn no_such_action(action: &str) -> ActionError {

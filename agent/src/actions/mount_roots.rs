@@ -5,11 +5,11 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use catalogue::Gap;
 use host::ActionError;
 use host::confined::Fence;
 use host::threads::blocking;
 
-use super::output::FileProblem;
 use super::parameters::FilePath;
 use crate::context::Context;
 
@@ -92,11 +92,11 @@ impl Roots {
 
     /// Names the containers that were left out. A mount that one walk passed over is not skipped if it was the root of
     /// another.
-    pub fn correct(&self, skipped: &mut Vec<FileProblem>) {
+    pub fn correct(&self, skipped: &mut Vec<Gap>) {
         let is_root = |path: &str| self.paths.iter().any(|root| root.0 == Path::new(path));
         let is_covered = |path: &str| is_root(path) || self.of_kernel.contains(Path::new(path));
         skipped.retain(|problem| problem.code != "other_mount" || !is_covered(&problem.path.path));
-        let problem = |root: &PathBuf| FileProblem::new(root.as_os_str().as_bytes(), "container_not_entered");
+        let problem = |root: &PathBuf| Gap::new(root.as_os_str().as_bytes(), "container_not_entered");
         skipped.splice(..0, self.not_entered.iter().map(problem));
     }
 }

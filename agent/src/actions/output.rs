@@ -1,9 +1,9 @@
-//! Building blocks for an action's output: problems and bounded lists.
+//! The bounded lists of an action's output.
 //!
 //! An output goes through the replicated log and is limited to 64 KiB. Every list therefore has a count limit and a
 //! byte limit, and reports truncation.
 
-use host::{ActionError, ExactPath};
+use catalogue::Json;
 use serde::Serialize;
 
 /// All lists of one output together stay below this; the rest of the 64 KiB is for its other fields.
@@ -11,16 +11,6 @@ pub(crate) const LISTS_BYTES_MAX: usize = 56 * 1024;
 
 /// Errors that are listed beside the results, at most this many bytes of them.
 pub(crate) const ERRORS_BYTES_MAX: usize = 8 * 1024;
-
-/// A path that could not be examined, with the reason.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub(crate) struct FileProblem {
-    /// The affected path.
-    #[serde(flatten)]
-    pub path: ExactPath,
-    /// `denied`, `symlink`, `not_regular`, `other_mount`, ...
-    pub code: &'static str,
-}
 
 /// A list with a limit on its count and on its size as JSON.
 #[derive(Debug)]
@@ -30,16 +20,6 @@ pub struct Listing<T> {
     bytes: usize,
     bytes_max: usize,
     truncated: bool,
-}
-
-impl FileProblem {
-    /// Pairs a path with an error code.
-    pub fn new(path: &[u8], code: &'static str) -> Self {
-        FileProblem {
-            path: ExactPath::new(path),
-            code,
-        }
-    }
 }
 
 impl<T: Serialize> Listing<T> {
@@ -94,33 +74,27 @@ impl<T: Serialize> Listing<T> {
     }
 }
 
-/// Cuts these lists of an output to fit an answer, the last ones first. `counts` then has their true lengths.
-pub(crate) fn cut_lists(mut output: serde_json::Value, names: &[&str]) -> serde_json::Value {
-    let (mut counts, mut bytes) = (serde_json::Map::new(), 0);
-    for name in names {
-        let Some(list) = output[name].as_array_mut() else {
-            continue;
-        };
-        counts.insert((*name).to_owned(), list.len().into());
-        list.retain(|entry| {
-            bytes += entry.to_string().len() + 1;
-            bytes <= LISTS_BYTES_MAX
-        });
-    }
-    if bytes > LISTS_BYTES_MAX {
-        output["counts"] = counts.into();
-    }
-    output
+/// The room that the lists of one output share.
+#[derive(Default)]
+pub(crate) struct Room {
+    wanted_bytes: usize,
 }
 
-/// The output as JSON.
-pub(crate) fn to_json(output: impl Serialize) -> Result<serde_json::Value, ActionError> {
-    serde_json::to_value(output).map_err(|error| {
-        ActionError::new(
-            "internal",
-            format!("an output could not be written as JSON: {error}"),
-        )
-    })
+impl Room {
+    /// Cuts a list to the room that earlier lists have left. Returns its true length.
+    pub fn fit(&mut self, list: &mut Vec<impl Json>) -> u64 {
+        let length = list.len() as u64;
+        list.retain(|entry| {
+            self.wanted_bytes += entry.to_json().to_string().len() + 1;
+            !self.is_exceeded()
+        });
+        length
+    }
+
+    /// Whether a list was cut.
+    pub fn is_exceeded(&self) -> bool {
+        self.wanted_bytes > LISTS_BYTES_MAX
+    }
 }
 
 #[cfg(test)]

@@ -6,22 +6,22 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use catalogue::process::Dump;
+use catalogue::Gap;
+use catalogue::process::{Dump, Dumped};
 use host::confined::Fence;
 use host::memory::Memory;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, Refusal, core_file, process};
-use serde_json::{Value, json};
 
 use super::host_collect::{memory_file, upload};
-use super::output::{FileProblem, Listing};
+use super::output::Listing;
 use super::parameters;
 use crate::context::Context;
 
 /// # Errors
 /// `gone`, `protected`, `outside_policy`, `denied`; `secret` without the signatures that the host demands; `too_large`
 /// if nothing fits.
-pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
+pub(super) async fn run(mut context: Context) -> Result<Dumped, ActionError> {
     let wanted: Dump = parameters::parse(context.parameters.take())?;
     let pid = wanted.pid;
     if context.environment.secret_paths.is_some() {
@@ -47,18 +47,18 @@ pub(super) async fn run(mut context: Context) -> Result<Value, ActionError> {
     let receipt = upload(&context, file, &name, written.size_bytes).await?;
     let mut skipped = Listing::of_problems();
     for (region, code) in &written.skipped {
-        skipped.push(FileProblem::new(region, code));
+        skipped.push(Gap::new(region, code));
     }
-    Ok(json!({
-        "pid": pid,
-        "name": process.name,
-        "exe": ExactPath::new(&program).path,
-        "sha256": receipt.sha256,
-        "size_bytes": receipt.size_bytes,
-        "copies": receipt.copies,
-        "truncated": skipped.truncated() || written.skipped.iter().any(|(_, code)| *code == "over_limit"),
-        "skipped": skipped.into_items(),
-    }))
+    Ok(Dumped {
+        pid,
+        name: process.name,
+        exe: ExactPath::new(&program).path,
+        sha256: receipt.sha256,
+        size_bytes: receipt.size_bytes,
+        copies: receipt.copies,
+        truncated: skipped.truncated() || written.skipped.iter().any(|(_, code)| *code == "over_limit"),
+        skipped: skipped.into_items(),
+    })
 }
 
 /// The process and its program, if it is the one that was seen and may be read.

@@ -7,17 +7,17 @@
 use std::os::fd::OwnedFd;
 use std::time::Duration;
 
+use catalogue::Json;
+use catalogue::process::{Gone, KillCounts, Killed, KilledProcess, Refused};
 use host::descendants::{Stopped, resume, stop_with_descendants};
 use host::threads::URGENT;
 use host::{ActionError, ExactPath, process};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-use serde::Serialize;
-use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
-use super::output;
+use super::output::Room;
 use super::parameters::{self, Program};
 use crate::context::Context;
 
@@ -38,36 +38,18 @@ const STILL_RUNNING: &str = "still_running";
 
 type Parameters = catalogue::process::Kill<Program>;
 
-#[derive(Debug, Default, Serialize)]
-struct Output {
-    killed: Vec<Killed>,
-    gone: Vec<EndedProcess>,
-    refused: Vec<Refused>,
-}
-
-#[derive(Clone, Debug, Serialize)]
-pub(super) struct Killed {
-    pid: i32,
-    pub name: String,
-    exe: String,
-}
-
-#[derive(Debug, Serialize)]
-struct EndedProcess {
-    pid: i32,
-}
-
-#[derive(Debug, Serialize)]
-pub(super) struct Refused {
-    pub pid: i32,
-    pub code: &'static str,
-    pub reason: String,
+/// The processes of a task that may still run.
+#[derive(Default)]
+pub(super) struct Refusals {
+    pub all: Vec<Refused>,
+    /// The code that all share, or else `incomplete`. None while there is no refusal.
+    code: Option<&'static str>,
 }
 
 /// The result of examining a process.
 pub(super) enum Verdict {
     /// The process matches the target.
-    Held(OwnedFd, Killed),
+    Held(OwnedFd, KilledProcess),
     /// The process no longer exists.
     Gone,
     /// The process gets no signal; holds a code and a reason.
@@ -80,14 +62,14 @@ pub(super) enum Verdict {
 /// Fails if any process may have survived. The code is the one that all refusals share, such as `unsupported` without
 /// pidfd, or else `incomplete`. The output has the result for each process. The error is marked uncertain once a signal
 /// has been sent.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Killed, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
     let signal = match parameters.signal {
         catalogue::process::Signal::Kill => Signal::KILL,
         catalogue::process::Signal::Term => Signal::TERM,
     };
     let protected = protected();
-    let mut result = Output::default();
+    let (mut result, mut refusals) = (Killed::default(), Refusals::default());
     let mut ending = Vec::new();
     for target in parameters.processes {
         if context.cancel.is_cancelled() && ending.is_empty() {
@@ -96,7 +78,7 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
         let (pid, start_ticks) = (target.pid, target.start_ticks);
         if ending
             .iter()
-            .any(|(ticks, killed): &(u64, Killed)| (killed.pid, *ticks) == (pid, start_ticks))
+            .any(|(ticks, killed): &(u64, KilledProcess)| (killed.pid, *ticks) == (pid, start_ticks))
         {
             // Already handled as a descendant of an earlier target.
             continue;
@@ -114,8 +96,8 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
             Ok(verdict) => verdict,
         };
         match verdict {
-            Verdict::Gone => result.gone.push(EndedProcess { pid }),
-            Verdict::Refused(code, reason) => result.refused.push(Refused { pid, code, reason }),
+            Verdict::Gone => result.gone.push(Gone { pid }),
+            Verdict::Refused(code, reason) => refusals.add(pid, code, reason),
             Verdict::Held(pidfd, killed) => {
                 let top = TargetProcess {
                     pidfd,
@@ -125,17 +107,14 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
                 let all = match parameters.with_children {
                     true => match URGENT.run(move || with_descendants(top)).await {
                         Ok((all, problem)) => {
-                            result.refused.extend(problem.map(|reason| Refused {
-                                pid,
-                                code: "children",
-                                reason,
-                            }));
+                            if let Some(reason) = problem {
+                                refusals.add(pid, "children", reason);
+                            }
                             all
                         }
                         Err(why) => {
                             let ActionError { code, message, .. } = why.into();
-                            let reason = message;
-                            result.refused.push(Refused { pid, code, reason });
+                            refusals.add(pid, code, message);
                             continue;
                         }
                     },
@@ -150,12 +129,8 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
                     let pid = killed.pid;
                     match pidfd_send_signal(pidfd, signal) {
                         Ok(()) => ending.push((*start_ticks, killed.clone())),
-                        Err(Errno::SRCH) => result.gone.push(EndedProcess { pid }),
-                        Err(error) => result.refused.push(Refused {
-                            pid,
-                            code: "denied",
-                            reason: error.to_string(),
-                        }),
+                        Err(Errno::SRCH) => result.gone.push(Gone { pid }),
+                        Err(error) => refusals.add(pid, "denied", error.to_string()),
                     }
                 }
                 if parameters.with_children {
@@ -174,39 +149,48 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
                 "{} got the signal and is still there after {GONE_WITHIN:?}",
                 killed.name
             );
-            result.refused.push(Refused {
-                pid: killed.pid,
-                code: STILL_RUNNING,
-                reason,
-            });
+            refusals.add(killed.pid, STILL_RUNNING, reason);
         }
     }
-    result.end()
+    end(result, refusals)
 }
 
-impl Output {
-    /// Succeeds only if every process has exited.
-    fn end(self) -> Result<Value, ActionError> {
-        let total = self.refused.len() + self.killed.len() + self.gone.len();
-        let error = Refused::summary(&self.refused, total, "ended");
-        let was_signalled =
-            !self.killed.is_empty() || self.refused.iter().any(|one| one.code == STILL_RUNNING);
-        // The refusals get their room first, because somebody must act on them.
-        let lists = output::cut_lists(output::to_json(self)?, &["refused", "killed", "gone"]);
-        match error {
-            Some(error) if was_signalled => Err(error.with_output(lists).uncertain()),
-            Some(error) => Err(error.with_output(lists)),
-            None => Ok(lists),
-        }
+/// Succeeds only if every process has exited.
+fn end(mut output: Killed, refusals: Refusals) -> Result<Killed, ActionError> {
+    let error = refusals.error(output.killed.len() + output.gone.len(), "ended");
+    output.refused = refusals.all;
+    let was_signalled =
+        !output.killed.is_empty() || output.refused.iter().any(|one| one.code == STILL_RUNNING);
+    // The refusals get their room first, because somebody must act on them.
+    let mut room = Room::default();
+    let counts = KillCounts {
+        refused: room.fit(&mut output.refused),
+        killed: room.fit(&mut output.killed),
+        gone: room.fit(&mut output.gone),
+    };
+    output.counts = room.is_exceeded().then_some(counts);
+    match error {
+        Some(error) if was_signalled => Err(error.with_output(output.to_json()).uncertain()),
+        Some(error) => Err(error.with_output(output.to_json())),
+        None => Ok(output),
     }
 }
 
-impl Refused {
-    /// The error for these refusals among `total` processes, if there are any.
-    pub(super) fn summary(all: &[Refused], total: usize, verb: &str) -> Option<ActionError> {
-        let first = all.first()?;
-        let is_one_reason = all.iter().all(|refused| refused.code == first.code);
-        let code = if is_one_reason { first.code } else { "incomplete" };
+impl Refusals {
+    pub(super) fn add(&mut self, pid: i32, code: &'static str, reason: String) {
+        let is_shared = self.code.is_none_or(|shared| shared == code);
+        self.code = Some(if is_shared { code } else { "incomplete" });
+        self.all.push(Refused {
+            pid,
+            code: code.to_owned(),
+            reason,
+        });
+    }
+
+    /// The task's error, if there is a refusal. `others` is the number of processes without one.
+    pub(super) fn error(&self, others: usize, verb: &str) -> Option<ActionError> {
+        let (code, all) = (self.code?, &self.all);
+        let total = all.len() + others;
         let reasons: Vec<String> = all
             .iter()
             .take(REASONS_MAX)
@@ -225,7 +209,7 @@ impl Refused {
 struct TargetProcess {
     pidfd: OwnedFd,
     start_ticks: u64,
-    killed: Killed,
+    killed: KilledProcess,
 }
 
 /// Stops and returns the process and its descendants, with the reason if the search was incomplete.
@@ -236,7 +220,7 @@ fn with_descendants(top: TargetProcess) -> (Vec<TargetProcess>, Option<String>) 
         TargetProcess {
             pidfd,
             start_ticks: process.start_ticks,
-            killed: Killed {
+            killed: KilledProcess {
                 pid: process.pid,
                 name: process.name,
                 exe: exe.unwrap_or_default(),
@@ -329,7 +313,7 @@ pub(super) fn examine(
     }
     Verdict::Held(
         pidfd,
-        Killed {
+        KilledProcess {
             pid: target.pid,
             name: found.name,
             exe: exe.unwrap_or_default(),

@@ -3,18 +3,17 @@
 //! Kernel threads are left out: they run no program and cannot be killed. A program that only calls
 //! itself `[kworker/0:1]` is listed.
 
+use catalogue::process::{Listed, ListedProcess};
 use host::process::{self, CMDLINE_BYTES_MAX, ProcessFilter, ProgramHashes};
 use host::running::{self, GONE};
 use host::threads::blocking;
 use host::{ActionError, ExactPath, MissingTargets};
-use serde::Serialize;
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::missing;
 use super::output::LISTS_BYTES_MAX;
 use super::parameters::{self, Program};
-use super::whole_list::{LongList, WholeList};
+use super::whole_list::LongList;
 use crate::child::arguments::is_child;
 use crate::context::Context;
 
@@ -23,34 +22,8 @@ const PROCESSES_MAX: usize = 10_000;
 
 type Parameters = catalogue::process::List<Program>;
 
-#[derive(Debug, Serialize)]
-struct Output {
-    processes: Vec<Listed>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    whole_list: Option<WholeList>,
-    unseen: u64,
-    truncated: bool,
-}
-
-#[derive(Debug, Serialize)]
-struct Listed {
-    pid: i32,
-    ppid: i32,
-    name: String,
-    /// Empty when this agent may not see it.
-    exe: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    exe_base64: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    exe_sha256: Option<String>,
-    cmdline: Vec<String>,
-    uid: u32,
-    start_ticks: u64,
-    started_at_ms: u64,
-}
-
 /// Runs the action.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Listed, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let cancel = context.cancel.clone();
     let (missing, by_program) = (parameters.missing, parameters.exe.is_some());
@@ -65,17 +38,20 @@ pub async fn run(context: Context) -> Result<Value, ActionError> {
             "the programs of {unseen} processes, which the agent may not see: it must run as root"
         ));
     }
-    let output = Output {
+    let output = Listed {
         processes: processes.items,
         whole_list: processes.whole,
-        unseen,
+        unseen: Some(unseen),
         truncated: processes.truncated,
     };
     missing::end(missing, &not_looked_at, output)
 }
 
 /// The processes that fit, and how many have a program that cannot be seen.
-fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList<Listed>, u64), ActionError> {
+fn list(
+    parameters: &Parameters,
+    cancel: &CancellationToken,
+) -> Result<(LongList<ListedProcess>, u64), ActionError> {
     let (glob, file) = match &parameters.exe {
         Some(Program::Text(glob)) => (Some(glob), None),
         Some(Program::File(file)) => (None, Some(file.as_bytes())),
@@ -114,7 +90,7 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
             status => status.map_or(u32::MAX, |status| status.euid),
         };
         let exe = ExactPath::new(&exe);
-        let listed = Listed {
+        let listed = ListedProcess {
             pid: process.pid,
             ppid: process.ppid,
             name: process.name.clone(),
@@ -122,7 +98,7 @@ fn list(parameters: &Parameters, cancel: &CancellationToken) -> Result<(LongList
             exe_base64: exe.path_base64,
             exe_sha256,
             cmdline: process::split_arguments(&command.unwrap_or_default()),
-            uid,
+            uid: uid.into(),
             start_ticks: process.start_ticks,
             started_at_ms: boot_ms + process::ticks_to_ms(process.start_ticks),
         };

@@ -12,12 +12,11 @@ mod sockets;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
-use catalogue::indicators::Place;
+use catalogue::indicators::{Place, Scanned};
 use host::ActionError;
 use host::confined::Fence;
 use host::threads::blocking;
 use indicators::{Kind, SET_BYTES_MAX, Set};
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use self::results::Results;
@@ -108,7 +107,7 @@ impl Roots {
 ///
 /// # Errors
 /// `invalid_indicators`; `incomplete`, with the matches, if something was not searched.
-pub async fn run(context: Context) -> Result<Value, ActionError> {
+pub async fn run(context: Context) -> Result<Scanned, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let missing = parameters.missing;
     let bytes = fetch_set(&context).await?;

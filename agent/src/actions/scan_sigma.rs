@@ -7,22 +7,22 @@ mod verdicts;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use catalogue::Gap;
+use catalogue::host::{Match, SigmaRules};
 use host::confined::Fence;
 use host::owners::Owners;
 use host::threads::blocking;
 use host::{ActionError, Refusal, tool};
 use rulesets::Kind;
 use rulesets::sigma::{PROCESS_CREATION, Set};
-use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
-pub(super) use self::verdicts::Match;
-use self::verdicts::{NotEvaluated, Verdicts};
+use self::verdicts::Verdicts;
 use super::logs::{journalctl, may_read_journal};
-use super::output::{FileProblem, Listing};
+use super::output::Listing;
 use super::pace::Pace;
 use super::rules;
-use super::whole_list::{LongList, WholeList};
+use super::whole_list::LongList;
 use crate::context::Context;
 use crate::guard::Secrets;
 
@@ -49,25 +49,16 @@ pub(super) struct Searched {
     /// The highest level comes first.
     pub matches: Vec<Match>,
     pub records: u64,
-    pub skipped: Vec<FileProblem>,
+    pub skipped: Vec<Gap>,
     /// Matches or gaps were left out.
     pub is_cut: bool,
-    pub coverage: Coverage,
-}
-
-/// Which rules had something to test.
-#[derive(Serialize)]
-pub(super) struct Coverage {
-    pub evaluated: usize,
-    not_evaluated: Vec<NotEvaluated>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub whole_list: Option<WholeList>,
+    pub rules: SigmaRules,
 }
 
 /// The state of a search.
 struct Search {
     verdicts: Verdicts,
-    skipped: Listing<FileProblem>,
+    skipped: Listing<Gap>,
     owners: Owners,
     since_ms: u64,
     /// A folder of logs has files of journald.
@@ -165,7 +156,7 @@ async fn search_journal(mut search: Search) -> Result<(Search, Option<Refusal>),
 
 impl Search {
     fn skip(&mut self, path: &[u8], code: Refusal) {
-        self.skipped.push(FileProblem::new(path, code));
+        self.skipped.push(Gap::new(path, code));
     }
 
     /// Keeps to the share of the processor.
@@ -183,7 +174,7 @@ impl Search {
         let judged = self.verdicts.finish();
         // What limits whole sources comes first, so that unreadable files cannot crowd it out.
         let mut skipped = Listing::new(200, SKIPPED_BYTES_MAX);
-        let journal = journal.map(|code| FileProblem::new(b"log:journal", code));
+        let journal = journal.map(|code| Gap::new(b"log:journal", code));
         let is_cut = judged.is_cut || self.skipped.truncated();
         for problem in journal
             .into_iter()
@@ -204,8 +195,8 @@ impl Search {
             records: judged.records,
             is_cut: is_cut || skipped.truncated() || rules.is_incomplete(),
             skipped: skipped.into_items(),
-            coverage: Coverage {
-                evaluated: judged.evaluated,
+            rules: SigmaRules {
+                evaluated: judged.evaluated as u64,
                 not_evaluated: rules.items,
                 whole_list: rules.whole,
             },

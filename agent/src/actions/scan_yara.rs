@@ -9,6 +9,8 @@ pub(super) mod whole_host;
 
 use std::ops::ControlFlow;
 
+use catalogue::Gap;
+use catalogue::scan::{FileMatch, ProcessMatch, Scanned, ScannedProcesses, SkippedProcess, StringMatch};
 use host::confined::{Fence, RegularFile};
 use host::owners::Owners;
 use host::process::Process;
@@ -16,18 +18,17 @@ use host::threads::blocking;
 use host::walk::{Step, walk};
 use host::{ActionError, ExactPath, MissingTargets};
 use serde::Serialize;
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
-use yara::scan::{ChildKiller, Item, Limits, Match, Request, StringMatch};
+use yara::scan::{ChildKiller, Item, Limits, Match, Request};
 
 use self::processes::Processes;
 use self::queue::{Queue, ScanSettings, Subject, Verdict};
 use super::filter::Filter;
 use super::missing;
-use super::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
+use super::output::{ERRORS_BYTES_MAX, LISTS_BYTES_MAX, Listing};
 use super::pace::Pace;
-use super::whole_list::{LongList, WholeList};
-use super::{parameters, rules, scan_sigma};
+use super::whole_list::LongList;
+use super::{parameters, rules};
 use crate::context::Context;
 use crate::guard::Secrets;
 
@@ -42,87 +43,8 @@ const THREADS_MAX: usize = 4;
 
 type Parameters = catalogue::scan::Yara<parameters::FilePath>;
 
-/// The action whose schema the output follows.
-#[derive(Clone, Copy, Debug)]
-enum Form {
-    ScanYara,
-    /// It uses only this share of one processor.
-    HostScan {
-        cpu_percent: u32,
-        /// The part of the answer that other lists take.
-        reserved_bytes: usize,
-    },
-}
-
-#[derive(Debug, Serialize)]
-struct Output {
-    matches: Vec<AnyMatch>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    whole_list: Option<WholeList>,
-    scanned: u64,
-    skipped: Vec<FileProblem>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    processes: Option<ProcessOutput>,
-    truncated: bool,
-}
-
-#[derive(Debug, Serialize)]
-struct ProcessOutput {
-    matches: Vec<ProcessMatch>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    whole_list: Option<WholeList>,
-    scanned: u64,
-    skipped: Vec<ProcessProblem>,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(untagged)]
-enum AnyMatch {
-    Yara(FileMatch),
-    Sigma(scan_sigma::Match),
-}
-
-#[derive(Debug, Serialize)]
-struct FileMatch {
-    #[serde(flatten)]
-    path: ExactPath,
-    rule: String,
-    tags: Vec<String>,
-    sha256: String,
-    #[serde(flatten)]
-    detail: Detail,
-}
-
-#[derive(Debug, Serialize)]
-#[serde(untagged)]
-enum Detail {
-    ScanYara {
-        namespace: String,
-        strings: Vec<StringMatch>,
-    },
-    HostScan {
-        by: &'static str,
-    },
-}
-
-#[derive(Debug, Serialize)]
-struct ProcessMatch {
-    pid: i32,
-    start_ticks: u64,
-    name: String,
-    exe: String,
-    rule: String,
-    namespace: String,
-    tags: Vec<String>,
-    strings: Vec<StringMatch>,
-}
-
-#[derive(Debug, Serialize)]
-struct ProcessProblem {
-    pid: i32,
-    name: String,
-    code: &'static str,
-}
+/// Describes a rule that matched the file with this path and SHA-256. `scan.yara` and `host.scan` differ in that.
+type Describe<M> = fn(ExactPath, String, Match) -> M;
 
 /// Runs the action.
 ///
@@ -130,18 +52,26 @@ struct ProcessProblem {
 /// `invalid_rules` with the position of the first error; `limit_memory` or `limit_cpu` if the rules alone exceed a
 /// limit; `incomplete`, with the partial output, if a root was unreadable, or none of its files was scanned; `cancelled`,
 /// also at the deadline.
-pub async fn run(mut context: Context) -> Result<Value, ActionError> {
+pub async fn run(mut context: Context) -> Result<Scanned, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.take())?;
     let missing = parameters.missing;
-    let (results, unseen) = search(&context, parameters, Form::ScanYara).await?;
+    let results = Results::new(
+        parameters.max_matches,
+        !parameters.processes.is_empty(),
+        0,
+        file_match,
+    );
+    let (results, unseen) = search(&context, parameters, None, results).await?;
     missing::end(missing, &unseen, results.into_output(&context).await?)
 }
 
-async fn search(
+/// Adds to `results`. With `cpu_percent`, the scan uses only this share of one processor.
+async fn search<M: Serialize + Send + 'static>(
     context: &Context,
     mut parameters: Parameters,
-    form: Form,
-) -> Result<(Results, MissingTargets), ActionError> {
+    cpu_percent: Option<u32>,
+    results: Results<M>,
+) -> Result<(Results<M>, MissingTargets), ActionError> {
     parameters.rules = rules::text(context, std::mem::take(&mut parameters.rules)).await?;
     let fence = Fence::new(&context.environment.roots);
     let killer = ChildKiller::default();
@@ -151,7 +81,15 @@ async fn search(
         move || {
             // A rule can ask for a file's bytes one by one, so a scan reveals as much as a copy.
             let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
-            scan(parameters, form, &fence, &secrets, &killer, &cancel)
+            scan(
+                parameters,
+                cpu_percent,
+                results,
+                &fence,
+                &secrets,
+                &killer,
+                &cancel,
+            )
         }
     });
     let mut work = std::pin::pin!(work);
@@ -165,21 +103,19 @@ async fn search(
     }
 }
 
-fn scan(
+fn scan<M: Serialize>(
     parameters: Parameters,
-    form: Form,
+    cpu_percent: Option<u32>,
+    mut results: Results<M>,
     fence: &Fence,
     secrets: &Secrets,
     killer: &ChildKiller,
     cancel: &CancellationToken,
-) -> Result<(Results, MissingTargets), ActionError> {
+) -> Result<(Results<M>, MissingTargets), ActionError> {
     let filter = Filter::matching(&parameters.globs)?;
     let file_bytes_max = parameters.max_file_bytes.0;
     let threads = std::thread::available_parallelism().map_or(1, |threads| threads.get().min(THREADS_MAX));
-    let mut pace = match form {
-        Form::ScanYara => None,
-        Form::HostScan { cpu_percent, .. } => Some(Pace::new(cpu_percent)),
-    };
+    let mut pace = cpu_percent.map(Pace::new);
     let request = Request {
         limits: Limits {
             memory_bytes_max: parameters.memory_max.0.max(MEMORY_BYTES_MIN),
@@ -198,10 +134,9 @@ fn scan(
     };
     let owners = Owners::read();
     let mut queue = Queue::start(order)?;
-    let mut results = Results::new(parameters.max_matches, !parameters.processes.is_empty(), form);
     // The error that aborted the walk, if any.
     let mut failure = None;
-    let mut hand_over = |queue: &mut Queue<'_>, subject, results: &mut Results| {
+    let mut hand_over = |queue: &mut Queue<'_>, subject, results: &mut Results<M>| {
         let mut sink = |subject, verdict| results.take(subject, verdict);
         let mut pushed = queue.push(subject, &mut sink);
         if let (Some(pace), Ok(ControlFlow::Continue(()))) = (&mut pace, &pushed)
@@ -237,7 +172,7 @@ fn scan(
                 Step::File(entry) if filter.admits(entry.relative, entry.absolute, entry.stat) => entry,
                 Step::File(_) => return ControlFlow::Continue(()),
                 Step::Problem(path, refusal) => {
-                    results.skipped.push(FileProblem::new(path, refusal));
+                    results.skipped.push(Gap::new(path, refusal));
                     return ControlFlow::Continue(());
                 }
             };
@@ -253,7 +188,7 @@ fn scan(
             let RegularFile { file, stat } = match opened {
                 Ok(opened) => opened,
                 Err(refusal) => {
-                    results.skipped.push(FileProblem::new(entry.absolute, refusal));
+                    results.skipped.push(Gap::new(entry.absolute, refusal));
                     return ControlFlow::Continue(());
                 }
             };
@@ -294,26 +229,23 @@ fn scan(
 }
 
 /// The results so far, within the output limits.
-struct Results {
-    files: LongList<AnyMatch>,
+struct Results<M> {
+    files: LongList<M>,
     files_scanned: u64,
-    skipped: Listing<FileProblem>,
+    skipped: Listing<Gap>,
     processes: LongList<ProcessMatch>,
     processes_scanned: u64,
-    processes_skipped: Listing<ProcessProblem>,
+    processes_skipped: Listing<SkippedProcess>,
     with_processes: bool,
-    form: Form,
+    describe: Describe<M>,
     truncated: bool,
 }
 
-impl Results {
-    fn new(matches_max: usize, with_processes: bool, form: Form) -> Results {
+impl<M: Serialize> Results<M> {
+    /// `reserved_bytes` is the part of the answer that other lists take.
+    fn new(matches_max: usize, with_processes: bool, reserved_bytes: usize, describe: Describe<M>) -> Self {
         // Files and processes share the room when both are looked at.
         let shares = 1 + usize::from(with_processes);
-        let reserved_bytes = match form {
-            Form::ScanYara => 0,
-            Form::HostScan { reserved_bytes, .. } => reserved_bytes,
-        };
         let bytes_max = (LISTS_BYTES_MAX - reserved_bytes - ERRORS_BYTES_MAX * shares) / shares;
         Results {
             files: LongList::new(matches_max, bytes_max),
@@ -323,7 +255,7 @@ impl Results {
             processes_scanned: 0,
             processes_skipped: Listing::of_problems(),
             with_processes,
-            form,
+            describe,
             truncated: false,
         }
     }
@@ -333,7 +265,7 @@ impl Results {
         let found = match (verdict, &subject.process) {
             (Ok(found), _) => found,
             (Err(code), None) => {
-                self.skipped.push(FileProblem::new(&subject.item.path, code));
+                self.skipped.push(Gap::new(&subject.item.path, code));
                 return ControlFlow::Continue(());
             }
             (Err(code), Some(process)) => {
@@ -348,18 +280,14 @@ impl Results {
                 self.files_scanned += 1;
                 let mut matches = found.matches.into_iter();
                 flow(matches.all(|matched| {
-                    self.files.push(AnyMatch::Yara(FileMatch::new(
-                        &path,
-                        &found.sha256,
-                        matched,
-                        self.form,
-                    )))
+                    self.files
+                        .push((self.describe)(path.clone(), found.sha256.clone(), matched))
                 }))
             }
             Some(process) => {
                 self.processes_scanned += 1;
                 let mut matches = found.matches.into_iter();
-                flow(matches.all(|matched| self.processes.push(ProcessMatch::new(&process, &path, matched))))
+                flow(matches.all(|matched| self.processes.push(process_match(&process, &path, matched))))
             }
         }
     }
@@ -368,15 +296,22 @@ impl Results {
         let name = host::process::read(pid)
             .map(|process| process.name)
             .unwrap_or_default();
-        self.processes_skipped.push(ProcessProblem { pid, name, code });
+        self.processes_skipped.push(SkippedProcess {
+            pid,
+            name,
+            code: code.to_owned(),
+        });
     }
 
-    async fn into_output(self, context: &Context) -> Result<Output, ActionError> {
-        let is_incomplete = self.truncated || self.skipped.truncated() || self.processes_skipped.truncated();
-        let name = match self.form {
-            Form::ScanYara => "scan.yara/matches.jsonl",
-            Form::HostScan { .. } => "host.scan/matches.jsonl",
-        };
+    /// Whether something was left out, besides matches that did not fit their list.
+    fn is_incomplete(&self) -> bool {
+        self.truncated || self.skipped.truncated() || self.processes_skipped.truncated()
+    }
+}
+
+impl Results<FileMatch> {
+    async fn into_output(self, context: &Context) -> Result<Scanned, ActionError> {
+        let (name, is_incomplete) = ("scan.yara/matches.jsonl", self.is_incomplete());
         let mut files = self.files.finish(context, name, is_incomplete).await?;
         let name = "scan.yara/processes.jsonl";
         let processes = self
@@ -386,13 +321,13 @@ impl Results {
         if processes.is_incomplete() {
             files.set_incomplete();
         }
-        Ok(Output {
+        Ok(Scanned {
             matches: files.items,
             whole_list: files.whole,
             scanned: self.files_scanned,
             skipped: self.skipped.into_items(),
             truncated: files.truncated || processes.truncated,
-            processes: self.with_processes.then(|| ProcessOutput {
+            processes: self.with_processes.then(|| ScannedProcesses {
                 matches: processes.items,
                 whole_list: processes.whole,
                 scanned: self.processes_scanned,
@@ -409,35 +344,35 @@ fn flow(goes_on: bool) -> ControlFlow<()> {
     }
 }
 
-impl FileMatch {
-    fn new(path: &ExactPath, sha256: &str, matched: Match, form: Form) -> FileMatch {
-        FileMatch {
-            path: path.clone(),
-            rule: matched.rule,
-            tags: matched.tags,
-            sha256: sha256.to_owned(),
-            detail: match form {
-                Form::ScanYara => Detail::ScanYara {
-                    namespace: matched.namespace,
-                    strings: matched.strings,
-                },
-                Form::HostScan { .. } => Detail::HostScan { by: "yara" },
-            },
-        }
+fn file_match(path: ExactPath, sha256: String, matched: Match) -> FileMatch {
+    FileMatch {
+        path,
+        sha256,
+        strings: strings_of(&matched),
+        rule: matched.rule,
+        namespace: matched.namespace,
+        tags: matched.tags,
     }
 }
 
-impl ProcessMatch {
-    fn new(process: &Process, exe: &ExactPath, matched: Match) -> ProcessMatch {
-        ProcessMatch {
-            pid: process.pid,
-            start_ticks: process.start_ticks,
-            name: process.name.clone(),
-            exe: exe.path.clone(),
-            rule: matched.rule,
-            namespace: matched.namespace,
-            tags: matched.tags,
-            strings: matched.strings,
-        }
+fn process_match(process: &Process, exe: &ExactPath, matched: Match) -> ProcessMatch {
+    ProcessMatch {
+        pid: process.pid,
+        start_ticks: process.start_ticks,
+        name: process.name.clone(),
+        exe: exe.path.clone(),
+        strings: strings_of(&matched),
+        rule: matched.rule,
+        namespace: matched.namespace,
+        tags: matched.tags,
     }
+}
+
+fn strings_of(matched: &Match) -> Vec<StringMatch> {
+    let strings = matched.strings.iter().map(|string| StringMatch {
+        identifier: string.identifier.clone(),
+        offset: string.offset,
+        length: string.length,
+    });
+    strings.collect()
 }

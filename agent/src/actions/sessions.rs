@@ -9,18 +9,17 @@ use std::collections::BTreeSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use catalogue::identity::Revoked;
 use host::privileges::can_kill;
 use host::process::{self, Process};
 use host::threads::URGENT;
 use host::{ActionError, tool};
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-use serde::Serialize;
-use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use self::members::{Candidate, User};
-use super::{account, output, parameters, users};
+use super::{account, parameters, users};
 use crate::context::Context;
 
 /// The pause before the next search for processes that forked or have not died yet.
@@ -28,15 +27,7 @@ const ROUND_PAUSE: Duration = Duration::from_millis(10);
 
 type Parameters = catalogue::identity::RevokeSessions;
 
-#[derive(Serialize)]
-struct Output {
-    user: String,
-    user_id: String,
-    revoked: usize,
-    processes: usize,
-}
-
-pub(super) async fn revoke(mut context: Context) -> Result<Value, ActionError> {
+pub(super) async fn revoke(mut context: Context) -> Result<Revoked, ActionError> {
     let Parameters { user, .. } = parameters::parse(context.parameters.take())?;
     can_kill().map_err(|why| ActionError::new("unsupported", why))?;
     let users::Entry { name, uid, .. } = users::look_up(&user, &context.cancel).await?;
@@ -48,7 +39,7 @@ pub(super) async fn revoke(mut context: Context) -> Result<Value, ActionError> {
     close_in_logind(uid, &context.cancel)
         .await
         .map_err(ActionError::uncertain)?;
-    output::to_json(ended)
+    Ok(ended)
 }
 
 /// Processes belong to a uid, and several names can share one.
@@ -69,7 +60,7 @@ async fn refuse_protected_uid(context: &Context, user: &User) -> Result<(), Acti
     }
 }
 
-fn end_processes(user: User, cancel: &CancellationToken) -> Result<Output, ActionError> {
+fn end_processes(user: User, cancel: &CancellationToken) -> Result<Revoked, ActionError> {
     let (mut killed, mut revoked) = (BTreeSet::new(), 0);
     loop {
         let uncertain = !killed.is_empty();
@@ -95,11 +86,11 @@ fn end_processes(user: User, cancel: &CancellationToken) -> Result<Output, Actio
         // A killed process may lose its tie to the user with its parent.
         let is_dying = |one: &Candidate| killed.contains(&(one.process.pid, one.process.start_ticks));
         if members.is_empty() && !all.iter().any(is_dying) {
-            return Ok(Output {
+            return Ok(Revoked {
                 user: user.name,
-                user_id: user.uid.to_string(),
-                revoked,
-                processes: killed.len(),
+                user_id: Some(user.uid.to_string()),
+                revoked: Some(revoked as u64),
+                processes: Some(killed.len() as u64),
             });
         }
         if cancel.is_cancelled() {

@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{BufWriter, Write};
 use std::time::Duration;
 
-use catalogue::WHOLE_LIST_BYTES_MAX;
+use catalogue::{WHOLE_LIST_BYTES_MAX, WholeList};
 use host::ActionError;
 use rustix::fs::{MemfdFlags, memfd_create};
 use serde::Serialize;
@@ -45,16 +45,6 @@ pub struct Listed<T> {
     /// The evidence with all items, if some did not fit.
     pub whole: Option<WholeList>,
     /// The output's `truncated`: something is missing from the answer.
-    pub truncated: bool,
-}
-
-/// Evidence that holds a whole list.
-#[derive(Debug, Serialize)]
-pub(crate) struct WholeList {
-    sha256: String,
-    size_bytes: u64,
-    entries: usize,
-    /// Something is missing even with the whole list.
     pub truncated: bool,
 }
 
@@ -136,8 +126,8 @@ impl<T: Serialize> LongList<T> {
                     whole = Some(WholeList {
                         sha256,
                         size_bytes,
-                        entries: self.entries,
-                        truncated: is_incomplete,
+                        entries: self.entries as u64,
+                        truncated: Some(is_incomplete),
                     });
                 }
                 Err(error) if error.code == "cancelled" => return Err(error),
@@ -171,14 +161,14 @@ impl<T> Listed<T> {
     pub(crate) fn is_incomplete(&self) -> bool {
         self.whole
             .as_ref()
-            .map_or(self.truncated, |whole| whole.truncated)
+            .map_or(self.truncated, |whole| whole.truncated == Some(true))
     }
 
     /// Notes that another list of the same output is incomplete.
     pub(crate) fn set_incomplete(&mut self) {
         self.truncated = true;
         if let Some(whole) = &mut self.whole {
-            whole.truncated = true;
+            whole.truncated = Some(true);
         }
     }
 }

@@ -3,12 +3,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
-use catalogue::backup::{NamedSnapshot, Outdated, RESTORE_SNAPSHOTS_MAX};
+use catalogue::backup::{self, NamedSnapshot, Outdated, RESTORE_SNAPSHOTS_MAX};
 use host::ActionError;
 use host::confined::Fence;
 use host::threads::blocking;
 use jiff::Timestamp;
-use serde::Serialize;
 
 use super::Parameters;
 use super::restic::{Restic, Snapshot};
@@ -24,17 +23,6 @@ pub(super) struct Plan {
     pub pieces: Vec<Piece>,
     /// Outdated pieces that the parameters skip.
     pub skipped: Vec<Piece>,
-}
-
-/// A snapshot in an output.
-#[derive(Serialize)]
-pub(super) struct Shown {
-    pub id: String,
-    pub time: Timestamp,
-    age: String,
-    paths: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    more_paths: Option<usize>,
 }
 
 impl Plan {
@@ -114,7 +102,7 @@ impl Plan {
 }
 
 /// The snapshots of these pieces, the newest first.
-pub(super) fn show(pieces: &[Piece]) -> Vec<Shown> {
+pub(super) fn show(pieces: &[Piece]) -> Vec<backup::Snapshot> {
     let mut paths = BTreeMap::<_, Vec<&Path>>::new();
     for Piece { path, snapshot, .. } in pieces {
         paths.entry((snapshot.time, &snapshot.id)).or_default().push(path);
@@ -124,12 +112,14 @@ pub(super) fn show(pieces: &[Piece]) -> Vec<Shown> {
         for path in &paths {
             listed.push(path.display().to_string());
         }
-        Shown {
+        backup::Snapshot {
             id: id.clone(),
-            time,
-            age: age(time),
-            more_paths: listed.truncated().then(|| paths.len() - listed.items().len()),
-            paths: listed.into_items(),
+            time: time.to_string(),
+            age: Some(age(time)),
+            more_paths: listed
+                .truncated()
+                .then(|| (paths.len() - listed.items().len()) as u64),
+            paths: Some(listed.into_items()),
         }
     };
     paths

@@ -7,6 +7,8 @@ use std::io::{BufWriter, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
+use catalogue::Gap;
+use catalogue::host::ListedPaths;
 use host::confined::Fence;
 use host::owners::Owners;
 use host::threads::blocking;
@@ -17,7 +19,7 @@ use serde::Serialize;
 
 use self::expand::Expander;
 use super::{memory_file, upload};
-use crate::actions::output::{FileProblem, Listing};
+use crate::actions::output::Listing;
 use crate::actions::rules;
 use crate::context::Context;
 
@@ -30,17 +32,9 @@ pub(super) struct Found {
     pub files: BTreeSet<PathBuf>,
     /// What sources of the type `PATH` name, with the artifact.
     names: BTreeSet<(String, PathBuf)>,
-    pub gaps: Listing<FileProblem>,
+    pub gaps: Listing<Gap>,
     /// There was more than fits.
     pub is_cut: bool,
-}
-
-/// The evidence with the names that sources of the type `PATH` found.
-#[derive(Serialize)]
-pub(super) struct Listed {
-    sha256: String,
-    size_bytes: u64,
-    entries: usize,
 }
 
 /// # Errors
@@ -82,7 +76,7 @@ pub(super) async fn find(
                 };
                 found
                     .gaps
-                    .push(FileProblem::new(format!("artifact:{name}").as_bytes(), code));
+                    .push(Gap::new(format!("artifact:{name}").as_bytes(), code));
             }
         }
         match cancel.is_cancelled() {
@@ -124,7 +118,7 @@ impl Found {
 
     fn add_gap(&mut self, artifact: &str, source: &str, code: Refusal) -> bool {
         let name = format!("artifact:{artifact}: {}", values::shorten(source, 200));
-        let gap = FileProblem::new(name.as_bytes(), code);
+        let gap = Gap::new(name.as_bytes(), code);
         if !self.gaps.items().contains(&gap) {
             self.is_cut |= !self.gaps.push(gap);
         }
@@ -132,7 +126,7 @@ impl Found {
     }
 
     /// Keeps the names that sources of the type `PATH` found, as JSON lines.
-    pub async fn keep_names(&self, context: &Context) -> Result<Option<Listed>, ActionError> {
+    pub async fn keep_names(&self, context: &Context) -> Result<Option<ListedPaths>, ActionError> {
         #[derive(Serialize)]
         struct Line<'a> {
             artifact: &'a str,
@@ -154,10 +148,10 @@ impl Found {
         };
         write().map_err(|error| ActionError::io("listing the paths of artifacts", &error))?;
         let receipt = upload(context, file, "artifacts:paths", catalogue::WHOLE_LIST_BYTES_MAX).await?;
-        Ok(Some(Listed {
+        Ok(Some(ListedPaths {
             sha256: receipt.sha256,
             size_bytes: receipt.size_bytes,
-            entries: self.names.len(),
+            entries: self.names.len() as u64,
         }))
     }
 }

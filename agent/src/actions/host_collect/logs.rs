@@ -6,17 +6,17 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use catalogue::Gap;
+use catalogue::host::CollectedLog;
 use host::confined::{Fence, RegularFile, code};
 use host::threads::blocking;
 use host::{ActionError, Refusal, tool};
 use program::now_ms;
-use serde::Serialize;
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 use super::{memory_file, upload};
 use crate::actions::file_collect;
 use crate::actions::logs::{journalctl, may_read_journal};
-use crate::actions::output::FileProblem;
 use crate::context::Context;
 use crate::guard::Secrets;
 
@@ -40,22 +40,12 @@ const SOURCES: [(&str, &[&str], &[&str]); 6] = [
     ("system", &["/var/log/syslog", "/var/log/messages"], &["--system"]),
 ];
 
-#[derive(Serialize)]
-pub(super) struct Log {
-    name: String,
-    sha256: String,
-    size_bytes: u64,
-    copies: u32,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    records: Option<u64>,
-}
-
 /// The logs that were collected so far.
 #[derive(Default)]
 pub(super) struct Logs {
-    pub collected: Vec<Log>,
+    pub collected: Vec<CollectedLog>,
     /// At most one entry for each name.
-    pub skipped: Vec<FileProblem>,
+    pub skipped: Vec<Gap>,
     pub total_bytes: u64,
 }
 
@@ -90,7 +80,7 @@ impl Logs {
             };
         }
         self.skipped
-            .extend(problem.map(|code| FileProblem::new(format!("log:{name}").as_bytes(), code)));
+            .extend(problem.map(|code| Gap::new(format!("log:{name}").as_bytes(), code)));
         Ok(())
     }
 
@@ -110,7 +100,7 @@ impl Logs {
             match file_collect::collect(context, file, path.as_os_str().as_bytes(), left_bytes).await? {
                 Ok(file) => {
                     left_bytes = left_bytes.saturating_sub(file.size_bytes);
-                    self.add(Log {
+                    self.add(CollectedLog {
                         name: name.to_owned(),
                         sha256: file.sha256,
                         size_bytes: file.size_bytes,
@@ -164,7 +154,7 @@ impl Logs {
         };
         if records > 0 {
             let receipt = upload(context, file, &format!("journal:{name}"), bytes_max).await?;
-            self.add(Log {
+            self.add(CollectedLog {
                 name: name.to_owned(),
                 sha256: receipt.sha256,
                 size_bytes: receipt.size_bytes,
@@ -175,7 +165,7 @@ impl Logs {
         Ok(problem)
     }
 
-    fn add(&mut self, log: Log) {
+    fn add(&mut self, log: CollectedLog) {
         self.total_bytes += log.size_bytes;
         self.collected.push(log);
     }

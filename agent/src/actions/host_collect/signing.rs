@@ -6,10 +6,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use aws_lc_rs::rand::SystemRandom;
 use aws_lc_rs::signature::{ECDSA_P256_SHA256_ASN1_SIGNING, EcdsaKeyPair};
+use catalogue::host::SignedHashes;
 use certs::identity::Identity;
 use futures::future::BoxFuture;
 use host::ActionError;
-use serde::Serialize;
 use tokio_util::sync::CancellationToken;
 
 use super::{memory_file, upload};
@@ -19,14 +19,6 @@ use crate::context::{Context, EvidenceSink, Receipt};
 
 /// The first line. It keeps the signature from passing for one of another kind.
 const HEADING: &str = "# cordon: collected evidence";
-
-/// The hashes of the three pieces of evidence that make up the proof.
-#[derive(Serialize)]
-pub(super) struct SignedHashes {
-    list: String,
-    signature: String,
-    certificate: String,
-}
 
 /// Passes evidence on, and lists its hashes as `sha256sum` does.
 pub(super) struct HashList {

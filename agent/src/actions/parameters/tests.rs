@@ -1,9 +1,9 @@
 //! Whatever parameters the catalogue accepts, their executor can read.
 
 use catalogue::{
-    account, artifact, backup, email, events, file, http, identity, incident, indicators, intel,
+    account, artifact, backup, email, events, file, http, identity, incident, indicators, intel, inventory,
+    mail, net, process, scan,
 };
-use catalogue::{inventory, mail, net, process, scan};
 use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};

@@ -4,11 +4,11 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use approval::secrets::{covers, is_secret};
+use catalogue::removal::{Restored, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
 use host::place::refusal_at;
 use host::threads::URGENT;
-use serde_json::{Value, json};
 
 use super::lines::{Lines, Text, Wanted};
 use super::{Records, bytes_of, restored};
@@ -24,18 +24,26 @@ const CRONTABS: [&str; 5] = [
     "/var/spool/cron",
 ];
 
-pub(super) async fn disable(context: Context, path: FilePath, line: String) -> Result<Value, ActionError> {
+pub(super) async fn disable(
+    context: Context,
+    path: FilePath,
+    line: String,
+) -> Result<ServiceDisabled, ActionError> {
     let mut records = Records::<Lines>::open(&context).await?;
     let work = move || {
         let text = open(&context, &path.0)?;
         let taken = records.take_out(&context, &text, &wanted(&line)?, None)?;
         let taken = taken.ok_or_else(|| no_line(&path.0, "look at it again"))?;
-        Ok(json!({"was_disabled": taken.is_empty(), "lines": taken}))
+        Ok(ServiceDisabled {
+            was_disabled: taken.is_empty(),
+            lines: Some(taken),
+            ..ServiceDisabled::default()
+        })
     };
     URGENT.run(work).await?
 }
 
-pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Result<Value, ActionError> {
+pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Result<Restored, ActionError> {
     let mut records = Records::<Lines>::open(&context).await?;
     let work = move || {
         let (text, wanted) = (open(&context, &path.0)?, wanted(&line)?);

@@ -3,13 +3,14 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use catalogue::Json;
+use catalogue::removal::{KeyRemoved, Restored};
 use host::ActionError;
 use host::confined::Fence;
 use host::place::refusal_at;
 use host::symlinks::target_of;
 use host::table::ssh_keys::paths_of;
 use host::threads::URGENT;
-use serde_json::{Value, json};
 
 use super::lines::{LINES_SHOWN_MAX, Lines, Text, Wanted};
 use super::{Records, restored};
@@ -22,7 +23,7 @@ type Parameters = catalogue::removal::Key;
 /// # Errors
 /// `not_found`, `protected`, or that of a file which may have the key. The other files are edited all the same, so that
 /// an intruder cannot keep a key by spoiling another file.
-pub(in crate::actions) async fn remove(context: Context) -> Result<Value, ActionError> {
+pub(in crate::actions) async fn remove(context: Context) -> Result<KeyRemoved, ActionError> {
     let Parameters { user, fingerprint } = parameters::parse(context.parameters.clone())?;
     let entry = users::look_up(&user, &context.cancel).await?;
     account::refuse_protected(&context, &entry.name)?;
@@ -59,9 +60,12 @@ pub(in crate::actions) async fn remove(context: Context) -> Result<Value, Action
             }
         }
         lines.truncate(LINES_SHOWN_MAX);
-        let output = json!({"was_removed": lines.is_empty(), "lines": lines});
+        let output = KeyRemoved {
+            was_removed: lines.is_empty(),
+            lines,
+        };
         match problem {
-            Some(error) if is_known => Err(error.with_output(output).uncertain()),
+            Some(error) if is_known => Err(error.with_output(output.to_json()).uncertain()),
             Some(error) => Err(error),
             None if is_known => Ok(output),
             None => Err(no_key(&entry, "look at the table `ssh_keys` again")),
@@ -72,7 +76,7 @@ pub(in crate::actions) async fn remove(context: Context) -> Result<Value, Action
 
 /// # Errors
 /// `not_found` if Cordon has not removed the key, or its file is gone.
-pub(in crate::actions) async fn restore(context: Context) -> Result<Value, ActionError> {
+pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, ActionError> {
     let Parameters { user, fingerprint } = parameters::parse(context.parameters.clone())?;
     let entry = users::look_up(&user, &context.cancel).await?;
     let mut records = Records::<Lines>::open(&context).await?;

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use catalogue::measure::Kind;
+use catalogue::removal::RemovedLine;
 use host::confined::Fence;
 use host::place::{Found, Place, follow_trusted_links, refusal_at};
 use host::table::ssh_keys::{fingerprint_of, paths_of};
@@ -41,15 +42,6 @@ pub(super) struct Lines {
     /// Each with its line break, and with the index that it has once all removed lines are back. So the order of the
     /// undos does not matter. Sorted.
     lines: Vec<(usize, Vec<u8>)>,
-}
-
-/// A line in an output.
-#[derive(Debug, Serialize)]
-pub(super) struct Taken {
-    #[serde(flatten)]
-    path: ExactPath,
-    line: usize,
-    modified_at_ms: i64,
 }
 
 /// An open file with its lines.
@@ -126,7 +118,7 @@ impl Records<Lines> {
         text: &Text,
         wanted: &Wanted,
         account: Option<&Entry>,
-    ) -> Result<Option<Vec<Taken>>, ActionError> {
+    ) -> Result<Option<Vec<RemovedLine>>, ActionError> {
         let (path, before) = (bytes_of(&text.place.path), self.all.clone());
         let at = match self.position(|lines| lines.path == path && lines.wanted == *wanted) {
             Some(at) => at,
@@ -157,7 +149,7 @@ impl Records<Lines> {
                 continue;
             }
             record.extend((!known.contains(line)).then(|| (index, line.clone())));
-            taken.extend((taken.len() < LINES_SHOWN_MAX).then(|| Taken {
+            taken.extend((taken.len() < LINES_SHOWN_MAX).then(|| RemovedLine {
                 path: ExactPath::new(path),
                 line: number,
                 modified_at_ms: text.found.attributes.modified_at_ms(),

@@ -16,11 +16,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::measure::Kind;
+use catalogue::removal::{Restored, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 pub(crate) use self::quarantine::LEDGER as QUARANTINE_FOLDER;
 use super::parameters::{self, FilePath};
@@ -116,7 +116,7 @@ impl<T: Removed> Records<T> {
 }
 
 /// `service.disable`.
-pub(super) async fn disable_service(context: Context) -> Result<Value, ActionError> {
+pub(super) async fn disable_service(context: Context) -> Result<ServiceDisabled, ActionError> {
     match service(&context)? {
         Named::Unit(name, sha256) => units::disable(&context, &name, sha256).await,
         Named::Line(path, text) => cron::disable(context, path, text).await,
@@ -124,7 +124,7 @@ pub(super) async fn disable_service(context: Context) -> Result<Value, ActionErr
 }
 
 /// `service.enable`.
-pub(super) async fn enable_service(context: Context) -> Result<Value, ActionError> {
+pub(super) async fn enable_service(context: Context) -> Result<Restored, ActionError> {
     match service(&context)? {
         Named::Unit(name, _) => units::enable(&context, &name).await,
         Named::Line(path, text) => cron::enable(context, path, text).await,
@@ -183,8 +183,11 @@ fn subject(kind: Kind, context: &Context) -> String {
 }
 
 /// The output of an inverse.
-fn restored(held_by: &BTreeSet<String>) -> Value {
-    json!({"restored": held_by.is_empty(), "held_by": Vec::from_iter(held_by.iter().take(RUNS_SHOWN_MAX))})
+fn restored(held_by: &BTreeSet<String>) -> Restored {
+    Restored {
+        restored: held_by.is_empty(),
+        held_by: held_by.iter().take(RUNS_SHOWN_MAX).cloned().collect(),
+    }
 }
 
 /// Paths are stored as bytes, because they need not be UTF-8.

@@ -7,20 +7,21 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
+use catalogue::Json;
 use catalogue::measure::Kind;
-use catalogue::process::Target;
+use catalogue::process::{Gone, Target};
+use catalogue::removal::{self, PauseCounts, PausedProcess, Restored};
 use host::confined::Fence;
 use host::threads::URGENT;
 use host::{ActionError, boot, process, systemd};
 use rustix::io::Errno;
 use rustix::process::{Signal, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::{Records, Removed, restored};
-use crate::actions::output;
+use crate::actions::output::Room;
 use crate::actions::parameters::{self, Program};
-use crate::actions::process_kill::{Refused, Verdict, examine, protected};
+use crate::actions::process_kill::{Refusals, Verdict, examine, protected};
 use crate::actions::users::{self, Entry};
 use crate::context::Context;
 
@@ -48,17 +49,16 @@ struct Pausing {
     records: Records<Paused>,
     agent: Vec<i32>,
     protected_users: Vec<Entry>,
-    paused: Vec<Value>,
-    gone: Vec<Value>,
-    refused: Vec<Refused>,
+    output: removal::Paused,
+    refusals: Refusals,
     has_signalled: bool,
 }
 
 /// # Errors
 /// Fails if a process runs on, with the code that all refusals share or else `incomplete`. It is uncertain if others
 /// were paused, so that a rollback resumes them.
-pub(in crate::actions) async fn pause(context: Context) -> Result<Value, ActionError> {
-    let catalogue::removal::Pause::<Program> {
+pub(in crate::actions) async fn pause(context: Context) -> Result<removal::Paused, ActionError> {
+    let removal::Pause::<Program> {
         processes,
         with_children,
     } = parameters::parse(context.parameters.clone())?;
@@ -67,15 +67,14 @@ pub(in crate::actions) async fn pause(context: Context) -> Result<Value, ActionE
         records: Records::open(&context).await?,
         context,
         agent: protected(),
-        paused: Vec::new(),
-        gone: Vec::new(),
-        refused: Vec::new(),
+        output: removal::Paused::default(),
+        refusals: Refusals::default(),
         has_signalled: false,
     };
     let work = move || {
         let ended = pausing
             .pause_all(processes, with_children)
-            .and_then(|()| pausing.output());
+            .and_then(|()| pausing.end());
         ended.map_err(|error| {
             if pausing.has_signalled {
                 error.uncertain()
@@ -89,8 +88,8 @@ pub(in crate::actions) async fn pause(context: Context) -> Result<Value, ActionE
 
 /// # Errors
 /// `paused_locally` for a process that somebody else has stopped, unless this is an undo.
-pub(in crate::actions) async fn resume(context: Context) -> Result<Value, ActionError> {
-    let catalogue::removal::Resume::<Program> { processes } = parameters::parse(context.parameters.clone())?;
+pub(in crate::actions) async fn resume(context: Context) -> Result<Restored, ActionError> {
+    let removal::Resume::<Program> { processes } = parameters::parse(context.parameters.clone())?;
     let named: BTreeSet<Id> = processes
         .iter()
         .map(|target| (target.pid, target.start_ticks))
@@ -199,7 +198,7 @@ impl Pausing {
             match signal(id, Signal::STOP, &self.context) {
                 Ok(()) => signalled.push((id, named, name)),
                 Err(error) => {
-                    self.refuse(id.0, error.code, error.message);
+                    self.refusals.add(id.0, error.code, error.message);
                     self.records.all.retain(|record| record.thing.id != id);
                     self.records.save()?;
                 }
@@ -212,13 +211,16 @@ impl Pausing {
                 std::thread::sleep(LOOK_EVERY);
             }
             match is_stopped(*id) {
-                Some(true) => self.paused.push(json!({"pid": id.0, "name": name})),
-                Some(false) => self.refuse(
+                Some(true) => self.output.paused.push(PausedProcess {
+                    pid: id.0,
+                    name: name.clone(),
+                }),
+                Some(false) => self.refusals.add(
                     id.0,
                     "still_running",
                     format!("{name} got the signal and runs on"),
                 ),
-                None => self.gone.push(json!({"pid": id.0})),
+                None => self.output.gone.push(Gone { pid: id.0 }),
             }
         }
         Ok(signalled
@@ -231,10 +233,10 @@ impl Pausing {
     fn admit(&mut self, target: &Target<Program>) -> Option<String> {
         let pid = target.pid;
         match examine(target, &self.agent, &self.context.cancel) {
-            Verdict::Gone => self.gone.push(json!({"pid": pid})),
-            Verdict::Refused(code, reason) => self.refuse(pid, code, reason),
+            Verdict::Gone => self.output.gone.push(Gone { pid }),
+            Verdict::Refused(code, reason) => self.refusals.add(pid, code, reason),
             Verdict::Held(_, found) => match self.protection(pid) {
-                Some(reason) => self.refuse(pid, "protected", reason),
+                Some(reason) => self.refusals.add(pid, "protected", reason),
                 None => return Some(found.name),
             },
         }
@@ -254,17 +256,22 @@ impl Pausing {
         Some(format!("it belongs to the protected unit {unit}"))
     }
 
-    fn refuse(&mut self, pid: i32, code: &'static str, reason: String) {
-        self.refused.push(Refused { pid, code, reason });
-    }
-
-    fn output(&self) -> Result<Value, ActionError> {
-        let lists = json!({"paused": self.paused, "gone": self.gone, "refused": self.refused});
-        let lists = output::cut_lists(lists, &["refused", "paused", "gone"]);
-        let total = self.paused.len() + self.gone.len() + self.refused.len();
-        match Refused::summary(&self.refused, total, "paused") {
-            Some(error) => Err(error.with_output(lists)),
-            None => Ok(lists),
+    fn end(&mut self) -> Result<removal::Paused, ActionError> {
+        let mut output = std::mem::take(&mut self.output);
+        let error = self
+            .refusals
+            .error(output.paused.len() + output.gone.len(), "paused");
+        output.refused = std::mem::take(&mut self.refusals).all;
+        let mut room = Room::default();
+        let counts = PauseCounts {
+            refused: room.fit(&mut output.refused),
+            paused: room.fit(&mut output.paused),
+            gone: room.fit(&mut output.gone),
+        };
+        output.counts = room.is_exceeded().then_some(counts);
+        match error {
+            Some(error) => Err(error.with_output(output.to_json())),
+            None => Ok(output),
         }
     }
 }

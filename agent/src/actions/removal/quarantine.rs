@@ -9,6 +9,7 @@ use std::path::Path;
 
 use approval::system::is_system_file;
 use catalogue::measure::Kind;
+use catalogue::removal::{self, Restored};
 use host::attributes::Attributes;
 use host::confined::{Fence, RegularFile};
 use host::hashing::hash;
@@ -16,13 +17,12 @@ use host::place::{Found, Place, refusal_at};
 use host::threads::{URGENT, blocking};
 use host::{ActionError, ExactPath};
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 use sha2::{Digest, Sha256};
 
 use super::vault::{FILE_BYTES_MAX, Slot};
 use super::{Records, Removed, bytes_of, keys, path_of, restored, subject};
 use crate::actions::parameters::{self, FilePath};
-use crate::actions::{output, users};
+use crate::actions::users;
 use crate::context::Context;
 use crate::guard::Secrets;
 
@@ -40,26 +40,11 @@ pub(super) struct Quarantined {
     attributes: Attributes,
 }
 
-#[derive(Serialize)]
-struct Output {
-    #[serde(flatten)]
-    path: ExactPath,
-    sha256: String,
-    evidence: String,
-    size_bytes: u64,
-    mode: u32,
-    uid: u32,
-    gid: u32,
-    modified_at_ms: i64,
-    other_links: u64,
-    was_quarantined: bool,
-}
-
 /// # Errors
 /// `not_found`, `changed`, `protected`, `secret`, `unsigned`, and those of the path. After an uncertain one, the file may
 /// be in quarantine.
-pub(in crate::actions) async fn quarantine(context: Context) -> Result<Value, ActionError> {
-    let catalogue::removal::Quarantine::<FilePath> {
+pub(in crate::actions) async fn quarantine(context: Context) -> Result<removal::Quarantined, ActionError> {
+    let removal::Quarantine::<FilePath> {
         path, sha256, target, ..
     } = parameters::parse(context.parameters.clone())?;
     let sha256 = wanted_hash(sha256, target)?;
@@ -87,15 +72,15 @@ pub(in crate::actions) async fn quarantine(context: Context) -> Result<Value, Ac
         );
         ActionError::new(error.code, message).uncertain()
     })?;
-    output::to_json(Output {
+    Ok(removal::Quarantined {
         path: ExactPath::new(&file.path),
         sha256: file.sha256,
         evidence: receipt.sha256,
         size_bytes: file.size_bytes,
-        mode: file.attributes.mode,
-        uid: file.attributes.uid,
-        gid: file.attributes.gid,
-        modified_at_ms: file.attributes.modified_at_ms(),
+        mode: Some(file.attributes.mode.into()),
+        uid: Some(file.attributes.uid.into()),
+        gid: Some(file.attributes.gid.into()),
+        modified_at_ms: Some(file.attributes.modified_at_ms()),
         other_links: file.other_links,
         was_quarantined,
     })
@@ -103,8 +88,8 @@ pub(in crate::actions) async fn quarantine(context: Context) -> Result<Value, Ac
 
 /// # Errors
 /// `occupied`, `not_found`, `damaged`, and those of the path. The file then stays in quarantine.
-pub(in crate::actions) async fn restore(context: Context) -> Result<Value, ActionError> {
-    let catalogue::removal::Restore::<FilePath> { path, sha256, target } =
+pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, ActionError> {
+    let removal::Restore::<FilePath> { path, sha256, target } =
         parameters::parse(context.parameters.clone())?;
     let sha256 = wanted_hash(sha256, target)?;
     let mut records = Records::<Quarantined>::open(&context).await?;

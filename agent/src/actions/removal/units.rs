@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use catalogue::measure::Kind;
+use catalogue::removal::{Restored, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
 use host::hashing::hash;
@@ -11,7 +12,6 @@ use host::place::refusal_at;
 use host::systemd::{self, Unit};
 use host::threads::URGENT;
 use serde::{Deserialize, Serialize};
-use serde_json::{Value, json};
 
 use super::{Records, Removed, restored, subject};
 use crate::context::Context;
@@ -32,7 +32,7 @@ pub(super) async fn disable(
     context: &Context,
     given: &str,
     sha256: Option<String>,
-) -> Result<Value, ActionError> {
+) -> Result<ServiceDisabled, ActionError> {
     let mut records = Records::<Masked>::open(context).await?;
     let known = records.position(|masked| masked.given == given);
     let name = known.map_or(given, |at| &records.all[at].thing.name);
@@ -77,10 +77,15 @@ pub(super) async fn disable(
         Ok(())
     };
     disabled.await.map_err(ActionError::uncertain)?;
-    Ok(json!({"unit": unit.name, "was_running": unit.is_active, "was_disabled": was_disabled}))
+    Ok(ServiceDisabled {
+        unit: Some(unit.name),
+        was_running: Some(unit.is_active),
+        lines: None,
+        was_disabled,
+    })
 }
 
-pub(super) async fn enable(context: &Context, given: &str) -> Result<Value, ActionError> {
+pub(super) async fn enable(context: &Context, given: &str) -> Result<Restored, ActionError> {
     let mut records = Records::<Masked>::open(context).await?;
     let unit = systemd::unit(given, &context.cancel).await?;
     let Some(at) = records.position(|masked| masked.given == given || masked.name == unit.name) else {

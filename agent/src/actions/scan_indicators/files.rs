@@ -6,6 +6,7 @@ use std::ops::ControlFlow;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
+use catalogue::indicators::FoundIn;
 use host::confined::{RegularFile, code_of_io};
 use host::patterns::Patterns;
 use host::walk::{Step, walk};
@@ -13,7 +14,7 @@ use host::{ActionError, ExactPath, Refusal};
 use indicators::{Indicator, Kind};
 use sha2::digest::DynDigest;
 
-use super::results::{Match, Results};
+use super::results::{Results, new_match};
 use super::{Roots, Search};
 
 const CHUNK_BYTES: u64 = 256 << 10;
@@ -30,11 +31,11 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
     }
     results.searched.files = visit_files(search, roots, Files::Any, results, |path, open, results| {
         if let Some(indicator) = search.set.find(Kind::Filename, file_name(path)) {
-            results.add(Match::new(indicator, "file", path, None));
+            results.add(new_match(indicator, FoundIn::File, path, None));
         }
         if has_hashes {
             for indicator in find_hashes(search, &open()?)? {
-                results.add(Match::new(indicator, "file", path, None));
+                results.add(new_match(indicator, FoundIn::File, path, None));
             }
         }
         Ok(())
@@ -180,7 +181,7 @@ fn look_up_paths(search: &Search, roots: &Roots, results: &mut Results) -> Resul
                         kind: Kind::Path,
                         value: String::from_utf8_lossy(wanted).into_owned(),
                     };
-                    results.add(Match::new(indicator, "file", &path, None));
+                    results.add(new_match(indicator, FoundIn::File, &path, None));
                 }
                 Err("not_found" | "not_a_folder") => {}
                 Err(code) => results.skip(&path, code),

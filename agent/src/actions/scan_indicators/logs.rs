@@ -3,12 +3,13 @@
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
 
+use catalogue::indicators::FoundIn;
 use host::confined::{RegularFile, code_of_io};
 use host::{ActionError, Refusal};
 use indicators::Indicator;
 
 use super::files::{Files, visit_files};
-use super::results::{Match, Results};
+use super::results::{Results, new_match};
 use super::{MATCHES_MAX, Roots, Search, journald};
 use crate::actions::logs;
 
@@ -33,7 +34,7 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
         // Matches before an error count too.
         let outcome = read_log(search, search.secrets.check(path, open()?)?, &mut found);
         for (indicator, (line, times)) in found.indicators {
-            let mut entry = Match::new(indicator, "log", path, None);
+            let mut entry = new_match(indicator, FoundIn::Log, path, None);
             if !found.is_journal {
                 (entry.line, entry.times) = (Some(line), Some(times));
             }

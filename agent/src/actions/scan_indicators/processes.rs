@@ -2,6 +2,7 @@
 
 use std::collections::HashMap;
 
+use catalogue::indicators::FoundIn;
 use host::process::{self, ANSWER_WITHIN, Process};
 use host::threads::FILES;
 use host::{ActionError, Refusal};
@@ -9,7 +10,7 @@ use indicators::{Indicator, Kind};
 
 use super::Search;
 use super::files::{file_name, find_hashes};
-use super::results::{Match, Results};
+use super::results::{Results, new_match};
 
 /// The result of hashing each program, by device and inode.
 type Programs = HashMap<(u64, u64), Result<Vec<Indicator>, Refusal>>;
@@ -53,7 +54,7 @@ fn compare(
 ) -> Result<(), Refusal> {
     let (set, pid) = (&search.set, process.pid);
     let exe = process::executable(pid).map(|exe| exe.path).unwrap_or_default();
-    let mut add = |found_in, indicator| results.add(Match::new(indicator, found_in, &exe, Some(process)));
+    let mut add = |found_in, indicator| results.add(new_match(indicator, found_in, &exe, Some(process)));
     let by_name = |path: &[u8]| {
         [
             set.find(Kind::Path, path),
@@ -68,7 +69,7 @@ fn compare(
     own_names.dedup();
     own_names
         .iter()
-        .for_each(|indicator| add("process", indicator.clone()));
+        .for_each(|indicator| add(FoundIn::Process, indicator.clone()));
     if !set.kinds().all(Kind::is_hash) {
         let line = process::command_line(pid)?;
         let names = line
@@ -77,7 +78,7 @@ fn compare(
             .filter(|name| !own_names.contains(name));
         names
             .chain(set.find_in_text(&line))
-            .for_each(|indicator| add("command_line", indicator));
+            .for_each(|indicator| add(FoundIn::CommandLine, indicator));
     }
     if exe.is_empty() && !set.kinds().all(Kind::occurs_in_text) {
         return Err("denied");
@@ -92,7 +93,7 @@ fn compare(
         found
             .clone()?
             .into_iter()
-            .for_each(|indicator| add("process", indicator));
+            .for_each(|indicator| add(FoundIn::Process, indicator));
     }
     Ok(())
 }

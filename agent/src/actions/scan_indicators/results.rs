@@ -3,15 +3,14 @@
 use std::collections::{HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 
-use catalogue::Missing;
+use catalogue::indicators::{Counts, FoundIn, Match, Scanned};
+use catalogue::{Gap, Json, Missing};
 use host::process::Process;
 use host::{ActionError, ExactPath, MissingTargets, Refusal};
 use indicators::{Indicator, Kind};
-use serde::Serialize;
-use serde_json::{Value, json};
 
 use crate::actions::missing;
-use crate::actions::output::{ERRORS_BYTES_MAX, FileProblem, LISTS_BYTES_MAX, Listing};
+use crate::actions::output::{ERRORS_BYTES_MAX, LISTS_BYTES_MAX, Listing};
 use crate::actions::whole_list::LongList;
 use crate::context::Context;
 
@@ -23,52 +22,23 @@ const REPEATS_BYTES_MAX: usize = 2 << 20;
 /// Beyond this many matches, one that nested roots lead to twice is counted twice.
 const SEEN_MAX: usize = 1_000_000;
 
-#[derive(Debug, Serialize)]
-pub(super) struct Match {
-    kind: &'static str,
-    indicator: String,
-    found_in: &'static str,
-    #[serde(flatten)]
-    path: ExactPath,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pid: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    start_ticks: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) socket: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) line: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) times: Option<u64>,
-}
-
-impl Match {
-    pub(super) fn new(
-        indicator: Indicator,
-        found_in: &'static str,
-        path: &[u8],
-        process: Option<&Process>,
-    ) -> Match {
-        Match {
-            kind: indicator.kind.name(),
-            indicator: indicator.value,
-            found_in,
-            path: ExactPath::new(path),
-            pid: process.map(|process| process.pid),
-            start_ticks: process.map(|process| process.start_ticks),
-            socket: None,
-            line: None,
-            times: None,
-        }
+pub(super) fn new_match(
+    indicator: Indicator,
+    found_in: FoundIn,
+    path: &[u8],
+    process: Option<&Process>,
+) -> Match {
+    Match {
+        kind: indicator.kind.name().to_owned(),
+        indicator: indicator.value,
+        found_in,
+        path: ExactPath::new(path),
+        pid: process.map(|process| process.pid),
+        start_ticks: process.map(|process| process.start_ticks),
+        socket: None,
+        line: None,
+        times: None,
     }
-}
-
-#[derive(Default, Serialize)]
-pub(super) struct Counts {
-    pub(super) files: u64,
-    pub(super) processes: u64,
-    pub(super) sockets: u64,
-    pub(super) logs: u64,
 }
 
 pub(super) struct Results {
@@ -82,7 +52,7 @@ pub(super) struct Results {
     repeats_left: usize,
     repeats_bytes: usize,
     unlisted: usize,
-    skipped: Listing<FileProblem>,
+    skipped: Listing<Gap>,
     skipped_total: u64,
     pub(super) roots: Listing<String>,
     pub(super) searched: Counts,
@@ -142,7 +112,7 @@ impl Results {
         let has_room = self.repeats_left > 0 && self.repeats_bytes < REPEATS_BYTES_MAX;
         if has_room {
             self.repeats_left -= 1;
-            self.repeats_bytes += json!(found).to_string().len();
+            self.repeats_bytes += found.to_json().to_string().len();
         }
         has_room
     }
@@ -150,12 +120,16 @@ impl Results {
     /// Records a place that was not searched.
     pub(super) fn skip(&mut self, path: &[u8], code: Refusal) {
         self.skipped_total += 1;
-        self.skipped.push(FileProblem::new(path, code));
+        self.skipped.push(Gap::new(path, code));
     }
 
-    pub(super) async fn finish(self, context: &Context, missing: Missing) -> Result<Value, ActionError> {
+    pub(super) async fn finish(self, context: &Context, missing: Missing) -> Result<Scanned, ActionError> {
         let mut unseen = MissingTargets::default();
-        let kinds: Vec<_> = self.kinds_not_searched.iter().map(|kind| kind.name()).collect();
+        let kinds: Vec<_> = self
+            .kinds_not_searched
+            .iter()
+            .map(|kind| kind.name().to_owned())
+            .collect();
         if !kinds.is_empty() {
             unseen.add(format!("nothing was searched for {}", kinds.join(", ")));
         }
@@ -163,7 +137,7 @@ impl Results {
             unseen.add("a limit on matches or files ended the search");
         }
         for problem in self.skipped.items() {
-            unseen.add_path(problem.path.path.as_bytes(), problem.code);
+            unseen.add_path(problem.path.path.as_bytes(), &problem.code);
         }
         if self.skipped.truncated() {
             unseen.add("further places were skipped");
@@ -177,15 +151,19 @@ impl Results {
             )
             .await?;
         let found = self.listed.values().sum::<usize>() + self.unlisted;
-        let mut output = json!({
-            "matches": matches.items, "found": found, "complete": unseen.is_empty(),
-            "searched": self.searched, "roots": self.roots.items(), "skipped": self.skipped.items(),
-            "skipped_total": self.skipped_total, "kinds_not_searched": kinds, "stopped": self.is_stopped,
-            "truncated": matches.truncated,
-        });
-        if let Some(whole) = matches.whole {
-            output["whole_list"] = json!(whole);
-        }
+        let output = Scanned {
+            matches: matches.items,
+            whole_list: matches.whole,
+            found: found as u64,
+            complete: unseen.is_empty(),
+            searched: self.searched,
+            roots: self.roots.into_items(),
+            skipped: self.skipped.into_items(),
+            skipped_total: self.skipped_total,
+            kinds_not_searched: kinds,
+            stopped: self.is_stopped,
+            truncated: matches.truncated,
+        };
         missing::end(missing, &unseen, output)
     }
 }

@@ -2,13 +2,13 @@
 
 use std::os::unix::ffi::OsStrExt;
 
-use host::ActionError;
-use host::running;
+use catalogue::indicators::FoundIn;
 use host::sockets::{Holders, Namespaces, Table};
 use host::table::Gaps;
+use host::{ActionError, running};
 
 use super::Search;
-use super::results::{Match, Results};
+use super::results::{Results, new_match};
 
 /// Returns whether any table of sockets was read.
 pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, ActionError> {
@@ -49,7 +49,12 @@ pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, Act
         let holder = holders.of(socket.inode).next().map(|(holder, _)| holder);
         let exe = holder.map(|holder| holder.exe.as_slice()).unwrap_or_default();
         for indicator in search.set.find_address(remote.ip()) {
-            let mut found = Match::new(indicator, "socket", exe, holder.map(|holder| &holder.process));
+            let mut found = new_match(
+                indicator,
+                FoundIn::Socket,
+                exe,
+                holder.map(|holder| &holder.process),
+            );
             found.socket = Some(format!("{} {local} -> {remote}", socket.protocol));
             results.add(found);
         }

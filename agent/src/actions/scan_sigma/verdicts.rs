@@ -3,13 +3,12 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{BuildHasher, RandomState};
 
+use catalogue::Gap;
+use catalogue::host::{Match, NotEvaluated, Scanner, Untested};
 use host::ExactPath;
 use host::process::Process;
 use rulesets::Refused;
 use rulesets::sigma::{Event, PROCESS_CREATION, Rule, Set};
-use serde::Serialize;
-
-use crate::actions::output::FileProblem;
 
 /// The most of a record that a match shows.
 const RECORD_BYTES_MAX: usize = 2048;
@@ -23,37 +22,10 @@ pub(super) enum Place<'a> {
     Journal,
 }
 
-#[derive(Debug, Serialize)]
-pub(crate) struct Match {
-    by: &'static str,
-    rule: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    id: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    level: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    author: Option<String>,
-    tags: Vec<String>,
-    #[serde(flatten)]
-    path: ExactPath,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pid: Option<i32>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    start_ticks: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    at_ms: Option<u64>,
-    record: String,
+struct Kept {
+    found: Match,
     /// For a match in a file: the hash of the event's identity, until the journal shows the same event.
-    #[serde(skip)]
     fingerprint: Option<u64>,
-}
-
-#[derive(Serialize)]
-pub(super) struct NotEvaluated {
-    rule: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    source: Option<String>,
-    code: &'static str,
 }
 
 pub(super) struct Verdicts {
@@ -73,7 +45,7 @@ struct Tested {
     rule: Rule,
     /// It has seen an event that it could have matched.
     is_evaluated: bool,
-    matches: Vec<Match>,
+    matches: Vec<Kept>,
 }
 
 /// The outcome of all rules.
@@ -84,7 +56,7 @@ pub(super) struct Judged {
     pub evaluated: usize,
     pub not_evaluated: Vec<NotEvaluated>,
     /// One for each source that the host lacks in whole or in part.
-    pub gaps: Vec<FileProblem>,
+    pub gaps: Vec<Gap>,
 }
 
 impl Verdicts {
@@ -170,12 +142,12 @@ impl Verdicts {
             let (ran, idle): (Vec<_>, Vec<_>) = rules.into_iter().partition(|tested| tested.is_evaluated);
             let (is_logged, has_processes) = (self.logged.contains(&source), source == PROCESS_CREATION);
             let code = if is_logged || has_processes {
-                "no_such_records"
+                Untested::NoSuchRecords
             } else {
-                "no_log"
+                Untested::NoLog
             };
-            let gap = |code| FileProblem::new(format!("sigma:{source}").as_bytes(), code);
-            judged.gaps.extend((!idle.is_empty()).then(|| gap(code)));
+            let gap = |code| Gap::new(format!("sigma:{source}").as_bytes(), code);
+            judged.gaps.extend((!idle.is_empty()).then(|| gap(code.as_str())));
             judged
                 .gaps
                 .extend((has_processes && !is_logged).then(|| gap("only_running")));
@@ -192,15 +164,19 @@ impl Verdicts {
             judged.not_evaluated.push(NotEvaluated {
                 rule: refused.name.clone(),
                 source: None,
-                code: "refused",
+                code: Untested::Refused,
             });
         }
         if !self.refused.is_empty() {
-            judged.gaps.push(FileProblem::new(b"sigma:rules", "refused"));
+            judged.gaps.push(Gap::new(b"sigma:rules", "refused"));
         }
         judged.evaluated = evaluated.len();
         evaluated.sort_by_key(Tested::urgency);
-        judged.matches = evaluated.into_iter().flat_map(|tested| tested.matches).collect();
+        judged.matches = evaluated
+            .into_iter()
+            .flat_map(|tested| tested.matches)
+            .map(|kept| kept.found)
+            .collect();
         judged
     }
 }
@@ -225,20 +201,22 @@ impl Tested {
                 (&b"log:journal"[..], None)
             }
         };
-        self.matches.push(Match {
-            by: "sigma",
+        let found = Match {
+            by: Scanner::Sigma,
             rule: self.rule.title.clone(),
             id: self.rule.id.clone(),
             level: self.rule.level.clone(),
             author: self.rule.author.clone(),
             tags: self.rule.tags.clone(),
             path: ExactPath::new(path),
+            sha256: None,
             pid: process.map(|process| process.pid),
             start_ticks: process.map(|process| process.start_ticks),
             at_ms: event.at_ms,
-            record: values::first_bytes(event.text(), RECORD_BYTES_MAX).to_owned(),
-            fingerprint: matches!(place, Place::File(_)).then_some(fingerprint),
-        });
+            record: Some(values::first_bytes(event.text(), RECORD_BYTES_MAX).to_owned()),
+        };
+        let fingerprint = matches!(place, Place::File(_)).then_some(fingerprint);
+        self.matches.push(Kept { found, fingerprint });
         true
     }
 }

@@ -1,32 +1,22 @@
 //! `host.scan`: a paced scan of processes and logs with Sigma rules, and of files with YARA rules.
 
-use host::ActionError;
-use serde::Serialize;
-use serde_json::{Value, json};
+use catalogue::host::{Match, Scanned, Scanner};
+use catalogue::{Gap, Json};
+use host::{ActionError, ExactPath};
+use serde_json::json;
 
-use super::{AnyMatch, Form, Results};
+use super::Results;
 use crate::actions::mount_roots::Roots;
-use crate::actions::output::{self, FileProblem};
 use crate::actions::parameters::{self, FilePath};
-use crate::actions::scan_sigma::{self, Coverage, Order};
+use crate::actions::scan_sigma::{self, Order};
 use crate::context::Context;
 
 type Parameters = catalogue::host::Scan<FilePath>;
 
-#[derive(Serialize)]
-struct Output {
-    #[serde(flatten)]
-    scan: super::Output,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    records: Option<u64>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    sigma: Option<Coverage>,
-}
-
 /// # Errors
 /// `incomplete` if YARA scanned no file, or if no Sigma rule had anything to test and there is no `yara`. Also those
 /// of `scan.yara`.
-pub async fn run(mut context: Context) -> Result<Value, ActionError> {
+pub async fn run(mut context: Context) -> Result<Scanned, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.take())?;
     let cpu_percent = parameters
         .max_cpu
@@ -54,65 +44,77 @@ pub async fn run(mut context: Context) -> Result<Value, ActionError> {
                 sigma = Some(scan_sigma::search(&context, set, order).await?);
             }
             Err(error) if has_yara && matches!(error.code, "not_found" | "invalid_rules") => {
-                skipped.push(FileProblem::new(
-                    format!("sigma:{ruleset}").as_bytes(),
-                    error.code,
-                ));
+                skipped.push(Gap::new(format!("sigma:{ruleset}").as_bytes(), error.code));
             }
             Err(error) => return Err(error),
         }
     }
 
-    let form = Form::HostScan {
-        cpu_percent,
-        reserved_bytes: sigma.as_ref().map_or(0, |_| scan_sigma::ANSWER_BYTES_MAX),
-    };
+    let reserved_bytes = sigma.as_ref().map_or(0, |_| scan_sigma::ANSWER_BYTES_MAX);
+    let mut results = Results::new(parameters.max_matches, false, reserved_bytes, file_match);
     let mut roots = Roots::default();
-    let mut results = match parameters.yara {
-        None => Results::new(parameters.max_matches, false, form),
-        Some(rules) => {
-            roots = Roots::choose(&context, parameters.paths, parameters.containers).await?;
-            let scan = super::Parameters {
-                roots: roots.paths.clone(),
-                max_file_bytes: parameters.max_file_bytes,
-                max_matches: parameters.max_matches,
-                cpu_seconds_max: context.timeout.as_secs(),
-                ..parameters::parse(json!({"rules": rules}))?
-            };
-            super::search(&context, scan, form).await?.0
-        }
-    };
+    if let Some(rules) = parameters.yara {
+        roots = Roots::choose(&context, parameters.paths, parameters.containers).await?;
+        let scan = super::Parameters {
+            roots: roots.paths.clone(),
+            max_file_bytes: parameters.max_file_bytes,
+            cpu_seconds_max: context.timeout.as_secs(),
+            ..parameters::parse(json!({"rules": rules}))?
+        };
+        (results, _) = super::search(&context, scan, Some(cpu_percent), results).await?;
+    }
 
-    let (mut records, mut coverage) = (None, None);
+    let (mut records, mut rules) = (None, None);
     if let Some(sigma) = sigma {
         for found in sigma.matches {
-            results.files.push(AnyMatch::Sigma(found));
+            results.files.push(found);
         }
         results.truncated |= sigma.is_cut;
-        (skipped, records, coverage) = (sigma.skipped, Some(sigma.records), Some(sigma.coverage));
+        (skipped, records, rules) = (sigma.skipped, Some(sigma.records), Some(sigma.rules));
     }
-    let mut scan = results.into_output(&context).await?;
+    let (name, is_incomplete) = ("host.scan/matches.jsonl", results.is_incomplete());
+    let matches = results.files.finish(&context, name, is_incomplete).await?;
+    let mut scan = Scanned {
+        truncated: matches.truncated || rules.as_ref().is_some_and(|rules| rules.whole_list.is_some()),
+        matches: matches.items,
+        whole_list: matches.whole,
+        scanned: results.files_scanned,
+        records,
+        sigma: rules,
+        skipped: results.skipped.into_items(),
+    };
     if omits_container_logs {
         roots.leave_containers_out(&context).await?;
     }
     roots.correct(&mut scan.skipped);
     scan.skipped.splice(..0, skipped);
-    scan.truncated |= coverage.as_ref().is_some_and(|sigma| sigma.whole_list.is_some());
 
-    let problem = match &coverage {
+    let problem = match &scan.sigma {
         _ if has_yara => {
             (scan.scanned == 0).then_some("no file was scanned: the folders are empty, or `skipped` says why")
         }
         Some(sigma) if sigma.evaluated > 0 => None,
         _ => Some("no Sigma rule had anything to test: `sigma.not_evaluated` names their log sources"),
     };
-    let output = output::to_json(Output {
-        scan,
-        records,
-        sigma: coverage,
-    })?;
     match problem {
-        Some(message) => Err(ActionError::new("incomplete", message).with_output(output)),
-        None => Ok(output),
+        Some(message) => Err(ActionError::new("incomplete", message).with_output(scan.to_json())),
+        None => Ok(scan),
+    }
+}
+
+fn file_match(path: ExactPath, sha256: String, matched: yara::scan::Match) -> Match {
+    Match {
+        by: Scanner::Yara,
+        rule: matched.rule,
+        tags: matched.tags,
+        path,
+        sha256: Some(sha256),
+        id: None,
+        level: None,
+        author: None,
+        pid: None,
+        start_ticks: None,
+        at_ms: None,
+        record: None,
     }
 }

@@ -10,6 +10,7 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use catalogue::measure::Kind;
+use catalogue::net::{Blocked, Unblocked};
 use host::ActionError;
 use host::firewall::connections;
 use host::firewall::document::INET;
@@ -48,22 +49,6 @@ struct BlockRequest {
     lease: Lease,
 }
 
-/// A block that is in force.
-#[derive(Serialize)]
-pub(crate) struct Blocked {
-    blocked: bool,
-    was_blocked: bool,
-    until_ms: u64,
-}
-
-/// The state of a network after an unblock.
-#[derive(Serialize)]
-pub(crate) struct Unblocked {
-    unblocked: bool,
-    was_blocked: bool,
-    blocked_by: Vec<String>,
-}
-
 /// Blocks a network for at least `ttl`.
 ///
 /// # Errors
@@ -71,9 +56,10 @@ pub(crate) struct Unblocked {
 pub(crate) async fn block(
     environment: &Environment,
     run_id: &str,
-    network: IpNet,
+    address: &Peer,
     ttl: Duration,
 ) -> Result<Blocked, ActionError> {
+    let network = address.net.trunc();
     refuse_protected(environment, network).await?;
     let ledger = Ledger::open(&environment.state_dir, LEDGER).await?;
     let before = running(ledger.read()?)?;
@@ -101,9 +87,11 @@ pub(crate) async fn block(
         tracing::info!(%error, "connections to a blocked address are stalled, but not closed");
     }
     Ok(Blocked {
+        address: address.to_string(),
         blocked: true,
-        was_blocked: !blocked_for(&before, network).is_zero(),
-        until_ms: now_ms() + blocked_for(&orders, network).as_millis() as u64,
+        was_blocked: Some(!blocked_for(&before, network).is_zero()),
+        until_ms: Some(now_ms() + blocked_for(&orders, network).as_millis() as u64),
+        rule_id: None,
     })
 }
 
@@ -114,8 +102,9 @@ pub(crate) async fn block(
 pub(crate) async fn unblock(
     environment: &Environment,
     undone_run: Option<&str>,
-    network: IpNet,
+    address: &Peer,
 ) -> Result<Unblocked, ActionError> {
+    let network = address.net.trunc();
     let ledger = Ledger::open(&environment.state_dir, LEDGER).await?;
     let before = running(ledger.read()?)?;
     let mut orders = before.clone();
@@ -135,9 +124,10 @@ pub(crate) async fn unblock(
     change(&ledger, &before, &orders).await?;
     let runs: BTreeSet<_> = covering(&orders, network).map(|order| &order.run_id).collect();
     Ok(Unblocked {
+        address: address.to_string(),
         unblocked: runs.is_empty(),
-        was_blocked: orders.len() < before.len() || !runs.is_empty(),
-        blocked_by: runs.into_iter().take(RUNS_SHOWN_MAX).cloned().collect(),
+        was_blocked: Some(orders.len() < before.len() || !runs.is_empty()),
+        blocked_by: Some(runs.into_iter().take(RUNS_SHOWN_MAX).cloned().collect()),
     })
 }
 

@@ -3,7 +3,6 @@
 use std::fmt;
 
 use crate::ExactPath;
-use crate::error::Refusal;
 
 /// The maximum number of targets named in the error message. The output lists more.
 const NAMED_MAX: usize = 5;
@@ -14,7 +13,7 @@ pub struct MissingTargets(Vec<String>);
 
 impl MissingTargets {
     /// Records a path that could not be examined.
-    pub fn add_path(&mut self, path: &[u8], refusal: Refusal) {
+    pub fn add_path(&mut self, path: &[u8], refusal: &str) {
         let reason = match refusal {
             "not_found" => "is not there",
             "denied" => "may not be read by the agent",
