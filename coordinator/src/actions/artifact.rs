@@ -1,11 +1,11 @@
 //! `artifact.quarantine` and `artifact.release`, and how actions read evidence.
 
+use catalogue::artifact::Marked;
 use connect::{CallError, codes};
 use engine::command::QuarantineChange;
 use engine::id::Digest;
 use engine::{Actor, Command, Envelope, Reply};
 use futures::TryStreamExt as _;
-use serde_json::{Value, json};
 use tokio::sync::{Semaphore, SemaphorePermit};
 
 use super::{Context, Task, request_id_of};
@@ -25,7 +25,7 @@ pub(super) struct Loaded {
     _permit: SemaphorePermit<'static>,
 }
 
-pub(super) async fn quarantine(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn quarantine(context: &Context, task: &Task<'_>) -> Result<Marked, CallError> {
     let Parameters { artifact } = task.parse()?;
     require_access(context, task, artifact)?;
     let run = task.assignment.key.task.run;
@@ -33,10 +33,13 @@ pub(super) async fn quarantine(context: &Context, task: &Task<'_>) -> Result<Val
         .control
         .local(|state| state.quarantined_by(&artifact).any(|holder| holder != run));
     commit(context, task, artifact, QuarantineChange::Hold).await?;
-    Ok(json!({"artifact": artifact, "was_quarantined": was_quarantined}))
+    Ok(Marked {
+        artifact: artifact.to_string(),
+        was_quarantined,
+    })
 }
 
-pub(super) async fn release(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn release(context: &Context, task: &Task<'_>) -> Result<Marked, CallError> {
     let Parameters { artifact } = task.parse()?;
     require_access(context, task, artifact)?;
     // An earlier leader may have released it for this task already.
@@ -52,7 +55,10 @@ pub(super) async fn release(context: &Context, task: &Task<'_>) -> Result<Value,
         };
         commit(context, task, artifact, change).await?;
     }
-    Ok(json!({"artifact": artifact, "was_quarantined": was_quarantined}))
+    Ok(Marked {
+        artifact: artifact.to_string(),
+        was_quarantined,
+    })
 }
 
 async fn commit(

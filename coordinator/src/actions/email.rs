@@ -2,13 +2,14 @@
 
 use std::time::Duration;
 
-use connect::dns::{Authentication, Dns};
+use catalogue::email::{Attachment, Authenticated, Forwarded, Header, Observable, Parsed};
+use connect::dns::Dns;
 use connect::{CallError, codes, parser};
 use engine::id::Digest;
 use engine::limits::OUTPUT_BYTES_MAX;
 use mail::Examined;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::artifact::{self, Loaded};
 use super::{Context, Task, mailbox};
@@ -22,15 +23,7 @@ const ENTRIES_MAX: usize = 1_000;
 
 type Parameters = catalogue::email::Examine<Digest>;
 
-#[derive(Serialize)]
-struct Authenticated {
-    #[serde(flatten)]
-    checks: Authentication,
-    domain_age_days: u64,
-    domain_age_known: bool,
-}
-
-pub(super) async fn parse(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn parse(context: &Context, task: &Task<'_>) -> Result<Parsed, CallError> {
     let parameters: Parameters = task.parse()?;
     let requester = artifact::require_access(context, task, parameters.message)?;
     let (loaded, is_report) = load(context, &parameters).await?;
@@ -51,10 +44,10 @@ pub(super) async fn parse(context: &Context, task: &Task<'_>) -> Result<Value, C
             .await;
         stored.map_err(|error| artifact::failure(&error))?;
     }
-    super::output(&mail)
+    Ok(into_output(mail))
 }
 
-pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<Authenticated, CallError> {
     let parameters: Parameters = task.parse()?;
     artifact::require_access(context, task, parameters.message)?;
     let connections = context.connections();
@@ -71,18 +64,59 @@ pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<V
     drop((delivery, loaded));
     let age = tokio::time::timeout(
         DOMAIN_AGE_MAX,
-        domain_age_days(context, task, &dns, &checks.domain),
+        domain_age_days(context, task, &dns, checks.domain.as_deref().unwrap_or_default()),
     )
     .await;
     let age = age.unwrap_or_else(|_| Err("the registry did not answer in time".to_owned()));
     if let Err(why) = &age {
         checks.note(&format!("the domain's age is not known: {why}"));
     }
-    super::output(&Authenticated {
-        checks,
-        domain_age_known: age.is_ok(),
+    Ok(Authenticated {
+        domain_age_known: Some(age.is_ok()),
         domain_age_days: age.unwrap_or(0),
+        ..checks
     })
+}
+
+fn into_output(mail: Examined) -> Parsed {
+    let headers = mail
+        .headers
+        .into_iter()
+        .map(|mail::Field { name, value }| Header { name, value });
+    let attachments = mail.attachments.into_iter().map(|file| Attachment {
+        id: file.id,
+        name: file.name,
+        media: file.media,
+        size_bytes: file.size_bytes as u64,
+    });
+    let observables = mail.observables.into_iter().map(|seen| Observable {
+        r#type: seen.kind,
+        value: seen.value,
+        name: None,
+    });
+    Parsed {
+        subject: mail.subject,
+        sender: mail.sender,
+        sender_name: Some(mail.sender_name),
+        recipients: Some(mail.recipients),
+        reply_to: Some(mail.reply_to),
+        message_id: Some(mail.message_id),
+        date_ms: mail.date_ms,
+        headers: Some(headers.collect()),
+        urls: mail.urls,
+        attachments: attachments.collect(),
+        observables: observables.collect(),
+        campaign_hash: mail.campaign_hash,
+        forwarded: Some(match mail.forwarded {
+            mail::Forwarded::No => Forwarded::No,
+            mail::Forwarded::Attached => Forwarded::Attached,
+            mail::Forwarded::Inline => Forwarded::Inline,
+        }),
+        ambiguous: Some(mail.ambiguous),
+        deceptive_urls: Some(mail.deceptive_urls),
+        notes: Some(mail.notes),
+        truncated: Some(mail.truncated),
+    }
 }
 
 /// The mail, and whether it is a report of another.

@@ -1,5 +1,6 @@
 //! `events.search`.
 
+use catalogue::events::Found;
 use connect::CallError;
 use serde_json::Value;
 
@@ -11,7 +12,7 @@ const INCOMPLETE: &str = "incomplete";
 
 type Parameters = catalogue::events::Search;
 
-pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Found, CallError> {
     let parameters: Parameters = task.parse()?;
     let search = context.view_for(task, |_, run, view| Search {
         class: parameters.class,
@@ -36,7 +37,13 @@ pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Value, 
     for event in &mut findings.events {
         conform(event, &action.output_schema()["properties"]["events"]["items"]);
     }
-    super::output(&findings)
+    Ok(Found {
+        events: findings.events,
+        whole_list: None,
+        incomplete: findings.incomplete,
+        searched: Some(findings.searched),
+        truncated: findings.truncated,
+    })
 }
 
 /// Shortens long texts and drops fields of a wrong type. Returns whether the value itself fits.

@@ -3,12 +3,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use catalogue::file::{Match, Scanned};
+use catalogue::intel::{Finding, Verdict};
 use connect::clamd::Clamd;
-use connect::intel::Verdict;
 use connect::{CallError, codes};
 use engine::id::Digest;
-use serde::Serialize;
-use serde_json::Value;
 use yara::scan::{ChildKiller, Limits, scan_bytes};
 
 use super::artifact::{self, Loaded};
@@ -22,21 +21,7 @@ const HASH_CACHE: Duration = Duration::from_secs(600);
 
 type Parameters = catalogue::file::Scan<Digest>;
 
-#[derive(Serialize)]
-struct Output {
-    artifact: Digest,
-    matches: Vec<Match>,
-    unanswered: Vec<String>,
-}
-
-#[derive(Serialize)]
-struct Match {
-    source: String,
-    name: String,
-    tags: Vec<String>,
-}
-
-pub(super) async fn scan(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn scan(context: &Context, task: &Task<'_>) -> Result<Scanned, CallError> {
     let Parameters {
         artifact,
         yara,
@@ -59,14 +44,14 @@ pub(super) async fn scan(context: &Context, task: &Task<'_>) -> Result<Value, Ca
             "nothing would be checked: give `yara`, `clamd` or a provider in `hash_lookup`",
         ));
     }
-    let mut output = Output {
-        artifact,
+    let mut output = Scanned {
+        artifact: artifact.to_string(),
         matches: Vec::new(),
         unanswered: Vec::new(),
     };
     if !hash_lookup.is_empty() {
         match intel::lookup(context, "sha256", &artifact.to_string(), &hash_lookup, HASH_CACHE).await {
-            Ok(finding) => output.add_answers(finding),
+            Ok(finding) => add_answers(&mut output, finding),
             Err(error) if scans.is_empty() => return Err(error),
             Err(_) => output.unanswered = hash_lookup,
         }
@@ -84,23 +69,21 @@ pub(super) async fn scan(context: &Context, task: &Task<'_>) -> Result<Value, Ca
     // A match stands although another scanner failed. Without one, the file would pass as clean.
     match failure.filter(|_| output.matches.is_empty()) {
         Some(error) => Err(error),
-        None => super::output(&output),
+        None => Ok(output),
     }
 }
 
-impl Output {
-    fn add_answers(&mut self, finding: intel::Finding) {
-        for answer in finding.answers {
-            if answer.verdict == Some(Verdict::Malicious) {
-                let name = answer.tags.first().map_or("malicious", String::as_str).to_owned();
-                self.matches.push(Match {
-                    source: answer.provider,
-                    name,
-                    tags: answer.tags,
-                });
-            } else if answer.error.is_some() || answer.stale {
-                self.unanswered.push(answer.provider);
-            }
+fn add_answers(output: &mut Scanned, finding: Finding) {
+    for answer in finding.answers.into_iter().flatten() {
+        if answer.verdict == Some(Verdict::Malicious) {
+            let tags = answer.tags.unwrap_or_default();
+            output.matches.push(Match {
+                source: answer.provider,
+                name: tags.first().map_or("malicious", String::as_str).to_owned(),
+                tags,
+            });
+        } else if answer.error.is_some() || answer.stale == Some(true) {
+            output.unanswered.push(answer.provider);
         }
     }
 }

@@ -1,48 +1,23 @@
 //! `inventory.find`: the agents that match every given field, and the hosts that a connection finds.
 
-use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::sync::Arc;
 
-use catalogue::inventory::Find;
+use catalogue::Json;
+use catalogue::inventory::{Find, Found, Host};
 use connect::{CallError, codes};
 use engine::State;
 use engine::state::people::access::View;
-use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde::Deserialize;
 use values::Kind;
 
-use super::{Context, Task, output};
+use super::{Context, Task};
 
 /// The label that names the user of a host.
 const OWNER_LABEL: &str = "owner";
 
 /// The parameters in their canonical spelling.
 struct Search(Find);
-
-#[derive(Default, Serialize, Deserialize)]
-struct Found {
-    hosts: Vec<Host>,
-    /// More hosts may match.
-    #[serde(default)]
-    truncated: bool,
-}
-
-#[derive(Default, Serialize, Deserialize)]
-#[serde(default)]
-struct Host {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    id: Option<String>,
-    name: String,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    online: Option<bool>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    os: Option<String>,
-    addresses: Vec<String>,
-    labels: BTreeMap<String, String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    owner: Option<String>,
-}
 
 /// What a host says about itself. An agent that never connected has said nothing.
 #[derive(Default, Deserialize)]
@@ -53,7 +28,7 @@ struct Facts {
     mac_addresses: Option<Vec<String>>,
 }
 
-pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Found, CallError> {
     let search = Search::new(task.parse()?)?;
     let connection = search.0.connection.clone();
     let agents = context.view_for(task, |state, _, view| agents_for(state, view))?;
@@ -69,14 +44,14 @@ pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Value, Ca
                 format!("the output of {connection} has no list `hosts`"),
             )
         };
-        let mut others: Found = serde_json::from_value(answer).map_err(malformed)?;
+        let mut others = Found::from_json(&answer).map_err(malformed)?;
         context.view_for(task, |_, _, view| {
             others.hosts.retain(|host| view.has_device(&host.name));
         })?;
-        found.merge(others);
+        merge(&mut found, others);
     }
-    found.fit_into_output();
-    output(&found)
+    fit_into_output(&mut found);
+    Ok(found)
 }
 
 /// The agents that a run may see, each with its facts. Those are parsed later, without holding the state.
@@ -88,7 +63,7 @@ fn agents_for(state: &State, view: View<'_>) -> Vec<(Host, Arc<str>)> {
         id: Some(agent.id.to_string()),
         name: agent.id.to_string(),
         online: Some(agent.session.is_some()),
-        labels: agent.labels.clone(),
+        labels: Some(agent.labels.clone()),
         owner: agent
             .labels
             .iter()
@@ -138,7 +113,7 @@ impl Search {
                 .filter(|name| (1..=253).contains(&name.len()))
                 .unwrap_or(host.name);
             host.os = facts.os.filter(|os| os.len() <= 128);
-            host.addresses = facts
+            let addresses: Vec<String> = facts
                 .addresses
                 .iter()
                 .flatten()
@@ -150,7 +125,7 @@ impl Search {
                 self.0
                     .ip
                     .as_ref()
-                    .map(|ip| facts.addresses.as_ref().map(|_| host.addresses.contains(ip))),
+                    .map(|ip| facts.addresses.as_ref().map(|_| addresses.contains(ip))),
                 self.0.mac.as_ref().map(|mac| {
                     Some(
                         facts
@@ -174,39 +149,45 @@ impl Search {
             }
             match matches.contains(&Some(None)) {
                 true => found.truncated = true,
-                false => found.hosts.push(host),
+                false => found.hosts.push(Host {
+                    addresses: Some(addresses),
+                    ..host
+                }),
             }
         }
         found
     }
 }
 
-impl Found {
-    fn merge(&mut self, other: Found) {
-        self.truncated |= other.truncated;
-        let agents = self.hosts.len();
-        for host in other.hosts {
-            match self.hosts[..agents]
-                .iter_mut()
-                .find(|agent| is_same_name(&agent.name, &host.name, '.'))
-            {
-                Some(agent) => agent.owner = agent.owner.take().or(host.owner),
-                // Playbooks act on the agent that `id` names, so no other system may set it.
-                None => self.hosts.push(Host { id: None, ..host }),
-            }
+fn merge(found: &mut Found, other: Found) {
+    found.truncated |= other.truncated;
+    let agents = found.hosts.len();
+    for host in other.hosts {
+        match found.hosts[..agents]
+            .iter_mut()
+            .find(|agent| is_same_name(&agent.name, &host.name, '.'))
+        {
+            Some(agent) => agent.owner = agent.owner.take().or(host.owner),
+            // Playbooks act on the agent that `id` names, so no other system may set it.
+            None => found.hosts.push(Host {
+                id: None,
+                addresses: Some(host.addresses.unwrap_or_default()),
+                labels: Some(host.labels.unwrap_or_default()),
+                ..host
+            }),
         }
     }
+}
 
-    fn fit_into_output(&mut self) {
-        let mut size_bytes = r#"{"hosts":[],"truncated":false}"#.len();
-        let overflows = |host: &Host| {
-            size_bytes += serde_json::json!(host).to_string().len() + 1;
-            size_bytes > engine::limits::OUTPUT_BYTES_MAX
-        };
-        if let Some(fitting) = self.hosts.iter().position(overflows) {
-            self.hosts.truncate(fitting);
-            self.truncated = true;
-        }
+fn fit_into_output(found: &mut Found) {
+    let mut size_bytes = r#"{"hosts":[],"truncated":false}"#.len();
+    let overflows = |host: &Host| {
+        size_bytes += host.to_json().to_string().len() + 1;
+        size_bytes > engine::limits::OUTPUT_BYTES_MAX
+    };
+    if let Some(fitting) = found.hosts.iter().position(overflows) {
+        found.hosts.truncate(fitting);
+        found.truncated = true;
     }
 }
 

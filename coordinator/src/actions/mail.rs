@@ -1,7 +1,8 @@
 //! `mail.search`, `mail.purge` and `mail.restore`, over a connection of any kind.
 
+use catalogue::Json;
+use catalogue::mail::{Found, Moved, NotMoved};
 use connect::{CallError, codes};
-use serde::Deserialize;
 use serde_json::Value;
 
 use super::{Context, Task, pieces};
@@ -9,42 +10,27 @@ use super::{Context, Task, pieces};
 /// The messages that an output names as not moved. More might not fit the log.
 pub(super) const FAILED_NAMED_MAX: usize = 200;
 
-#[derive(Deserialize)]
-struct Moved {
-    #[serde(alias = "purged", alias = "restored")]
-    count: usize,
-    failed: Vec<Failed>,
-    #[serde(default)]
-    not_found_count: usize,
-}
-
-#[derive(Deserialize)]
-struct Failed {
-    id: String,
-    mailbox: String,
-    code: String,
-}
-
-pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
-    check_searched(context.forward(task).await?)
+pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Found, CallError> {
+    let found = Found::from_json(&context.forward(task).await?);
+    check_searched(found.map_err(|error| CallError::failed(codes::BAD_ANSWER, error.to_string()))?)
 }
 
 /// An empty result must mean that there is no copy.
-fn check_searched(output: Value) -> Result<Value, CallError> {
-    match (output["messages"].get(0), output["unsearched"].get(0)) {
+fn check_searched(output: Found) -> Result<Found, CallError> {
+    match (output.messages.first(), output.unsearched.iter().flatten().next()) {
         (None, Some(first)) => {
             let message = format!(
-                "nothing was found, but some mailboxes were not searched, such as {} ({})",
-                first["mailbox"], first["code"]
+                "nothing was found, but some mailboxes were not searched, such as {:?} ({:?})",
+                first.mailbox, first.code
             );
-            Err(CallError::failed("incomplete", message).with_output(output))
+            Err(CallError::failed("incomplete", message).with_output(output.to_json()))
         }
         _ => Ok(output),
     }
 }
 
 /// Purges or restores. The task succeeds only if no message is left behind.
-pub(super) async fn move_messages(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn move_messages(context: &Context, task: &Task<'_>) -> Result<Moved, CallError> {
     let (assignment, connections) = (task.assignment, context.connections());
     let is_purge = assignment.action == "mail.purge";
     let mut parameters = task.parameters.clone();
@@ -65,14 +51,17 @@ pub(super) async fn move_messages(context: &Context, task: &Task<'_>) -> Result<
     let named = parameters["messages"].as_array().map_or(0, Vec::len);
     let mut output = pieces::call(context, &connection, parameters, task)
         .await
-        .map_err(|mut error| {
-            error.output.iter_mut().for_each(|output| summarize(output));
-            error
+        .map_err(|error| match pieces::output_of(&error) {
+            Some(mut output) => {
+                summarize(&mut output);
+                error.with_output(output.to_json())
+            }
+            None => error,
         })?;
-    let Moved {
-        count, mut failed, ..
-    } = Moved::deserialize(&output)
-        .map_err(|error| CallError::unknown(codes::BAD_ANSWER, error.to_string()))?;
+    let (count, mut failed) = (
+        output.purged.or(output.restored).unwrap_or(0),
+        output.failed.clone(),
+    );
     summarize(&mut output);
     // A deleted message is as good as purged. If none was found at all, the ids are more likely wrong.
     let not_found = failed
@@ -98,28 +87,21 @@ pub(super) async fn move_messages(context: &Context, task: &Task<'_>) -> Result<
     } else {
         CallError::failed("incomplete", message)
     };
-    Err(error.with_output(output))
+    Err(error.with_output(output.to_json()))
 }
 
 /// Counts the failures and keeps the first. Those that need a person come before those that are only gone.
-fn summarize(output: &mut Value) {
-    let Some(failed) = output.get_mut("failed").and_then(Value::as_array_mut) else {
-        return;
-    };
-    let is_gone = |failed: &Value| failed["code"] == codes::NOT_FOUND;
-    let (all, not_found) = (
-        failed.len(),
-        failed.iter().filter(|failed| is_gone(failed)).count(),
-    );
-    failed.sort_by_key(is_gone);
-    failed.truncate(FAILED_NAMED_MAX);
-    output["failed_count"] = all.into();
-    output["not_found_count"] = not_found.into();
+fn summarize(output: &mut Moved) {
+    let is_gone = |failed: &NotMoved| failed.code == codes::NOT_FOUND;
+    output.failed_count = Some(output.failed.len() as u64);
+    output.not_found_count = Some(output.failed.iter().filter(|failed| is_gone(failed)).count() as u64);
+    output.failed.sort_by_key(is_gone);
+    output.failed.truncate(FAILED_NAMED_MAX);
 }
 
 /// The messages that the step which this task undoes did not find, because their owners had deleted them: those that
 /// it names, and the number of the others.
-fn never_purged(context: &Context, task: &Task<'_>) -> (Vec<Failed>, usize) {
+fn never_purged(context: &Context, task: &Task<'_>) -> (Vec<NotMoved>, usize) {
     let key = task.assignment.key.task;
     let outputs: Vec<Moved> = context.control.local(|state| {
         let step = state
@@ -129,9 +111,12 @@ fn never_purged(context: &Context, task: &Task<'_>) -> (Vec<Failed>, usize) {
         let outputs = tasks.filter_map(|task| serde_json::from_str(task.output.as_ref()?).ok());
         outputs.collect()
     });
-    let all: usize = outputs.iter().map(|moved| moved.not_found_count).sum();
+    let all: usize = outputs
+        .iter()
+        .map(|moved| moved.not_found_count.unwrap_or(0) as usize)
+        .sum();
     let failed = outputs.into_iter().flat_map(|moved| moved.failed);
-    let named: Vec<Failed> = failed.filter(|failed| failed.code == codes::NOT_FOUND).collect();
+    let named: Vec<NotMoved> = failed.filter(|failed| failed.code == codes::NOT_FOUND).collect();
     let unnamed = all.saturating_sub(named.len());
     (named, unnamed)
 }
@@ -140,27 +125,39 @@ fn never_purged(context: &Context, task: &Task<'_>) -> (Vec<Failed>, usize) {
 mod tests {
     use serde_json::json;
 
-    use super::{FAILED_NAMED_MAX, check_searched, summarize};
+    use super::*;
 
     #[test]
     fn a_long_list_of_failures_is_counted_and_begins_with_the_real_ones() {
-        let mut failed = vec![json!({"code": "not_found"}); 5_000];
-        failed.push(json!({"code": "denied"}));
-        let mut output = json!({"failed": failed});
+        let failure = |code: &str| NotMoved {
+            id: "1".into(),
+            mailbox: "a@corp.example".into(),
+            code: code.into(),
+        };
+        let mut failed = vec![failure("not_found"); 5_000];
+        failed.push(failure("denied"));
+        let mut output = Moved {
+            failed,
+            ..Moved::default()
+        };
         summarize(&mut output);
         assert_eq!(
-            [&output["failed_count"], &output["not_found_count"]],
-            [5_001, 5_000]
+            [output.failed_count, output.not_found_count],
+            [Some(5_001), Some(5_000)]
         );
-        assert_eq!(output["failed"][0]["code"], "denied");
-        assert_eq!(output["failed"].as_array().map(Vec::len), Some(FAILED_NAMED_MAX));
+        assert_eq!(output.failed[0].code, "denied");
+        assert_eq!(output.failed.len(), FAILED_NAMED_MAX);
     }
 
     #[test]
     fn a_search_that_skipped_mailboxes_cannot_find_nothing() {
+        let check = |mut output: Value| {
+            output["truncated"] = false.into();
+            check_searched(Found::from_json(&output).unwrap())
+        };
         let denied = json!([{"mailbox": "a@corp.example", "code": "denied"}]);
-        assert!(check_searched(json!({"messages": [], "unsearched": denied})).is_err());
-        assert!(check_searched(json!({"messages": [{"id": "1"}], "unsearched": denied})).is_ok());
-        assert!(check_searched(json!({"messages": []})).is_ok());
+        assert!(check(json!({"messages": [], "unsearched": denied})).is_err());
+        assert!(check(json!({"messages": [{"id": "1", "mailbox": "b"}], "unsearched": denied})).is_ok());
+        assert!(check(json!({"messages": []})).is_ok());
     }
 }

@@ -22,11 +22,11 @@ mod pieces;
 pub(crate) mod plan;
 mod task;
 
-use connect::{CallError, codes};
+use catalogue::Json;
+use connect::CallError;
 use engine::Assignment;
 use engine::command::CallEnded;
 use engine::id::RequestId;
-use serde::Serialize;
 use serde_json::Value;
 use sha2::{Digest as _, Sha256};
 
@@ -52,32 +52,27 @@ fn recognises_resend(context: &Context, task: &Task<'_>) -> bool {
 
 async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let context = &context.denying(context.view_for(task, |_, _, view| view.denied_connections())?);
-    match task.assignment.action.as_str() {
-        engine::NOTIFY => notify::notify(context, task).await,
-        "events.search" => events::search(context, task).await,
-        "artifact.quarantine" => artifact::quarantine(context, task).await,
-        "artifact.release" => artifact::release(context, task).await,
-        "email.authenticate" => email::authenticate(context, task).await,
-        "email.parse" => email::parse(context, task).await,
-        "file.scan" => file::scan(context, task).await,
-        "incident.open" => incident::open(context, task).await,
-        "incident.report" => incident::report(context, task).await,
-        "incident.update" => incident::update(context, task).await,
-        "intel.lookup" => intel::run(context, task).await,
-        "inventory.find" => inventory::find(context, task).await,
-        "mail.search" => mail::search(context, task).await,
-        "mail.purge" | "mail.restore" => mail::move_messages(context, task).await,
-        _ => context.forward(task).await,
-    }
+    Ok(match task.assignment.action.as_str() {
+        engine::NOTIFY => notify::notify(context, task).await?,
+        "events.search" => events::search(context, task).await?.to_json(),
+        "artifact.quarantine" => artifact::quarantine(context, task).await?.to_json(),
+        "artifact.release" => artifact::release(context, task).await?.to_json(),
+        "email.authenticate" => email::authenticate(context, task).await?.to_json(),
+        "email.parse" => email::parse(context, task).await?.to_json(),
+        "file.scan" => file::scan(context, task).await?.to_json(),
+        "incident.open" => incident::open(context, task).await?.to_json(),
+        "incident.report" => incident::report(context, task).await?.to_json(),
+        "incident.update" => incident::update(context, task).await?.to_json(),
+        "intel.lookup" => intel::run(context, task).await?.to_json(),
+        "inventory.find" => inventory::find(context, task).await?.to_json(),
+        "mail.search" => mail::search(context, task).await?.to_json(),
+        "mail.purge" | "mail.restore" => mail::move_messages(context, task).await?.to_json(),
+        _ => context.forward(task).await?,
+    })
 }
 
 /// A request id that every leader derives in the same way, so that a repeated command is applied once.
 fn request_id_of(key: &str) -> RequestId {
     let digest = Sha256::digest(key);
     RequestId(uuid::Uuid::from_bytes(std::array::from_fn(|index| digest[index])))
-}
-
-/// Converts a typed output to JSON.
-fn output(typed: &impl Serialize) -> Result<Value, CallError> {
-    serde_json::to_value(typed).map_err(|error| CallError::failed(codes::INTERNAL, error.to_string()))
 }

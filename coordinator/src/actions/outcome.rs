@@ -1,11 +1,11 @@
 //! Turns an action's result into what the log records: an output that fits its schema and its size limit.
 
-use catalogue::{Action, Impact, WHOLE_LIST_BYTES_MAX};
+use catalogue::{Action, Impact, Json, WHOLE_LIST_BYTES_MAX, WholeList};
 use connect::{CallError, codes};
 use engine::Assignment;
 use engine::command::{CallEnded, CallResponse, Outcome, OutcomeStatus, TaskError};
 use engine::limits::OUTPUT_BYTES_MAX;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::Context;
 
@@ -105,9 +105,13 @@ async fn fit(
             format!("the long list was not stored: {error}"),
         )
     })?;
-    output["whole_list"] = json!({
-        "sha256": sha256.to_string(), "size_bytes": size_bytes, "entries": list.entries, "truncated": list.is_truncated,
-    });
+    let whole = WholeList {
+        sha256: sha256.to_string(),
+        size_bytes: size_bytes as u64,
+        entries: list.entries,
+        truncated: Some(list.is_truncated),
+    };
+    output["whole_list"] = whole.to_json();
     output["truncated"] = true.into();
     Ok(output)
 }
@@ -116,7 +120,7 @@ async fn fit(
 struct LongList {
     name: String,
     lines: String,
-    entries: usize,
+    entries: u64,
     /// Whether something is missing even from the lines.
     is_truncated: bool,
 }

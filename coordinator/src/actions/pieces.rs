@@ -3,8 +3,10 @@
 //! A retry, or the next leader, reads the receipts and goes on with the rest. They also say what happened to each
 //! message, which does not fit a task's output. Moving is safe to repeat, so a lost receipt only costs time.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
+use catalogue::Json;
+use catalogue::mail::{Moved, NotMoved};
 use connect::{CallError, codes};
 use engine::id::{Digest, TaskKey};
 use futures::TryStreamExt as _;
@@ -21,11 +23,21 @@ const PIECE_MESSAGES_MAX: usize = 500;
 /// What happened to the messages of one piece, or of several.
 #[derive(Default, Serialize, Deserialize)]
 struct Receipt {
-    /// The numbers of the output, such as `purged`.
-    counts: BTreeMap<String, u64>,
+    counts: Counts,
     /// The mailbox and the id of each message that needs no more work.
     done: BTreeSet<(String, String)>,
-    failed: Vec<Value>,
+    failed: Vec<NotMoved>,
+}
+
+/// The numbers of an output that add up.
+#[derive(Default, Serialize, Deserialize)]
+struct Counts {
+    #[serde(skip_serializing_if = "Option::is_none")]
+    purged: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    restored: Option<u64>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    purged_by_other_runs: Option<u64>,
 }
 
 /// Calls `mail.purge` or `mail.restore`, and returns an output for all messages of the parameters.
@@ -34,14 +46,13 @@ pub(super) async fn call(
     connection: &str,
     mut parameters: Value,
     task: &Task<'_>,
-) -> Result<Value, CallError> {
+) -> Result<Moved, CallError> {
     let (action, key) = (task.assignment.action.as_str(), task.assignment.key.task);
     let mut left = match parameters["messages"].as_array_mut() {
         Some(messages) if messages.len() > FAILED_NAMED_MAX => std::mem::take(messages),
-        _ => return context.call(connection, action, &parameters, task).await,
+        _ => return parse(&context.call(connection, action, &parameters, task).await?),
     };
     let is_purge = action == "mail.purge";
-    let counter = if is_purge { "purged" } else { "restored" };
     let (total, name) = (left.len(), receipts_name(context, task, &left));
     let mut all = Receipt::default();
     for mut receipt in receipts(context, key, &name).await {
@@ -67,16 +78,18 @@ pub(super) async fn call(
         };
         let output = context.call(connection, action, &parameters, &part).await;
         // An error that accounts for each message, such as a closed mailbox, does not stop the other pieces.
-        let output = output.or_else(|mut error| match error.output.take() {
-            Some(output) if output["failed"].is_array() => {
-                first_error.get_or_insert(error);
-                Ok(*output)
-            }
-            _ => Err(error),
-        });
-        let moved = all.counts.get(counter).copied().unwrap_or(0);
-        let receipt = match output.and_then(|output| Receipt::of(piece, &output)) {
-            Ok(receipt) => receipt,
+        let output = output
+            .and_then(|output| parse(&output))
+            .or_else(|error| match output_of(&error) {
+                Some(output) => {
+                    first_error.get_or_insert(error);
+                    Ok(output)
+                }
+                None => Err(error),
+            });
+        let moved = all.moved();
+        let receipt = match output {
+            Ok(output) => Receipt::of(piece, output),
             Err(error) if moved == 0 && first_error.is_none() => return Err(error),
             Err(error) => {
                 let error = CallError {
@@ -87,7 +100,7 @@ pub(super) async fn call(
                     effect_unknown: error.effect_unknown || is_purge,
                     ..error
                 };
-                return Err(error.with_output(all.into_output()));
+                return Err(error.with_output(all.into_output().to_json()));
             }
         };
         let content = json!(receipt).to_string();
@@ -109,13 +122,22 @@ pub(super) async fn call(
     let Some(error) = first_error else {
         return Ok(all.into_output());
     };
-    let moved = all.counts.get(counter).copied().unwrap_or(0);
+    let moved = all.moved();
     let error = CallError {
         message: format!("{moved} of {total} messages were moved; in one piece, {error}"),
         effect_unknown: error.effect_unknown || is_purge,
         ..error
     };
-    Err(error.with_output(all.into_output()))
+    Err(error.with_output(all.into_output().to_json()))
+}
+
+/// The output of a failed call, if it accounts for each message.
+pub(super) fn output_of(error: &CallError) -> Option<Moved> {
+    Moved::from_json(error.output.as_deref()?).ok()
+}
+
+fn parse(output: &Value) -> Result<Moved, CallError> {
+    Moved::from_json(output).map_err(|error| CallError::unknown(codes::BAD_ANSWER, error.to_string()))
 }
 
 /// Splits sorted messages. Copies with one identity stay together, because a mail system moves them together.
@@ -137,37 +159,49 @@ fn split(mut messages: &[Value]) -> Vec<&[Value]> {
 }
 
 impl Receipt {
-    fn of(piece: &[Value], output: &Value) -> Result<Receipt, CallError> {
-        let (Some(fields), Some(failed)) = (output.as_object(), output["failed"].as_array()) else {
-            return Err(CallError::unknown(codes::BAD_ANSWER, "the output needs `failed`"));
-        };
-        let left: BTreeSet<_> = failed.iter().map(identity).collect();
-        let counts = fields
-            .iter()
-            .filter_map(|(name, count)| Some((name.clone(), count.as_u64()?)));
-        Ok(Receipt {
-            counts: counts.collect(),
-            done: piece
-                .iter()
-                .map(identity)
-                .filter(|message| !left.contains(message))
-                .collect(),
-            failed: failed.clone(),
-        })
+    fn of(piece: &[Value], output: Moved) -> Receipt {
+        let mut done: BTreeSet<_> = piece.iter().map(identity).collect();
+        for failed in &output.failed {
+            done.remove(&(failed.mailbox.clone(), failed.id.clone()));
+        }
+        Receipt {
+            counts: Counts {
+                purged: output.purged,
+                restored: output.restored,
+                purged_by_other_runs: output.purged_by_other_runs,
+            },
+            done,
+            failed: output.failed,
+        }
     }
 
     fn add(&mut self, other: Receipt) {
-        for (name, count) in other.counts {
-            *self.counts.entry(name).or_default() += count;
+        let (sums, counts) = (&mut self.counts, other.counts);
+        for (sum, count) in [
+            (&mut sums.purged, counts.purged),
+            (&mut sums.restored, counts.restored),
+            (&mut sums.purged_by_other_runs, counts.purged_by_other_runs),
+        ] {
+            if let Some(count) = count {
+                *sum.get_or_insert(0) += count;
+            }
         }
         self.done.extend(other.done);
         self.failed.extend(other.failed);
     }
 
-    fn into_output(self) -> Value {
-        let mut output = json!(self.counts);
-        output["failed"] = self.failed.into();
-        output
+    fn moved(&self) -> u64 {
+        self.counts.purged.or(self.counts.restored).unwrap_or(0)
+    }
+
+    fn into_output(self) -> Moved {
+        Moved {
+            purged: self.counts.purged,
+            restored: self.counts.restored,
+            purged_by_other_runs: self.counts.purged_by_other_runs,
+            failed: self.failed,
+            ..Moved::default()
+        }
     }
 }
 

@@ -4,10 +4,12 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use catalogue::Json;
+use catalogue::events::Found;
 use connect::{Call, CallError, Connections, codes};
 use expr::eval::Requirement;
 use expr::ocsf;
-use serde::{Deserialize, Serialize};
+use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::search::{Criteria, FOUND_BYTES_MAX, FOUND_EVENTS_MAX, Findings, unavailable};
@@ -25,14 +27,6 @@ const CLOCK_SKEW_MS: u64 = 300_000;
 pub(super) struct Comparison {
     field: String,
     values: Vec<Value>,
-}
-
-#[derive(Deserialize)]
-struct Answer {
-    events: Vec<Value>,
-    truncated: bool,
-    /// Why some records could not be read.
-    incomplete: Option<String>,
 }
 
 /// Searches all connections at once. It fails if any of them does.
@@ -111,11 +105,12 @@ async fn search_one(
 }
 
 fn check(answer: Value, criteria: &Criteria) -> Result<Findings, &'static str> {
-    let Answer {
+    let Found {
         events,
         truncated,
         incomplete,
-    } = serde_json::from_value(answer).map_err(|_| "the output needs `events` and `truncated`")?;
+        ..
+    } = Found::from_json(&answer).map_err(|_| "the output needs `events` and `truncated`")?;
     let mut findings = Findings {
         searched: events.len() as u64,
         truncated,

@@ -10,7 +10,6 @@ use engine::names::add_aliases;
 use engine::{State, Timestamp};
 use eventstore::{Filter, Head, Query};
 use expr::eval::{Condition, HostAliases, Requirement};
-use serde::Serialize;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
@@ -51,8 +50,8 @@ pub(super) struct Criteria {
     failure: OnceLock<String>,
 }
 
-/// The output of `events.search`.
-#[derive(Default, Serialize)]
+/// The result of a search, for the action and for the API.
+#[derive(Default)]
 pub(crate) struct Findings {
     /// The newest first.
     pub events: Vec<Value>,
@@ -60,7 +59,6 @@ pub(crate) struct Findings {
     /// More events match, or may match.
     pub truncated: bool,
     /// Why some events could not be checked.
-    #[serde(skip_serializing_if = "Option::is_none")]
     pub incomplete: Option<String>,
 }
 

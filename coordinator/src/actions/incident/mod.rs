@@ -3,43 +3,17 @@
 pub(crate) mod records;
 pub(crate) mod tickets;
 
-use catalogue::incident;
+use catalogue::incident::{self, Opened, ReportFile, Reported, Status, Updated};
 use connect::{CallError, codes};
 use engine::command::incidents::{IncidentChange, IncidentCommand, OpenIncident};
-use engine::id::Digest;
 use engine::{Command, Refusal, State};
 use expr::canonical::canonical_json;
 use report::{Format, Report, Section};
-use serde::Serialize;
-use serde_json::{Value, json};
 
-use super::{Context, Task, output};
+use super::{Context, Task};
 use tickets::TicketStatus;
 
-#[derive(Serialize)]
-struct Opened {
-    id: String,
-    joined: bool,
-    #[serde(flatten)]
-    ticket: TicketStatus,
-}
-
-#[derive(Serialize)]
-struct Updated {
-    id: String,
-    status: &'static str,
-    #[serde(flatten)]
-    ticket: TicketStatus,
-}
-
-#[derive(Serialize)]
-struct Written {
-    format: Format,
-    artifact: Digest,
-    size_bytes: usize,
-}
-
-pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Opened, CallError> {
     let opening: incident::Open = task.parse()?;
     let mut details = details_of(task)?;
     let key = task.assignment.key.task;
@@ -68,15 +42,21 @@ pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Value, Ca
     let (id, joined) = query(context, opened).await?.ok_or_else(|| {
         CallError::failed(codes::NOT_FOUND, "the incident was closed and dropped meanwhile")
     })?;
-    let ticket = tickets::update_for(context, id, task).await;
-    output(&Opened {
+    let TicketStatus {
+        ticket,
+        url,
+        ticket_error,
+    } = tickets::update_for(context, id, task).await;
+    Ok(Opened {
         id: id.to_string(),
         joined,
         ticket,
+        url,
+        ticket_error,
     })
 }
 
-pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Updated, CallError> {
     let incident::Update {
         incident,
         note,
@@ -96,18 +76,29 @@ pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Value, 
     )
     .await?;
     let status = query(context, |state| {
-        state.incident_for(None, id).map(|incident| incident.status())
+        state
+            .incident_for(None, id)
+            .map(|incident| match incident.closure {
+                Some(_) => Status::Closed,
+                None => Status::Open,
+            })
     });
     let status = status.await?.map_err(refused)?;
-    let ticket = tickets::update_for(context, id, task).await;
-    output(&Updated {
+    let TicketStatus {
+        ticket,
+        url,
+        ticket_error,
+    } = tickets::update_for(context, id, task).await;
+    Ok(Updated {
         id: id.to_string(),
         status,
         ticket,
+        url,
+        ticket_error,
     })
 }
 
-pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Reported, CallError> {
     let incident::Report::<Format, Section> {
         incident,
         mut formats,
@@ -137,7 +128,7 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
     let texts = Box::pin(texts).await.map_err(unavailable)?;
     let mut reports = Vec::new();
     for (format, text) in formats.into_iter().zip(texts) {
-        let size_bytes = text.len();
+        let size_bytes = text.len() as u64;
         let file = records::File {
             submission: "incident-report",
             stem: id.to_string(),
@@ -145,13 +136,13 @@ pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Value, 
             owner: reader.clone(),
         };
         let artifact = records::store(context, file, text.into_bytes()).await?;
-        reports.push(Written {
-            format,
-            artifact,
+        reports.push(ReportFile {
+            format: format.as_str().to_owned(),
+            artifact: artifact.to_string(),
             size_bytes,
         });
     }
-    Ok(json!({"reports": reports}))
+    Ok(Reported { reports })
 }
 
 /// The leader's work on incidents between calls. It never returns.

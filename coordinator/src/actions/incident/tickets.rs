@@ -11,7 +11,7 @@ use connect::{Call, CallError, codes};
 use engine::command::incidents::{IncidentCommand, IncidentId, Ticket};
 use engine::state::incidents::Incident;
 use futures::StreamExt;
-use serde::{Deserialize, Serialize};
+use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
@@ -41,14 +41,11 @@ struct Backoff {
 }
 
 /// The fields about the ticket in an action's output.
-#[derive(Default, Serialize)]
+#[derive(Default)]
 pub(super) struct TicketStatus {
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ticket: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    url: Option<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    ticket_error: Option<String>,
+    pub ticket: Option<String>,
+    pub url: Option<String>,
+    pub ticket_error: Option<String>,
 }
 
 /// Updates the ticket of an incident that a task has changed, and waits a short time for the result.

@@ -4,12 +4,11 @@ pub(crate) mod allowlist;
 
 use std::time::Duration;
 
+use catalogue::intel::Finding;
 use connect::CallError;
-pub(crate) use connect::intel::Finding;
 use connect::intel::Question;
-use serde_json::Value;
 
-use super::{Context, Task, output};
+use super::{Context, Task};
 use crate::config::LiveConfig;
 
 /// How long the providers have to answer a look-up that is part of another action.
@@ -17,12 +16,12 @@ const PROVIDER_TIMEOUT: Duration = Duration::from_secs(20);
 
 type Parameters = catalogue::intel::Lookup;
 
-pub(super) async fn run(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
+pub(super) async fn run(context: &Context, task: &Task<'_>) -> Result<Finding, CallError> {
     let asked: Parameters = task.parse()?;
     // A silent provider must not use up the attempt, or the answers of the others would be lost.
     let timeout = Duration::from_millis(task.assignment.attempt_timeout_ms / 5 * 4);
     let question = Question::new(&asked.r#type, &asked.value, asked.cache.0, timeout)?;
-    output(&ask(context, &question, &asked.providers).await?)
+    ask(context, &question, &asked.providers).await
 }
 
 /// Looks up a value for another action. `cache` is how old a stored answer may be.
@@ -49,7 +48,7 @@ async fn ask(context: &Context, question: &Question, providers: &[String]) -> Re
         .control
         .local(|state| allowlist::covers(state.allowlist(), question))
     {
-        return Ok(Finding::allowed(question));
+        return Ok(connect::intel::allowed(question));
     }
     context
         .intel

@@ -181,6 +181,14 @@ choice! {
     pub enum DmarcPolicy { None = "none", Quarantine = "quarantine", Reject = "reject" }
 }
 
+impl Authenticated {
+    /// Adds a note, cut to a length that the output allows.
+    pub fn note(&mut self, text: &str) {
+        let text = values::first_chars(text, 500).to_owned();
+        self.notes.get_or_insert_default().push(text);
+    }
+}
+
 fn authenticate_parameters() -> Value {
     let mut schema = Examine::schema();
     schema["properties"]["connection"] =

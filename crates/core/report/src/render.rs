@@ -18,6 +18,15 @@ pub enum Format {
 }
 
 impl Format {
+    /// The name, as in playbooks.
+    pub fn as_str(self) -> &'static str {
+        match self {
+            Format::Markdown => "markdown",
+            Format::Html => "html",
+            Format::Json => "json",
+        }
+    }
+
     /// The extension of a file's name, and its media type.
     pub fn file_type(self) -> (&'static str, &'static str) {
         match self {

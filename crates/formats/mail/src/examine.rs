@@ -18,7 +18,7 @@ const MAIL_ATTACHMENTS_MAX: usize = 100;
 /// The longest address (RFC 5321).
 const ADDRESS_BYTES: usize = 320;
 
-/// The output of `email.parse`. Links and attachments include those of attached mails.
+/// What a mail contains. Links and attachments include those of attached mails.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Examined {
     /// Empty if there is none.
@@ -77,9 +77,11 @@ pub struct Attachment {
 /// A value with its type in STIX 2.1.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct Observable {
+    /// Such as `url`.
     #[serde(rename = "type")]
-    kind: String,
-    value: String,
+    pub kind: String,
+    /// For a file, its hash.
+    pub value: String,
 }
 
 /// Reads a whole mail. If it `is_report`, reads the mail that it forwards instead, if there is one.

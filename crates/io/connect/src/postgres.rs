@@ -5,6 +5,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use async_trait::async_trait;
+use catalogue::Json;
+use catalogue::events::Found;
 use futures::TryStreamExt;
 use percent_encoding::percent_decode_str;
 use serde::Deserialize;
@@ -266,17 +268,17 @@ impl Postgres {
                 "time".to_owned(),
                 row.try_get::<_, i64>(1).map_err(failure)?.into(),
             );
-            events.push(event);
+            events.push(Value::Object(event));
         }
-        let mut output = json!({"events": events, "truncated": truncated});
-        if unread > 0 {
-            output["incomplete"] = format!(
-                "in {unread} rows of {}, `event` is not a JSON object",
-                self.target.table
-            )
-            .into();
-        }
-        Ok(output)
+        let table = &self.target.table;
+        let output = Found {
+            events,
+            truncated,
+            incomplete: (unread > 0)
+                .then(|| format!("in {unread} rows of {table}, `event` is not a JSON object")),
+            ..Found::default()
+        };
+        Ok(output.to_json())
     }
 
     /// Every text from the search is a parameter. Comparisons use `@>`, which a GIN index serves.

@@ -4,6 +4,7 @@ use std::borrow::Borrow;
 use std::hash::Hash;
 use std::time::Instant;
 
+use catalogue::email::{Authenticated, Dkim, Dmarc, DmarcPolicy, Spf};
 use mail::Delivery;
 use mail_auth::dmarc::Policy;
 use mail_auth::dmarc::verify::DmarcParameters;
@@ -11,42 +12,35 @@ use mail_auth::hickory_resolver::proto::rr::RecordType;
 use mail_auth::{
     AuthenticatedMessage, DmarcResult, DnsError, Error, Parameters, ResolverCache, SpfOutput, SpfResult, Txt,
 };
-use serde::Serialize;
 
 use super::dkim::{Checked, DKIM_SIGNATURES_MAX};
 use super::{Dns, spf};
 use crate::CallError;
 
-/// The results, in the words of RFC 8601.
-#[derive(Debug, Default, Serialize)]
-pub struct Authentication {
-    spf: &'static str,
-    dkim: &'static str,
-    dmarc: &'static str,
-    /// The domain of `From`; empty if it has none.
-    pub domain: String,
-    client_ip: String,
-    mail_from: String,
-    dkim_domains: Vec<String>,
-    #[serde(skip_serializing_if = "Option::is_none")]
-    dmarc_policy: Option<&'static str>,
-    /// Why a check did not pass or could not be made.
-    pub notes: Vec<String>,
-}
-
 impl Dns {
-    /// Checks the sender against today's records. A resolver that fails gives `temperror`.
+    /// Checks the sender against today's records. A resolver that fails gives `temperror`. The domain's age is not
+    /// looked up.
     ///
     /// # Errors
     /// The child that checks the signatures did not finish.
-    pub async fn authenticate(&self, delivery: &Delivery) -> Result<Authentication, CallError> {
-        let mut result = Authentication {
-            domain: delivery
-                .from
-                .first()
-                .and_then(|from| domain_of(from))
-                .unwrap_or_default(),
-            ..Authentication::default()
+    pub async fn authenticate(&self, delivery: &Delivery) -> Result<Authenticated, CallError> {
+        let domain = delivery
+            .from
+            .first()
+            .and_then(|from| domain_of(from))
+            .unwrap_or_default();
+        let mut result = Authenticated {
+            spf: Spf::None,
+            dkim: Dkim::None,
+            dmarc: Dmarc::None,
+            domain: Some(domain.clone()),
+            domain_age_days: 0,
+            domain_age_known: Some(false),
+            client_ip: Some(String::new()),
+            mail_from: Some(String::new()),
+            dkim_domains: Some(Vec::new()),
+            dmarc_policy: None,
+            notes: Some(Vec::new()),
         };
         let spf = self.spf(delivery, &mut result).await;
         let text = delivery
@@ -57,7 +51,7 @@ impl Dns {
             Some(text) => self.check_dkim(text).await?,
             None => Vec::new(),
         };
-        result.add_dkim(delivery, &checked);
+        add_dkim(&mut result, delivery, &checked);
         let signers: Vec<_> = checked.iter().map(Checked::signature).collect();
         let signatures: Vec<_> = checked
             .iter()
@@ -69,14 +63,14 @@ impl Dns {
             from: delivery.from.clone(),
             ..AuthenticatedMessage::default()
         };
-        if delivery.from.len() != 1 || result.domain.is_empty() {
-            result.dmarc = "permerror";
+        if delivery.from.len() != 1 || domain.is_empty() {
+            result.dmarc = Dmarc::PermError;
             result.note("DMARC: the mail does not have exactly one valid sender");
             return Ok(result);
         }
         let is_complete = spf.is_some() && (delivery.signed_text.is_some() || delivery.signatures == 0);
         let (spf_domain, spf) = spf.unwrap_or_default();
-        let top = format!("_dmarc.{}", result.domain.rsplit('.').next().unwrap_or_default());
+        let top = format!("_dmarc.{}", domain.rsplit('.').next().unwrap_or_default());
         let skipped = SkippedName(
             self.records(&top, RecordType::TXT)
                 .await
@@ -89,30 +83,29 @@ impl Dns {
             .verify_dmarc(parameters.with_txt_cache(&skipped))
             .await;
         result.dmarc = match dmarc.result() {
-            DmarcResult::Pass => "pass",
-            DmarcResult::Fail(_) if is_complete => "fail",
+            DmarcResult::Pass => Dmarc::Pass,
+            DmarcResult::Fail(_) if is_complete => Dmarc::Fail,
             DmarcResult::Fail(_) => {
                 result.note("DMARC: a check that could not be made might have passed");
-                "none"
+                Dmarc::None
             }
             DmarcResult::TempError(error) => {
                 result.note(&format!("DMARC: {error}"));
-                "temperror"
+                Dmarc::TempError
             }
-            DmarcResult::PermError(_) => "permerror",
-            DmarcResult::None => "none",
+            DmarcResult::PermError(_) => Dmarc::PermError,
+            DmarcResult::None => Dmarc::None,
         };
         result.dmarc_policy = dmarc.dmarc_record().map(|_| match dmarc.policy() {
-            Policy::Reject => "reject",
-            Policy::Quarantine => "quarantine",
-            Policy::None | Policy::Unspecified => "none",
+            Policy::Reject => DmarcPolicy::Reject,
+            Policy::Quarantine => DmarcPolicy::Quarantine,
+            Policy::None | Policy::Unspecified => DmarcPolicy::None,
         });
         Ok(result)
     }
 
     /// The checked domain and the outcome. None if the headers do not allow the check.
-    async fn spf(&self, delivery: &Delivery, result: &mut Authentication) -> Option<(String, SpfOutput)> {
-        result.spf = "none";
+    async fn spf(&self, delivery: &Delivery, result: &mut Authenticated) -> Option<(String, SpfOutput)> {
         let hop = delivery
             .hops
             .iter()
@@ -121,7 +114,7 @@ impl Dns {
             result.note("SPF: no Received header names a client outside the trusted relays");
             return None;
         };
-        result.client_ip = hop.ip.to_string();
+        result.client_ip = Some(hop.ip.to_string());
         let sender = match delivery.mail_from.as_deref() {
             // RFC 7208, 2.4.
             Some("") => format!("postmaster@{}", hop.helo),
@@ -131,7 +124,7 @@ impl Dns {
                 return None;
             }
         };
-        result.mail_from = values::first_chars(&sender, 320).to_owned();
+        result.mail_from = Some(values::first_chars(&sender, 320).to_owned());
         let domain = domain_of(&sender).unwrap_or_default();
         let local_part = sender
             .rsplit_once('@')
@@ -155,51 +148,53 @@ impl Dns {
         });
         let output = SpfOutput::new(domain.clone()).with_result(outcome);
         result.spf = match output.result() {
-            SpfResult::Pass => "pass",
-            SpfResult::Fail => "fail",
-            SpfResult::SoftFail => "softfail",
-            SpfResult::Neutral => "neutral",
-            SpfResult::TempError => "temperror",
-            SpfResult::PermError => "permerror",
-            SpfResult::None => "none",
+            SpfResult::Pass => Spf::Pass,
+            SpfResult::Fail => Spf::Fail,
+            SpfResult::SoftFail => Spf::SoftFail,
+            SpfResult::Neutral => Spf::Neutral,
+            SpfResult::TempError => Spf::TempError,
+            SpfResult::PermError => Spf::PermError,
+            SpfResult::None => Spf::None,
         };
         Some((domain, output))
     }
 }
 
-impl Authentication {
-    /// Adds a note, cut to the length that the output allows.
-    pub fn note(&mut self, text: &str) {
-        self.notes.push(values::first_chars(text, 500).to_owned());
-    }
-
-    fn add_dkim(&mut self, delivery: &Delivery, signatures: &[Checked]) {
-        let mut words = Vec::new();
-        for checked in signatures {
-            let domain = checked.domain.as_deref().unwrap_or("an unknown domain");
-            words.push(checked.result.as_str());
-            match &checked.error {
-                Some(error) => self.note(&format!("DKIM of {domain}: {error}")),
-                None => self.dkim_domains.push(domain.to_owned()),
-            }
+fn add_dkim(result: &mut Authenticated, delivery: &Delivery, signatures: &[Checked]) {
+    let mut words = Vec::new();
+    for checked in signatures {
+        let domain = checked.domain.as_deref().unwrap_or("an unknown domain");
+        words.push(checked.result);
+        match &checked.error {
+            Some(error) => result.note(&format!("DKIM of {domain}: {error}")),
+            None => result
+                .dkim_domains
+                .get_or_insert_default()
+                .push(domain.to_owned()),
         }
-        let best = ["pass", "temperror", "fail", "permerror", "neutral"]
-            .into_iter()
-            .find(|word| words.contains(word));
-        self.dkim = best.unwrap_or_else(|| match delivery.signatures {
-            0 => "none",
-            1..=DKIM_SIGNATURES_MAX => {
-                self.note("DKIM: the signature is malformed, or the file does not keep the signed text");
-                "neutral"
-            }
-            _ => {
-                self.note(&format!(
-                    "DKIM: more than {DKIM_SIGNATURES_MAX} signatures are not checked"
-                ));
-                "policy"
-            }
-        });
     }
+    let best = [
+        Dkim::Pass,
+        Dkim::TempError,
+        Dkim::Fail,
+        Dkim::PermError,
+        Dkim::Neutral,
+    ]
+    .into_iter()
+    .find(|word| words.contains(word));
+    result.dkim = best.unwrap_or_else(|| match delivery.signatures {
+        0 => Dkim::None,
+        1..=DKIM_SIGNATURES_MAX => {
+            result.note("DKIM: the signature is malformed, or the file does not keep the signed text");
+            Dkim::Neutral
+        }
+        _ => {
+            result.note(&format!(
+                "DKIM: more than {DKIM_SIGNATURES_MAX} signatures are not checked"
+            ));
+            Dkim::Policy
+        }
+    });
 }
 
 fn domain_of(address: &str) -> Option<String> {

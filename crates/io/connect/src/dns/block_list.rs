@@ -4,6 +4,7 @@ use std::cmp::Reverse;
 use std::collections::BTreeMap;
 use std::net::{IpAddr, Ipv4Addr};
 
+use catalogue::intel::Verdict;
 use futures::future::join_all;
 use mail_auth::hickory_resolver::proto::rr::{RData, RecordType};
 use serde::Deserialize;
@@ -64,9 +65,9 @@ impl Dns {
             return Err(error.clone());
         }
         let verdict = match score {
-            0 => "unknown",
-            1..MALICIOUS_FROM => "suspicious",
-            _ => "malicious",
+            0 => Verdict::Unknown,
+            1..MALICIOUS_FROM => Verdict::Suspicious,
+            _ => Verdict::Malicious,
         };
         let tags: Vec<&str> = listings
             .iter()

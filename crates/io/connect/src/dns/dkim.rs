@@ -5,6 +5,7 @@ use std::collections::HashMap;
 use std::hash::Hash;
 use std::time::Instant;
 
+use catalogue::email::Dkim;
 use futures::FutureExt as _;
 use mail_auth::common::crypto::Algorithm;
 use mail_auth::common::parse::TxtRecordParser as _;
@@ -32,8 +33,7 @@ pub(super) const DKIM_SIGNATURES_MAX: usize = 10;
 /// The result for one signature.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Checked {
-    /// In the words of RFC 8601.
-    pub result: String,
+    pub result: Dkim,
     pub domain: Option<String>,
     /// Why it did not pass.
     pub error: Option<String>,
@@ -77,9 +77,9 @@ impl Checked {
     /// The result, as far as DMARC tells results apart.
     pub(super) fn output<'a>(&self, signature: &'a Signature) -> DkimOutput<'a> {
         let error = Error::Dns(DnsError::Resolver(self.error.clone().unwrap_or_default()));
-        let output = match self.result.as_str() {
-            "pass" => DkimOutput::pass(),
-            "temperror" => DkimOutput::temp_err(error),
+        let output = match self.result {
+            Dkim::Pass => DkimOutput::pass(),
+            Dkim::TempError => DkimOutput::temp_err(error),
             _ => DkimOutput::fail(error),
         };
         output.with_signature(signature)
@@ -87,19 +87,19 @@ impl Checked {
 
     fn of(output: &DkimOutput<'_>) -> Option<Checked> {
         let (result, error) = match output.result() {
-            DkimResult::Pass => ("pass", None),
+            DkimResult::Pass => (Dkim::Pass, None),
             // The library calls a changed body neutral. RFC 6376, 6.1.3 calls it a failure.
             DkimResult::Fail(error)
             | DkimResult::Neutral(error @ Error::Dkim(DkimError::FailedBodyHashMatch)) => {
-                ("fail", Some(error))
+                (Dkim::Fail, Some(error))
             }
-            DkimResult::Neutral(error) => ("neutral", Some(error)),
-            DkimResult::PermError(error) => ("permerror", Some(error)),
-            DkimResult::TempError(error) => ("temperror", Some(error)),
+            DkimResult::Neutral(error) => (Dkim::Neutral, Some(error)),
+            DkimResult::PermError(error) => (Dkim::PermError, Some(error)),
+            DkimResult::TempError(error) => (Dkim::TempError, Some(error)),
             DkimResult::None => return None,
         };
         Some(Checked {
-            result: result.to_owned(),
+            result,
             domain: output.signature().map(|signature| signature.d.clone()),
             error: error.map(Error::to_string),
         })

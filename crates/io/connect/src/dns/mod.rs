@@ -23,7 +23,6 @@ use values::Kind;
 use crate::mail_server::split_url;
 use crate::{Call, CallError, ConfigError, Connector, ModuleConfig, Setup, Transport, codes};
 
-pub use authenticate::Authentication;
 use spf::Resolver;
 
 /// The wait for one answer. A query is sent twice.

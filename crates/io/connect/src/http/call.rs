@@ -1,8 +1,9 @@
 //! `http.call`: one request that a playbook spells out.
 
+use catalogue::{Json, http};
 use reqwest::header::CONTENT_TYPE;
 use reqwest::{Method, RequestBuilder, Response};
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 use sha2::{Digest as _, Sha256};
 
 use super::endpoint::{Endpoint, IDEMPOTENCY_KEY};
@@ -17,7 +18,7 @@ const KEPT_BYTES_MAX: usize = 48 << 10;
 /// Reading a response stops at this size.
 const BODY_BYTES_MAX: usize = 16 << 20;
 
-type Parameters = catalogue::http::Call;
+type Parameters = http::Call;
 
 /// Sends the request. Without an answer, only `GET` and `HEAD` are known to have changed nothing.
 pub(super) async fn send(endpoint: &Endpoint, call: &Call<'_>) -> Result<Value, CallError> {
@@ -42,7 +43,10 @@ pub(super) async fn send(endpoint: &Endpoint, call: &Call<'_>) -> Result<Value, 
     };
     let error = (!is_accepted).then(|| status_error(&response, is_harmless));
     let deadline = call.read_deadline.only_if(is_harmless);
-    let output = deadline.limit(read_output(response, is_harmless)).await?;
+    let output = deadline
+        .limit(read_output(response, is_harmless))
+        .await?
+        .to_json();
     hide_in(
         &session.redactor,
         match error {
@@ -109,7 +113,7 @@ fn media_type(content_type: &str) -> String {
 }
 
 /// Hashes the body and keeps its start.
-async fn read_output(mut response: Response, is_harmless: bool) -> Result<Value, CallError> {
+async fn read_output(mut response: Response, is_harmless: bool) -> Result<http::Response, CallError> {
     let status = response.status().as_u16();
     let media = media_type(header(&response, CONTENT_TYPE).unwrap_or_default());
     let broken = |error: reqwest::Error| {
@@ -126,9 +130,12 @@ async fn read_output(mut response: Response, is_harmless: bool) -> Result<Value,
         hash.update(&chunk);
         kept.extend_from_slice(&chunk[..chunk.len().min(KEPT_BYTES_MAX - kept.len())]);
     }
-    let mut output = json!({"status": status});
+    let mut output = http::Response {
+        status,
+        ..http::Response::default()
+    };
     if size <= BODY_BYTES_MAX {
-        output["sha256"] = hex::encode(hash.finalize()).into();
+        output.sha256 = Some(hex::encode(hash.finalize()));
     }
     if size == 0 {
         return Ok(output);
@@ -136,17 +143,17 @@ async fn read_output(mut response: Response, is_harmless: bool) -> Result<Value,
     if media == "application/json" || media.ends_with("+json") {
         match json_body(&kept, size > kept.len()) {
             Ok(value) => {
-                output["json"] = value;
+                output.json = Some(value);
                 return Ok(output);
             }
-            Err(error) => output["json_error"] = values::first_bytes(&error, 256).into(),
+            Err(error) => output.json_error = Some(values::first_bytes(&error, 256).into()),
         }
     }
     let decoded = values::text::decode(&kept).unwrap_or_else(|_| String::from_utf8_lossy(&kept));
     let text = truncate_for_output(&decoded);
-    output["text"] = text.into();
+    output.text = Some(text.into());
     if size > kept.len() || text.len() < decoded.len() {
-        output["truncated"] = true.into();
+        output.truncated = Some(true);
     }
     Ok(output)
 }

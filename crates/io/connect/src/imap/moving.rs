@@ -3,9 +3,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::mail::{Message, Move};
+use catalogue::Json;
+use catalogue::mail::{Message, Move, Moved, NotMoved};
 use futures::StreamExt as _;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::identity::Identity;
 use super::reading::Folder;
@@ -105,16 +106,27 @@ impl Imap {
                     Outcome::Moved => moved += 1,
                     Outcome::PurgedByAnotherRun => held += 1,
                     Outcome::Failed(code) => {
-                        failed.push(json!({"id": identity.to_string(), "mailbox": mailbox, "code": code}));
+                        failed.push(NotMoved {
+                            id: identity.to_string(),
+                            mailbox: mailbox.clone(),
+                            code,
+                        });
                     }
                 }
             }
         }
-        let output = match direction {
-            Direction::Purge => json!({"purged": moved, "failed": failed, "purged_by_other_runs": held}),
-            Direction::Restore => json!({"restored": moved, "failed": failed, "purged_by_other_runs": held}),
+        let (purged, restored) = match direction {
+            Direction::Purge => (Some(moved), None),
+            Direction::Restore => (None, Some(moved)),
         };
-        if has_purged && moved == 0 && failed.iter().any(|failed| failed["code"] != codes::NOT_FOUND) {
+        let output = Moved {
+            purged,
+            restored,
+            failed,
+            purged_by_other_runs: Some(held),
+            ..Moved::default()
+        };
+        if has_purged && moved == 0 && output.failed.iter().any(|failed| failed.code != codes::NOT_FOUND) {
             // A rollback skips a failed task, but must bring that copy back.
             errors.push(CallError::unknown(
                 "incomplete",
@@ -122,18 +134,18 @@ impl Imap {
             ));
         }
         let Some(first) = errors.first() else {
-            return Ok(output);
+            return Ok(output.to_json());
         };
         let message = format!(
             "{moved} messages were moved and {} were not: {first}",
-            failed.len()
+            output.failed.len()
         );
         Err(CallError {
             message,
             effect_unknown: has_purged || moved > 0 || errors.iter().any(|error| error.effect_unknown),
             ..first.clone()
         }
-        .with_output(output))
+        .with_output(output.to_json()))
     }
 
     /// Checks all messages before any is moved.

@@ -3,10 +3,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::Json;
+use catalogue::mail::{Found, Message, Unsearched};
 use futures::StreamExt as _;
 use jiff::Timestamp;
-use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 use values::first_chars;
 
 use super::identity::Identity;
@@ -23,20 +24,9 @@ pub(super) const COMPARED: &str = "HEADER.FIELDS (FROM SUBJECT MESSAGE-ID CONTEN
 
 struct Query(catalogue::mail::Search);
 
-#[derive(Serialize)]
-struct Found {
-    id: String,
-    mailbox: String,
-    folder: String,
-    subject: String,
-    sender: String,
-    received_at_ms: i64,
-    read: bool,
-}
-
 /// What the search of one mailbox gave.
 struct Searched {
-    found: Vec<Found>,
+    found: Vec<Message>,
     gaps: Vec<Gap>,
     /// The folders that other mailboxes list too.
     public: BTreeSet<String>,
@@ -45,7 +35,7 @@ struct Searched {
 /// The sum over all mailboxes.
 #[derive(Default)]
 struct Results {
-    messages: Vec<Found>,
+    messages: Vec<Message>,
     gaps: Vec<(String, Gap)>,
     /// The public folders that an earlier mailbox has searched to the end.
     public_searched: BTreeSet<String>,
@@ -129,14 +119,14 @@ impl Imap {
                 for (message, headers) in query.select(&mut session, uids, since_ms).await {
                     let id = Identity::of(&message);
                     if ids.insert(id) || !folder.may_be_virtual {
-                        found.push(Found {
+                        found.push(Message {
                             id: id.to_string(),
                             mailbox: mailbox.to_owned(),
-                            folder: first_chars(&folder.name, 1_000).to_owned(),
-                            subject: headers.subject.unwrap_or_default(),
-                            sender: format!("{:.320}", headers.from.unwrap_or_default()),
-                            received_at_ms: message.received.as_millisecond(),
-                            read: message.flags.iter().any(|flag| flag == "\\seen"),
+                            folder: Some(first_chars(&folder.name, 1_000).to_owned()),
+                            subject: Some(headers.subject.unwrap_or_default()),
+                            sender: Some(format!("{:.320}", headers.from.unwrap_or_default())),
+                            received_at_ms: message.received.as_millisecond().try_into().ok(),
+                            read: Some(message.flags.iter().any(|flag| flag == "\\seen")),
                         });
                     }
                 }
@@ -164,10 +154,8 @@ impl Results {
         self.public_searched
             .extend(public.iter().filter(|folder| !has_gap(folder)).cloned());
         self.messages.extend(found.into_iter().filter(|message| {
-            !public.contains(&message.folder)
-                || self
-                    .public_found
-                    .insert((message.folder.clone(), message.id.clone()))
+            let public_folder = message.folder.clone().filter(|folder| public.contains(folder));
+            public_folder.is_none_or(|folder| self.public_found.insert((folder, message.id.clone())))
         }));
         for gap in gaps {
             match gap.folder.clone().filter(|folder| public.contains(folder)) {
@@ -187,13 +175,11 @@ impl Results {
         self.gaps.extend(self.public_gaps.into_values());
         let truncated = self.messages.len() > limit || !self.gaps.is_empty();
         self.messages.truncate(limit);
-        let describe = |(mailbox, Gap { folder, error }): &(String, Gap)| {
-            let mut entry =
-                json!({"mailbox": mailbox, "code": error.code, "reason": first_chars(&error.message, 300)});
-            if let Some(folder) = folder {
-                entry["folder"] = first_chars(folder, 200).into();
-            }
-            entry
+        let describe = |(mailbox, Gap { folder, error }): &(String, Gap)| Unsearched {
+            mailbox: mailbox.clone(),
+            folder: folder.as_ref().map(|folder| first_chars(folder, 200).to_owned()),
+            code: error.code.clone(),
+            reason: Some(first_chars(&error.message, 300).to_owned()),
         };
         let unsearched: Vec<_> = self
             .gaps
@@ -201,16 +187,20 @@ impl Results {
             .take(UNSEARCHED_NAMED_MAX)
             .map(describe)
             .collect();
-        let output = json!({
-            "messages": self.messages, "truncated": truncated, "unsearched": unsearched, "unsearched_count": self.gaps.len(),
-        });
+        let output = Found {
+            messages: self.messages,
+            truncated,
+            whole_list: None,
+            unsearched: Some(unsearched),
+            unsearched_count: Some(self.gaps.len() as u64),
+        };
         // An empty list would read as "nobody got it".
-        match self.gaps.first().filter(|_| self.messages.is_empty()) {
+        match self.gaps.first().filter(|_| output.messages.is_empty()) {
             Some((mailbox, Gap { error, .. })) => {
                 let message = format!("nothing was found, but not all of {mailbox} was searched: {error}");
-                Err(CallError::failed(&error.code, message).with_output(output))
+                Err(CallError::failed(&error.code, message).with_output(output.to_json()))
             }
-            None => Ok(output),
+            None => Ok(output.to_json()),
         }
     }
 }

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use catalogue::intel::{self, Finding, Verdict};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -13,17 +14,7 @@ const TAGS_KEPT: usize = 12;
 const TAG_BYTES: usize = 64;
 const TEXT_BYTES: usize = 400;
 
-/// A reputation, the worst last.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Verdict {
-    Unknown,
-    Benign,
-    Suspicious,
-    Malicious,
-}
-
-/// What one provider said. It has either a verdict and a score, or an error.
+/// What one provider said, as connectors pass it and the cache keeps it. It has either a verdict and a score, or an error.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Answer {
@@ -59,25 +50,6 @@ pub struct Answer {
     pub(crate) retry_after: Option<Duration>,
 }
 
-/// What all providers said.
-#[derive(Clone, Debug, Serialize)]
-pub struct Finding {
-    #[serde(rename = "type")]
-    kind: &'static str,
-    value: String,
-    sha256: String,
-    /// The worst of the answers. It is benign only if the finding is complete.
-    pub verdict: Verdict,
-    pub score: u8,
-    pub answers: Vec<Answer>,
-    /// Some answer is a stored one.
-    pub cached: bool,
-    /// Every provider that knows this type of value answered, and none is stale.
-    pub complete: bool,
-    /// The value is on the allow list.
-    pub allowed: bool,
-}
-
 impl Answer {
     /// Reads a connector's output: one answer, or the catalogue's output with the details in its only answer.
     pub(crate) fn read(output: &Value) -> Result<Answer, CallError> {
@@ -110,7 +82,6 @@ impl Answer {
             .chain(&mut answer.matched)
             .for_each(|text| *text = values::first_bytes(text, TEXT_BYTES).to_owned());
         answer.link.take_if(|link| link.len() > TEXT_BYTES);
-        answer.last_seen_ms.take_if(|ms| *ms < 0);
         Ok(answer)
     }
 
@@ -136,6 +107,21 @@ impl Answer {
         self.message = Some(values::first_bytes(why, TEXT_BYTES).to_owned());
     }
 
+    fn into_output(self) -> intel::Answer {
+        intel::Answer {
+            provider: self.provider,
+            verdict: self.verdict,
+            score: self.score,
+            tags: Some(self.tags).filter(|tags| !tags.is_empty()),
+            last_seen_ms: self.last_seen_ms.and_then(|ms| ms.try_into().ok()),
+            link: self.link,
+            error: self.error,
+            message: self.message,
+            matched: self.matched,
+            stale: self.stale.then_some(true),
+        }
+    }
+
     pub(super) fn failure(error: CallError) -> Answer {
         Answer {
             error: Some(error.code),
@@ -146,49 +132,48 @@ impl Answer {
     }
 }
 
-impl Finding {
-    /// The finding for a value on the allow list.
-    pub fn allowed(question: &Question) -> Finding {
-        Finding {
-            kind: question.kind.name(),
-            value: question.given.clone(),
-            sha256: question.sha256(),
-            verdict: Verdict::Benign,
-            score: 0,
-            answers: Vec::new(),
-            cached: false,
-            complete: true,
-            allowed: true,
-        }
+/// The finding for a value on the allow list.
+pub fn allowed(question: &Question) -> Finding {
+    Finding {
+        r#type: question.kind.name().to_owned(),
+        value: question.given.clone(),
+        sha256: question.sha256(),
+        verdict: Verdict::Benign,
+        score: 0,
+        answers: Some(Vec::new()),
+        cached: Some(false),
+        complete: Some(true),
+        allowed: Some(true),
     }
+}
 
-    pub(super) fn sum_up(question: &Question, answers: Vec<Answer>) -> Result<Finding, CallError> {
-        let worst = answers
+/// The worst verdict counts. It is benign only if every provider that knows this type answered, and none is stale.
+pub(super) fn sum_up(question: &Question, answers: Vec<Answer>) -> Result<Finding, CallError> {
+    let worst = answers
+        .iter()
+        .filter_map(|answer| answer.verdict)
+        .max()
+        .ok_or_else(|| unanswered(&answers))?;
+    let complete = answers
+        .iter()
+        .all(|answer| !answer.stale && matches!(answer.error.as_deref(), None | Some(codes::UNSUPPORTED)));
+    Ok(Finding {
+        verdict: if worst == Verdict::Benign && !complete {
+            Verdict::Unknown
+        } else {
+            worst
+        },
+        score: answers
             .iter()
-            .filter_map(|answer| answer.verdict)
+            .filter_map(|answer| answer.score)
             .max()
-            .ok_or_else(|| unanswered(&answers))?;
-        let complete = answers.iter().all(|answer| {
-            !answer.stale && matches!(answer.error.as_deref(), None | Some(codes::UNSUPPORTED))
-        });
-        Ok(Finding {
-            verdict: if worst == Verdict::Benign && !complete {
-                Verdict::Unknown
-            } else {
-                worst
-            },
-            score: answers
-                .iter()
-                .filter_map(|answer| answer.score)
-                .max()
-                .unwrap_or(0),
-            cached: answers.iter().any(|answer| answer.cached),
-            complete,
-            allowed: false,
-            answers,
-            ..Finding::allowed(question)
-        })
-    }
+            .unwrap_or(0),
+        cached: Some(answers.iter().any(|answer| answer.cached)),
+        complete: Some(complete),
+        allowed: Some(false),
+        answers: Some(answers.into_iter().map(Answer::into_output).collect()),
+        ..allowed(question)
+    })
 }
 
 /// The error when no provider answered. Its code is the one on which those agree that could have.
@@ -229,9 +214,9 @@ mod tests {
                 .unwrap_or_else(|_| Answer::failure(CallError::failed(word, "")))
         };
         let question = Question::new("ip", "192.0.2.1", Duration::ZERO, Duration::ZERO).unwrap();
-        let finding = Finding::sum_up(&question, said.split(' ').map(answer).collect());
+        let finding = sum_up(&question, said.split(' ').map(answer).collect());
         finding
-            .map(|finding| (finding.verdict, finding.complete))
+            .map(|finding| (finding.verdict, finding.complete.unwrap()))
             .map_err(|error| error.code)
     }
 

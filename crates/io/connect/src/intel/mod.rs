@@ -8,11 +8,12 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
+pub use catalogue::intel::{Finding, Verdict};
 use serde_json::json;
 use sha2::{Digest, Sha256};
 use values::Kind;
 
-pub use self::finding::{Answer, Finding, Verdict};
+pub use self::finding::{Answer, allowed};
 use crate::{Call, CallError, Connections, codes, list};
 
 pub(crate) const ACTION: &str = "intel.lookup";
@@ -120,7 +121,7 @@ impl Intel {
         let asking: Vec<_> = asking
             .map(|provider| self.ask_in_time(connections, question, provider))
             .collect();
-        Finding::sum_up(question, futures::future::join_all(asking).await)
+        finding::sum_up(question, futures::future::join_all(asking).await)
     }
 
     async fn ask_in_time(&self, connections: &Connections, question: &Question, provider: &str) -> Answer {

@@ -11,9 +11,11 @@ mod session;
 use std::collections::HashSet;
 
 use async_trait::async_trait;
+use catalogue::Json;
+use catalogue::account::{Disabled, Enabled};
 use ldap3::{Mod, Scope};
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 pub(crate) use self::config::{ActiveDirectory, OpenLdap};
 use self::dialect::Dialect;
@@ -55,15 +57,26 @@ impl Connector for Directory {
             Ok((session, account))
         };
         let (mut session, account) = call.read_deadline.limit(Box::pin(preparing)).await?;
-        let (done, was_disabled) = match call.action {
-            DISABLE => (
-                "disabled",
-                self.disable(&mut session, &account, call.idempotency_key).await?,
-            ),
-            _ => ("enabled", self.enable(&mut session, &account).await?),
+        let user_id = Some(values::first_chars(&account.dn, 256).to_owned());
+        if call.action == DISABLE {
+            let was_disabled = Some(self.disable(&mut session, &account, call.idempotency_key).await?);
+            let output = Disabled {
+                user,
+                user_id,
+                disabled: true,
+                was_disabled,
+            };
+            return Ok(output.to_json());
+        }
+        let was_disabled = Some(self.enable(&mut session, &account).await?);
+        let output = Enabled {
+            user,
+            user_id,
+            enabled: true,
+            was_disabled,
+            disabled_by: None,
         };
-        let user_id = values::first_chars(&account.dn, 256).to_owned();
-        Ok(json!({"user": user, "user_id": user_id, done: true, "was_disabled": was_disabled}))
+        Ok(output.to_json())
     }
 
     fn recognises_resend(&self) -> bool {

@@ -97,7 +97,7 @@ async fn taxii_finds_what_a_list_finds() {
         for (kind, value, is_covered) in QUESTIONS {
             let found = ask(&tool, kind, value).await;
             assert_eq!(
-                (found.verdict == Verdict::Malicious, found.complete),
+                (found.verdict == Verdict::Malicious, found.complete.unwrap()),
                 (*is_covered, true),
                 "{found:?}"
             );
@@ -112,9 +112,21 @@ async fn taxii_says_how_sure_it_is() {
     let tool = taxii(&objects, "").await;
     assert_eq!(ask(&tool, "ip", "192.0.2.1").await.verdict, Verdict::Suspicious);
     let missed = ask(&tool, "url", "http://a.example/gate.php").await;
-    assert!(!missed.complete && missed.answers[0].message.as_ref().unwrap().contains("LIKE"));
+    assert!(
+        !missed.complete.unwrap()
+            && missed.answers.unwrap()[0]
+                .message
+                .as_ref()
+                .unwrap()
+                .contains("LIKE")
+    );
     let tool = taxii(&objects, ", accept_unread = true").await;
-    assert!(ask(&tool, "url", "http://a.example/gate.php").await.complete);
+    assert!(
+        ask(&tool, "url", "http://a.example/gate.php")
+            .await
+            .complete
+            .unwrap()
+    );
 }
 
 /// How MISP compares a value of a search: without case, and with wildcards if `%` stands at an end.
@@ -170,7 +182,7 @@ async fn misp_finds_what_a_list_finds() {
                 Verdict::Unknown
             };
             assert_eq!(
-                (found.verdict, found.complete),
+                (found.verdict, found.complete.unwrap()),
                 (expected, true),
                 "{found:?} {search}"
             );
