@@ -99,7 +99,7 @@ enum Bench {
         #[arg(long, default_value_t = 5)]
         rounds: usize,
     },
-    /// Processor time of tables of `host.query`, beside `ss -anp`, `ps -ef` and `dpkg --verify`. It needs root.
+    /// Processor time of tables of `host.query`, beside `ss -anp` and `ps -ef`. It needs root.
     Tables {
         /// Processes that are added to the host, each with a connection.
         #[arg(long, default_value_t = 300)]

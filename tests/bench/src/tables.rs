@@ -14,13 +14,8 @@ use tokio::process::{Child, Command};
 
 use crate::deployment::{self, Deployment};
 
-/// Each table, its tool, and whether a round takes seconds.
-const PAIRS: [(&str, &[&str], bool); 3] = [
-    ("sockets", &["ss", "-anp"], false),
-    ("processes", &["ps", "-ef"], false),
-    ("package_changes", &["dpkg", "--verify"], true),
-];
-const SLOW_ROUNDS: u32 = 2;
+/// Each table and its tool.
+const PAIRS: [(&str, &[&str]); 2] = [("sockets", &["ss", "-anp"]), ("processes", &["ps", "-ef"])];
 /// The agent reaps a child in the background, and only then is its time counted.
 const REAPED_WITHIN: Duration = Duration::from_millis(500);
 
@@ -44,8 +39,7 @@ pub async fn run(processes: usize, rounds: u32, program: Option<PathBuf>) -> any
     all_online(&deployment.operator, std::slice::from_ref(&agent)).await?;
     let pid = agent.pid().context("the agent does not run")?;
 
-    for (table, tool, is_slow) in PAIRS {
-        let rounds = if is_slow { SLOW_ROUNDS } else { rounds };
+    for (table, tool) in PAIRS {
         // This round is not counted: it fills the kernel's caches, for the tool too.
         let output = query(&deployment, table).await?;
         tokio::time::sleep(REAPED_WITHIN).await;

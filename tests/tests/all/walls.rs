@@ -8,7 +8,6 @@ use std::process::Command;
 const PURE: &[(&str, &[&str])] = &[
     ("values", &[]),
     ("approval", &[]),
-    ("md5x4", &[]),
     ("indicators", &["values"]),
     ("rulesets", &["values"]),
     ("catalogue", &["values"]),

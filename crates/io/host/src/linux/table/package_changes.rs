@@ -1,27 +1,22 @@
 //! The table `package_changes`.
 //!
 //! An unchanged file costs four system calls, each by its name in an open folder, and one digest.
-//!
-//! MD5 is most of the work, so four files of a package are hashed at once. They end in any order. Their rows and gaps
-//! are reported in the order of the files.
 
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs::File;
-use std::io::{self, ErrorKind, Read};
+use std::io::{ErrorKind, Read};
 use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::rc::Rc;
 
 use catalogue::table::package_changes::PackageChange;
 use catalogue::table::packages::Package;
-use md5x4::Lanes;
 use rustix::fs::{FileType, Mode, OFlags, Stat, openat, readlinkat};
 use rustix::io::Errno;
 
 use super::system::disk::{Folder, HASHED_BYTES_MAX, is_recent, path_of, required};
-use super::system::installed::{self, Algorithm, Files, Shipped, is_hex_of};
+use super::system::installed::{self, Algorithm, Files, Shipped};
 use super::system::users;
 use super::{Gaps, Query, Rows, Stop, text};
 use crate::confined::{code, code_of_io, open_file_in};
@@ -39,36 +34,6 @@ struct Verifier<'a> {
     /// The numbers of users and of groups by their names. Only rpm needs them.
     accounts: Option<[BTreeMap<String, u32>; 2]>,
     chunk: Vec<u8>,
-    lanes: Lanes<Hashing>,
-    /// The findings that are not reported yet, by the index of the file in its package.
-    findings: BTreeMap<usize, Finding>,
-}
-
-/// What there is to report about one file.
-#[derive(Default)]
-struct Finding {
-    row: Option<PackageChange>,
-    gaps: Gaps,
-}
-
-/// A packaged file that exists.
-struct Found {
-    /// The index of the file in its package.
-    index: usize,
-    folder: Rc<Folder>,
-    stat: Stat,
-}
-
-/// A file in a lane.
-struct Hashing {
-    found: Found,
-    content: Content,
-}
-
-/// An open file. It ends after the read that reaches the expected size, which saves a system call.
-struct Content {
-    file: File,
-    left_bytes: u64,
 }
 
 /// Reads the table.
@@ -89,8 +54,6 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, PackageChange>) -> Result<(),
         wanted: wanted.collect(),
         accounts: None,
         chunk: vec![0; CHUNK_BYTES],
-        lanes: Lanes::default(),
-        findings: BTreeMap::new(),
     };
     let mut has_packages = false;
     installed::each(query, rows, Files::With, &mut |rows, package, files| {
@@ -119,73 +82,50 @@ impl Verifier<'_> {
             return Ok(());
         }
         files.sort_by(|one, other| split(&one.path).0.cmp(split(&other.path).0));
-        let mut indexes = 0..;
         for siblings in files.chunk_by(|one, other| split(&one.path).0 == split(&other.path).0) {
             let listed = path_of(split(&siblings[0].path).0);
-            let folder = Folder::open(self.query, listed).map(Rc::new);
+            let folder = Folder::open(self.query, listed);
             let real = folder.as_ref().map_or(listed, |folder| &folder.path);
-            for (file, index) in siblings.iter().zip(&mut indexes) {
-                self.check_cancelled()?;
-                let name = name_of(file);
+            for file in siblings {
+                if self.query.cancel.is_cancelled() {
+                    return Err(ActionError::cancelled().into());
+                }
+                let name = OsStr::from_bytes(split(&file.path).1);
                 if name.is_empty() || !self.is_wanted(path_of(&file.path), real, name) {
                     continue;
                 }
-                let found = folder.clone().and_then(|folder| {
-                    let stat = folder.stat(self.query, name)?;
-                    Ok(Found { index, folder, stat })
-                });
-                match found {
-                    Ok(found) => self.examine(file, found),
-                    Err("not_found" | "not_a_folder") if file.may_be_missing => {}
-                    Err("not_found" | "not_a_folder") => {
-                        self.findings.entry(index).or_default().row = Some(new_row(file, real, &["missing"]));
-                    }
+                let found = folder.as_ref().map_err(|refusal| *refusal);
+                let row = match found.and_then(|folder| Ok((folder, folder.stat(self.query, name)?))) {
+                    Ok((folder, stat)) => self.compare(file, folder, name, &stat, rows.gaps()),
+                    Err("not_found" | "not_a_folder") => (!file.may_be_missing).then(|| PackageChange {
+                        changes: vec!["missing".to_owned()],
+                        ..PackageChange::default()
+                    }),
                     Err(refusal) => {
-                        let path = if folder.is_ok() {
-                            path_of(&file.path)
-                        } else {
-                            listed
-                        };
-                        self.findings.entry(index).or_default().gaps.add(path, refusal);
+                        rows.gap(
+                            if folder.is_ok() {
+                                path_of(&file.path)
+                            } else {
+                                listed
+                            },
+                            refusal,
+                        );
+                        None
                     }
+                };
+                if let Some(row) = row {
+                    let ExactPath { path, path_base64 } =
+                        ExactPath::new(real.join(name).as_os_str().as_bytes());
+                    let (kind, package_name, config) = (package.kind, package.name.clone(), file.is_config);
+                    rows.push(PackageChange {
+                        kind,
+                        package_name,
+                        path,
+                        path_base64,
+                        config,
+                        ..row
+                    })?;
                 }
-                while self.lanes.is_full() {
-                    self.advance(&files)?;
-                }
-                self.report(rows, package)?;
-            }
-        }
-        while self.lanes.oldest().is_some() {
-            self.advance(&files)?;
-            self.report(rows, package)?;
-        }
-        Ok(())
-    }
-
-    fn check_cancelled(&self) -> Result<(), Stop> {
-        match self.query.cancel.is_cancelled() {
-            true => Err(ActionError::cancelled().into()),
-            false => Ok(()),
-        }
-    }
-
-    /// Reports the findings that no file in a lane precedes.
-    fn report(&mut self, rows: &mut Rows<'_, PackageChange>, package: &Package) -> Result<(), Stop> {
-        let end = self
-            .lanes
-            .oldest()
-            .map_or(usize::MAX, |oldest| oldest.found.index);
-        while let Some(first) = self.findings.first_entry().filter(|first| *first.key() < end) {
-            let Finding { row, gaps } = first.remove();
-            for gap in gaps.all {
-                rows.gap(gap.path, gap.code);
-            }
-            if let Some(row) = row {
-                rows.push(PackageChange {
-                    kind: package.kind,
-                    package_name: package.name.clone(),
-                    ..row
-                })?;
             }
         }
         Ok(())
@@ -201,57 +141,18 @@ impl Verifier<'_> {
         is_wanted
     }
 
-    /// Checks a file now, or gives it a lane if it needs MD5. A lane must be free.
-    fn examine(&mut self, file: &Shipped<'_>, found: Found) {
-        if !is_recent(self.query, changed_ms(&found.stat)) {
-            return;
-        }
-        let is_regular = FileType::from_raw_mode(found.stat.st_mode) == FileType::RegularFile;
-        let Some((algorithm, expected)) = file.digest.filter(|_| is_regular) else {
-            return self.conclude(file, &found, None);
-        };
-        match Content::open(&found.folder, name_of(file), &found.stat) {
-            Ok(content) if algorithm == Algorithm::Md5 => self.lanes.push(Hashing { found, content }),
-            opened => {
-                let is_same = opened.and_then(|content| self.has_digest(content, algorithm, expected));
-                self.conclude(file, &found, Some(is_same));
-            }
-        }
-    }
-
-    /// Hashes a part of the files in the lanes, and concludes a file that ends.
-    fn advance(&mut self, files: &[Shipped<'_>]) -> Result<(), Stop> {
-        self.check_cancelled()?;
-        if let Some((Hashing { found, .. }, digest)) = self.lanes.advance() {
-            let file = &files[found.index];
-            let matches = |digest: md5x4::Digest| {
-                file.digest
-                    .is_some_and(|(_, expected)| is_hex_of(expected, &digest))
-            };
-            let is_same = digest.map(matches).map_err(|error| code_of_io(&error));
-            self.conclude(file, &found, Some(is_same));
-        }
-        Ok(())
-    }
-
-    /// Keeps the finding about a file, if there is one. `is_same` is the outcome of hashing the file, if that was due.
-    fn conclude(&mut self, file: &Shipped<'_>, found: &Found, is_same: Option<Result<bool, Refusal>>) {
-        let mut gaps = Gaps::default();
-        let row = self.compare(file, found, is_same, &mut gaps);
-        if row.is_some() || !gaps.all.is_empty() {
-            self.findings.insert(found.index, Finding { row, gaps });
-        }
-    }
-
     /// The cells that describe how an existing file differs, if it does.
     fn compare(
         &mut self,
         file: &Shipped<'_>,
-        Found { folder, stat, .. }: &Found,
-        is_same: Option<Result<bool, Refusal>>,
+        folder: &Folder,
+        name: &OsStr,
+        stat: &Stat,
         gaps: &mut Gaps,
     ) -> Option<PackageChange> {
-        let name = name_of(file);
+        if !is_recent(self.query, changed_ms(stat)) {
+            return None;
+        }
         let path = path_of(&file.path);
         let kind = FileType::from_raw_mode(stat.st_mode);
         let expected_kind = file.digest.map(|_| FileType::RegularFile);
@@ -269,7 +170,8 @@ impl Verifier<'_> {
                 }
             }
             _ => {
-                if let Some(is_same) = is_same {
+                if let Some((algorithm, expected)) = file.digest {
+                    let is_same = self.has_digest(folder, name, stat, algorithm, expected);
                     changes.extend((required(is_same, path, gaps) == Some(false)).then_some("content"));
                 } else if file.needs_digest && kind == FileType::RegularFile {
                     // Its line was taken out of the database, or it stands in the place of a link.
@@ -302,26 +204,43 @@ impl Verifier<'_> {
             Ok(hash(&opened.file, &opened.stat, HASHED_BYTES_MAX, &self.query.cancel)?.sha256)
         };
         Some(PackageChange {
+            changes: changes.into_iter().map(str::to_owned).collect(),
             sha256: (kind == FileType::RegularFile)
                 .then(|| required(sha256(), path, gaps))
                 .flatten(),
             size: Some(stat.st_size.unsigned_abs()),
             changed_ms: Some(changed_ms(stat)),
-            ..new_row(file, &folder.path, &changes)
+            ..PackageChange::default()
         })
     }
 
+    /// `stat` says that it is a regular file. If a FIFO has replaced it since, the flags keep that from blocking.
     fn has_digest(
         &mut self,
-        mut content: Content,
+        folder: &Folder,
+        name: &OsStr,
+        stat: &Stat,
         algorithm: Algorithm,
         expected: &[u8],
     ) -> Result<bool, Refusal> {
+        let mut left = stat.st_size.unsigned_abs();
+        if left > HASH_BYTES_MAX {
+            return Err("too_large");
+        }
+        let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
+        let opened = match openat(&folder.handle, name, flags | OFlags::NOATIME, Mode::empty()) {
+            Err(Errno::PERM) => openat(&folder.handle, name, flags, Mode::empty()),
+            opened => opened,
+        };
+        let mut file = File::from(opened.map_err(code)?);
         let mut hasher = algorithm.hasher();
-        while !self.query.cancel.is_cancelled() {
-            match content.read(&mut self.chunk) {
+        while left > 0 && !self.query.cancel.is_cancelled() {
+            match file.read(&mut self.chunk) {
                 Ok(0) => break,
-                Ok(count) => hasher.update(&self.chunk[..count]),
+                Ok(count) => {
+                    hasher.update(&self.chunk[..count]);
+                    left = left.saturating_sub(count as u64);
+                }
                 Err(error) if error.kind() == ErrorKind::Interrupted => {}
                 Err(error) => return Err(code_of_io(&error)),
             }
@@ -347,56 +266,6 @@ impl Verifier<'_> {
         });
         accounts[at].get(&text(name)).copied()
     }
-}
-
-impl Content {
-    /// `stat` says that it is a regular file. If a FIFO has replaced it since, the flags keep that from blocking.
-    fn open(folder: &Folder, name: &OsStr, stat: &Stat) -> Result<Content, Refusal> {
-        let left_bytes = stat.st_size.unsigned_abs();
-        if left_bytes > HASH_BYTES_MAX {
-            return Err("too_large");
-        }
-        let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
-        let opened = match openat(&folder.handle, name, flags | OFlags::NOATIME, Mode::empty()) {
-            Err(Errno::PERM) => openat(&folder.handle, name, flags, Mode::empty()),
-            opened => opened,
-        };
-        let file = File::from(opened.map_err(code)?);
-        Ok(Content { file, left_bytes })
-    }
-}
-
-impl Read for Content {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        if self.left_bytes == 0 {
-            return Ok(0);
-        }
-        let count = self.file.read(buffer)?;
-        self.left_bytes = self.left_bytes.saturating_sub(count as u64);
-        Ok(count)
-    }
-}
-
-impl Read for Hashing {
-    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
-        self.content.read(buffer)
-    }
-}
-
-/// The row of a file in `folder`, without the cells of its package.
-fn new_row(file: &Shipped<'_>, folder: &Path, changes: &[&str]) -> PackageChange {
-    let ExactPath { path, path_base64 } = ExactPath::new(folder.join(name_of(file)).as_os_str().as_bytes());
-    PackageChange {
-        path,
-        path_base64,
-        config: file.is_config,
-        changes: changes.iter().map(|change| (*change).to_owned()).collect(),
-        ..PackageChange::default()
-    }
-}
-
-fn name_of<'a>(file: &'a Shipped<'_>) -> &'a OsStr {
-    OsStr::from_bytes(split(&file.path).1)
 }
 
 /// The folder, with its last slash, and the name.

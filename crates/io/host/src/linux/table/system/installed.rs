@@ -92,15 +92,11 @@ impl Hasher {
 
     /// Whether the bytes so far have this digest, which is in hex.
     pub fn matches(self, expected: &[u8]) -> bool {
-        match self {
-            Hasher::Md5(hasher) => is_hex_of(expected, &md5::Digest::finalize(hasher)),
-            Hasher::Sha256(hasher) => is_hex_of(expected, &hasher.finalize()),
-            Hasher::Sha512(hasher) => is_hex_of(expected, &hasher.finalize()),
-        }
+        let found = match self {
+            Hasher::Md5(hasher) => hex::encode(md5::Digest::finalize(hasher)),
+            Hasher::Sha256(hasher) => hex::encode(hasher.finalize()),
+            Hasher::Sha512(hasher) => hex::encode(hasher.finalize()),
+        };
+        found.as_bytes().eq_ignore_ascii_case(expected)
     }
-}
-
-/// Whether `text` is the digest in hex, in either case.
-pub fn is_hex_of(text: &[u8], digest: &[u8]) -> bool {
-    hex::encode(digest).as_bytes().eq_ignore_ascii_case(text)
 }
