@@ -86,7 +86,7 @@ impl Error {
     pub(crate) fn reading(source: io::Error) -> Error {
         match source.kind() {
             io::ErrorKind::UnexpectedEof => Error::Cut,
-            io::ErrorKind::InvalidData => Error::Damaged(source.to_string()),
+            io::ErrorKind::InvalidData => Error::damaged("an encrypted piece is changed or cut short"),
             _ => Error::Io {
                 what: "read the backup".to_owned(),
                 source,

@@ -5,9 +5,10 @@ use std::fs::File;
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
 
+use age::stream::StreamWriter;
 use tempfile::TempPath;
 
-use crate::age::Encryptor;
+use crate::encryption::encrypt;
 use crate::{Error, Passphrase, Summary};
 
 /// A backup that is being written, which only its owner can read. Dropping it removes it.
@@ -19,7 +20,7 @@ pub struct NewFile {
 
 enum Output {
     Plain(File),
-    Encrypted(Box<Encryptor<File>>, Passphrase),
+    Encrypted(Box<StreamWriter<File>>, Passphrase),
 }
 
 impl NewFile {
@@ -36,7 +37,7 @@ impl NewFile {
         let output = match passphrase {
             None => Output::Plain(file),
             Some(passphrase) => {
-                let encryptor = Encryptor::new(file, &passphrase).map_err(Error::writing)?;
+                let encryptor = encrypt(file, &passphrase).map_err(Error::writing)?;
                 Output::Encrypted(Box::new(encryptor), passphrase)
             }
         };
@@ -75,7 +76,7 @@ impl Write for NewFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         match &mut self.output {
             Output::Plain(file) => file.write(bytes),
-            Output::Encrypted(encryptor, _) => encryptor.write_all(bytes).map(|()| bytes.len()),
+            Output::Encrypted(encryptor, _) => encryptor.write(bytes),
         }
     }
 

@@ -1,6 +1,6 @@
 //! The backup of a cluster: its file, and the cluster that is founded from it (docs/design/adr/0100-backup-and-restore.md).
 //!
-//! A backup is a `container` of named parts, which `age` may encrypt. `write` chooses the parts, `read` checks them,
+//! A backup is a `container` of named parts, with optional `encryption`. `write` chooses the parts, `read` checks them,
 //! `file` saves a backup, and `restore` makes the folders of a new cluster.
 //!
 //! | part | holds |
@@ -17,8 +17,8 @@
 //! Invariant: a file or a folder gets its name only when it is whole and verified. Absent on purpose: private keys,
 //! configuration, and compression, because events are compressed already. All functions block.
 
-mod age;
 mod container;
+mod encryption;
 mod error;
 mod file;
 mod read;
@@ -32,8 +32,8 @@ use std::path::{Path, PathBuf};
 use engine::id::Digest;
 use serde::{Deserialize, Serialize};
 
-pub use age::Passphrase;
 pub use container::SealKey;
+pub use encryption::Passphrase;
 pub use error::Error;
 pub use file::NewFile;
 pub use restore::{Restore, Restored};

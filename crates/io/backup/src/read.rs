@@ -7,8 +7,8 @@ use std::path::Path;
 
 use engine::id::Digest;
 
-use crate::age::{self, Decryptor};
 use crate::container::{Reader, Seal};
+use crate::encryption::{INTRO, decrypt};
 use crate::{Error, Passphrase, Summary};
 
 /// The name of a part. No name from a file ever becomes a path.
@@ -94,10 +94,10 @@ pub(crate) fn read(
 fn open(path: &Path, passphrase: Option<&Passphrase>) -> Result<Box<dyn Read>, Error> {
     let mut file = BufReader::new(File::open(path).map_err(Error::file("open", path))?);
     let head = file.fill_buf().map_err(Error::file("read", path))?;
-    if !head.starts_with(age::INTRO.as_bytes()) {
+    if !head.starts_with(INTRO.as_bytes()) {
         return Ok(Box::new(file));
     }
-    Ok(Box::new(Decryptor::new(
+    Ok(Box::new(decrypt(
         file,
         passphrase.ok_or(Error::NeedsPassphrase)?,
     )?))

@@ -9,8 +9,8 @@ use engine::{Actor, Command, Envelope, Reply, State, Timestamp};
 use eventstore::{Retention, Store};
 use sha2::{Digest as _, Sha256};
 
-use crate::age::{Decryptor, Encryptor};
 use crate::container::Writer;
+use crate::encryption::{decrypt, encrypt};
 use crate::{Error, NewFile, Passphrase, Restore, Restored, SealKey, Source, Summary, evidence_path};
 
 /// A folder with a cluster's CAs.
@@ -308,14 +308,14 @@ fn age_keeps_every_length_and_notices_a_cut_between_chunks() {
     let passphrase = Desk::new().passphrase("correct horse");
     let decrypt = |bytes: &[u8]| {
         let mut plain = Vec::new();
-        Decryptor::new(bytes, &passphrase)
+        decrypt(bytes, &passphrase)
             .unwrap()
             .read_to_end(&mut plain)
             .map(|_| plain)
     };
     for length in [0, 1, 65_535, 65_536, 65_537, 131_072] {
         let plain: Vec<u8> = (0..length).map(|at: u32| (at % 251) as u8).collect();
-        let mut encryptor = Encryptor::new(Vec::new(), &passphrase).unwrap();
+        let mut encryptor = encrypt(Vec::new(), &passphrase).unwrap();
         encryptor.write_all(&plain).unwrap();
         let sealed = encryptor.finish().unwrap();
         assert_eq!(decrypt(&sealed).unwrap(), plain);
@@ -323,6 +323,24 @@ fn age_keeps_every_length_and_notices_a_cut_between_chunks() {
             assert!(decrypt(&sealed[..sealed.len() - 65_552]).is_err());
         }
     }
+}
+
+#[test]
+fn age_names_a_header_that_is_cut_endless_or_too_costly() {
+    let passphrase = Desk::new().passphrase("correct horse");
+    let sealed = encrypt(Vec::new(), &passphrase).unwrap().finish().unwrap();
+    let refusal = |input: &mut dyn Read| decrypt(io::BufReader::new(input), &passphrase).err();
+    for length in [25, 40, 100, 155] {
+        assert!(
+            matches!(refusal(&mut &sealed[..length]), Some(Error::Cut)),
+            "{length}"
+        );
+    }
+    let mut endless = sealed[..40].chain(io::repeat(b'A'));
+    assert!(matches!(refusal(&mut endless), Some(Error::Damaged(_))));
+    let at = sealed.windows(3).position(|word| word == b" 4\n").unwrap();
+    let costly = [&sealed[..at], b" 21", &sealed[at + 2..]].concat();
+    assert!(matches!(refusal(&mut &costly[..]), Some(Error::Damaged(_))));
 }
 
 #[test]
@@ -334,7 +352,7 @@ fn age_reads_a_file_of_the_age_command() {
         "TGI2M0M5SmpRZDVWalFQMDgKciPYa0pqA/Cy1PjW4g3AdDJdnOMSkv352cUoA9X649Tsg9CnVyp3V/IucQHNXLg=",
     ));
     let (sealed, mut plain) = (sealed.unwrap(), String::new());
-    let mut decryptor = Decryptor::new(&sealed[..], &Desk::new().passphrase("correct horse")).unwrap();
+    let mut decryptor = decrypt(&sealed[..], &Desk::new().passphrase("correct horse")).unwrap();
     decryptor.read_to_string(&mut plain).unwrap();
     assert_eq!(plain, "written by age\n");
 }
