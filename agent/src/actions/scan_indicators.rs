@@ -3,7 +3,6 @@
 //! A file is read once for all kinds of hash. A place is searched only if the set has a kind that can occur there.
 
 mod files;
-mod journald;
 mod logs;
 pub(super) mod processes;
 mod results;

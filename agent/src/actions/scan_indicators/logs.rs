@@ -5,12 +5,13 @@ use std::io::{BufRead, Read};
 
 use catalogue::indicators::FoundIn;
 use host::confined::{RegularFile, code_of_io};
+use host::formats::journal;
 use host::{ActionError, Refusal};
 use indicators::Indicator;
 
 use super::files::{Files, visit_files};
 use super::results::{Results, new_match};
-use super::{MATCHES_MAX, Roots, Search, journald};
+use super::{MATCHES_MAX, Roots, Search};
 use crate::actions::logs;
 
 /// A longer line is searched in pieces.
@@ -54,9 +55,9 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
 
 fn read_log(search: &Search, opened: RegularFile, found: &mut Found) -> Result<(), Refusal> {
     let reader = &mut logs::content(opened)?;
-    if logs::start_of(reader)?.starts_with(journald::MAGIC) {
+    if logs::start_of(reader)?.starts_with(journal::MAGIC) {
         found.is_journal = true;
-        let outcome = journald::read(reader, |field| read_lines(search, field, found));
+        let outcome = journal::read(reader, |field| read_lines(search, field, found));
         // The rest of a damaged file still has plain fields.
         outcome.and(read_lines(search, reader, found))
     } else {

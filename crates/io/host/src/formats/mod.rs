@@ -1,9 +1,10 @@
-//! Readers of the files that tables are made from. They take bytes or an open file, and trust neither.
+//! Readers of a host's databases, logs and settings. They take bytes or an open file, and trust neither.
 
 pub(crate) mod authorized_keys;
+pub mod journal;
 pub(crate) mod lines;
-pub(crate) mod rpm;
-pub(crate) mod sqlite;
+pub mod rpm;
+pub mod sqlite;
 pub(crate) mod startup;
 
 use std::fs::File;

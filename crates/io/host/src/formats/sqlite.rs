@@ -18,7 +18,7 @@ const LEAF_PAGE: u8 = 13;
 
 /// The value of one column.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Value<'a> {
+pub enum Value<'a> {
     /// Null, or a floating-point number, which no caller needs.
     Other,
     Integer(i64),
@@ -27,7 +27,7 @@ pub(crate) enum Value<'a> {
 }
 
 /// An open database.
-pub(crate) struct Database<'a> {
+pub struct Database<'a> {
     file: &'a File,
     page_bytes: usize,
     /// The part of a page that is not reserved for extensions.

@@ -1,18 +1,18 @@
 //! The header of an installed rpm package: an index of tags, and their data.
 
-pub(crate) mod stores;
+pub mod stores;
 
 use super::{MALFORMED, be_u32};
 use crate::error::Refusal;
 
-pub(crate) const NAME: u32 = 1000;
-pub(crate) const VERSION: u32 = 1001;
-pub(crate) const RELEASE: u32 = 1002;
-pub(crate) const EPOCH: u32 = 1003;
-pub(crate) const INSTALL_TIME: u32 = 1008;
-pub(crate) const VENDOR: u32 = 1011;
-pub(crate) const ARCH: u32 = 1022;
-pub(crate) const SOURCE_RPM: u32 = 1044;
+pub const NAME: u32 = 1000;
+pub const VERSION: u32 = 1001;
+pub const RELEASE: u32 = 1002;
+pub const EPOCH: u32 = 1003;
+pub const INSTALL_TIME: u32 = 1008;
+pub const VENDOR: u32 = 1011;
+pub const ARCH: u32 = 1022;
+pub const SOURCE_RPM: u32 = 1044;
 const FILE_STATES: u32 = 1029;
 const FILE_MODES: u32 = 1030;
 const FILE_DIGESTS: u32 = 1035;
@@ -39,13 +39,13 @@ const VERIFY_MODE: u32 = 1 << 6;
 const ENTRY_BYTES: usize = 16;
 
 /// A parsed header.
-pub(crate) struct Header<'a> {
+pub struct Header<'a> {
     index: &'a [u8],
     data: &'a [u8],
 }
 
 /// A file that a package installed. A property is `None` if the package does not want it verified.
-pub(crate) struct File<'a> {
+pub struct File<'a> {
     pub path: Vec<u8>,
     pub is_config: bool,
     pub may_be_missing: bool,

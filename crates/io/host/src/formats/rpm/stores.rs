@@ -8,10 +8,10 @@ use crate::formats::sqlite::{Database, Value};
 use crate::formats::{MALFORMED, RECORD_BYTES_MAX, be_u16, be_u32, le_u16, le_u32, read_at};
 
 /// Takes one header.
-pub(crate) type Visit<'a> = &'a mut dyn FnMut(&[u8]) -> ControlFlow<()>;
+pub type Visit<'a> = &'a mut dyn FnMut(&[u8]) -> ControlFlow<()>;
 
 /// `rpmdb.sqlite`, of Fedora and of RHEL from version 9 on.
-pub(crate) fn sqlite(file: &File, log: Option<&File>, visit: Visit<'_>) -> Result<(), Refusal> {
+pub fn sqlite(file: &File, log: Option<&File>, visit: Visit<'_>) -> Result<(), Refusal> {
     Database::open(file, log)?.rows("Packages", |row| match row {
         [_, Value::Bytes(header)] => visit(header),
         _ => visit(&[]),
@@ -19,7 +19,7 @@ pub(crate) fn sqlite(file: &File, log: Option<&File>, visit: Visit<'_>) -> Resul
 }
 
 /// `Packages`, a hash table of Berkeley DB, of RHEL up to version 8 and Amazon Linux 2.
-pub(crate) fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
+pub fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
     const MAGIC: u32 = 0x0006_1561;
     const PAGE_HEADER_BYTES: usize = 26;
     const HASH_PAGES: [u8; 2] = [2, 13];
@@ -87,7 +87,7 @@ pub(crate) fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
 }
 
 /// `Packages.db`, rpm's own format, of SUSE.
-pub(crate) fn ndb(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
+pub fn ndb(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
     const PAGE_BYTES: usize = 4096;
     const HEADER_BYTES: usize = 32;
     const BLOCK_BYTES: usize = 16;

@@ -2,11 +2,12 @@
 
 use std::io::{self, BufRead, BufReader, Read};
 
-use host::Refusal;
-use host::confined::code_of_io;
 use ruzstd::decoding::{FrameDecoder, StreamingDecoder};
 
-pub(super) const MAGIC: &[u8] = b"LPKSHHRH";
+use crate::Refusal;
+use crate::confined::code_of_io;
+
+pub const MAGIC: &[u8] = b"LPKSHHRH";
 
 /// Offsets in the file's header.
 const INCOMPATIBLE_FLAGS_AT: usize = 12;
@@ -22,7 +23,7 @@ const DAMAGED: Refusal = "journal_damaged";
 const COMPRESSED: Refusal = "journal_compressed";
 
 /// Visits each field. A field that cannot be decompressed is reported after the others were visited.
-pub(super) fn read(
+pub fn read(
     reader: &mut dyn BufRead,
     mut visit: impl FnMut(&mut dyn BufRead) -> Result<(), Refusal>,
 ) -> Result<(), Refusal> {
