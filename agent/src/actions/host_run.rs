@@ -6,17 +6,12 @@
 //! its background processes keep running.
 
 use std::process::Stdio;
-use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
 
 use catalogue::host::Exited;
 use host::threads::blocking;
-use host::tool::PROGRAM_PATH;
-use host::{ActionError, ExactPath};
+use host::{ActionError, ExactPath, tool};
 use rustix::process::{Pid, Signal, kill_process_group};
-use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
-use tokio::process::{Child, Command};
-use tokio::task::JoinHandle;
+use tokio::process::Child;
 
 use super::parameters;
 use crate::context::Context;
@@ -27,8 +22,6 @@ const STDOUT_BYTES_MAX: usize = 32 * 1024;
 const STDERR_BYTES_MAX: usize = 16 * 1024;
 /// The limit on standard error quoted in a failure message.
 const QUOTED_CHARS_MAX: usize = 500;
-/// How long to wait for output after the program exits. A background process may hold the pipes open.
-const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
 
 type Parameters = catalogue::host::Run;
 
@@ -59,21 +52,12 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
         }
     };
     let group = child.id().and_then(|id| Pid::from_raw(id as i32));
-    let stdout = CapturedOutput::of(child.stdout.take(), STDOUT_BYTES_MAX);
-    let stderr = CapturedOutput::of(child.stderr.take(), STDERR_BYTES_MAX);
-    let stdin = child.stdin.take();
-    let feed = tokio::spawn(async move {
-        if let Some(mut stdin) = stdin {
-            // The write fails if the program has exited or closed its input.
-            let _ = stdin.write_all(parameters.stdin.as_bytes()).await;
-        }
-    });
-    let ended = tokio::select! {
-        ended = child.wait() => Some(ended),
-        () = context.cancel.cancelled() => None,
+    let limits = tool::Limits {
+        stdout_bytes_max: STDOUT_BYTES_MAX as u64,
+        stderr_bytes_max: STDERR_BYTES_MAX as u64,
     };
-    feed.abort();
-    let Some(ended) = ended else {
+    let running = tool::communicate(&mut child, parameters.stdin.as_bytes(), limits);
+    let Some(ended) = context.cancel.run_until_cancelled(running).await else {
         if let Some(group) = group {
             // The group may have exited already.
             let _ = kill_process_group(group, Signal::KILL);
@@ -82,9 +66,11 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
         let message = "the program was killed before it finished, and may have taken effect";
         return Err(ActionError::new("cancelled", message).uncertain());
     };
-    let status = ended.map_err(|error| ActionError::io("waiting for the program", &error).uncertain())?;
-    let (stdout, stdout_cut) = stdout.whole().await;
-    let (stderr, stderr_cut) = stderr.whole().await;
+    let (exited, is_cut) =
+        ended.map_err(|error| ActionError::io("waiting for the program", &error).uncertain())?;
+    let status = exited.status;
+    let (stdout, stdout_cut) = fit_escaped(&ExactPath::new(&exited.stdout).path, STDOUT_BYTES_MAX);
+    let (stderr, stderr_cut) = fit_escaped(&ExactPath::new(&exited.stderr).path, STDERR_BYTES_MAX);
     let told = || match stderr.trim() {
         "" => String::new(),
         said => format!(": {}", values::first_chars(said, QUOTED_CHARS_MAX)),
@@ -92,7 +78,7 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
     match status.code() {
         Some(exit_code) if parameters.accept.contains(&exit_code) => Ok(Exited {
             exit_code,
-            truncated: stdout_cut || stderr_cut,
+            truncated: is_cut || stdout_cut || stderr_cut,
             stdout,
             stderr,
         }),
@@ -110,16 +96,10 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
 
 fn start(parameters: &Parameters) -> Result<Child, ActionError> {
     let program = parameters.program.display();
-    Command::new(&parameters.program)
+    tool::command(&parameters.program)
         .args(&parameters.arguments)
-        .env_clear()
-        .env("PATH", PROGRAM_PATH)
-        .current_dir("/")
         .process_group(0)
         .stdin(Stdio::piped())
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .kill_on_drop(true)
         .spawn()
         .map_err(|error| match error.kind() {
             std::io::ErrorKind::NotFound => {
@@ -130,44 +110,6 @@ fn start(parameters: &Parameters) -> Result<Child, ActionError> {
             }
             _ => ActionError::io(&format!("starting {program}"), &error),
         })
-}
-
-/// Captures the start of an output stream and drains the rest, so that the program never blocks on a write.
-struct CapturedOutput {
-    kept: Arc<Mutex<(Vec<u8>, bool)>>,
-    reads: JoinHandle<()>,
-    bytes_max: usize,
-}
-
-impl CapturedOutput {
-    fn of(source: Option<impl AsyncRead + Unpin + Send + 'static>, bytes_max: usize) -> CapturedOutput {
-        let kept = Arc::new(Mutex::new((Vec::new(), false)));
-        let to = kept.clone();
-        let reads = tokio::spawn(async move {
-            let Some(mut source) = source else { return };
-            let mut buffer = [0; 8 * 1024];
-            while let Ok(read @ 1..) = source.read(&mut buffer).await {
-                let mut kept = to.lock().unwrap_or_else(PoisonError::into_inner);
-                let room = (bytes_max - kept.0.len()).min(read);
-                kept.0.extend_from_slice(&buffer[..room]);
-                kept.1 |= room < read;
-            }
-        });
-        CapturedOutput {
-            kept,
-            reads,
-            bytes_max,
-        }
-    }
-
-    /// Returns the text, with invalid UTF-8 escaped, and whether it is truncated.
-    async fn whole(mut self) -> (String, bool) {
-        let is_whole = tokio::time::timeout(DRAIN_TIMEOUT, &mut self.reads).await.is_ok();
-        self.reads.abort();
-        let kept = self.kept.lock().unwrap_or_else(PoisonError::into_inner);
-        let (text, cut) = fit_escaped(&ExactPath::new(&kept.0).path, self.bytes_max);
-        (text, cut || kept.1 || !is_whole)
-    }
 }
 
 /// Truncates `text` to `bytes_max` bytes of JSON. Also returns whether anything was removed.

@@ -5,10 +5,9 @@ use std::ffi::OsStr;
 use std::io::ErrorKind;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
-use std::process::Stdio;
 use std::time::Duration;
 
-use tokio::process::Command;
+use tokio_util::sync::CancellationToken;
 
 /// Where administrators' units are. They take the place of packaged units with the same name.
 const UNITS: &str = "/etc/systemd/system";
@@ -70,15 +69,11 @@ pub async fn start() {
     if init().as_deref() != Some("systemd") || !paths(Path::new(UNITS)).1.is_symlink() {
         return;
     }
-    let started = Command::new("systemctl")
-        .args(["--no-block", "start", UNIT])
-        .stdin(Stdio::null())
-        .kill_on_drop(true)
-        .output();
+    let never = CancellationToken::new();
+    let started = host::systemd::systemctl(&["--no-block", "start", UNIT], &never);
     let why = match tokio::time::timeout(START_WITHIN, started).await {
-        Ok(Ok(output)) if output.status.success() => return,
-        Ok(Ok(output)) => String::from_utf8_lossy(&output.stderr).into_owned(),
-        Ok(Err(error)) => error.to_string(),
+        Ok(Ok(_)) => return,
+        Ok(Err(error)) => error.message,
         Err(_) => format!("systemctl did not answer within {START_WITHIN:?}"),
     };
     tracing::warn!(why, "only the agent holds the isolation until the next boot");

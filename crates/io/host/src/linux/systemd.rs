@@ -194,7 +194,11 @@ fn change_masks(name: &str, change: impl FnOnce(&Path) -> io::Result<()>) -> Res
         .map_err(|error| ActionError::io(&format!("changing {}", mask.display()), &error))
 }
 
-async fn systemctl(arguments: &[&str], cancel: &CancellationToken) -> Result<String, ActionError> {
+/// Runs `systemctl`, and returns what it prints.
+///
+/// # Errors
+/// Those of [`tool`].
+pub async fn systemctl(arguments: &[&str], cancel: &CancellationToken) -> Result<String, ActionError> {
     let child = tool::spawn(
         tool::command("systemctl")
             .arg("--no-ask-password")

@@ -2,21 +2,35 @@
 
 use std::ffi::OsStr;
 use std::io::{self, ErrorKind};
-use std::process::{ExitStatus, Stdio};
+use std::pin::pin;
+use std::process::{ExitStatus, Output, Stdio};
+use std::time::Duration;
 
-use tokio::io::{AsyncRead, AsyncReadExt};
+use tokio::io::{AsyncRead, AsyncReadExt, AsyncWriteExt};
 use tokio::process::{Child, Command};
 use tokio_util::sync::CancellationToken;
 
 use crate::error::ActionError;
 
 /// Where programs are looked for.
-pub const PROGRAM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
+const PROGRAM_PATH: &str = "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin";
 
-/// The most output of a tool that is kept. It fits restic's list of 50,000 snapshots.
-const STDOUT_BYTES_MAX: u64 = 64 << 20;
-const STDERR_BYTES_MAX: u64 = 64 << 10;
 const QUOTED_CHARS_MAX: usize = 500;
+/// How long to wait for output after the program exits. A background process may hold the pipes open.
+const DRAIN_TIMEOUT: Duration = Duration::from_secs(1);
+
+/// The most output of a program that is kept.
+#[derive(Clone, Copy)]
+pub struct Limits {
+    pub stdout_bytes_max: u64,
+    pub stderr_bytes_max: u64,
+}
+
+/// The limits of the tools that the agent chooses. They fit restic's list of 50,000 snapshots.
+pub(crate) const LIMITS: Limits = Limits {
+    stdout_bytes_max: 64 << 20,
+    stderr_bytes_max: 64 << 10,
+};
 
 /// A tool that has exited.
 pub struct Exited {
@@ -55,22 +69,64 @@ pub fn spawn(command: &mut Command) -> Result<Child, ActionError> {
 
 /// Waits for the tool. After a cancel, the tool is gone when this returns.
 pub async fn wait(mut child: Child, cancel: &CancellationToken) -> Result<Exited, ActionError> {
-    let stdout = head(child.stdout.take(), STDOUT_BYTES_MAX);
-    let stderr = head(child.stderr.take(), STDERR_BYTES_MAX);
     let failed = |error| ActionError::io("waiting for a program", &error);
     let Some(exited) = cancel
-        .run_until_cancelled(async { tokio::try_join!(child.wait(), stdout, stderr) })
+        .run_until_cancelled(communicate(&mut child, &[], LIMITS))
         .await
     else {
         child.kill().await.map_err(failed)?;
         return Err(ActionError::cancelled());
     };
-    let (status, stdout, stderr) = exited.map_err(failed)?;
+    let (output, _) = exited.map_err(failed)?;
     Ok(Exited {
-        status,
-        stdout,
-        stderr: String::from_utf8_lossy(&stderr).into_owned(),
+        status: output.status,
+        stdout: output.stdout,
+        stderr: String::from_utf8_lossy(&output.stderr).into_owned(),
     })
+}
+
+/// Writes `input` to the program's standard input, if that is piped, and waits for its exit. Returns its output, and
+/// whether some of the output is missing.
+pub async fn communicate(child: &mut Child, input: &[u8], limits: Limits) -> io::Result<(Output, bool)> {
+    let pipes = (child.stdin.take(), child.stdout.take(), child.stderr.take());
+    let (mut stdout, mut stderr) = (Vec::new(), Vec::new());
+    let (status, is_cut) = {
+        let feeding = async {
+            if let Some(mut stdin) = pipes.0 {
+                // The write fails if the program has exited or closed its input.
+                let _ = stdin.write_all(input).await;
+            }
+            std::future::pending().await
+        };
+        let mut exiting = pin!(async {
+            tokio::select! {
+                status = child.wait() => status,
+                never = feeding => never,
+            }
+        });
+        let mut reading = pin!(async {
+            let dropped = tokio::try_join!(
+                head(pipes.1, limits.stdout_bytes_max, &mut stdout),
+                head(pipes.2, limits.stderr_bytes_max, &mut stderr),
+            );
+            dropped.map(|bytes| bytes != (0, 0))
+        });
+        tokio::select! {
+            is_cut = &mut reading => (exiting.await?, is_cut?),
+            status = &mut exiting => {
+                let drained = tokio::time::timeout(DRAIN_TIMEOUT, reading).await;
+                (status?, drained.unwrap_or(Ok(true))?)
+            }
+        }
+    };
+    Ok((
+        Output {
+            status,
+            stdout,
+            stderr,
+        },
+        is_cut,
+    ))
 }
 
 impl Exited {
@@ -87,12 +143,9 @@ impl Exited {
     }
 }
 
-/// Keeps the start of a stream and drains the rest, so that the tool never blocks.
-async fn head(stream: Option<impl AsyncRead + Unpin>, bytes_max: u64) -> io::Result<Vec<u8>> {
-    let mut kept = Vec::new();
-    if let Some(mut stream) = stream {
-        (&mut stream).take(bytes_max).read_to_end(&mut kept).await?;
-        tokio::io::copy(&mut stream, &mut tokio::io::sink()).await?;
-    }
-    Ok(kept)
+/// Keeps the start of a stream and drains the rest, so that the tool never blocks. Returns the size of the rest.
+async fn head(stream: Option<impl AsyncRead + Unpin>, bytes_max: u64, kept: &mut Vec<u8>) -> io::Result<u64> {
+    let Some(mut stream) = stream else { return Ok(0) };
+    tokio::io::copy(&mut (&mut stream).take(bytes_max), kept).await?;
+    tokio::io::copy(&mut stream, &mut tokio::io::sink()).await
 }

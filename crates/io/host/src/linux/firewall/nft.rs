@@ -6,12 +6,12 @@ use std::time::Duration;
 
 use rustix::io::Errno;
 use serde_json::Value;
-use tokio::io::AsyncWriteExt;
-use tokio::process::{Child, Command};
+use tokio::process::Child;
 
 use super::document::{NftTransaction, TABLE};
 use super::tables;
 use crate::error::ActionError;
+use crate::tool;
 
 /// Where nft is looked for before PATH: a user's PATH often lacks these.
 const FOLDERS: [&str; 5] = ["/usr/sbin", "/sbin", "/usr/bin", "/bin", "/usr/local/sbin"];
@@ -132,13 +132,11 @@ impl Nft {
 
     /// Starts an interactive nft, which executes lines until its input is closed.
     pub fn shell(&self) -> Result<Child, NftError> {
-        Command::new(&self.program)
+        tool::command(&self.program)
             .arg("-i")
-            .env_clear()
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())
-            .kill_on_drop(true)
             .spawn()
             .map_err(|source| NftError::Io {
                 program: self.program.clone(),
@@ -151,22 +149,14 @@ impl Nft {
             program: self.program.clone(),
             source,
         };
-        let mut child = Command::new(&self.program)
+        let mut child = tool::command(&self.program)
             .args(arguments)
-            .env_clear()
             .stdin(Stdio::piped())
-            .stdout(Stdio::piped())
-            .stderr(Stdio::piped())
-            .kill_on_drop(true)
             .spawn()
             .map_err(io)?;
-        let work = async {
-            if let (Some(input), Some(mut stdin)) = (input, child.stdin.take()) {
-                stdin.write_all(input.as_bytes()).await?;
-            }
-            child.wait_with_output().await
-        };
-        let output = tokio::time::timeout(WITHIN, work)
+        let input = input.unwrap_or_default();
+        let work = tool::communicate(&mut child, input.as_bytes(), tool::LIMITS);
+        let (output, _) = tokio::time::timeout(WITHIN, work)
             .await
             .map_err(|_| NftError::Timeout)?
             .map_err(io)?;
