@@ -1,15 +1,11 @@
-//! What the actions that read logs share: compressed files, and the journal.
+//! What the actions that read logs share: compressed files, and links.
 
 use std::io::{BufRead, BufReader, Read};
-use std::path::Path;
 
 use flate2::bufread::MultiGzDecoder;
-use host::confined::{Fence, RegularFile, code_of_io};
+use host::Refusal;
+use host::confined::{RegularFile, code_of_io};
 use host::walk::Walked;
-use host::{Refusal, tool};
-use tokio::process::Command;
-
-const JOURNAL_FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
 
 const BUFFER_BYTES: usize = 64 << 10;
 const GZIP: &[u8] = b"\x1f\x8b";
@@ -55,23 +51,6 @@ pub(super) fn linked(walked: &Walked) -> impl Iterator<Item = &[u8]> {
         .iter()
         .filter(|link| !link.ends_with("README"));
     logs.map(|link| link.as_os_str().as_encoded_bytes())
-}
-
-/// Whether the policy's roots include the journal.
-pub(super) fn may_read_journal(fence: &Fence) -> bool {
-    JOURNAL_FOLDERS
-        .iter()
-        .any(|folder| fence.holds(Path::new(folder)))
-}
-
-/// Prints the journal's records since that time as JSON lines.
-pub(super) fn journalctl(since_s: u64) -> Command {
-    let mut command = tool::command("journalctl");
-    command
-        .args(["--quiet", "--all", "--output=json"])
-        .arg(format!("--since=@{since_s}"))
-        .stderr(std::process::Stdio::null());
-    command
 }
 
 /// Without a byte-order mark, UTF-16 shows as characters that alternate with zeros.

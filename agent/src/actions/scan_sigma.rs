@@ -12,13 +12,12 @@ use catalogue::host::{Match, SigmaRules};
 use host::confined::Fence;
 use host::owners::Owners;
 use host::threads::blocking;
-use host::{ActionError, Refusal, tool};
+use host::{ActionError, Refusal, journal};
 use rulesets::Kind;
 use rulesets::sigma::{PROCESS_CREATION, Set};
 use tokio_util::sync::CancellationToken;
 
 use self::verdicts::Verdicts;
-use super::logs::{journalctl, may_read_journal};
 use super::output::Listing;
 use super::pace::Pace;
 use super::rules;
@@ -81,7 +80,7 @@ pub(super) async fn load(context: &Context, ruleset: &str) -> Result<Set, Action
 /// `cancelled`, or `/proc` cannot be listed. A log that cannot be read is in `skipped`.
 pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<Searched, ActionError> {
     let fence = Fence::new(&context.environment.roots);
-    let (wants_journal, may_read) = (order.logs.is_none(), may_read_journal(&fence));
+    let (wants_journal, may_read) = (order.logs.is_none(), journal::is_within(&fence));
     let (environment, cancel) = (context.environment.clone(), context.cancel.clone());
     let mut search = blocking(move || {
         let mut search = Search {
@@ -106,7 +105,13 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
     .await?;
     let problem;
     (search, problem) = match (wants_journal, may_read) {
-        (true, true) => search_journal(search).await?,
+        (true, true) => {
+            blocking(move || {
+                let problem = logs::search_journal(&mut search)?;
+                Ok((search, problem))
+            })
+            .await?
+        }
         (true, false) => (search, Some("outside_policy")),
         (false, _) => {
             let problem = search.has_journal.then_some("unsupported");
@@ -125,33 +130,6 @@ fn default_logs(fence: &Fence, with_containers: bool) -> Vec<PathBuf> {
     // Many images have no such folder.
     let folders = folders.filter(|folder| !matches!(fence.open_folder(folder), Err("not_found")));
     std::iter::once(DEFAULT_LOGS.into()).chain(folders).collect()
-}
-
-/// Returns why records are missing, if they are.
-async fn search_journal(mut search: Search) -> Result<(Search, Option<Refusal>), ActionError> {
-    let mut child = match tool::spawn(&mut journalctl(search.since_ms / 1000)) {
-        Err(error) if error.code == "unsupported" => {
-            let problem = search.has_journal.then_some("unsupported");
-            return Ok((search, problem));
-        }
-        spawned => spawned?,
-    };
-    let stdout = child.stdout.take().expect("a tool's output is piped");
-    let stdout = stdout
-        .into_owned_fd()
-        .map_err(|error| ActionError::io("reading the journal", &error))?;
-    let cancel = search.cancel.clone();
-    let reading = blocking(move || {
-        let read = logs::search_journal(&mut search, stdout.into());
-        Ok((search, read))
-    });
-    // A cancel ends the tool, and with it the reading.
-    let (reading, exited) = tokio::join!(reading, tool::wait(child, &cancel));
-    let ((search, read), exited) = (reading?, exited?);
-    let failure = (!exited.status.success()).then_some("io");
-    // To other users journalctl shows only a part, and does not fail.
-    let denial = (!rustix::process::geteuid().is_root()).then_some("denied");
-    Ok((search, read.err().or(failure).or(denial)))
 }
 
 impl Search {

@@ -1,11 +1,13 @@
 //! Follows the journal through `journalctl`, and writes each entry as a syslog line.
 
 use std::io::{self, BufRead, BufReader, Read};
-use std::process::{Child, ChildStdout, Command, Stdio};
 use std::time::{Duration, Instant};
 
+use host::journal::{self, Journal};
 use proto::v1;
+use rulesets::logs::JournalRecord;
 use serde::{Deserialize, Serialize};
+use tokio_util::sync::CancellationToken;
 
 use super::batch::READ_LINE_BYTES_MAX;
 use super::{Batch, Log};
@@ -30,8 +32,7 @@ struct Cursor {
 
 /// A running `journalctl`.
 struct Reader {
-    child: Child,
-    output: BufReader<ChildStdout>,
+    output: BufReader<Journal>,
     /// The cursor after the entries that were returned.
     cursor: Cursor,
     matches: u32,
@@ -39,30 +40,6 @@ struct Reader {
     is_at_start: bool,
     /// The next entry, as far as it was read.
     pending: Vec<u8>,
-}
-
-#[derive(Deserialize)]
-struct Entry {
-    #[serde(rename = "__CURSOR")]
-    cursor: String,
-    #[serde(rename = "__REALTIME_TIMESTAMP")]
-    time_us: String,
-    #[serde(rename = "_HOSTNAME")]
-    host: Option<Field>,
-    #[serde(rename = "SYSLOG_IDENTIFIER")]
-    identifier: Option<Field>,
-    #[serde(rename = "_PID")]
-    pid: Option<Field>,
-    #[serde(rename = "MESSAGE")]
-    message: Option<Field>,
-}
-
-#[derive(Deserialize)]
-#[serde(untagged)]
-enum Field {
-    Text(String),
-    Bytes(Vec<u8>),
-    Repeated(Vec<Field>),
 }
 
 impl Log for JournalLog {
@@ -109,89 +86,35 @@ impl JournalLog {
 
     fn start(&self, cursor: Option<Cursor>) -> io::Result<Reader> {
         let matches = crc32c::crc32c(self.matches().concat().as_bytes());
-        self.check_readable()?;
-        let last_entry = self.last_entry()?;
-        let cursor = cursor.unwrap_or_else(|| Cursor {
-            matches,
-            entry: if self.from_beginning {
-                String::new()
-            } else {
-                last_entry
+        let directory = &self.wanted.directory;
+        let mut selection = self.matches();
+        selection.extend((!directory.is_empty()).then(|| format!("--directory={directory}")));
+        let mut arguments: Vec<&str> = selection.iter().map(String::as_str).collect();
+        journal::check_readable(&arguments)?;
+        let cursor = match cursor {
+            Some(cursor) => cursor,
+            None if self.from_beginning => Cursor {
+                matches,
+                entry: String::new(),
             },
-        });
+            None => Cursor {
+                matches,
+                entry: last_entry(&arguments)?,
+            },
+        };
         let start = match cursor.entry.as_str() {
             // Without a start, `--follow` shows only the current boot.
             "" => "--since=@1".to_owned(),
             entry => format!("--cursor={entry}"),
         };
-        let mut command = self.command(&["--follow", "--no-tail", "--all", &start]);
-        let mut child = command.stdout(Stdio::piped()).stderr(Stdio::null()).spawn()?;
-        let output = BufReader::new(child.stdout.take().expect("the output is piped"));
-        let reader = Reader {
-            child,
-            output,
+        arguments.extend([&start, "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,_PID,_HOSTNAME"]);
+        Ok(Reader {
+            output: BufReader::new(Journal::follow(&arguments)?),
             is_at_start: !cursor.entry.is_empty(),
             cursor,
             matches,
             pending: Vec::new(),
-        };
-        rustix::io::ioctl_fionbio(reader.output.get_ref(), true)?;
-        Ok(reader)
-    }
-
-    /// journalctl succeeds when there is no journal, and when it may read only a part of it. It then prints a notice,
-    /// but not with `--output=json`.
-    fn check_readable(&self) -> io::Result<()> {
-        let output = self.journalctl().arg("--lines=0").output()?;
-        let notices = String::from_utf8_lossy(&output.stderr);
-        if notices.contains("No journal files were found") {
-            return Err(io::Error::other(
-                "this host has no journal files: set `Storage=` in journald.conf, or follow a `file`",
-            ));
-        }
-        let is_blind =
-            |line: &&str| line.contains("not seeing messages") || line.contains("No journal files");
-        notices
-            .lines()
-            .find(is_blind)
-            .map_or(Ok(()), |notice| Err(io::Error::other(notice.to_owned())))
-    }
-
-    /// The cursor of the newest matching entry, or nothing.
-    fn last_entry(&self) -> io::Result<String> {
-        let output = self.command(&["--lines=1"]).output()?;
-        if let Ok(entry) = serde_json::from_slice::<Entry>(&output.stdout) {
-            return Ok(entry.cursor);
-        }
-        let complaint = String::from_utf8_lossy(&output.stderr);
-        match output.status.success() {
-            true => Ok(String::new()),
-            false => Err(io::Error::other(
-                complaint.lines().next().unwrap_or("it failed").to_owned(),
-            )),
-        }
-    }
-
-    fn journalctl(&self) -> Command {
-        let mut command = Command::new("journalctl");
-        command
-            .env_clear()
-            .env("PATH", "/usr/bin:/bin")
-            .stdin(Stdio::null());
-        if !self.wanted.directory.is_empty() {
-            command.arg(format!("--directory={}", self.wanted.directory));
-        }
-        command
-    }
-
-    fn command(&self, options: &[&str]) -> Command {
-        let mut command = self.journalctl();
-        command.args([
-            "--output=json",
-            "--output-fields=MESSAGE,SYSLOG_IDENTIFIER,_PID,_HOSTNAME",
-        ]);
-        command.args(options).args(self.matches());
-        command
+        })
     }
 
     fn matches(&self) -> Vec<String> {
@@ -211,21 +134,21 @@ impl Reader {
         let mut batch = Batch::new(lines_max);
         while !batch.is_full() && batch.loss.is_none() && self.fill()? {
             let is_first = std::mem::take(&mut self.is_at_start);
-            match serde_json::from_slice::<Entry>(&self.pending) {
-                Err(_) => batch.note_loss("an entry that is too long or damaged was skipped"),
-                Ok(entry) if entry.cursor == self.cursor.entry => {}
-                Ok(entry) => {
+            match parse(&self.pending) {
+                None => batch.note_loss("an entry that is too long or damaged was skipped"),
+                Some((entry, _)) if entry == self.cursor.entry => {}
+                Some((entry, line)) => {
                     if is_first && self.cursor.matches == self.matches {
                         batch.note_loss(
                             "the journal has dropped the last entry that was sent, and perhaps later ones",
                         );
                     }
-                    if !batch.push(&entry.line()) {
+                    if !batch.push(&line) {
                         break;
                     }
                     self.cursor = Cursor {
                         matches: self.matches,
-                        entry: entry.cursor,
+                        entry,
                     };
                 }
             }
@@ -248,7 +171,7 @@ impl Reader {
                 .take(READ_LINE_BYTES_MAX as u64)
                 .read_until(b'\n', &mut self.pending)
             {
-                Ok(0) => return Err(io::Error::other(format!("it ended with {}", self.child.wait()?))),
+                Ok(0) => return Err(io::Error::other("it ended")),
                 Ok(_) => {}
                 Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
                 Err(error) => return Err(error),
@@ -258,46 +181,29 @@ impl Reader {
     }
 }
 
-impl Drop for Reader {
-    fn drop(&mut self) {
-        if let Err(error) = self.child.kill().and_then(|()| self.child.wait()) {
-            tracing::debug!(%error, "cannot end journalctl");
-        }
-    }
+/// The cursor of the newest matching entry, or nothing.
+fn last_entry(arguments: &[&str]) -> io::Result<String> {
+    let arguments = [arguments, &["--lines=1", "--output-fields=_PID"]].concat();
+    let mut line = Vec::new();
+    Journal::open(&arguments, &CancellationToken::new())?.read_to_end(&mut line)?;
+    Ok(parse(&line).map(|(cursor, _)| cursor).unwrap_or_default())
 }
 
-impl Entry {
-    /// The entry as rsyslog writes it, so that one mapping reads both.
-    fn line(&self) -> String {
-        let time = self
-            .time_us
-            .parse()
-            .ok()
-            .and_then(|us| jiff::Timestamp::from_microsecond(us).ok())
-            .unwrap_or_else(jiff::Timestamp::now);
-        let text = |field: &Option<Field>, absent: &str| {
-            field.as_ref().map_or_else(|| absent.to_owned(), Field::text)
-        };
-        let (host, identifier, pid) = (
-            text(&self.host, "-"),
-            text(&self.identifier, "-"),
-            text(&self.pid, "0"),
-        );
-        let time = time.display_with_offset(jiff::tz::Offset::UTC);
-        format!(
-            "{time:.6} {host} {identifier}[{pid}]: {}",
-            text(&self.message, "")
-        )
-        .replace('\n', "#012")
-    }
-}
-
-impl Field {
-    fn text(&self) -> String {
-        match self {
-            Field::Text(text) => text.clone(),
-            Field::Bytes(bytes) => String::from_utf8_lossy(bytes).into_owned(),
-            Field::Repeated(values) => values.first().map(Field::text).unwrap_or_default(),
-        }
-    }
+/// An entry's cursor, and the entry as rsyslog writes it, so that one mapping reads both.
+fn parse(json: &[u8]) -> Option<(String, String)> {
+    let record = JournalRecord::parse(json)?;
+    let time_us = record.first("__REALTIME_TIMESTAMP")?.parse().ok();
+    let time = time_us
+        .and_then(|us| jiff::Timestamp::from_microsecond(us).ok())
+        .unwrap_or_else(jiff::Timestamp::now);
+    let text = |name, absent: &str| record.first(name).unwrap_or_else(|| absent.to_owned());
+    let line = format!(
+        "{:.6} {} {}[{}]: {}",
+        time.display_with_offset(jiff::tz::Offset::UTC),
+        text("_HOSTNAME", "-"),
+        text("SYSLOG_IDENTIFIER", "-"),
+        text("_PID", "0"),
+        text("MESSAGE", "")
+    );
+    Some((record.first("__CURSOR")?, line.replace('\n', "#012")))
 }

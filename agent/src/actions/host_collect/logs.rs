@@ -1,7 +1,8 @@
 //! Finds logs by their common names, in `/var/log` and in the journal.
 
 use std::ffi::OsStr;
-use std::io::{BufWriter, Write};
+use std::fs::File;
+use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Read, Write};
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -9,14 +10,13 @@ use std::time::Duration;
 use catalogue::Gap;
 use catalogue::host::CollectedLog;
 use host::confined::{Fence, RegularFile, code};
+use host::journal::{self, Journal};
 use host::threads::blocking;
-use host::{ActionError, Refusal, tool};
+use host::{ActionError, Refusal};
 use program::now_ms;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
 use super::{memory_file, upload};
 use crate::actions::file_collect;
-use crate::actions::logs::{journalctl, may_read_journal};
 use crate::context::Context;
 use crate::guard::Secrets;
 
@@ -62,7 +62,7 @@ impl Logs {
         let mut problem = Some("unsupported");
         if let Some(&(_, files, matches)) = SOURCES.iter().find(|(known, ..)| *known == name) {
             let fence = Fence::new(&context.environment.roots);
-            let may_read_journal = may_read_journal(&fence);
+            let may_read_journal = journal::is_within(&fence);
             let environment = context.environment.clone();
             let found = blocking(move || {
                 let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
@@ -119,39 +119,25 @@ impl Logs {
         &mut self,
         context: &Context,
         name: &str,
-        matches: &[&str],
+        matches: &'static [&str],
         since_s: u64,
         bytes_max: u64,
     ) -> Result<Option<Refusal>, ActionError> {
-        let mut journalctl = match tool::spawn(journalctl(since_s).arg("--reverse").args(matches)) {
-            Err(error) if error.code == "unsupported" => return Ok(Some("not_found")),
-            spawned => spawned?,
-        };
-        let stdout = journalctl.stdout.take().expect("a tool's output is piped");
-        let mut lines = BufReader::new(stdout).take(bytes_max.min(JOURNAL_BYTES_MAX));
-        let (file, mut records) = (memory_file()?, 0);
-        let copy = async {
-            let (mut writer, mut line) = (BufWriter::new(&file), Vec::new());
-            while lines.read_until(b'\n', &mut line).await? > 0 && line.ends_with(b"\n") {
-                writer.write_all(&line)?;
-                records += 1;
-                line.clear();
-            }
-            writer.flush()
-        };
-        let copied = context
-            .cancel
-            .run_until_cancelled(copy)
-            .await
-            .ok_or_else(ActionError::cancelled)?;
-        copied.map_err(|error| ActionError::io("exporting the journal", &error))?;
-        let problem = if lines.limit() == 0 {
-            Some("over_limit")
-        } else if !tool::wait(journalctl, &context.cancel).await?.status.success() {
-            Some("io")
-        } else {
-            (records == 0).then_some("not_found")
-        };
+        let (file, cancel) = (memory_file()?, context.cancel.clone());
+        let exported = blocking(move || {
+            let since = format!("--since=@{since_s}");
+            let copied = match Journal::open(&[&[&since, "--reverse"], matches].concat(), &cancel) {
+                Ok(journal) => copy_records(journal, &file, bytes_max.min(JOURNAL_BYTES_MAX)),
+                Err(error) if error.kind() == ErrorKind::NotFound => Ok((0, Some("not_found"))),
+                Err(error) => Err(error),
+            };
+            let copied = copied.map_err(|error| ActionError::io("exporting the journal", &error))?;
+            Ok((file, copied))
+        });
+        let (file, (records, problem)) = exported.await?;
+        if context.cancel.is_cancelled() {
+            return Err(ActionError::cancelled());
+        }
         if records > 0 {
             let receipt = upload(context, file, &format!("journal:{name}"), bytes_max).await?;
             self.add(CollectedLog {
@@ -169,6 +155,24 @@ impl Logs {
         self.total_bytes += log.size_bytes;
         self.collected.push(log);
     }
+}
+
+/// Copies whole records. Returns their number, and why some or all are missing, if they are.
+fn copy_records(journal: Journal, file: &File, bytes_max: u64) -> io::Result<(u64, Option<Refusal>)> {
+    let mut lines = BufReader::new(journal).take(bytes_max);
+    let (mut writer, mut line, mut records) = (BufWriter::new(file), Vec::new(), 0);
+    let problem = loop {
+        match lines.read_until(b'\n', &mut line) {
+            Ok(_) if line.ends_with(b"\n") => writer.write_all(&line)?,
+            Ok(_) if lines.limit() == 0 => break Some("over_limit"),
+            Ok(_) => break (records == 0).then_some("not_found"),
+            Err(_) => break Some("io"),
+        }
+        records += 1;
+        line.clear();
+    };
+    writer.flush()?;
+    Ok((records, problem))
 }
 
 /// These files and their rotated copies, if they were written since that time. The newest comes first.

@@ -1,12 +1,12 @@
 //! Reads the lines of text logs and of the journal.
 
-use std::fs::File;
-use std::io::{BufRead, BufReader, Read};
+use std::io::{BufRead, BufReader, ErrorKind, Read};
 use std::ops::ControlFlow;
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
 use host::confined::{Fence, RegularFile, code_of_io};
+use host::journal::Journal;
 use host::patterns::Patterns;
 use host::walk::{Step, walk};
 use host::{ActionError, Refusal};
@@ -70,26 +70,29 @@ pub(super) fn search_files(
     Ok(())
 }
 
-/// Searches what `journalctl` prints.
-pub(super) fn search_journal(search: &mut Search, output: File) -> Result<(), Refusal> {
+/// Searches the journal. Returns why records are missing, if they are.
+pub(super) fn search_journal(search: &mut Search) -> Result<Option<Refusal>, ActionError> {
+    let since = format!("--since=@{}", search.since_ms / 1000);
+    let mut journal = match Journal::open(&[&since], &search.cancel) {
+        Ok(journal) => BufReader::new(journal),
+        Err(error) if error.kind() == ErrorKind::NotFound => {
+            return Ok(search.has_journal.then_some("unsupported"));
+        }
+        Err(error) => return Err(ActionError::io("starting journalctl", &error)),
+    };
     let mut is_damaged = false;
     let read = |reader: &mut Reader<'_>, line: &str| {
         let events = reader.read_journal_record(line);
         is_damaged |= events.is_none();
         events.unwrap_or_default()
     };
-    search_lines(
-        search,
-        Place::Journal,
-        ZonedDateTime::now(),
-        &mut BufReader::new(output),
-        read,
-    )?;
-    if is_damaged {
-        Err("journal_damaged")
-    } else {
-        Ok(())
-    }
+    let searched = search_lines(search, Place::Journal, ZonedDateTime::now(), &mut journal, read);
+    // To other users journalctl shows only a part, and does not fail.
+    let denial = (!rustix::process::geteuid().is_root()).then_some("denied");
+    Ok(searched
+        .err()
+        .or(is_damaged.then_some("journal_damaged"))
+        .or(denial))
 }
 
 fn is_journal(path: &[u8]) -> bool {

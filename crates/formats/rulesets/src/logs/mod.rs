@@ -5,15 +5,16 @@
 
 mod audit;
 mod audit_events;
+mod journal;
 mod line;
 mod sysmon;
 
 use std::collections::BTreeMap;
 
 use jiff::ZonedDateTime;
-use serde_json::Value;
 
 use self::audit_events::AuditEvents;
+pub use self::journal::JournalRecord;
 use self::line::Line;
 use crate::sigma::{ANY_LOG, AUDITD, CATEGORIES, Event};
 
@@ -65,11 +66,11 @@ impl<'a> Reader<'a> {
 
     /// Reads a line of `journalctl --output=json`. None: it is not such a line.
     pub fn read_journal_record(&mut self, json: &str) -> Option<Vec<Event>> {
-        let record: Value = serde_json::from_str(json).ok()?;
-        let field = |name: &str| journal_text(&record[name]);
+        let record = JournalRecord::parse(json.as_bytes())?;
+        let field = |name: &str| record.joined(name);
         let at_ms = field("__REALTIME_TIMESTAMP")?.parse::<u64>().ok()? / 1000;
         let message = field("MESSAGE").unwrap_or_default();
-        if record["_TRANSPORT"] == "audit"
+        if field("_TRANSPORT").as_deref() == Some("audit")
             && let Some((kind, rest)) = message.split_once(' ')
         {
             let at_us = field("_SOURCE_REALTIME_TIMESTAMP").and_then(|at| at.parse::<u64>().ok());
@@ -129,25 +130,6 @@ impl<'a> Reader<'a> {
             events.extend(sysmon::event(line.message, line.at_ms));
         }
         events
-    }
-}
-
-/// The journal gives a value that is not printable as a list of bytes, and a repeated field as a list of values.
-fn journal_text(value: &Value) -> Option<String> {
-    match value {
-        Value::String(text) => Some(text.clone()),
-        Value::Array(items) if items.iter().all(Value::is_number) => {
-            let bytes = items.iter().filter_map(|byte| u8::try_from(byte.as_u64()?).ok());
-            Some(String::from_utf8_lossy(&bytes.collect::<Vec<u8>>()).into_owned())
-        }
-        Value::Array(items) => Some(
-            items
-                .iter()
-                .filter_map(journal_text)
-                .collect::<Vec<_>>()
-                .join(" "),
-        ),
-        _ => None,
     }
 }
 

@@ -9,6 +9,7 @@ pub mod core_file;
 pub mod descendants;
 pub mod firewall;
 pub mod hashing;
+pub mod journal;
 pub mod lock;
 pub mod memory;
 pub mod mounts;
