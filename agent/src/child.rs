@@ -12,7 +12,7 @@ pub(crate) mod arguments;
 use std::io::Write as _;
 use std::process::ExitCode;
 
-use self::arguments::{ACTION, CHILD_ARGUMENT, EXIT_FAILED};
+use self::arguments::{ACTION, CHILD_ARGUMENT};
 
 /// Exit code of a child that was started in a way that it does not understand.
 const EXIT_USAGE: u8 = 2;
@@ -29,7 +29,7 @@ pub fn run_if_child() -> Option<ExitCode> {
     }
     let kind = arguments.next().unwrap_or_default();
     if kind == ACTION {
-        return Some(ended(ACTION, action::main()));
+        return Some(confine::child::exit(action::main()));
     }
     // Standard error may be closed.
     let _ = writeln!(
@@ -37,15 +37,4 @@ pub fn run_if_child() -> Option<ExitCode> {
         "{CHILD_ARGUMENT}: this build has no child of the kind {kind:?}"
     );
     Some(ExitCode::from(EXIT_USAGE))
-}
-
-fn ended(kind: &str, result: anyhow::Result<()>) -> ExitCode {
-    match result {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            // Standard error may be closed.
-            let _ = writeln!(std::io::stderr(), "{kind}: {error:#}");
-            ExitCode::from(EXIT_FAILED)
-        }
-    }
 }

@@ -19,7 +19,7 @@ use host::walk::{Step, walk};
 use host::{ActionError, ExactPath, MissingTargets};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
-use yara::scan::{ChildKiller, Item, Limits, Match, Request};
+use yara::scan::{Item, Killer, Limits, Match, Request};
 
 use self::processes::Processes;
 use self::queue::{Queue, ScanSettings, Subject, Verdict};
@@ -74,7 +74,7 @@ async fn search<M: Serialize + Send + 'static>(
 ) -> Result<(Results<M>, MissingTargets), ActionError> {
     parameters.rules = rules::text(context, std::mem::take(&mut parameters.rules)).await?;
     let fence = Fence::new(&context.environment.roots);
-    let killer = ChildKiller::default();
+    let killer = Killer::default();
     let work = blocking({
         let (killer, cancel) = (killer.clone(), context.cancel.clone());
         let environment = context.environment.clone();
@@ -109,7 +109,7 @@ fn scan<M: Serialize>(
     mut results: Results<M>,
     fence: &Fence,
     secrets: &Secrets,
-    killer: &ChildKiller,
+    killer: &Killer,
     cancel: &CancellationToken,
 ) -> Result<(Results<M>, MissingTargets), ActionError> {
     let filter = Filter::matching(&parameters.globs)?;

@@ -7,24 +7,24 @@
 
 use std::collections::BTreeSet;
 use std::fs::File;
-use std::io::{self, BufRead, Read, Write};
-use std::os::fd::{AsFd, OwnedFd};
+use std::io::{self, BufRead, BufReader, Read, Write};
+use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
-use std::process::Stdio;
+use std::pin::pin;
+use std::process::ChildStdout;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
+use confine::child::{self, Child, ExitReason};
 use confine::handover::{receive_item, send_item};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use host::ActionError;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::io::{AsyncBufReadExt, AsyncReadExt, AsyncWriteExt, BufReader};
-use tokio::process::{Child, Command};
-use tokio::sync::{Semaphore, SemaphorePermit, mpsc};
+use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use crate::actions;
@@ -59,8 +59,6 @@ const GONE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The limit on a child's total output: an escaped 64 KiB result plus its upload requests.
 const ANSWERS_BYTES_MAX: u64 = 4 << 20;
-/// The limit on standard error read from a failed child.
-const STDERR_BYTES_MAX: u64 = 4 * 1024;
 /// The limit on interned error codes. The catalogue defines fewer.
 const CODES_MAX: usize = 256;
 
@@ -92,6 +90,9 @@ struct EvidenceMetadata {
     path: Vec<u8>,
     size_bytes_max: u64,
 }
+
+/// A file to upload, and where its receipt goes.
+type Upload = (File, EvidenceMetadata, oneshot::Sender<Result<Receipt, Problem>>);
 
 /// The serialisable form of an action's error.
 #[derive(Serialize, Deserialize)]
@@ -157,104 +158,89 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
     let broken = |error: io::Error| ActionError::io("starting the action's child process", &error);
     let mut order = serde_json::to_vec(&order).map_err(|error| broken(error.into()))?;
     order.push(b'\n');
-    let (ours, theirs) = UnixStream::pair().map_err(broken)?;
-    // Avoid the executable's path: an upgrade may have replaced the file since the agent started.
-    let child = Command::new("/proc/self/exe")
-        .arg0("cordon-agent-child")
-        .args([CHILD_ARGUMENT, ACTION])
-        .env_clear()
-        .current_dir("/")
-        .stdin(Stdio::from(OwnedFd::from(theirs)))
-        .stdout(Stdio::piped())
-        .stderr(Stdio::piped())
-        .spawn()
-        .map_err(broken)?;
-    let mut running = RunningChild {
-        child: Some((child, place)),
-        status: context.environment.status.clone(),
+    let mut command = child::command("cordon-agent-child");
+    command.args([CHILD_ARGUMENT, ACTION]);
+    let (uploads, wanted) = mpsc::channel(1);
+    let (answer, reaped) = child::supervise(command, move |child, stdout| {
+        talk(child, stdout, [order, evidence], &uploads)
+    });
+    let over = CancellationToken::new();
+    let _guard = over.clone().drop_guard();
+    tokio::spawn(hold_place(
+        place,
+        over,
+        reaped,
+        context.environment.status.clone(),
+    ));
+    let session = async { tokio::join!(answer, upload_all(wanted, &context)).0 };
+    let answer = context.cancel.run_until_cancelled(session).await;
+    answer
+        .ok_or_else(ActionError::cancelled)?
+        .flatten()
+        .map_err(broken)?
+}
+
+/// Sends the request, and serves the child until its action has ended.
+fn talk(
+    child: &mut Child,
+    stdout: ChildStdout,
+    input: [Vec<u8>; 2],
+    uploads: &mpsc::Sender<Upload>,
+) -> io::Result<Result<Value, ActionError>> {
+    for part in input {
+        // If the child has ended already, its error is read below.
+        let _ = child.socket.write_all(&part);
+    }
+    // Do not read to EOF: a child thread stuck in the kernel keeps the pipe open.
+    for line in BufReader::new(stdout.take(ANSWERS_BYTES_MAX)).split(b'\n') {
+        match serde_json::from_slice(&line?) {
+            Ok(Message::Ended(ended)) => return Ok(ended.map_err(ActionError::from)),
+            Ok(Message::Keep) => {
+                let (metadata, mut sent) =
+                    receive_item(&child.socket)?.ok_or(io::ErrorKind::UnexpectedEof)?;
+                let file = sent.pop().ok_or(io::ErrorKind::InvalidData)?;
+                let (reply, kept) = oneshot::channel();
+                uploads
+                    .blocking_send((file, metadata, reply))
+                    .map_err(io::Error::other)?;
+                let receipt = serde_json::to_string(&kept.blocking_recv().map_err(io::Error::other)?)?;
+                writeln!(child.socket, "{receipt}")?;
+            }
+            Err(_) => break,
+        }
+    }
+    let ended = child.end();
+    let code = match ended.reason {
+        ExitReason::Crash => "panicked",
+        limit => limit.code(),
     };
-    tokio::select! {
-        answer = running.run_session(ours, [order, evidence], &context) => answer.map_err(broken)?,
-        () = context.cancel.cancelled() => Err(ActionError::cancelled()),
+    let message = format!("the action's child process crashed: {}", ended.message);
+    Ok(Err(ActionError::new(code, message)))
+}
+
+async fn upload_all(mut wanted: mpsc::Receiver<Upload>, context: &Context) {
+    while let Some((file, EvidenceMetadata { path, size_bytes_max }, reply)) = wanted.recv().await {
+        let (key, cancel) = (context.key.clone(), context.cancel.clone());
+        let evidence = &context.environment.evidence;
+        let kept = evidence.put(key, file, path, size_bytes_max, cancel).await;
+        // The receiver waits until this is sent or dropped.
+        let _ = reply.send(kept.map_err(Problem::from));
     }
 }
 
-/// A running child. Dropping it kills the child and reaps it in the background.
-struct RunningChild {
-    child: Option<(Child, SemaphorePermit<'static>)>,
+/// Keeps a child's place until it is reaped, and reports a child that outlasts its action.
+async fn hold_place(
+    _place: SemaphorePermit<'static>,
+    over: CancellationToken,
+    reaped: impl Future<Output = ()>,
     status: HostStatus,
-}
-
-impl RunningChild {
-    async fn run_session(
-        &mut self,
-        socket: UnixStream,
-        input: [Vec<u8>; 2],
-        context: &Context,
-    ) -> io::Result<Result<Value, ActionError>> {
-        let Some((child, _)) = &mut self.child else {
-            return Err(io::ErrorKind::NotConnected.into());
-        };
-        let (Some(stdout), Some(stderr)) = (&mut child.stdout, &mut child.stderr) else {
-            return Err(io::ErrorKind::NotConnected.into());
-        };
-        socket.set_nonblocking(true)?;
-        let files = socket.try_clone()?;
-        let mut socket = tokio::net::UnixStream::from_std(socket)?;
-        for part in input {
-            // If the child has ended already, its error is read below.
-            let _ = socket.write_all(&part).await;
-        }
-        let mut stdout = BufReader::new(stdout.take(ANSWERS_BYTES_MAX));
-        loop {
-            // Do not read to EOF: a child thread stuck in the kernel keeps the pipe open.
-            let mut line = Vec::new();
-            stdout.read_until(b'\n', &mut line).await?;
-            match serde_json::from_slice(&line) {
-                Ok(Message::Ended(ended)) => return Ok(ended.map_err(ActionError::from)),
-                Ok(Message::Keep) => {
-                    let (kept, mut sent) =
-                        receive_item::<EvidenceMetadata>(&files)?.ok_or(io::ErrorKind::UnexpectedEof)?;
-                    let file = sent.pop().ok_or(io::ErrorKind::InvalidData)?;
-                    let evidence = &context.environment.evidence;
-                    let (key, cancel) = (context.key.clone(), context.cancel.clone());
-                    let kept = evidence
-                        .put(key, file, kept.path, kept.size_bytes_max, cancel)
-                        .await;
-                    let mut receipt = serde_json::to_vec(&kept.map_err(Problem::from))?;
-                    receipt.push(b'\n');
-                    socket.write_all(&receipt).await?;
-                }
-                Err(_) => break,
-            }
-        }
-        let mut said = Vec::new();
-        let mut stderr = stderr.take(STDERR_BYTES_MAX);
-        // On a timeout, use the text read so far.
-        let _ = tokio::time::timeout(GONE_WITHIN, stderr.read_to_end(&mut said)).await;
-        let said = String::from_utf8_lossy(&said);
-        let said = said.lines().next().unwrap_or("no error message");
-        let message = format!("the action's child process crashed: {said}");
-        Ok(Err(ActionError::new("panicked", message)))
-    }
-}
-
-impl Drop for RunningChild {
-    fn drop(&mut self) {
-        let Some((mut child, place)) = self.child.take() else {
-            return;
-        };
-        // The child may have exited already.
-        let _ = child.start_kill();
-        let status = self.status.clone();
-        tokio::spawn(async move {
-            if tokio::time::timeout(GONE_WITHIN, child.wait()).await.is_err() {
-                report_held(&status, HELD.fetch_add(1, Ordering::SeqCst) + 1);
-                let _ = child.wait().await;
-                report_held(&status, HELD.fetch_sub(1, Ordering::SeqCst) - 1);
-            }
-            drop(place);
-        });
+) {
+    over.cancelled().await;
+    let mut reaped = pin!(reaped);
+    if tokio::time::timeout(GONE_WITHIN, &mut reaped).await.is_err() {
+        report_held(&status, HELD.fetch_add(1, Ordering::SeqCst) + 1);
+        reaped.await;
+        report_held(&status, HELD.fetch_sub(1, Ordering::SeqCst) - 1);
     }
 }
 

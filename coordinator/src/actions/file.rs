@@ -8,7 +8,7 @@ use catalogue::intel::{Finding, Verdict};
 use connect::clamd::Clamd;
 use connect::{CallError, codes};
 use engine::id::Digest;
-use yara::scan::{ChildKiller, Limits, scan_bytes};
+use yara::scan::{KillOnDrop, Killer, Limits, scan_bytes};
 
 use super::artifact::{self, Loaded};
 use super::{Context, Task, intel};
@@ -128,7 +128,7 @@ async fn with_yara(
         memory_bytes_max: SCAN_MEMORY_BYTES_MAX,
         cpu_s_max: SCAN_CPU_SECONDS_MAX,
     };
-    let killer = ChildKiller::default();
+    let killer = Killer::default();
     let _guard = KillOnDrop(killer.clone());
     let scan = tokio::task::spawn_blocking(move || {
         scan_bytes(
@@ -161,13 +161,4 @@ fn file_name(state: &engine::State, artifact: Digest) -> String {
         .map(|record| record.file.clone());
     let collected = || Some(String::from_utf8_lossy(&state.custody(&artifact).next()?.path).into_owned());
     handed_in.or_else(collected).unwrap_or_default()
-}
-
-/// Ends the child when the task is cancelled or runs out of time.
-struct KillOnDrop(ChildKiller);
-
-impl Drop for KillOnDrop {
-    fn drop(&mut self) {
-        self.0.kill();
-    }
 }

@@ -13,7 +13,7 @@ use host::ActionError;
 use host::process::Process;
 use tokio_util::sync::CancellationToken;
 use yara::scan::{
-    Answer, BATCH_FILES_MAX, ChildKiller, ExitReason, Item, Match, Outcome, Request, StartError, Worker,
+    Answer, BATCH_FILES_MAX, ExitReason, Item, Killer, Match, Outcome, Request, StartError, Worker,
 };
 
 /// The scan ends after this many children have died.
@@ -85,7 +85,7 @@ pub struct ScanSettings<'a> {
     /// The text of the rules.
     pub rules: &'a str,
     /// Tracks the current child, for cancellation.
-    pub killer: &'a ChildKiller,
+    pub killer: &'a Killer,
     /// Ends the scan.
     pub cancel: &'a CancellationToken,
 }

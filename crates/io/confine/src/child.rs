@@ -1,12 +1,55 @@
-//! Starts a child, and tells why it ended.
+//! Runs this program again as a child: starts it, kills it, reaps it, and tells why it ended.
 
+use std::fmt::Display;
+use std::io::{self, Read as _, Write as _};
+use std::net::Shutdown;
+use std::os::fd::OwnedFd;
+use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
-use std::process::{Command, ExitStatus, Stdio};
+use std::process::{ChildStdout, Command, ExitCode, ExitStatus, Stdio};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::{Duration, Instant};
 
-use rustix::process::Signal;
+use rustix::process::{Pid, Signal, kill_process};
+use tokio::sync::oneshot;
 
 /// The limit on standard error read from a failed child.
-pub const STDERR_BYTES_MAX: u64 = 64 * 1024;
+const STDERR_BYTES_MAX: u64 = 64 * 1024;
+const MESSAGE_CHARS_MAX: usize = 300;
+/// How long a child whose input is closed may take to end by itself.
+const ENDS_WITHIN: Duration = Duration::from_secs(1);
+
+/// A running child. Dropping it kills and reaps the child. A confined child also dies with the thread that started it.
+pub struct Child {
+    /// The child's standard input.
+    pub socket: UnixStream,
+    process: std::process::Child,
+    killer: Killer,
+}
+
+/// Kills children from another thread.
+#[derive(Clone, Default)]
+pub struct Killer(Arc<Mutex<Targets>>);
+
+#[derive(Default)]
+struct Targets {
+    /// None of these is reaped, so no other process can have their ids.
+    pids: Vec<Pid>,
+    is_killed: bool,
+}
+
+/// Kills children when it is dropped.
+pub struct KillOnDrop(pub Killer);
+
+/// How a child ended.
+pub struct Ended {
+    /// None: a signal ended it.
+    pub code: Option<i32>,
+    /// The cause, if it failed.
+    pub reason: ExitReason,
+    /// The first line of its standard error, or else its status.
+    pub message: String,
+}
 
 /// Why a child ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -24,13 +67,139 @@ pub fn command(name: &str) -> Command {
     // Avoid the executable's path: an upgrade may have replaced the file since this program started.
     let mut command = Command::new("/proc/self/exe");
     command.arg0(name).env_clear().current_dir("/");
-    command.stdout(Stdio::piped()).stderr(Stdio::piped());
     command
+}
+
+/// Starts a child on a thread of its own, because a runtime may retire its threads, and runs `talk` there.
+///
+/// The first future gives the result of `talk`, and dropping it kills the child. The second ends when the child is
+/// reaped, which never happens to a child that is stuck in the kernel.
+pub fn supervise<T: Send + 'static>(
+    command: Command,
+    talk: impl FnOnce(&mut Child, ChildStdout) -> T + Send + 'static,
+) -> (impl Future<Output = io::Result<T>>, impl Future<Output = ()>) {
+    let killer = Killer::default();
+    let guard = KillOnDrop(killer.clone());
+    let ((answer, answered), (alive, reaped)) = (oneshot::channel(), oneshot::channel::<()>());
+    let thread = std::thread::Builder::new().spawn(move || {
+        let _alive = alive;
+        // The caller may have stopped waiting.
+        let _ = match Child::start(command, &killer) {
+            Ok((mut child, stdout)) => answer.send(Ok(talk(&mut child, stdout))),
+            Err(error) => answer.send(Err(error)),
+        };
+    });
+    let result = async move {
+        let _guard = guard;
+        thread?;
+        answered.await.map_err(io::Error::other)?
+    };
+    (result, async { reaped.await.unwrap_or_default() })
+}
+
+/// The child's side: the exit code for the result of its work. An error becomes the parent's [`Ended::message`].
+pub fn exit(result: Result<(), impl Display>) -> ExitCode {
+    let Err(error) = result else {
+        return ExitCode::SUCCESS;
+    };
+    // Standard error may be closed.
+    let _ = writeln!(io::stderr(), "{error:#}");
+    ExitCode::FAILURE
+}
+
+impl Child {
+    /// Starts a child, and returns it with its standard output.
+    ///
+    /// # Errors
+    /// There is no child.
+    pub fn start(mut command: Command, killer: &Killer) -> io::Result<(Child, ChildStdout)> {
+        let (socket, theirs) = UnixStream::pair()?;
+        command.stdin(OwnedFd::from(theirs));
+        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let stdout = process.stdout.take().expect("the output is piped");
+        killer.targets().pids.push(Pid::from_child(&process));
+        if killer.targets().is_killed {
+            killer.kill();
+        }
+        let killer = killer.clone();
+        Ok((
+            Child {
+                socket,
+                process,
+                killer,
+            },
+            stdout,
+        ))
+    }
+
+    /// Closes the child's input and waits for its end. A child that goes on is killed.
+    pub fn end(&mut self) -> Ended {
+        let status = self.reap(ENDS_WITHIN);
+        let mut said = Vec::new();
+        if let Some(stderr) = &mut self.process.stderr {
+            // Without the text, the status is the message.
+            let _ = stderr.take(STDERR_BYTES_MAX).read_to_end(&mut said);
+        }
+        let said = String::from_utf8_lossy(&said);
+        let message = match (said.lines().find(|line| !line.is_empty()), &status) {
+            (Some(line), _) => line.chars().take(MESSAGE_CHARS_MAX).collect(),
+            (None, Ok(status)) => status.to_string(),
+            (None, Err(error)) => error.to_string(),
+        };
+        let status = status.ok();
+        Ended {
+            code: status.and_then(|status| status.code()),
+            reason: ExitReason::of(status, &said),
+            message,
+        }
+    }
+
+    fn reap(&mut self, patience: Duration) -> io::Result<ExitStatus> {
+        let own = Pid::from_child(&self.process);
+        self.killer.targets().pids.retain(|pid| *pid != own);
+        // The child may have closed its end already.
+        let _ = self.socket.shutdown(Shutdown::Both);
+        let deadline = Instant::now() + patience;
+        while self.process.try_wait()?.is_none() && Instant::now() < deadline {
+            std::thread::sleep(Duration::from_millis(1));
+        }
+        self.process.kill()?;
+        self.process.wait()
+    }
+}
+
+impl Drop for Child {
+    fn drop(&mut self) {
+        // Nobody asks how it ended.
+        let _ = self.reap(Duration::ZERO);
+    }
+}
+
+impl Killer {
+    /// Kills the children that were started with this killer, and those that are started later.
+    pub fn kill(&self) {
+        let mut targets = self.targets();
+        targets.is_killed = true;
+        for pid in &targets.pids {
+            // It may have ended already.
+            let _ = kill_process(*pid, Signal::KILL);
+        }
+    }
+
+    fn targets(&self) -> MutexGuard<'_, Targets> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Drop for KillOnDrop {
+    fn drop(&mut self) {
+        self.0.kill();
+    }
 }
 
 impl ExitReason {
     /// The cause, by the child's status and its standard error.
-    pub fn of(status: Option<ExitStatus>, stderr: &str) -> ExitReason {
+    fn of(status: Option<ExitStatus>, stderr: &str) -> ExitReason {
         let out_of_memory = [
             "memory allocation of",
             "annot allocate memory",
@@ -53,5 +222,42 @@ impl ExitReason {
             ExitReason::Cpu => "limit_cpu",
             ExitReason::Crash => "crashed",
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn sleeper() -> Command {
+        let mut command = Command::new("sleep");
+        command.arg("600");
+        command
+    }
+
+    #[tokio::test]
+    async fn supervise_kills_and_reaps_a_child_that_nobody_waits_for() {
+        let (say, pid) = oneshot::channel();
+        let (result, reaped) = supervise(sleeper(), |child, mut stdout| {
+            say.send(child.process.id()).unwrap();
+            stdout.read(&mut [0])
+        });
+        let process = format!("/proc/{}", pid.await.unwrap());
+        assert!(std::fs::exists(&process).unwrap());
+        drop(result);
+        tokio::time::timeout(Duration::from_secs(60), reaped)
+            .await
+            .unwrap();
+        assert!(!std::fs::exists(&process).unwrap());
+    }
+
+    #[test]
+    fn killer_reaches_a_child_that_starts_after_the_kill() {
+        let killer = Killer::default();
+        killer.kill();
+        let (mut child, mut stdout) = Child::start(sleeper(), &killer).unwrap();
+        assert_eq!(stdout.read(&mut [0]).unwrap(), 0);
+        assert!(child.end().message.starts_with("signal: 9"));
+        assert!(killer.targets().pids.is_empty());
     }
 }

@@ -43,6 +43,9 @@ pub enum SandboxError {
     /// Landlock is there and refused.
     #[error("Landlock: {0}")]
     Landlock(#[from] landlock::RulesetError),
+    /// The kernel, or an emulator, has no seccomp filters. All other restrictions are in force.
+    #[error("seccomp: this kernel has no filters")]
+    NoSeccomp,
     /// No filter could be built or installed.
     #[error("seccomp: {0}")]
     Seccomp(String),
@@ -85,6 +88,17 @@ pub fn enter(limits: Limits) -> Result<bool, SandboxError> {
     let landlock = apply_landlock()?;
     apply_seccomp()?;
     Ok(landlock)
+}
+
+/// Accepts a kernel without seccomp, for work that must be possible on every computer.
+///
+/// # Errors
+/// Any other failure to confine the child.
+pub fn allow_no_seccomp<T>(entered: Result<T, SandboxError>) -> Result<(), SandboxError> {
+    match entered {
+        Ok(_) | Err(SandboxError::NoSeccomp) => Ok(()),
+        Err(error) => Err(error),
+    }
 }
 
 fn limit(resource: Resource, soft: u64, hard: u64) -> Result<(), SandboxError> {
@@ -141,7 +155,14 @@ fn install(refused: BTreeMap<i64, Vec<SeccompRule>>, errno: i32) -> Result<(), S
     let filter =
         SeccompFilter::new(refused, SeccompAction::Allow, errno, arch).map_err(|error| wrong(&error))?;
     let program = BpfProgram::try_from(filter).map_err(|error| wrong(&error))?;
-    seccompiler::apply_filter(&program).map_err(|error| wrong(&error))
+    seccompiler::apply_filter(&program).map_err(|error| match error {
+        seccompiler::Error::Seccomp(source)
+            if matches!(source.raw_os_error(), Some(libc::ENOSYS | libc::EINVAL)) =>
+        {
+            SandboxError::NoSeccomp
+        }
+        error => wrong(&error),
+    })
 }
 
 /// Refused with EPERM.

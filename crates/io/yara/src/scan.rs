@@ -25,10 +25,10 @@ use crate::scanner::{ScanError, ScanParams, ScanResult};
 use crate::{CompileError, Scanner, compile};
 
 pub use bytes::{ScanFailed, scan_bytes};
-pub use confine::child::ExitReason;
+pub use confine::child::{ExitReason, KillOnDrop, Killer};
 pub use confine::handover::FILES_MAX as BATCH_FILES_MAX;
 pub use confine::sandbox::Limits;
-pub use worker::{ChildKiller, StartError, Worker};
+pub use worker::{StartError, Worker};
 
 /// The only argument of a scanner.
 const ARGUMENT: &str = "__scan-yara";
@@ -147,14 +147,7 @@ pub fn run_if_child() -> Option<ExitCode> {
     if std::env::args_os().nth(1)? != ARGUMENT {
         return None;
     }
-    Some(match serve() {
-        Ok(()) => ExitCode::SUCCESS,
-        Err(error) => {
-            // Standard error may be closed.
-            let _ = writeln!(std::io::stderr(), "{error:#}");
-            ExitCode::FAILURE
-        }
-    })
+    Some(confine::child::exit(serve()))
 }
 
 /// The child's work, from its standard input to its standard output.

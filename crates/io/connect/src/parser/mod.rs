@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use confine::child::ExitReason;
 use confine::job::JobError;
-use confine::sandbox::Limits;
+use confine::sandbox::{self, Limits};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
@@ -64,7 +64,7 @@ pub fn run_if_child() -> Option<ExitCode> {
         memory_bytes_max: PARSER_MEMORY_BYTES_MAX,
         cpu_s_max: PARSER_CPU_MAX.as_secs(),
     };
-    Some(confine::job::serve(limits, |frames| {
+    Some(confine::job::serve(sandbox::enter(limits), |frames| {
         let job = JOBS.iter().find(|(known, _)| name == *known);
         job.ok_or_else(|| io::Error::other("there is no such job"))?.1(frames)
     }))
@@ -77,14 +77,14 @@ pub fn run_if_child() -> Option<ExitCode> {
 pub(crate) async fn run<J: Job>(job: &J, files: &[&[u8]]) -> Result<(J::Output, Files), CallError> {
     let crash = |why: &dyn ToString| failure::<J>(&JobError::Died(ExitReason::Crash, why.to_string()));
     let request = serde_json::to_vec(job).map_err(|error| crash(&error))?;
-    let input = [files, &[request.as_slice()]].concat();
+    let input: Files = files.iter().map(|file| file.to_vec()).chain([request]).collect();
     let mut frames = if HAS_CHILDREN.load(Ordering::Relaxed) {
         let mut command = confine::child::command("cordon-parser");
         command.args([ARGUMENT, J::NAME]);
-        let answer = Box::pin(confine::job::run(command, &input, PARSER_TIME_MAX)).await;
+        let answer = confine::job::run(command, input, PARSER_TIME_MAX).await;
         answer.map_err(|error| failure::<J>(&error))?
     } else {
-        answer::<J>(input.iter().map(|frame| frame.to_vec()).collect()).map_err(|error| crash(&error))?
+        answer::<J>(input).map_err(|error| crash(&error))?
     };
     let output = serde_json::from_slice(&frames.pop().unwrap_or_default());
     Ok((output.map_err(|_| crash(&"its answer is not valid"))?, frames))

@@ -5,7 +5,7 @@ use std::io::Write as _;
 
 use rustix::fs::{MemfdFlags, memfd_create};
 
-use super::{Answer, ChildKiller, Item, Limits, Match, Outcome, Request, StartError, Worker};
+use super::{Answer, Item, Killer, Limits, Match, Outcome, Request, StartError, Worker};
 
 /// Why content was not scanned to its end.
 #[derive(Debug, thiserror::Error)]
@@ -37,7 +37,7 @@ pub fn scan_bytes(
     name: &str,
     content: &[u8],
     limits: Limits,
-    killer: &ChildKiller,
+    killer: &Killer,
 ) -> Result<Vec<Match>, ScanFailed> {
     let request = Request {
         limits,
