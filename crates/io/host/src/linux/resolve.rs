@@ -1,13 +1,14 @@
 //! Opening a path beneath a folder, with no link followed on the way.
 //!
-//! `openat2` does this in one call. It is missing before Linux 5.6, and blocked by `RestrictSUIDSGID=` and old
-//! container runtimes. The fallback opens each component relative to the previous handle without following links, which
-//! is also safe against races.
+//! `openat2` does this in one call. It is missing before Linux 5.6, and blocked by `RestrictSUIDSGID=`, old container
+//! runtimes and the sandbox of read-only actions. The fallback opens each component relative to the previous handle
+//! without following links, which is also safe against races.
 
+use std::ffi::OsStr;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::path::{Component, Path};
 
-use rustix::fs::{CWD, FileType, Mode, OFlags, ResolveFlags, fstat, openat, openat2};
+use rustix::fs::{AtFlags, CWD, Mode, OFlags, ResolveFlags, StatxFlags, openat, openat2, readlinkat, statx};
 use rustix::io::Errno;
 
 /// How every path below a root is resolved.
@@ -63,36 +64,89 @@ fn open_by_component(
     flags: OFlags,
     mounts: Mounts,
 ) -> Result<OwnedFd, Errno> {
-    let mut at = openat(folder, ".", HANDLE | OFlags::DIRECTORY, Mode::empty())?;
-    for part in path.components() {
-        let name = match part {
-            Component::CurDir => continue,
-            Component::Normal(name) => name,
-            Component::RootDir | Component::ParentDir | Component::Prefix(_) => return Err(Errno::XDEV),
-        };
-        // This `O_PATH` open touches no device, wakes no FIFO writer and follows no symlink.
-        let next = openat(&at, name, HANDLE, Mode::empty())?;
-        if mounts == Mounts::Stay && mount_of(next.as_fd())? != mount_of(at.as_fd())? {
+    let mut names = path.components().peekable();
+    let mut reached: Option<OwnedFd> = None;
+    while let Some(name) = names.next() {
+        if !matches!(name, Component::CurDir | Component::Normal(_)) {
             return Err(Errno::XDEV);
         }
-        if FileType::from_raw_mode(fstat(&next)?.st_mode) == FileType::Symlink {
-            return Err(Errno::LOOP);
-        }
-        at = next;
+        let (at, name) = (reached.as_ref().map_or(folder, AsFd::as_fd), name.as_os_str());
+        reached = Some(match names.peek() {
+            None => open_name(at, name, flags, mounts)?,
+            // Without `DIRECTORY`, an automount point would stay empty.
+            Some(_) => match open_name(at, name, HANDLE | OFlags::DIRECTORY, mounts) {
+                Err(Errno::NOTDIR) if readlinkat(at, name, Vec::new()).is_ok() => return Err(Errno::LOOP),
+                opened => opened?,
+            },
+        });
     }
-    if flags.contains(OFlags::PATH) {
-        return Ok(at);
+    reached.ok_or(Errno::NOENT)
+}
+
+fn open_name(folder: BorrowedFd<'_>, name: &OsStr, flags: OFlags, mounts: Mounts) -> Result<OwnedFd, Errno> {
+    if mounts == Mounts::Cross {
+        return openat(folder, name, flags | OFlags::NOFOLLOW, Mode::empty());
+    }
+    // This `O_PATH` open asks nothing of a file system that is mounted there.
+    let handle = openat(folder, name, HANDLE, Mode::empty())?;
+    if mount_of(handle.as_fd())? != mount_of(folder)? {
+        return Err(Errno::XDEV);
+    }
+    if flags == HANDLE {
+        return Ok(handle);
     }
     // Opening `.` reopens the handle's own folder, and fails for other file types.
-    openat(&at, ".", flags, Mode::empty())
+    openat(&handle, ".", flags, Mode::empty())
 }
 
 /// The mount id of a handle. The device number alone would not reveal a bind mount.
 fn mount_of(handle: BorrowedFd<'_>) -> Result<u64, Errno> {
+    let cached = AtFlags::EMPTY_PATH | AtFlags::STATX_DONT_SYNC;
+    if let Ok(stat) = statx(handle, "", cached, StatxFlags::MNT_ID)
+        && stat.stx_mask & StatxFlags::MNT_ID.bits() != 0
+    {
+        return Ok(stat.stx_mnt_id);
+    }
+    // Before Linux 5.8.
     let info = std::fs::read_to_string(format!("/proc/self/fdinfo/{}", handle.as_raw_fd()))
         .map_err(|error| Errno::from_io_error(&error).unwrap_or(Errno::IO))?;
     info.lines()
         .find_map(|line| line.strip_prefix("mnt_id:"))
         .and_then(|id| id.trim().parse().ok())
         .ok_or(Errno::IO)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn open_by_component_agrees_with_openat2() {
+        let folder = tempfile::tempdir().unwrap();
+        std::fs::create_dir_all(folder.path().join("a/b")).unwrap();
+        std::fs::write(folder.path().join("a/file"), "").unwrap();
+        std::os::unix::fs::symlink("a", folder.path().join("link")).unwrap();
+        let listing = OFlags::DIRECTORY | OFlags::NOFOLLOW | OFlags::CLOEXEC;
+        let inode = |opened: OwnedFd| rustix::fs::fstat(opened).unwrap().st_ino;
+        for (root, paths) in [
+            (
+                folder.path(),
+                ". .. / a a/b a/file a/file/c a/none link link/file",
+            ),
+            (Path::new("/"), "proc proc/sys"),
+        ] {
+            let root = open_root(root).unwrap();
+            for path in paths.split(' ').map(Path::new) {
+                for mounts in [Mounts::Cross, Mounts::Stay] {
+                    for flags in [HANDLE, listing] {
+                        assert_eq!(
+                            open_by_component(root.as_fd(), path, flags, mounts).map(inode),
+                            open_beneath(root.as_fd(), path, flags, mounts).map(inode),
+                            "{path:?} {mounts:?} {flags:?}"
+                        );
+                    }
+                }
+            }
+        }
+    }
 }
