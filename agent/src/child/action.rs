@@ -4,6 +4,8 @@
 //! stuck process can be abandoned. A stuck thread would stop the agent from exiting and releasing the journal lock for
 //! its successor. The agent therefore starts a copy of itself, sends the request over a socket, and reads lines of
 //! JSON. Closing the socket ends the child.
+//!
+//! The child parses files that an intruder may have written, so it confines itself to reading.
 
 use std::collections::BTreeSet;
 use std::fs::File;
@@ -19,6 +21,7 @@ use std::time::Duration;
 
 use confine::child::{self, Child, ExitReason};
 use confine::handover::{receive_item, send_item};
+use confine::sandbox::{self, Limits};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use host::ActionError;
@@ -59,6 +62,8 @@ const GONE_WITHIN: Duration = Duration::from_secs(1);
 
 /// The limit on a child's total output: an escaped 64 KiB result plus its upload requests.
 const ANSWERS_BYTES_MAX: u64 = 4 << 20;
+/// The limit on a child's private memory. The largest set of indicators has 100 MiB.
+const MEMORY_BYTES_MAX: u64 = 2 << 30;
 /// The limit on interned error codes. The catalogue defines fewer.
 const CODES_MAX: usize = 256;
 
@@ -271,12 +276,18 @@ fn known(code: String) -> &'static str {
 /// The child's entry point: reads the request, runs the action and writes the result.
 ///
 /// # Errors
-/// It was not started by an agent.
+/// It was not started by an agent, or could not be confined.
 pub fn main() -> anyhow::Result<()> {
     let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
     let mut line = Vec::new();
     io::stdin().lock().read_until(b'\n', &mut line)?;
     let order: ChildRequest = serde_json::from_slice(&line)?;
+    let processors = std::thread::available_parallelism().map_or(1, usize::from) as u64;
+    sandbox::allow_no_seccomp(sandbox::enter_read_only(Limits {
+        memory_bytes_max: MEMORY_BYTES_MAX,
+        // The agent ends the child at its deadline, before it can have used this.
+        cpu_s_max: (order.timeout_ms / 1000 + 1) * processors,
+    }))?;
     let mut evidence = vec![0; order.evidence_bytes];
     io::stdin().lock().read_exact(&mut evidence)?;
     let (receipt, receipts) = mpsc::unbounded_channel();
@@ -294,7 +305,7 @@ pub fn main() -> anyhow::Result<()> {
         receipts: tokio::sync::Mutex::new(receipts),
     });
     let runtime = tokio::runtime::Builder::new_current_thread()
-        .enable_all()
+        .enable_time()
         .build()?;
     let action = order.action.clone();
     let ended = runtime.block_on(actions::run(&action, order.into_context(agent)));

@@ -10,6 +10,7 @@ mod support;
 mod dead_share;
 #[cfg(feature = "yara")]
 mod library_rules;
+mod read_only;
 #[cfg(feature = "yara")]
 mod scan_yara;
 
@@ -28,6 +29,7 @@ fn main() -> ExitCode {
     arguments.test_threads = Some(1);
     let modules = [
         dead_share::TESTS,
+        read_only::TESTS,
         #[cfg(feature = "yara")]
         library_rules::TESTS,
         #[cfg(feature = "yara")]

@@ -11,7 +11,7 @@ use sha2::{Digest, Sha256};
 
 use crate::mounts::with_own_mounts;
 use crate::needs::{Test, tests, unmet};
-use crate::support::{Shelf, context, environment, run};
+use crate::support::{Shelf, context, environment, run_confined};
 use crate::tables::{Shell, ask, lines, rows};
 
 pub const TESTS: &[Test] = tests![
@@ -114,7 +114,7 @@ fn act(action: &str, policy: &[&Path], shelf: &Arc<Shelf>, parameters: Value) ->
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
     runtime
         .expect("a runtime")
-        .block_on(run(action, context(environment, parameters)))
+        .block_on(run_confined(action, context(environment, parameters)))
 }
 
 fn items<'a>(output: &'a Value, list: &str) -> &'a [Value] {

@@ -20,6 +20,9 @@ mod soak;
 mod tables;
 
 fn main() -> std::process::ExitCode {
+    if let Some(exit) = agent::child::run_if_child() {
+        return exit;
+    }
     let modules = [
         blocks::TESTS,
         containers::TESTS,

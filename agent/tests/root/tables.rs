@@ -18,7 +18,7 @@ use sha2::{Digest, Sha256};
 use crate::mounts::with_own_mounts;
 use crate::needs::{Test, tests, unmet};
 use crate::network::{Namespace, programs};
-use crate::support::{Shelf, context, environment, run};
+use crate::support::{Shelf, context, environment, run_confined};
 
 pub const TESTS: &[Test] = tests![
     sockets_agree_with_ss,
@@ -39,7 +39,7 @@ pub fn ask(change: impl FnOnce(&mut Environment), parameters: Value) -> Value {
     let mut environment = environment(&[], &shelf);
     change(&mut environment);
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
-    let asked = run("host.query", context(environment, parameters));
+    let asked = run_confined("host.query", context(environment, parameters));
     let mut output = runtime.expect("a runtime").block_on(asked).expect("answers");
     if let Some((_, lines)) = shelf.taken.lock().expect("not poisoned").first() {
         let rows = serde_json::Deserializer::from_slice(lines).into_iter::<Value>();

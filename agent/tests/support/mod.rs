@@ -11,6 +11,7 @@ use agent::addresses::Addresses;
 use agent::attempt::AttemptKey;
 use agent::cluster::enrolment::EnrolmentEndpoints;
 use agent::context::{Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt};
+use agent::runner::{Actions, Executor};
 use agent::status::HostStatus;
 use futures::FutureExt;
 use futures::future::BoxFuture;
@@ -140,12 +141,25 @@ pub fn context(environment: Environment, parameters: Value) -> Context {
 
 /// Runs an action and holds both its ends against the catalogue.
 pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
+    run_checked(action, context, |context| agent::actions::run(action, context)).await
+}
+
+/// As [`run`], but a read-only action gets its confined child. The test's `main` must call `run_if_child`.
+pub async fn run_confined(action: &str, context: Context) -> Result<Value, ActionError> {
+    run_checked(action, context, |context| Actions.run(action.to_owned(), context)).await
+}
+
+async fn run_checked<F: Future<Output = Result<Value, ActionError>>>(
+    action: &str,
+    context: Context,
+    run: impl FnOnce(Context) -> F,
+) -> Result<Value, ActionError> {
     let described = catalogue::find(action).expect("in the catalogue");
     assert_eq!(
         described.check_parameters(&context.parameters),
         Vec::<String>::new()
     );
-    let output = agent::actions::run(action, context).await?;
+    let output = run(context).await?;
     assert_eq!(
         described.check_output(&output),
         Vec::<String>::new(),
