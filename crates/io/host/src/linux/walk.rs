@@ -188,6 +188,8 @@ fn walk_one(
     let visited_before = walked.visited;
     // Use the mount table: probing a folder could trigger an automount and block on its server.
     let mounted = fence.mounts_beneath(root);
+    let has_own_walk =
+        |mount: &Path| roots.iter().any(|root| root == mount) && fence.open_folder(mount).is_ok();
     let mut levels = vec![Level {
         dir,
         path_len: path.len(),
@@ -292,6 +294,9 @@ fn walk_one(
                         _ => ControlFlow::Continue(()),
                     },
                 }
+            }
+            Err("other_mount") if has_own_walk(Path::new(OsStr::from_bytes(&path))) => {
+                ControlFlow::Continue(())
             }
             Err(refusal) => visit(Step::Problem(&path, refusal)),
         };
