@@ -74,6 +74,10 @@ pub async fn run(mut context: Context) -> Result<Scanned, ActionError> {
     }
     let (name, is_incomplete) = ("host.scan/matches.jsonl", results.is_incomplete());
     let matches = results.files.finish(&context, name, is_incomplete).await?;
+    // Beside a long list, `truncated` is always true. So that list must say whether matches are missing.
+    if let Some(list) = rules.as_mut().and_then(|rules| rules.whole_list.as_mut()) {
+        list.truncated = Some(matches.is_incomplete());
+    }
     let mut scan = Scanned {
         truncated: matches.truncated || rules.as_ref().is_some_and(|rules| rules.whole_list.is_some()),
         matches: matches.items,
