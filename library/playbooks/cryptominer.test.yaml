@@ -1,7 +1,7 @@
 # Every branch of cryptominer.
 playbook: cryptominer
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
-inputs: {hosts: [a1, b2, c3]}
+inputs: {hosts: [a1, b2, c3], accept_gaps: [link_outside]}
 fakes:
   list_by_name:
     - host: a1
@@ -151,3 +151,14 @@ cases:
     people: {isolate: [], kill: []}
     fakes: {list_by_name: {output: {processes: []}}, list_by_path: [{host: a1, output: {processes: [], unseen: 1}}, {output: {processes: [], truncated: true}}], scan: {output: *nothing}}
     expect: {run: succeeded, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}
+
+  a gap counts:
+    people: {isolate: [], kill: []}
+    fakes: &gap {scan: {output: {matches: [], scanned: 9, skipped: [{path: /srv/big, code: too_large}]}}, list_by_name: {output: {processes: []}}, list_by_path: {output: {processes: []}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  a gap that the person accepts does not count:
+    inputs: {accept_gaps: [too_large]}
+    people: {isolate: [], kill: []}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {verdict: not_found}}

@@ -1,7 +1,7 @@
 # Finds miners by what they run and by their files, keeps them and what starts them again, ends them when people agree, and looks two
 # minutes later whether they came back. Where they did, the host is isolated if so asked, and stays so.
 playbook: cryptominer
-version: 5
+version: 6
 info: {attack: [T1496, T1053.003, T1543.002], category: impact, impact: 50, owner: soc, description: Find miners and end them and what brings them back}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 100, distinct: true}
@@ -12,6 +12,7 @@ inputs:
   kill_unkept: {type: bool, default: false}                                # also end processes whose program could not be kept
   isolate: {type: bool, default: false}                                    # hosts on which it came back
   ttl:     {type: duration, default: 4h}                                   # how long an isolation lasts at most
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
   rules:
     type: string
@@ -98,12 +99,11 @@ steps:
     decide:
       - else:
           not: >-
-            ${((steps.list_by_name.items + steps.list_by_path.items).filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
-            + steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || i.output.scanned == 0
-            || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "secret", "other_mount", "link_outside"])))).map(i, i.target.id).distinct()}
-          part: >-                          # without a match, and with something beneath `roots` that lies elsewhere
-            ${steps.scan.ok.filter(i, size(i.output.matches) == 0
-            && i.output.skipped.exists(s, s.code in ["other_mount", "link_outside"])).map(i, i.target.id)}
+            ${((steps.list_by_name.items + steps.list_by_path.items).filter(i, i.status != "succeeded" || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))
+            + steps.scan.items.filter(i, i.status != "succeeded" || i.output.scanned == 0
+            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id).distinct()}
+          part: >-                          # without a match, and with gaps, accepted or not
+            ${steps.scan.ok.filter(i, size(i.output.matches) == 0 && !i.coverage.complete).map(i, i.target.id)}
           nowhere: >-
             ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
@@ -216,7 +216,7 @@ steps:
             || p.exe in steps.miner_paths.output.exe))).map(i, i.target.id).distinct()}
           unseen: >-
             ${(steps.recheck_by_name.items + steps.recheck_by_path.items).filter(i,
-            i.status != "skipped" && (i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))).map(i, i.target.id)}
+            i.status != "skipped" && (i.status != "succeeded" || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id)}
   isolate:
     needs: [respawned_hosts]
     targets: all

@@ -71,3 +71,14 @@ cases:
         - {host: b2, output: {matches: []}}
         - {output: {matches: [*read]}}
     expect: {run: succeeded, outputs: {verdict: incomplete, not_looked_at: [a1, b2]}}
+
+  a gap counts:
+    people: {isolate: []}
+    fakes: &gap {scan: {output: {matches: [*read], scanned: 1, skipped: [{path: /var/log/old, code: link_outside}]}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  a gap that the person accepts does not count:
+    inputs: {accept_gaps: [link_outside]}
+    people: {isolate: []}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {verdict: below_thresholds}}

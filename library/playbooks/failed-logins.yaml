@@ -1,7 +1,7 @@
 # What hosts themselves know of logins from one address: how many failed, whether one succeeded, and since when. Keeps the logs and, where
 # so asked, isolates hosts that were entered. It reads the logs of sshd and PAM as text.
 playbook: failed-logins
-version: 4
+version: 5
 info: {attack: [T1110, T1110.003, T1078], category: credential_access, impact: 40, owner: soc, description: Failed and successful logins from one address}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 5000, distinct: true}
@@ -10,6 +10,7 @@ inputs:
   globs:   {type: list<string>, default: ["auth.log", "auth.log.[0-9]", "secure", "secure-*", "messages", "syslog"], min: 1, max: 32}
   isolate: {type: bool, default: false}                                    # hosts on which a login succeeded after failures
   ttl:     {type: duration, default: 4h}                                   # how long an isolation lasts at most
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
 limits: {timeout: 8h}
 targets:
@@ -73,8 +74,8 @@ steps:
           attacked: "${steps.scan.ok.filter(i, i.output.matches.exists(m, m.rule == 'many_failed')).map(i, i.target.id)}"
           # A host that writes its logins to the journal alone has no log that could be read.
           unread: >-
-            ${steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || !i.output.matches.exists(m, m.rule == "has_logins")
-            || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "symlink", "link_outside", "not_regular"]))).map(i, i.target.id)}
+            ${steps.scan.items.filter(i, i.status != "succeeded" || !i.output.matches.exists(m, m.rule == "has_logins")
+            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)).map(i, i.target.id)}
   verdict:
     needs: [classify_hosts]
     decide:

@@ -4,6 +4,7 @@ fleet: {a1: , b2: , c3: }
 inputs: {hosts: [a1, b2, c3]}
 fakes:
   hashes: {output: {matches: [], visited: 9, errors: [{path: /srv, code: not_found}]}}
+  large_files: {output: {matches: [], visited: 9}}
   yara: {output: {matches: [], scanned: 9, skipped: [{path: /srv, code: not_found}]}}
 
 cases:
@@ -76,7 +77,7 @@ cases:
     expect:
       run: succeeded
       notified: [{to: "log:soc", text: "incomplete, on 0 of 3 host(s), only a part seen on 3"}]
-      outputs: {verdict: incomplete, not_searched: [b2], in_part: [a1, b2, c3], nowhere: []}
+      outputs: {verdict: incomplete, not_searched: [a1, b2, c3], in_part: [a1, b2, c3], nowhere: []}
 
   a folder that is a link was not searched:
     inputs: {sha256: [*bad]}
@@ -120,3 +121,23 @@ cases:
   values of the list that were left out are a gap:
     inputs: {sha256: [*bad], sha256_unread: 1}
     expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  a gap counts:
+    inputs: {sha256: [*bad], rules: "rule x { condition: true }"}
+    fakes: &gap {yara: {output: {matches: [], scanned: 9, skipped: [{path: /srv/big, code: too_large}]}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  a gap that the person accepts does not count:
+    inputs: {sha256: [*bad], rules: "rule x { condition: true }", accept_gaps: [too_large]}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {verdict: not_found, in_part: [a1, b2, c3]}}
+
+  a file that is too large to be hashed is a gap:
+    inputs: {sha256: [*bad]}
+    fakes: {large_files: {host: a1, output: {matches: [{path: /srv/big}], visited: 9}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, not_searched: [a1], in_part: [a1]}}
+
+  hosts that do not list their large files may have some:
+    inputs: {sha256: [*bad]}
+    fakes: {large_files: {error: broken}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, not_searched: [a1, b2, c3]}}

@@ -1,7 +1,7 @@
 # Looks over the fleet for files by hash and by YARA rules. Changes nothing: without `collect` it only observes. It goes in waves and
 # stops when ten or more hosts fail and more fail than answer, so that a bad rule does not go over the whole fleet.
 playbook: ioc-sweep
-version: 5
+version: 6
 info: {category: threat-hunting, impact: 10, owner: soc, description: Find files by hash and YARA rules over the fleet}
 inputs:
   hosts:     {type: list<host>, min: 1, max: 10000, distinct: true}
@@ -9,8 +9,9 @@ inputs:
   sha256_unread: {type: int, default: 0, min: 0}                            # values of sha256=@FILE that were left out; `cordon` sets it
   rules:     {type: string, default: ""}                                    # empty: no scan
   roots:     {type: list<path>, default: &usual [/home, /root, /opt, /srv, /tmp, /var/tmp, /dev/shm, /usr/local, /var/www], min: 1, max: 64}
-  size_max:  {type: string, default: 64MiB, pattern: "[1-9][0-9]{0,5}(KiB|MiB|GiB)"}   # larger files are passed over
+  size_max:  {type: string, default: 64MiB, pattern: "[1-9][0-9]{0,5}(KiB|MiB|GiB)"}   # larger files are the gap too_large
   collect:   {type: bool, default: false}                                   # copy what was found into evidence
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook:   {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}   # a named connection that is told too; empty: only the log
 limits: {timeout: 12h}
 targets:
@@ -22,10 +23,16 @@ steps:
     when: size(inputs.sha256) > 0
     do: file.find
     with: {roots: "${inputs.roots}", sha256: "${inputs.sha256}", size_max: "${inputs.size_max}", max_matches: 100, missing: allow}
-    expect: >-                # nothing found in a part is not nothing found
-      size(output.matches) > 0 || !(output.truncated || output.errors.exists(e, !(e.code in
-      ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"])))
     strategy: {max_parallel: 200, waves: [1, 5%, 25%], fail_when: "failed + unknown >= 10 && failed + unknown > ok"}
+    timeout: {queue: 5m, heartbeat: 5m, attempt: 45m}
+    on_failure: continue
+  large_files:                              # `hashes` leaves them out, and does not name them
+    needs: [hashes.done]
+    targets: all
+    when: steps.hashes.here.status == "succeeded" && size(steps.hashes.here.output.matches) == 0 && !("too_large" in inputs.accept_gaps)
+    do: file.find
+    with: {roots: "${inputs.roots}", size_min: "${inputs.size_max}", max_matches: 20, missing: allow}
+    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 5m, heartbeat: 5m, attempt: 45m}
     on_failure: continue
   yara:
@@ -34,9 +41,8 @@ steps:
     when: inputs.rules != ""
     do: scan.yara
     with: {rules: "${inputs.rules}", roots: "${inputs.roots}", max_file_bytes: "${inputs.size_max}", max_matches: 100, cpu_seconds_max: 600, missing: allow}
-    expect: >-
-      size(output.matches) > 0 || !(output.truncated || output.skipped.exists(s, !(s.code in
-      ["not_found", "gone", "not_regular", "too_large", "secret", "other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"])))
+    expect: >-                              # rules that overwhelm the scanner stop the sweep; other gaps must not
+      size(output.matches) > 0 || !output.skipped.exists(s, s.code.matches('^(limit|timeout|crashed|scan)'))
     strategy: {max_parallel: 200, waves: [1, 5%, 25%], fail_when: "failed + unknown >= 10 && failed + unknown > ok"}
     timeout: {queue: 5m, heartbeat: 5m, attempt: 45m}
     on_failure: continue
@@ -56,18 +62,19 @@ steps:
     timeout: {queue: 5m, attempt: 30m}
     on_failure: continue
   coverage:                                 # hosts that were not wholly searched; one with nothing to look at has not failed, for that would stop the sweep
-    needs: [hashes.done, yara.done, default_paths]
+    needs: [hashes.done, large_files.done, yara.done, default_paths]
     decide:
       - else:
           not: >-
             ${(steps.hashes.items.filter(i, i.status != "skipped" && (i.status != "succeeded" || (size(i.output.matches) == 0
-            && i.output.visited <= size(i.output.errors) && i.output.visited <= size(i.output.errors.filter(e, e.code in ["other_mount", "link_outside", "denied"])))))
-            + steps.yara.items.filter(i, i.status != "skipped" && (i.status != "succeeded" || i.output.scanned == 0))).map(i, i.target.id).distinct()}
-          part: >-                          # without a match, and with something beneath `roots` that lies elsewhere or is forbidden
-            ${(steps.hashes.ok.filter(i, size(i.output.matches) == 0 && i.output.errors.exists(e, e.code in
-            ["other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"]))
-            + steps.yara.ok.filter(i, size(i.output.matches) == 0 && i.output.skipped.exists(s, s.code in
-            ["other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"]))).map(i, i.target.id).distinct()}
+            && (i.output.visited == 0 || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)))))
+            + steps.large_files.items.filter(i, i.status != "skipped" && (i.status != "succeeded" || size(i.output.matches) > 0
+            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)))
+            + steps.yara.items.filter(i, i.status != "skipped" && (i.status != "succeeded" || (size(i.output.matches) == 0
+            && (i.output.scanned == 0 || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)))))).map(i, i.target.id).distinct()}
+          part: >-                          # without a match, and with gaps, accepted or not
+            ${((steps.hashes.ok + steps.yara.ok).filter(i, size(i.output.matches) == 0 && !i.coverage.complete)
+            + steps.large_files.ok.filter(i, size(i.output.matches) > 0)).map(i, i.target.id).distinct()}
           nowhere: >-                       # where nothing is found: folders that a person named and that were looked at on no host
             ${size(steps.hashes.ok + steps.yara.ok) == 0 || (steps.hashes.ok + steps.yara.ok).exists(i, size(i.output.matches) > 0) ? []
             : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r, "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,

@@ -5,11 +5,11 @@ inputs: {hosts: [a1, b2]}
 fakes:
   host: {output: {hostname: a, os: debian, kernel: "6.1", uptime_s: 60}}
   processes: {output: {processes: [{pid: 1, name: systemd, exe: /usr/lib/systemd/systemd}]}}
-  sockets: {output: {table: sockets, rows: []}}
-  logins: {output: {table: logins, rows: []}}
+  sockets: {output: {table: sockets, complete: true, rows: []}}
+  logins: {output: {table: logins, complete: true, rows: []}}
   temp_files: {output: {table: files, rows: [], gaps: [{path: /dev/shm, code: not_found}]}}
-  startup: {output: {table: startup, rows: []}}
-  package_changes: {output: {table: package_changes, rows: []}}
+  startup: {output: {table: startup, complete: true, rows: []}}
+  package_changes: {output: {table: package_changes, complete: true, rows: []}}
   find_temp_files: {output: {matches: []}}
   persistence: {output: {matches: [], visited: 9, errors: [{path: /usr/local/lib/systemd, code: not_found}]}}
   keep_programs: {output: {files: []}}
@@ -135,3 +135,12 @@ cases:
   a list of processes that was cut short is not a whole one:
     fakes: {processes: {output: {processes: [], truncated: true}}}
     expect: {run: succeeded, outputs: {verdict: incomplete, incomplete: [a1, b2]}}
+
+  a gap counts:
+    fakes: &gap {temp_files: {output: {table: files, rows: [], gaps: [{path: /tmp/share, code: other_mount}]}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  a gap that the person accepts does not count:
+    inputs: {accept_gaps: [other_mount]}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {verdict: nothing_striking}}

@@ -1,13 +1,14 @@
 # First look at Linux hosts: what they are, what runs, what changed lately in places where attackers stay, and copies of logs and of
 # the files that it names. Changes nothing on any host.
 playbook: linux-triage
-version: 5
+version: 6
 info: {attack: [T1053, T1098, T1543], category: triage, impact: 10, owner: soc, description: First look at Linux hosts with evidence}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 300, distinct: true}
   since:   {type: duration, default: 7d}                                   # what changed within this time is listed
   collect: {type: bool, default: true}                                     # copy logs and the files that it names into evidence
   logs:    {type: list<string>, min: 1, max: 64, default: ["auth.log*", "secure*", "syslog*", "messages*", "cron*", "audit/audit.log*", "wtmp*", "btmp*", "lastlog"]}
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
 limits: {timeout: 8h}
 targets:
@@ -71,7 +72,7 @@ steps:
     targets: all
     when: steps.temp_files.here.status != "succeeded"
     do: file.find
-    with: {roots: [/tmp, /var/tmp, /dev/shm], newer_than: "${inputs.since}", hash: true, size_max: 64MiB, max_matches: 1000, missing: allow}
+    with: {roots: [/tmp, /var/tmp, /dev/shm], newer_than: "${inputs.since}", hash: true, max_matches: 1000, missing: allow}
     strategy: {max_parallel: 100, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
@@ -85,7 +86,6 @@ steps:
       globs: ["cron*/**", "crontab", "*.service", "*.timer", "authorized_keys*", ".bashrc", ".bash_profile", ".profile", ".zshrc", "profile.d/*", "ld.so.preload", "rc.local", "init.d/*", "sudoers", "sudoers.d/*", "passwd", "pam.d/*"]
       newer_than: "${inputs.since}"
       hash: true
-      size_max: 4MiB
       max_matches: 1000
       missing: allow
     strategy: {max_parallel: 100, fail_when: failed + unknown == total}
@@ -166,11 +166,9 @@ steps:
           not: >-
             ${((steps.host.items + steps.find_temp_files.items + steps.persistence.items + steps.keep_logs.items
             + steps.keep_programs.items + steps.keep_persistence.items + steps.keep_dropped.items + steps.keep_changed.items).filter(i, !(i.status in ["succeeded", "skipped"]))
-            + steps.processes.items.filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
-            + (steps.temp_files.ok + steps.startup.ok).filter(i, i.output.truncated
-            || i.output.gaps.exists(g, !(g.code in ["not_found", "gone", "not_regular", "too_large", "other_mount", "secret"])))
-            + (steps.find_temp_files.ok + steps.persistence.ok).filter(i, i.output.truncated
-            || i.output.errors.exists(e, !(e.code in ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside"])))
+            + steps.processes.items.filter(i, i.status != "succeeded")
+            + (steps.processes.ok + steps.temp_files.ok + steps.startup.ok + steps.find_temp_files.ok + steps.persistence.ok)
+            .filter(i, !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))
             + steps.persistence.ok.filter(i, i.output.visited == 0)).map(i, i.target.id).distinct()}
   verdict:                                  # what deserves a second look, not what is bad
     needs: [processes.done, coverage]

@@ -149,3 +149,9 @@ cases:
         - {step: undo-quarantine, with: {artifact: *file}, times: 1}
         - {step: undo-purge, with: {connection: m365, messages: [{id: m1}, {id: m2}]}, times: 1}
         - {step: undo-block, with: {method: DELETE, path: /blocklist/dddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddddd}, times: 1}
+
+  a mail whose attachment a provider did not judge is never called benign:
+    fakes:
+      urls: {output: {type: url, value: "https://good.example/", sha256: *good, verdict: benign, score: 0}}
+      files: {output: {artifact: *file, matches: [], unanswered: [virustotal]}}
+    expect: {run: succeeded, outputs: {verdict: unknown}}

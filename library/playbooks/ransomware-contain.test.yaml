@@ -288,3 +288,17 @@ cases:
     fakes: {scan: {output: {matches: [{path: /srv/x, rule: ransom_note, sha256: *note}]}}}
     people: {kill_with_approval: []}
     expect: {run: succeeded, approvals: {isolate_others: {status: expired, escalated: true}}, outputs: {isolated: [], not_isolated: [a1]}}
+
+  a gap counts:
+    fakes: &gap {scan: {output: {matches: [], scanned: 9, skipped: [{path: /srv/big, code: too_large}]}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, not_scanned: [a1, b2, c3]}}
+
+  a gap that the person accepts does not count:
+    inputs: {accept_gaps: [too_large]}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {verdict: clean}}
+
+  accepting one kind of gap accepts no other:
+    inputs: {accept_gaps: [too_large]}
+    fakes: {scan: {output: {matches: [], scanned: 9, skipped: [{path: /srv/big, code: too_large}, {path: /home/eve/.ssh/id_x, code: secret}]}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}

@@ -2,7 +2,7 @@
 # bytes on all the others. A host that is away or fails holds up no other. People are asked about critical hosts, about hosts with little
 # evidence, and once many are isolated. Isolation outlives the run: `un-isolate` ends it.
 playbook: ransomware-contain
-version: 7
+version: 8
 info: {attack: [T1486], category: malware, impact: 80, owner: soc, description: Contain ransomware where it is and find where else it was}
 inputs:
   hosts:        {type: list<host>, min: 1, max: 10000, distinct: true}
@@ -15,6 +15,7 @@ inputs:
   ttl:          {type: duration, default: 24h}                                  # how long an isolation lasts at most
   hold:         {type: bool, default: false}
   dry_isolation: {type: bool, default: false}                                   # true: hosts are not cut off, only the rules for it are built and checked
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook:      {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
   rules:
     type: string
@@ -57,8 +58,7 @@ steps:
     do: scan.yara
     with: {rules: "${inputs.rules}", roots: "${inputs.roots}", max_matches: 100, missing: allow}
     expect: &whole >-
-      size(output.matches) > 0 || !(output.truncated || output.scanned == 0
-      || output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "secret"])))
+      size(output.matches) > 0 || (output.scanned > 0 && coverage.gaps.all(g, g.code in inputs.accept_gaps))
     strategy: {max_parallel: 500, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
@@ -230,8 +230,7 @@ steps:
     do: file.find
     with: {roots: "${inputs.roots}", sha256: "${steps.program_hashes.output.sha256}", missing: allow}
     expect: >-                              # as for the scan: nothing found in a part is not nothing found
-      size(output.matches) > 0 || !(output.truncated
-      || output.errors.exists(e, !(e.code in ["not_found", "gone", "not_regular", "too_large"])))
+      size(output.matches) > 0 || coverage.gaps.all(g, g.code in inputs.accept_gaps)
     strategy: {max_parallel: 500, fail_when: ok == 0 && failed + unknown > 0}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
@@ -264,8 +263,8 @@ outputs:
   killed: "${(steps.kill.ok + steps.kill_with_approval.ok).filter(i, size(i.output.killed) > 0 && size(i.output.refused) == 0).map(i, i.target.id)}"
   not_killed: >-
     ${((steps.kill.items + steps.kill_with_approval.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || size(i.output.refused) > 0))
-    + steps.processes.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || size(i.output.processes) > 256
-    || (has(i.output.unseen) && i.output.unseen > 0)))).map(i, i.target.id).distinct()}
+    + steps.processes.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || !i.coverage.complete
+    || size(i.output.processes) > 256))).map(i, i.target.id).distinct()}
   not_kept: >-
     ${steps.programs.items.filter(i, has(i.output.skipped) && size(i.output.skipped) > 0).map(i,
     {'host': i.target.id, 'programs': i.output.skipped.map(s, s.path)})

@@ -124,3 +124,14 @@ cases:
     people: {isolate: []}
     fakes: {evidence: {error: no_space}}
     expect: {run: succeeded, steps: {evidence: failed}, outputs: {killed: [a1], not_kept: [{host: a1, programs: [/tmp/x]}]}}
+
+  a gap counts:
+    people: {isolate: [], kill: []}
+    fakes: &gap {list_processes: {output: {processes: [], unseen: 3}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  a gap that the person accepts does not count:
+    inputs: {accept_gaps: [unseen]}
+    people: {isolate: [], kill: []}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {verdict: not_found}}

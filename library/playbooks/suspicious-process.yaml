@@ -1,7 +1,7 @@
 # Finds a process by its executable, name or hash, keeps its executable as evidence, ends it when people agree, and looks a minute later
 # whether it came back. What fails on one host stops nothing on the others. A host on which it did is isolated, if so asked, and stays so: letting it back is `un-isolate`.
 playbook: suspicious-process
-version: 3
+version: 4
 info: {attack: [T1059, T1543], category: execution, impact: 60, owner: soc, description: Find a process and keep its executable and end it}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 10000, distinct: true}
@@ -12,6 +12,7 @@ inputs:
   kill_unkept: {type: bool, default: false}                                # also end processes whose program could not be kept
   isolate: {type: bool, default: false}                                    # hosts on which it came back
   ttl:     {type: duration, default: 4h}                                   # how long an isolation lasts at most
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
 limits: {timeout: 8h}
 targets:
@@ -33,7 +34,7 @@ steps:
           severity: high
           hosts: "${steps.list_processes.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"
       - when: >-                            # a program that could not be hashed may be one of them
-          steps.list_processes.items.exists(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0)
+          steps.list_processes.items.exists(i, i.status != "succeeded" || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)
           || (size(inputs.sha256) > 0 && i.output.processes.exists(p, !has(p.exe_sha256))))
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: not_found, severity: low, hosts: []}
@@ -117,5 +118,5 @@ outputs:
   came_back: "${steps.recheck.ok.filter(i, i.output.processes.exists(p, size(inputs.sha256) == 0 || (has(p.exe_sha256) && p.exe_sha256 in inputs.sha256))).map(i, i.target.id)}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   not_looked_at: >-
-    ${(steps.list_processes.items + steps.recheck.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0)
+    ${(steps.list_processes.items + steps.recheck.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)
     || (size(inputs.sha256) > 0 && i.output.processes.exists(p, !has(p.exe_sha256))))).map(i, i.target.id).distinct()}

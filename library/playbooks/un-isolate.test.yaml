@@ -34,7 +34,7 @@ cases:
     people: {release: {by: ann, approve: seen and clean}}      # one host is left, which one person can let go
     fakes:
       check:
-        - {host: a1, output: {matches: [], visited: 9, errors: [{path: /srv, code: not_found}, {path: /home/eve, code: other_mount}]}}
+        - {host: a1, output: {matches: [], visited: 9, errors: [{path: /srv, code: not_found}]}}
         - {host: b2, output: {matches: [{path: /opt/x, sha256: *bad}]}}
     expect:
       run: succeeded
@@ -117,7 +117,18 @@ cases:
       notified: [{to: "log:soc", text: "looked at nowhere: /otp"}]
       outputs: {not_released: [a1, b2, c3], nowhere: [/otp]}
 
-  a folder that only some hosts have, or of which a part lies elsewhere, holds nobody back:
-    inputs: {sha256: [*bad], roots: [/home, /data]}
+  a folder that only some hosts have, or of which a part is accepted to lie elsewhere, holds nobody back:
+    inputs: {accept_gaps: [partly_outside_policy, link_outside], sha256: [*bad], roots: [/home, /data]}
     fakes: {check: [{host: a1, output: {matches: [], visited: 9, errors: [{path: /data, code: partly_outside_policy}, {path: /home/x, code: link_outside}]}}, {output: {matches: [], visited: 9, errors: [{path: /data, code: not_found}]}}]}
     expect: {run: succeeded, outputs: {released: [a1, b2, c3], nowhere: []}}
+
+  a gap counts:
+    inputs: {sha256: [*bad]}
+    people: {release: []}
+    fakes: &gap {check: {output: {matches: [], visited: 9, errors: [{path: /home/eve, code: other_mount}]}}}
+    expect: {run: succeeded, outputs: {released: [], not_released: [a1, b2, c3]}}
+
+  a gap that the person accepts does not count:
+    inputs: {sha256: [*bad], accept_gaps: [other_mount]}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {released: [a1, b2, c3]}}

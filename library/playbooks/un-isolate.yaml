@@ -1,7 +1,7 @@
 # Lets isolated hosts back on the network: one first, then a tenth, then the rest. People agree to each group. With hashes given, a
 # host on which one of these files is still found, or which was not searched, stays as it is.
 playbook: un-isolate
-version: 5
+version: 6
 info: {category: recovery, impact: 60, owner: soc, description: Let isolated hosts back on the network in groups}
 inputs:
   hosts:  {type: list<host>, min: 1, max: 1000, distinct: true}
@@ -9,6 +9,7 @@ inputs:
   sha256: {type: list<sha256>, default: [], max: 1000, distinct: true}   # what must be gone first; none: nothing is searched
   roots:  {type: list<path>, default: &usual [/home, /root, /opt, /srv, /tmp, /var/tmp, /dev/shm, /usr/local], min: 1, max: 64}
   approve_all: {type: bool, default: true}                        # false: people are asked about critical hosts only
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}   # a named connection that is told too; empty: only the log
 limits: {timeout: 12h}
 targets:
@@ -20,9 +21,8 @@ steps:
     when: size(inputs.sha256) > 0
     do: file.find
     with: {roots: "${inputs.roots}", sha256: "${inputs.sha256}", max_matches: 100, missing: allow}
-    expect: >-                # nothing found in a part is not nothing found, nor is it where all that was met could not be read
-      size(output.matches) > 0 || (!output.truncated && output.visited > size(output.errors.filter(e, e.code in ["other_mount", "link_outside", "denied"]))
-      && !output.errors.exists(e, !(e.code in ["not_found", "gone", "not_regular", "too_large", "other_mount", "link_outside", "outside_policy", "partly_outside_policy", "denied"])))
+    expect: >-                # nothing found in a part is not nothing found
+      size(output.matches) > 0 || (output.visited > 0 && coverage.gaps.all(g, g.code in inputs.accept_gaps))
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue

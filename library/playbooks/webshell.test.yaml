@@ -125,13 +125,24 @@ cases:
       scan: [{host: a1, output: {matches: [], skipped: [{path: /var/www, code: not_found}]}}, {host: b2, output: {matches: [], scanned: 9, skipped: [{path: /opt/tomcat/webapps, code: symlink}]}}, {output: *nothing}]
     expect: {run: succeeded, outputs: {verdict: incomplete, not_looked_at: [a1, b2], nowhere: []}}
 
-  a typo finds nothing, and a mount that is named itself is looked at:
+  a typo finds nothing:
     inputs: {roots: [/var/www, /var/www/up, /opt/shpo]}
     people: {isolate: [], kill: []}
     fakes:
       processes: {output: {processes: []}}
-      scan: {output: {matches: [], scanned: 9, skipped: [{path: /var/www/up, code: other_mount}, {path: /opt/shpo, code: not_found}]}}
+      scan: {output: {matches: [], scanned: 9, skipped: [{path: /opt/shpo, code: not_found}]}}
     expect:
       run: succeeded
       notified: [{to: "log:soc", text: "looked at nowhere: /opt/shpo"}]
       outputs: {verdict: incomplete, not_looked_at: [], nowhere: [/opt/shpo]}
+
+  a gap counts:
+    people: {isolate: [], kill: []}
+    fakes: &gap {scan: {output: {matches: [], scanned: 9, skipped: [{path: /srv/big, code: too_large}]}}, processes: {output: {processes: []}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  a gap that the person accepts does not count:
+    inputs: {accept_gaps: [too_large]}
+    people: {isolate: [], kill: []}
+    fakes: *gap
+    expect: {run: succeeded, outputs: {verdict: not_found}}

@@ -1,7 +1,7 @@
 # Finds web shells in the folders of web servers, and shells that a web server started; keeps both as evidence, ends the shells when
 # people agree, and isolates where so asked. Isolation outlives the run: somebody else still knows the way in.
 playbook: webshell
-version: 5
+version: 6
 info: {attack: [T1505.003, T1190, T1059], category: persistence, impact: 70, owner: soc, description: Find web shells and what they started}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 250, distinct: true}
@@ -12,6 +12,7 @@ inputs:
   kill:    {type: bool, default: true}                                     # people are asked in any case
   isolate: {type: bool, default: false}                                    # hosts on which one was found
   ttl:     {type: duration, default: 24h}                                  # how long an isolation lasts at most
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
   rules:
     type: string
@@ -135,9 +136,9 @@ steps:
     decide:
       - else:
           not: >-
-            ${(steps.processes.items.filter(i, i.status != "succeeded" || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))
-            + steps.scan.items.filter(i, i.status != "succeeded" || i.output.truncated || i.output.scanned == 0
-            || i.output.skipped.exists(s, !(s.code in ["not_found", "gone", "not_regular", "too_large", "secret"] || (s.code == "other_mount" && s.path in inputs.roots))))).map(i, i.target.id).distinct()}
+            ${(steps.processes.items.filter(i, i.status != "succeeded" || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))
+            + steps.scan.items.filter(i, i.status != "succeeded" || i.output.scanned == 0
+            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id).distinct()}
           nowhere: >-
             ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
@@ -213,7 +214,7 @@ steps:
             ${steps.recheck.ok.map(i, {'host': i.target.id, 'shells': i.output.processes.filter(p, p.name in inputs.shells),
             'servers': i.output.processes.filter(p, inputs.servers.exists(s, p.name.startsWith(s))).map(p, p.pid)})
             .filter(h, h.shells.exists(p, p.ppid in h.servers)).map(h, h.host)}
-          unseen: "${steps.recheck.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || i.output.truncated || (has(i.output.unseen) && i.output.unseen > 0))).map(i, i.target.id)}"
+          unseen: "${steps.recheck.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id)}"
   summary:
     needs: [verdict, coverage, isolate.done, kill.done, logs.done, respawned_hosts]
     decide:

@@ -12,6 +12,7 @@ use adhoc::{
     job::Job,
 };
 use client::Client;
+use client::view::RunStatus;
 use indicators::{Kind, List};
 use serde_json::Value;
 
@@ -66,8 +67,8 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
         let mut run = runs::get(client, id.clone()).await?;
         hunt::search_step(&run)?;
         let mut progress = progress::Progress::new(out);
-        if !args.no_wait && !watch::is_over(&run.status) {
-            if args.run.is_some() && run.status != "cancelling" {
+        if !args.no_wait && !run.status.is_end() {
+            if args.run.is_some() && run.status != RunStatus::Cancelling {
                 print_stderr("The hunt has not ended. --no-wait shows the result so far.");
             }
             let began = Instant::now();

@@ -61,7 +61,7 @@ pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u
 /// # Errors
 /// All problems of the playbook; invalid inputs.
 pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -> Result<Request> {
-    let yaml = super::published::text(client, &args.playbook).await?;
+    let yaml = text_to_run(client, &args.playbook).await?;
     let checked = check(&args.playbook, &yaml)?;
     let mut inputs = super::inputs::read(args, &checked.manifest)?;
     super::hosts::set_input(
@@ -81,12 +81,22 @@ pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -
 /// # Errors
 /// All problems of the playbook; invalid inputs.
 pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String, Vec<String>)> {
-    let yaml = super::published::text(client, &args.playbook).await?;
+    let yaml = text_to_run(client, &args.playbook).await?;
     let manifest = check(&args.playbook, &yaml)?.manifest;
     let mut inputs = super::inputs::read(args, &manifest)?;
     super::hosts::set_input(client, &args.chosen, false, &manifest, &mut inputs.values).await?;
     let inputs_json = inputs.to_json(&yaml)?;
     Ok((yaml, inputs_json, inputs.into_submissions(&manifest)?))
+}
+
+async fn text_to_run(client: &mut Client, name: &str) -> Result<String> {
+    let mut yaml = super::published::text(client, name).await?;
+    if adhoc::compat::fit_to_cluster(client, &mut yaml).await? {
+        crate::output::print_stderr(
+            "warning: until all coordinators are upgraded, no search of this playbook counts as complete",
+        );
+    }
+    Ok(yaml)
 }
 
 impl Request {

@@ -3,6 +3,7 @@
 use std::{collections::BTreeMap, path::Path};
 
 use client::view;
+use client::view::StepStatus;
 use playbook::{Compiled, Loops, Problem, Problems, YaraRules, manifest::Manifest};
 
 use super::{cacao, plan, playbook_test, published, with_client};
@@ -198,7 +199,12 @@ fn status(run: &view::Run, loops: &Loops, name: &str) -> Option<String> {
         Some(unrolled) => unrolled.body.is_some() && unrolled.whole_name() == name,
         None => step.name == name,
     };
-    let has_begun = |step: &&view::Step| !matches!(step.status.as_str(), "waiting" | "skipped" | "cancelled");
+    let has_begun = |step: &&view::Step| {
+        !matches!(
+            step.status,
+            StepStatus::Waiting | StepStatus::Skipped | StepStatus::Cancelled
+        )
+    };
     let rounds: Vec<&view::Step> = run.steps.iter().filter(is_round).collect();
     let step = rounds
         .iter()
@@ -209,9 +215,9 @@ fn status(run: &view::Run, loops: &Loops, name: &str) -> Option<String> {
         .steps
         .iter()
         .filter(|undo| undo.about == step.name && undo.name.starts_with("undo-"));
-    Some(match undoing.any(|undo| undo.status == "succeeded") {
+    Some(match undoing.any(|undo| undo.status == StepStatus::Succeeded) {
         true => "undone".to_owned(),
-        false => step.status.clone(),
+        false => step.status.to_string(),
     })
 }
 

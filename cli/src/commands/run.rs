@@ -170,7 +170,8 @@ pub async fn get(client: &mut Client, id: String) -> Result<view::Run> {
 }
 
 async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) -> Result<u8> {
-    let run = get(client, id.clone()).await?;
+    let mut run = get(client, id.clone()).await?;
+    adhoc::gaps::add_to_run(client, &mut run).await;
     let mut tasks = Vec::new();
     if with_tasks {
         for step in &run.steps {
@@ -189,7 +190,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
     let mut text = out.fields(&[
         ("run", run.id.clone()),
         ("playbook", format!("{} v{}", run.playbook, run.version)),
-        ("status", run.status.clone()),
+        ("status", run.status.to_string()),
         ("reason", run.reason.clone()),
         ("rollback", run.rollback.clone()),
         ("not undone", run.not_undone.join(", ")),
@@ -241,13 +242,14 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
             [
                 name,
                 what,
-                step.status.clone(),
+                step.status.to_string(),
                 counts_text(step).trim().to_owned(),
             ]
         },
     );
     text.push('\n');
     text.push_str(&steps);
+    text.extend(gap_lines(&run).iter().map(|line| clean(line) + "\n"));
     for approval in &run.waits {
         text.push_str(&clean(&line_within(&run, approval)));
         text.push('\n');
@@ -313,6 +315,16 @@ fn isolated_text(hosts: &[view::Agent], run: &str) -> String {
     named.collect::<Vec<_>>().join(", ")
 }
 
+/// What the tasks of a run left out, under a heading.
+pub(crate) fn gap_lines(run: &view::Run) -> Vec<String> {
+    let heading =
+        (!run.gaps.is_empty()).then(|| format!("gaps (`cordon results {}` names the places):", run.id));
+    heading
+        .into_iter()
+        .chain(run.gaps.iter().map(|gap| format!("  {gap}")))
+        .collect()
+}
+
 /// One line about an approval. It names the child run if the approval belongs to one.
 pub(crate) fn line_within(run: &view::Run, approval: &view::Approval) -> String {
     match approval.run_id == run.id {
@@ -357,7 +369,7 @@ fn child_row(child: &view::ChildRun) -> [String; 6] {
     [
         child.run_id.clone(),
         format!("{} v{}", child.playbook, child.version),
-        child.status.clone(),
+        child.status.to_string(),
         child.step.clone(),
         child.item.to_string(),
         child.attempt.to_string(),
@@ -373,7 +385,7 @@ fn task_row(task: &view::Task) -> [String; 6] {
         format!("{}/{}", task.step, task.item),
         task.item_text(),
         task.agent_id.clone(),
-        task.status.clone(),
+        task.status.to_string(),
         task.attempts.to_string(),
         error.unwrap_or_default(),
     ]

@@ -1,5 +1,6 @@
 //! `run cancel|rollback|pause|resume|retry|settle`.
 
+use client::view::RunStatus;
 use client::{Api, Client, request_id};
 use proto::v1::{CancelRunRequest, PauseRunRequest, ResumeRunRequest, RetryRunRequest, SettleTaskRequest};
 
@@ -78,7 +79,10 @@ pub async fn send_command(out: Output, client: &mut Client, command: RunCommand)
 /// The answer to an accepted command. The work that it has started can still fail.
 pub(super) fn status_text(id: &str, status: &str) -> String {
     let (id, status) = (clean(id), clean(status));
-    match ["running", "cancelling", "rolling_back"].contains(&&*status) {
+    match matches!(
+        RunStatus::of(&status),
+        RunStatus::Running | RunStatus::Cancelling | RunStatus::RollingBack
+    ) {
         true => {
             format!("Run {id} is {status}.\nIt is NOT DONE YET. To see how it ends: cordon run watch {id}\n")
         }
@@ -110,8 +114,8 @@ async fn settle(
         (item, agent) if item.is_empty() || agent.is_empty() => format!(" ({item}{agent})"),
         (item, agent) => format!(" ({item} on {agent})"),
     });
-    let next = match status.as_str() {
-        "failed" => format!(" `cordon run retry {id}` goes on from there."),
+    let next = match RunStatus::of(&status) {
+        RunStatus::Failed => format!(" `cordon run retry {id}` goes on from there."),
         _ => String::new(),
     };
     let text = format!(

@@ -5,14 +5,14 @@ use std::{collections::HashMap, io::IsTerminal, ops::ControlFlow, time::Duration
 
 use client::{
     Api, Client,
-    view::{Approval, LeftOut, Run, Step},
+    view::{Approval, LeftOut, Run, RunStatus, Step, StepStatus},
 };
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use proto::v1::WatchRunRequest;
 use serde_json::Value;
 use tokio::time::{Instant, sleep, sleep_until};
 
-use super::run::{is_left_undone, rollback_text};
+use super::run::{gap_lines, is_left_undone, rollback_text};
 use crate::{
     error::{CliError, Result},
     exit_codes,
@@ -96,12 +96,15 @@ async fn follow(
                 match message {
                     Ok(event) => {
                         give_up = Instant::now() + PATIENCE;
-                        let Some(run) = event.run.as_ref().map(Run::new) else {
+                        let Some(mut run) = event.run.as_ref().map(Run::new) else {
                             continue;
                         };
                         after_revision = run.revision;
+                        if run.status.is_end() && !view.is_quiet {
+                            adhoc::gaps::add_to_run(client, &mut run).await;
+                        }
                         view.show(&run)?;
-                        if is_over(&run.status) || (view.is_quiet && run.status == "cancelling") {
+                        if run.status.is_end() || (view.is_quiet && run.status == RunStatus::Cancelling) {
                             return Ok(run);
                         }
                         latest = Some(run);
@@ -124,16 +127,12 @@ async fn follow(
     }
 }
 
-/// Whether a run status is final.
-pub fn is_over(status: &str) -> bool {
-    matches!(status, "succeeded" | "failed" | "cancelled")
-}
-
 /// The display state of a watch.
 struct View {
     out: Output,
-    /// The status that was last shown of the run, each step and each approval.
+    /// The status that was last shown of each step and each approval.
     shown: HashMap<String, String>,
+    is_paused: bool,
     bar: ProgressBar,
     /// Standard output is left to the caller, and steps are not shown.
     is_quiet: bool,
@@ -158,6 +157,7 @@ impl View {
         View {
             out,
             shown: HashMap::new(),
+            is_paused: false,
             bar,
             is_quiet: false,
         }
@@ -167,17 +167,15 @@ impl View {
         if self.out.format == Format::Jsonl && !self.is_quiet {
             self.out.one("", run)?;
         }
-        let is_paused = run.status == "paused";
-        // No step has a space in its name.
-        let before = self.shown.insert("the run".to_owned(), run.status.clone());
-        let was_paused = before.is_some_and(|status| status == "paused");
+        let is_paused = run.status == RunStatus::Paused;
+        let was_paused = std::mem::replace(&mut self.is_paused, is_paused);
         if is_paused && !was_paused {
             self.line(&format!(
                 "run {id} is paused: nothing more is started until `cordon run resume {id}`, \
                  or `cordon stop --lift` if the cluster is stopped",
                 id = run.id
             ))?;
-        } else if was_paused && !is_paused && !is_over(&run.status) {
+        } else if was_paused && !is_paused && !run.status.is_end() {
             self.line(&format!("run {} goes on", run.id))?;
         }
         let (mut total, mut open) = (0, 0);
@@ -186,13 +184,16 @@ impl View {
             let counts = &step.tasks;
             total += counts.total;
             open += counts.waiting + counts.gated + counts.running;
-            if step.status == "running" {
+            if step.status == StepStatus::Running {
                 running.push(clean(&step.name));
             }
-            if self.is_quiet || self.shown.get(&step.name) == Some(&step.status) || step.status == "waiting" {
+            if self.is_quiet
+                || self.shown.get(&step.name) == Some(&step.status.to_string())
+                || step.status == StepStatus::Waiting
+            {
                 continue;
             }
-            self.shown.insert(step.name.clone(), step.status.clone());
+            self.shown.insert(step.name.clone(), step.status.to_string());
             let at = if step.ended_at_ms == 0 {
                 step.started_at_ms
             } else {
@@ -286,7 +287,10 @@ impl View {
         self.bar.finish_and_clear();
         match self.out.format {
             Format::Table => {
-                output_lines(run).iter().try_for_each(|line| self.line(line))?;
+                output_lines(run)
+                    .iter()
+                    .chain(&gap_lines(run))
+                    .try_for_each(|line| self.line(line))?;
                 let reason = if run.reason.is_empty() {
                     String::new()
                 } else {
@@ -304,7 +308,7 @@ impl View {
             Format::Jsonl => {}
         }
         // A failed rollback fails the command, even after a successful run.
-        Ok(if run.status == "succeeded" && !is_left_undone(run) {
+        Ok(if run.status == RunStatus::Succeeded && !is_left_undone(run) {
             exit_codes::OK
         } else {
             exit_codes::FAILED

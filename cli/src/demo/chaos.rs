@@ -4,6 +4,7 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
+use client::view::TaskStatus;
 use proto::v1;
 
 use super::document::Chaos;
@@ -133,8 +134,8 @@ impl Proof {
                     .push(format!("{name}: another agent did it as well"));
             }
             let ran = matches!(
-                task.status.as_str(),
-                "succeeded" | "failed" | "cancelled" | "unknown"
+                TaskStatus::of(&task.status),
+                TaskStatus::Succeeded | TaskStatus::Failed | TaskStatus::Cancelled | TaskStatus::Unknown
             );
             if !ran || task.attempts == 0 {
                 if intents > 0 {
@@ -150,7 +151,7 @@ impl Proof {
             if intents > 1 {
                 proof.duplicates.push(format!("{name}: begun {intents} times"));
             }
-            if intents == 0 || (outcomes == 0 && task.status != "unknown") {
+            if intents == 0 || (outcomes == 0 && TaskStatus::of(&task.status) != TaskStatus::Unknown) {
                 proof.lost.push(format!(
                     "{name}: {} by the cluster, not in the journal",
                     task.status

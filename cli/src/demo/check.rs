@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use catalogue::Output;
+use client::view::TaskStatus;
 use proto::v1;
 
 use super::document::Evidence;
@@ -40,7 +42,9 @@ pub(crate) fn only_where_found(
     action: &str,
 ) -> Result<(), String> {
     let infected = hosts_of(hosts, Part::Infected);
-    let done = agents_where(tasks, |task| task.action == action && task.status == "succeeded");
+    let done = agents_where(tasks, |task| {
+        task.action == action && TaskStatus::of(&task.status) == TaskStatus::Succeeded
+    });
     let begun = agents_where(tasks, |task| task.action == action && task.attempts > 0);
     if done != infected {
         return Err(format!("{action} succeeded on {done:?}, not on {infected:?}"));
@@ -56,7 +60,9 @@ pub(crate) fn only_where_found(
 /// The hosts report that the action changed their firewalls if isolation is `real`, and that it did not otherwise.
 pub(crate) fn applied(tasks: &[v1::Task], action: &str, real: bool) -> Result<(), String> {
     let wrong = agents_where(tasks, |task| {
-        task.action == action && task.status == "succeeded" && was_applied(task) != real
+        task.action == action
+            && TaskStatus::of(&task.status) == TaskStatus::Succeeded
+            && was_applied(task) != real
     });
     match wrong.is_empty() {
         true => Ok(()),
@@ -66,8 +72,11 @@ pub(crate) fn applied(tasks: &[v1::Task], action: &str, real: bool) -> Result<()
 
 /// False for an isolation or a release that was only a dry run.
 pub(crate) fn was_applied(task: &v1::Task) -> bool {
-    let output: serde_json::Value = serde_json::from_str(&task.output_json).unwrap_or_default();
-    output["isolated"] != false && output["released"] != false
+    match output(task) {
+        Some(Output::HostIsolate(output)) => output.isolated,
+        Some(Output::HostRelease(output)) => output.released,
+        other => other.is_some(),
+    }
 }
 
 /// Checks that exactly the planted processes were killed. If hosts have separate processes (`apart`), each is killed on
@@ -77,8 +86,11 @@ pub(crate) fn right_processes(tasks: &[v1::Task], hosts: &[PlantedHost], apart: 
         tasks
             .iter()
             .filter(|task| task.action == "process.kill" && task.agent_id == host)
-            .flat_map(|task| list(task, "killed"))
-            .filter_map(|process| process["pid"].as_u64())
+            .flat_map(|task| match output(task) {
+                Some(Output::ProcessKill(output)) => output.killed,
+                _ => Vec::new(),
+            })
+            .filter_map(|process| u64::try_from(process.pid).ok())
             .collect()
     };
     let infected = hosts.iter().filter(|host| host.part == Part::Infected);
@@ -115,9 +127,12 @@ pub fn sweep(tasks: &[v1::Task], hosts: &[PlantedHost]) -> Result<(), String> {
         tasks
             .iter()
             .filter(|task| task.action == "file.find" && task.agent_id == host.id)
-            .flat_map(|task| list(task, "matches"))
-            .filter(|found| found["sha256"].as_str() == Some(hash))
-            .filter_map(|found| found["path"].as_str().map(str::to_owned))
+            .flat_map(|task| match output(task) {
+                Some(Output::FileFind(output)) => output.matches,
+                _ => Vec::new(),
+            })
+            .filter(|found| found.sha256.as_ref() == Some(hash))
+            .map(|found| found.path.path)
             .collect()
     };
     for host in hosts.iter().filter(|host| host.part != Part::Infected) {
@@ -183,7 +198,12 @@ pub fn evidence(evidence: &[Evidence], hosts: &[PlantedHost]) -> Result<(), Stri
 pub(crate) fn clean_ends(tasks: &[v1::Task], apart: bool) -> Result<(), String> {
     let bad: Vec<String> = tasks
         .iter()
-        .filter(|task| !matches!(task.status.as_str(), "succeeded" | "skipped"))
+        .filter(|task| {
+            !matches!(
+                TaskStatus::of(&task.status),
+                TaskStatus::Succeeded | TaskStatus::Skipped
+            )
+        })
         .filter(|task| apart || task.error_code != "expectation")
         .map(|task| {
             format!(
@@ -207,7 +227,6 @@ fn agents_where(tasks: &[v1::Task], which: impl Fn(&v1::Task) -> bool) -> BTreeS
         .collect()
 }
 
-fn list(task: &v1::Task, field: &str) -> Vec<serde_json::Value> {
-    let output: serde_json::Value = serde_json::from_str(&task.output_json).unwrap_or_default();
-    output[field].as_array().cloned().unwrap_or_default()
+fn output(task: &v1::Task) -> Option<Output> {
+    Output::read(&task.action, &serde_json::from_str(&task.output_json).ok()?).ok()
 }

@@ -2,6 +2,7 @@
 
 use std::time::{Duration, Instant};
 
+use client::view::StepStatus;
 use futures::future::try_join_all;
 use proto::v1;
 use serde_json::json;
@@ -296,7 +297,7 @@ async fn watch(
         let run = operator.run(run_id).await?;
         for step in &run.steps {
             let state = (step.name.clone(), step.status.clone());
-            if step.status != "waiting" && !told.contains(&state) {
+            if StepStatus::of(&step.status) != StepStatus::Waiting && !told.contains(&state) {
                 story.verbose(&format!("{:<22} {}", step.name, step.status));
                 told.push(state);
             }
@@ -336,9 +337,10 @@ async fn watch(
 }
 
 fn in_flight(run: &v1::Run) -> bool {
-    run.steps
-        .iter()
-        .any(|step| step.tasks.as_ref().is_some_and(|tasks| tasks.running > 0) && step.status == "running")
+    run.steps.iter().any(|step| {
+        step.tasks.as_ref().is_some_and(|tasks| tasks.running > 0)
+            && StepStatus::of(&step.status) == StepStatus::Running
+    })
 }
 
 /// The isolation has succeeded and the release has not begun.
@@ -346,8 +348,11 @@ fn isolated(run: &v1::Run) -> bool {
     let any = |action: &str, which: fn(&v1::Step) -> bool| {
         run.steps.iter().any(|step| step.action == action && which(step))
     };
-    any("host.isolate", |step| step.status == "succeeded")
-        && !any("host.release", |step| step.status != "waiting")
+    any("host.isolate", |step| {
+        StepStatus::of(&step.status) == StepStatus::Succeeded
+    }) && !any("host.release", |step| {
+        StepStatus::of(&step.status) != StepStatus::Waiting
+    })
 }
 
 /// The planted process has been killed by a signal where it should; every bystander lives.

@@ -1,5 +1,6 @@
 //! The demo's final table: what was planted on each host, and what happened to it.
 
+use client::view::TaskStatus;
 use proto::v1;
 
 use super::check::was_applied;
@@ -42,9 +43,11 @@ pub fn show(
 
 fn cells(host: &PlantedHost, tasks: &[v1::Task], probes: &[Probe], evidence: &[Evidence]) -> [String; 7] {
     let done = |action: &str| {
-        let task = tasks
-            .iter()
-            .find(|task| task.agent_id == host.id && task.action == action && task.status == "succeeded");
+        let task = tasks.iter().find(|task| {
+            task.agent_id == host.id
+                && task.action == action
+                && TaskStatus::of(&task.status) == TaskStatus::Succeeded
+        });
         match task.map(was_applied) {
             Some(true) => "yes",
             Some(false) => "not applied",

@@ -66,6 +66,7 @@ impl Backtest {
             text,
             manifest_hash: Digest::of_manifest(manifest),
             note: String::new(),
+            reads_coverage: manifest.reads_coverage(),
             triggers: manifest.triggers.clone(),
         };
         let envelope = Envelope {

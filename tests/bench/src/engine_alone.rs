@@ -173,6 +173,7 @@ impl Runner {
             text: LISTENING.into(),
             manifest_hash: manifest.sha256().parse()?,
             note: String::new(),
+            reads_coverage: manifest.reads_coverage(),
             triggers: manifest.triggers,
         };
         self.fleet

@@ -49,6 +49,7 @@ policy: None,
         text: PLAYBOOK.into(),
         manifest_hash: manifest.sha256().parse().expect("a hash"),
         note: String::new(),
+        reads_coverage: manifest.reads_coverage(),
         triggers: manifest.triggers,
     }));
     for (index, command) in (1..).zip([bootstrap, publish]) {

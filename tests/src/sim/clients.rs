@@ -459,6 +459,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
             text: text.into(),
             manifest_hash: manifest.sha256().parse().expect("a SHA-256 in hex"),
             note: String::new(),
+            reads_coverage: manifest.reads_coverage(),
             triggers: manifest.triggers,
         })));
     }

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use adhoc::hunt::{Host, items, location, text};
+use adhoc::hunt::{Host, location};
 
 use crate::output::clean;
 
@@ -11,7 +11,7 @@ const INDICATORS_SHOWN_MAX: usize = 50;
 const PLACES_SHOWN_MAX: usize = 5;
 
 pub(super) fn heading(host: &Host) -> String {
-    let at_least = if host.output["stopped"] == true {
+    let at_least = if host.output.as_ref().is_some_and(|output| output.stopped) {
         "at least "
     } else {
         ""
@@ -23,11 +23,11 @@ pub(super) fn heading(host: &Host) -> String {
 /// Escaped lines. A SHA-256 fits 80 columns.
 pub(super) fn describe(host: &Host) -> String {
     let mut by_indicator: BTreeMap<_, BTreeMap<_, Vec<_>>> = BTreeMap::new();
-    for found in items(&host.output["matches"]) {
+    for found in host.matches() {
         let places = by_indicator
-            .entry((text(&found["kind"]), text(&found["indicator"])))
+            .entry((found.kind.as_str(), found.indicator.as_str()))
             .or_default();
-        places.entry(text(&found["found_in"])).or_default().push(found);
+        places.entry(found.found_in.as_str()).or_default().push(found);
     }
     let mut lines = vec![heading(host)];
     for ((kind, indicator), places) in by_indicator.iter().take(INDICATORS_SHOWN_MAX) {

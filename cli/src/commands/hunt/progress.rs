@@ -4,7 +4,10 @@ use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use adhoc::hunt::{self, Host};
-use client::{Client, view};
+use client::{
+    Client,
+    view::{self, TaskStatus},
+};
 use indicatif::ProgressBar;
 
 use super::matches;
@@ -54,9 +57,9 @@ impl Progress {
         let tasks = tasks_of(client, &run.id, &hunt::search_step(run)?.name).await?;
         let mut open = Vec::new();
         for task in &tasks {
-            if hunt::is_open(task) {
+            if task.status.is_open() {
                 open.push(task.agent_id.as_str());
-            } else if task.status == "succeeded" && self.shown.insert(task.agent_id.clone()) {
+            } else if task.status == TaskStatus::Succeeded && self.shown.insert(task.agent_id.clone()) {
                 let host = hunt::load(client, run, &task.agent_id, Some(task)).await;
                 match self.out.format {
                     _ if host.found() == 0 => {}

@@ -1,8 +1,11 @@
 //! The end of a hunt: what was searched, what was not, and the verdict.
 
-use adhoc::hunt::{Conclusion, Host, Verdict, items};
+use adhoc::hunt::{Conclusion, Host, Verdict};
+use catalogue::{
+    Gap,
+    indicators::{Counts, Match, Scanned},
+};
 use client::view;
-use serde_json::Value;
 
 use crate::{
     commands::lists::Summary,
@@ -13,21 +16,21 @@ use crate::{
 
 client::view! {
     struct Answer(run: &view::Run, verdict: &'static str, lists: &[Summary], unread: u64, accepted: bool, hosts: &[Host]) {
-        run_id: String = run.id.clone(), status: String, verdict: &'static str = verdict,
+        run_id: String = run.id.clone(), status: view::RunStatus, verdict: &'static str = verdict,
         lists: Vec<Summary> = lists.to_vec(), unread: u64 = unread, unread_accepted: bool = accepted,
         hosts: Vec<HostAnswer> = view::list(hosts), left_out: Vec<String>,
     }
 
     /// The values are passed on as the host reported them.
     struct HostAnswer(host: &Host) {
-        agent_id: String = host.id.clone(), coverage: &'static str = host.coverage(), found: u64 = host.found(),
+        agent_id: String = host.id.clone(), coverage: &'static str = coverage(host), found: u64 = host.found(),
         not_searched: Vec<String> = host.gaps.clone(),
-        searched: Value = host.output["searched"].clone(),
+        searched: Option<Counts> = host.output.as_ref().map(|output| output.searched.clone()),
         matches_not_listed: u64 = host.not_listed(), list_error: Option<String>,
-        matches: Vec<Value> = items(&host.output["matches"]).to_vec(),
-        roots: Vec<Value> = items(&host.output["roots"]).to_vec(),
-        skipped: Vec<Value> = items(&host.output["skipped"]).to_vec(),
-        kinds_not_searched: Vec<Value> = items(&host.output["kinds_not_searched"]).to_vec(),
+        matches: Vec<Match> = host.matches().to_vec(),
+        roots: Vec<String> = list(host, |output| &output.roots),
+        skipped: Vec<Gap> = list(host, |output| &output.skipped),
+        kinds_not_searched: Vec<String> = list(host, |output| &output.kinds_not_searched),
     }
 }
 
@@ -58,4 +61,16 @@ pub(super) fn show(
     let answer = Answer::new(run, verdict, lists, unread, is_accepted, &hosts);
     out.one(&text, &answer)?;
     Ok(code)
+}
+
+fn coverage(host: &Host) -> &'static str {
+    match host.output {
+        None => "none",
+        Some(_) if host.is_complete() => "complete",
+        Some(_) => "partial",
+    }
+}
+
+fn list<T: Clone>(host: &Host, field: fn(&Scanned) -> &Vec<T>) -> Vec<T> {
+    host.output.as_ref().map(field).cloned().unwrap_or_default()
 }

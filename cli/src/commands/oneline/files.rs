@@ -7,9 +7,9 @@ use std::{
     path::{Component, Path, PathBuf},
 };
 
-use adhoc::{Row, results::Results};
+use adhoc::{Row, output::entry, results::Results};
+use catalogue::file::CollectedFile;
 use client::Client;
-use serde_json::Value;
 
 use super::{
     order::{CAT_BYTES_MAX, Order},
@@ -50,18 +50,19 @@ pub(super) async fn cat(
 ) -> Result<u8> {
     let mut is_whole = true;
     for row in results.steps.iter_mut().flat_map(|step| &mut step.rows) {
-        let content = match read(client, row).await {
+        let file: CollectedFile = entry(row)?;
+        let content = match read(client, &file).await {
             Ok(content) => content,
             Err(error) => {
                 is_whole = false;
-                report(row, &error);
+                report(row, &file, &error);
                 continue;
             }
         };
-        if row.get("changed_during_read") == Some(&Value::Bool(true)) {
+        if file.changed_during_read {
             print_stderr(clean(&format!(
                 "warning: {} changed while it was read",
-                place(row)
+                place(row, &file)
             )));
         }
         if out.format != Format::Table {
@@ -69,7 +70,7 @@ pub(super) async fn cat(
             continue;
         }
         if !is_single {
-            out.line(&clean(&format!("==> {} <==", place(row))))?;
+            out.line(&clean(&format!("==> {} <==", place(row, &file))))?;
         }
         print_content(out, &content)?;
         if (out.terminal || !is_single) && content.last().is_some_and(|last| *last != b'\n') {
@@ -91,15 +92,16 @@ pub(super) async fn get(
 ) -> Result<u8> {
     let mut is_whole = true;
     for row in results.steps.iter_mut().flat_map(|step| &mut step.rows) {
+        let file: CollectedFile = entry(row)?;
         let path = match single_name {
             Some(name) => single_destination(to, name),
-            None => to.join(beneath(text(row, "agent"), text(row, "path"))),
+            None => to.join(beneath(agent(row), &file.path.path)),
         };
-        match save(client, row, &path).await {
+        match save(client, &file, &path).await {
             Ok(()) => drop(row.insert("saved_as".to_owned(), path.display().to_string().into())),
             Err(error) => {
                 is_whole = false;
-                report(row, &error);
+                report(row, &file, &error);
             }
         }
     }
@@ -120,7 +122,7 @@ fn conclude(results: &Results, is_whole: bool) -> u8 {
     let is_absent = results.steps.iter().all(|step| step.rows.is_empty())
         && results
             .answers()
-            .all(|answer| !answer.gaps.is_empty() && answer.gaps.iter().all(|gap| gap.why == "not_found"));
+            .all(|answer| !answer.gaps.is_empty() && answer.gaps.iter().all(|gap| gap.code == "not_found"));
     if is_absent && code != exit_codes::OK {
         exit_codes::NOT_FOUND
     } else {
@@ -128,17 +130,17 @@ fn conclude(results: &Results, is_whole: bool) -> u8 {
     }
 }
 
-fn report(row: &Row, error: &CliError) {
+fn report(row: &Row, file: &CollectedFile, error: &CliError) {
     print_stderr(clean(&format!(
         "FAILED to fetch {}: {}. It is the evidence {}",
-        place(row),
+        place(row, file),
         error.what,
-        text(row, "sha256")
+        file.sha256
     )));
 }
 
-async fn read(client: &mut Client, row: &Row) -> Result<Vec<u8>> {
-    if row.contains_key("unpacked_bytes") {
+async fn read(client: &mut Client, file: &CollectedFile) -> Result<Vec<u8>> {
+    if file.unpacked_bytes.is_some() {
         return Err(CliError::invalid(
             "it is a sparse file, which is kept as a tar archive",
         ));
@@ -151,7 +153,7 @@ async fn read(client: &mut Client, row: &Row) -> Result<Vec<u8>> {
             false => Ok(()),
         }
     };
-    client.download(text(row, "sha256"), false, append).await?;
+    client.download(&file.sha256, false, append).await?;
     Ok(content)
 }
 
@@ -171,13 +173,13 @@ fn print_content(out: Output, content: &[u8]) -> Result<()> {
     }
 }
 
-async fn save(client: &mut Client, row: &Row, path: &Path) -> Result<()> {
+async fn save(client: &mut Client, file: &CollectedFile, path: &Path) -> Result<()> {
     if let Some(folder) = path.parent() {
         let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
         made.map_err(|error| CliError::file("create", folder, &error))?;
     }
-    evidence::save(client, text(row, "sha256"), path).await?;
-    if row.contains_key("unpacked_bytes") {
+    evidence::save(client, &file.sha256, path).await?;
+    if file.unpacked_bytes.is_some() {
         let note = format!(
             "note: {} is a sparse file in a tar archive: `tar -xf` restores it",
             path.display()
@@ -203,12 +205,12 @@ fn beneath(agent: &str, path: &str) -> PathBuf {
     Path::new(agent).components().chain(names).collect()
 }
 
-fn place(row: &Row) -> String {
-    format!("{}:{}", text(row, "agent"), text(row, "path"))
+fn place(row: &Row, file: &CollectedFile) -> String {
+    format!("{}:{}", agent(row), file.path.path)
 }
 
-fn text<'a>(row: &'a Row, name: &str) -> &'a str {
-    row.get(name).and_then(Value::as_str).unwrap_or_default()
+fn agent(row: &Row) -> &str {
+    row.get("agent").and_then(|id| id.as_str()).unwrap_or_default()
 }
 
 #[cfg(test)]

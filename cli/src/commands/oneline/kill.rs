@@ -1,20 +1,20 @@
 //! `kill`: looks at processes, shows them, and orders the end of exactly those.
 
-use adhoc::{Row, job::Job, results::Outcome};
+use adhoc::{job::Job, output::entry, results::Outcome};
+use catalogue::process::ListedProcess;
 use client::Client;
 use serde_json::{Value, json};
 
 use super::{
     carry_out,
     order::{Order, action},
-    show,
 };
 use crate::{
     args::{HostFlags, Kill, RunFlags},
     commands::hosts::{self, usage},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, print_stderr},
+    output::{Output, clean, moment, print_stderr},
 };
 
 /// The order as far as it is known before the processes were seen.
@@ -44,10 +44,13 @@ pub(super) async fn aim(out: Output, client: &mut Client, kill: &Kill, hosts: &[
         let what = format!("nothing was ended, because {host} did not list its processes: {why}");
         return Err(CliError::new(exit_codes::FAILED, what));
     };
-    let mut rows = Vec::new();
+    let listed: Vec<ListedProcess> = step.rows.iter().map(entry).collect::<client::Result<_>>()?;
+    let mut chosen = Vec::new();
     for pid in split(kill)?.1 {
-        let row = step.rows.iter().find(|row| row.get("pid") == Some(&json!(pid)));
-        rows.push(row.cloned().ok_or_else(|| {
+        let process = listed
+            .iter()
+            .find(|process| u32::try_from(process.pid) == Ok(pid));
+        chosen.push(process.ok_or_else(|| {
             CliError::new(
                 exit_codes::NOT_FOUND,
                 format!("nothing was ended, because {host} lists no process {pid}"),
@@ -55,20 +58,19 @@ pub(super) async fn aim(out: Output, client: &mut Client, kill: &Kill, hosts: &[
             .with_hint(format!("`cordon ps {host}` shows its processes"))
         })?);
     }
-    for row in &rows {
-        let cell = |name: &str| show::cell(name, row.get(name));
+    for process in &chosen {
         print_stderr(clean(&format!(
             "Process {} on {host}: {}, uid {}, started {}",
-            cell("pid"),
-            cell("exe"),
-            cell("uid"),
-            cell("started_at_ms")
+            process.pid,
+            process.exe,
+            process.uid,
+            moment(process.started_at_ms)
         )));
-        print_stderr(clean(&format!("  {}", cell("cmdline"))));
-        if let Some(exe) = kill.exe.as_deref().filter(|exe| *exe != cell("exe")) {
+        print_stderr(clean(&format!("  {}", process.cmdline.join(" "))));
+        if let Some(exe) = kill.exe.as_deref().filter(|exe| *exe != process.exe) {
             let what = format!(
                 "nothing was ended, because process {} does not run {exe}",
-                cell("pid")
+                process.pid
             );
             return Err(CliError::new(exit_codes::REFUSED, what));
         }
@@ -78,16 +80,20 @@ pub(super) async fn aim(out: Output, client: &mut Client, kill: &Kill, hosts: &[
         chosen: HostFlags::default(),
         ..kill.run.clone()
     };
-    Order::new(job(kill, rows.iter().map(identity).collect())?, hosts, &flags)
+    Order::new(
+        job(kill, chosen.into_iter().map(identity).collect())?,
+        hosts,
+        &flags,
+    )
 }
 
 /// What the agent compares with the process before it sends the signal.
-fn identity(row: &Row) -> Value {
-    let mut process = json!({"pid": row.get("pid"), "start_ticks": row.get("start_ticks")});
-    if let Some(exe) = row.get("exe").filter(|exe| *exe != "") {
-        process["exe"] = match row.get("exe_base64") {
-            Some(bytes) => json!({"path": exe, "path_base64": bytes}),
-            None => exe.clone(),
+fn identity(seen: &ListedProcess) -> Value {
+    let mut process = json!({"pid": seen.pid, "start_ticks": seen.start_ticks});
+    if !seen.exe.is_empty() {
+        process["exe"] = match &seen.exe_base64 {
+            Some(bytes) => json!({"path": seen.exe, "path_base64": bytes}),
+            None => json!(seen.exe),
         };
     }
     process

@@ -4,6 +4,7 @@ use adhoc::{
     results::Results,
     snapshots::{self, SNAPSHOTS},
 };
+use catalogue::Json;
 use client::Client;
 use serde_json::Map;
 
@@ -42,7 +43,7 @@ pub(super) async fn aim(
         for line in snapshots::lines(&answer) {
             print_stderr(clean(&line));
         }
-        chosen.insert(host.clone(), answer.snapshots.into());
+        chosen.insert(host.clone(), answer.snapshots.to_json());
     }
     order.job.set_for_each_host(SNAPSHOTS, chosen);
     Ok(order)

@@ -25,7 +25,7 @@ const PROBLEMS_SHOWN_MAX: usize = 50;
 client::view! {
     struct Document(results: &Results) {
         run_id: String = results.run.id.clone(),
-        status: String = results.run.status.clone(),
+        status: String = results.run.status.to_string(),
         verdict: Verdict = results.verdict(),
         rows: Vec<Row> = rows(results),
         groups: Vec<Group> = groups(results),

@@ -4,7 +4,6 @@ use std::net::SocketAddr;
 
 use anyhow::Result;
 use serde::Deserialize;
-use serde::de::IgnoredAny;
 use serde_json::json;
 use testbed::servers::{Recipe, Server};
 use testbed::{AgentProcess, Launch, Machine, World, level};
@@ -144,11 +143,6 @@ async fn set_up(world: &World, stage: &Stage<'_>, backup_server: &str) -> Result
 }
 
 async fn check_containment(stage: &Stage<'_>, run: &Run<'_>, agents: &[AgentProcess]) -> Result<()> {
-    #[derive(Debug, Deserialize)]
-    struct Scan {
-        scanned: u64,
-        matches: Vec<IgnoredAny>,
-    }
     let neighbour = &agents[1].machine;
     let (new, open) = tokio::try_join!(neighbour.probe(share(&agents[0])), neighbour.held("share"))?;
     let is_cut_off = !new.reachable && !open.reachable;
@@ -157,7 +151,7 @@ async fn check_containment(stage: &Stage<'_>, run: &Run<'_>, agents: &[AgentProc
         is_cut_off,
         &(new, open),
     )?;
-    let scans: Vec<Scan> = run.outputs("scan").await?;
+    let scans: Vec<catalogue::host::Scanned> = run.outputs("scan").await?;
     let clean = scans
         .iter()
         .filter(|scan| scan.scanned > 0 && scan.matches.is_empty());

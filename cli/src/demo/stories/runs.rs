@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::{Context as _, Result, bail};
+use client::view::{RunStatus, StepStatus, TaskStatus};
 use proto::v1;
-use serde::Deserialize;
 use serde::de::{DeserializeOwned, IgnoredAny};
 use testbed::{AgentProcess, has_ended, level, run_summary_line};
 
@@ -117,24 +117,17 @@ impl Run<'_> {
 
     /// Waits until the run has succeeded.
     pub async fn succeeded(&self) -> Result<()> {
-        self.until("success", &|run| (run.status == "succeeded").then_some(()))
-            .await
+        self.until("success", &|run| {
+            (RunStatus::of(&run.status) == RunStatus::Succeeded).then_some(())
+        })
+        .await
     }
 
     /// Waits for the run's end, and fetches the Markdown report that its step `report` stored as evidence. It also
     /// saves the newest incident's report as HTML, for whoever keeps the folder.
     pub async fn report(&self) -> Result<String> {
-        #[derive(Deserialize)]
-        struct Output {
-            reports: Vec<Report>,
-        }
-        #[derive(Deserialize)]
-        struct Report {
-            format: String,
-            artifact: String,
-        }
         self.succeeded().await?;
-        let outputs: Vec<Output> = self.outputs("report").await?;
+        let outputs: Vec<catalogue::incident::Reported> = self.outputs("report").await?;
         let mut reports = outputs.iter().flat_map(|output| &output.reports);
         let report = reports
             .find(|report| report.format == "markdown")
@@ -159,7 +152,11 @@ impl Run<'_> {
     async fn until<T>(&self, what: &str, find: &dyn Fn(&v1::Run) -> Option<T>) -> Result<T> {
         let run = level(what, WAIT_MAX, async || {
             let run = self.stage.operator.run(&self.id).await?;
-            let is_over = has_ended(&run) || run.steps.iter().any(|step| step.status == "failed");
+            let is_over = has_ended(&run)
+                || run
+                    .steps
+                    .iter()
+                    .any(|step| StepStatus::of(&step.status) == StepStatus::Failed);
             Ok(if is_over || find(&run).is_some() {
                 Ok(run)
             } else {
@@ -180,7 +177,11 @@ impl Run<'_> {
 }
 
 fn failure(task: &v1::Task) -> Option<String> {
-    matches!(task.status.as_str(), "failed" | "unknown" | "expired").then(|| {
+    matches!(
+        TaskStatus::of(&task.status),
+        TaskStatus::Failed | TaskStatus::Unknown | TaskStatus::Expired
+    )
+    .then(|| {
         format!(
             "{} {}: {}: {}",
             task.step, task.status, task.error_code, task.error_message

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::coverage::{Coverage, Ending};
 use engine::State;
 use engine::id::{AgentId, RunId};
 use engine::state::{Agent, Run, Task, TaskStatus};
@@ -142,23 +143,29 @@ fn rows(state: &State, run: &Run, hosts: &BTreeSet<&AgentId>) -> Vec<v1::BoardRo
             if let Some(task) = step.tasks.get(item as usize)
                 && let Some(&row) = row_of.get(&task.host)
             {
-                add(&mut rows[row], &run.declared(number).name, item, task);
+                add(
+                    &mut rows[row],
+                    &run.declared(number).name,
+                    run.kind(number).1.unwrap_or_default(),
+                    item,
+                    task,
+                );
             }
         }
     }
     rows
 }
 
-fn add(row: &mut v1::BoardRow, step: &str, item: u32, task: &Task) {
+fn add(row: &mut v1::BoardRow, step: &str, action: &str, item: u32, task: &Task) {
     let status = counted_as(task.status);
     let is_partial = || {
-        let output = task
-            .output
-            .as_deref()
-            .filter(|_| task.status == TaskStatus::Succeeded);
-        output.is_some_and(|text| {
-            serde_json::from_str(text).is_ok_and(|output| catalogue::gaps::is_partial(&output))
-        })
+        let output = || {
+            task.output
+                .as_deref()
+                .and_then(|text| serde_json::from_str(text).ok())
+                .unwrap_or_default()
+        };
+        task.status == TaskStatus::Succeeded && !Coverage::of(action, &output(), Ending::Done).is_complete()
     };
     let rank = |status: &str| BY_URGENCY.iter().position(|known| *known == status);
     match row.cells.last_mut().filter(|cell| cell.step == step) {

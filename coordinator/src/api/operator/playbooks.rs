@@ -35,6 +35,7 @@ impl Operators {
             text: asked.playbook_yaml.into(),
             manifest_hash,
             note: asked.note.clone(),
+            reads_coverage: manifest.reads_coverage(),
             triggers: manifest.triggers.clone(),
         };
         self.submit(

@@ -17,6 +17,7 @@
 //! - `example`: valid parameters for each action, which `action describe` shows.
 //! - `check`: compiled validators, and their errors as text for people.
 //! - `typed`: the canonical spelling of hashes, addresses and other typed parameters.
+//! - [`coverage`]: what a task read and left out, and whether its result is complete.
 //! - [`units`]: durations and sizes as text.
 //!
 //! # Invariants
@@ -34,12 +35,12 @@ pub mod account;
 pub mod artifact;
 pub mod backup;
 mod check;
+pub mod coverage;
 pub mod email;
 pub mod events;
 mod example;
 pub mod fault;
 pub mod file;
-pub mod gaps;
 pub mod host;
 pub mod http;
 pub mod identity;

@@ -8,8 +8,8 @@ mod holders;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
-use catalogue::CONNECTION;
 use catalogue::measure::Kind;
+use catalogue::{CONNECTION, Output};
 use ipnet::IpNet;
 use serde_json::Value;
 
@@ -370,11 +370,14 @@ impl<'a> MeasureStep<'a> {
             Some(host) => Place::Host(host.clone()),
             None => Place::Connection(parameters[CONNECTION].as_str().unwrap_or_default().to_owned()),
         };
+        // Hosts report their measures themselves.
+        let output = view.output().filter(|_| view.agent.is_none());
+        let output = output.and_then(|text| Output::read(view.action, &parsed(text)).ok());
         for subject in kind.subjects(parameters) {
             let effect = match (self.begins, &place) {
                 (true, _) => Effect::Begins(Order {
                     at,
-                    until: end_of(&place, parameters, view.output(), at),
+                    until: end_of(&place, parameters, output.as_ref(), at),
                     is_in_doubt: done == TaskEffect::Perhaps,
                 }),
                 (false, _) if task.status != TaskStatus::Succeeded => continue,
@@ -389,7 +392,7 @@ impl<'a> MeasureStep<'a> {
                     place: place.clone(),
                     subject,
                 },
-                foreign_id: foreign_id(kind, &place, view.output()),
+                foreign_id: output.as_ref().and_then(foreign_id),
                 run: run.id,
                 effect,
             });
@@ -398,25 +401,25 @@ impl<'a> MeasureStep<'a> {
 }
 
 /// An agent keeps the `ttl`. Another system does so only if it names the end.
-fn end_of(place: &Place, parameters: &Value, output: Option<&str>, at: Timestamp) -> Option<Timestamp> {
+fn end_of(place: &Place, parameters: &Value, output: Option<&Output>, at: Timestamp) -> Option<Timestamp> {
     match place {
         Place::Host(_) => Some(at.plus_ms(catalogue::parse_duration(parameters["ttl"].as_str()?).ok()?)),
-        Place::Connection(_) => parsed(output?)["until_ms"]
-            .as_u64()
-            .filter(|ms| *ms > 0)
-            .map(Timestamp),
+        Place::Connection(_) => match output? {
+            Output::NetBlock(block) => block.until_ms.filter(|ms| *ms > 0).map(Timestamp),
+            _ => None,
+        },
     }
 }
 
-fn foreign_id(kind: Kind, place: &Place, output: Option<&str>) -> Option<String> {
-    let field = match (kind, place) {
-        (Kind::Account, Place::Connection(_)) => "user_id",
-        (Kind::Isolation, Place::Connection(_)) => "device_id",
+fn foreign_id(output: &Output) -> Option<String> {
+    let id = match output {
+        Output::AccountDisable(output) => &output.user_id,
+        Output::AccountEnable(output) => &output.user_id,
+        Output::HostIsolate(output) => &output.device_id,
+        Output::HostRelease(output) => &output.device_id,
         _ => return None,
     };
-    let output = parsed(output?);
-    let id = output[field].as_str().filter(|id| !id.is_empty());
-    id.map(str::to_owned)
+    id.clone().filter(|id| !id.is_empty())
 }
 
 fn is_within(subject: &str, network: IpNet) -> bool {

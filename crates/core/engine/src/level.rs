@@ -4,13 +4,16 @@
 //! |---|---|
 //! | 1 | all that came before there were levels |
 //! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
+//! | 3 | playbooks that read `coverage` |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
+
+use catalogue::coverage;
 
 use crate::command::{AccessCommand, Command, SignedPolicyChange};
 
 /// The highest level that this build supports.
-pub const FEATURE_LEVEL: u32 = 2;
+pub const FEATURE_LEVEL: u32 = 3;
 /// The level of a state that was never raised.
 pub const FIRST_LEVEL: u32 = 1;
 
@@ -22,6 +25,9 @@ impl Command {
             Command::RaiseLevel { to } => *to,
             Command::Archive(_) | Command::Retention(_) | Command::Rotation(_) => 2,
             Command::Access(command) if sets_retention(command) => 2,
+            Command::StartRun(start) if start.manifest.reads_coverage() => coverage::LEVEL,
+            Command::StartChild(child) if child.start.manifest.reads_coverage() => coverage::LEVEL,
+            Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,
             _ => FIRST_LEVEL,
         }
     }
@@ -47,5 +53,22 @@ mod tests {
         };
         assert_eq!(level_of(r#"{"approvers": 1}"#), 1);
         assert_eq!(level_of(r#"{"retention": {"archive_ms": 0}}"#), 2);
+    }
+
+    #[test]
+    fn a_run_needs_level_3_only_if_it_reads_coverage() {
+        for (name, level) in [("isolate", 1), ("un-isolate", 3)] {
+            let manifest = playbook::compile(playbook::library::find(name).unwrap())
+                .unwrap()
+                .manifest;
+            let start = serde_json::json!({
+                "run": "72000000-0000-0000-0000-000000000000", "manifest_hash": manifest.sha256(), "manifest": manifest,
+                "inputs": {}, "targets": {}, "config": {},
+            });
+            assert_eq!(
+                Command::StartRun(serde_json::from_value(start).unwrap()).feature_level(),
+                level
+            );
+        }
     }
 }

@@ -48,7 +48,7 @@ const MAGIC: &[u8; 8] = b"CORDONST";
 const VERSION: u32 = version_at(FEATURE_LEVEL);
 const HEADER_BYTES: usize = 8 + 4 + 32;
 
-/// The version that a state of this feature level is written in: 16 at level 1, 17 at level 2.
+/// The version that a state of this feature level is written in: 16 at level 1, 17 at level 2, and so on.
 const fn version_at(level: u32) -> u32 {
     level.saturating_add(15)
 }

@@ -3,9 +3,11 @@
 //! The format's number is in the manifest's hash, by which runs and published playbooks name it. To keep that hash
 //! stable, a playbook compiles to the lowest format that has all of its features.
 
-use crate::manifest::{FORMAT, FanOut, Kind, Manifest, Step};
+use crate::manifest::{FanOut, Kind, Manifest, Step};
 
-/// The format for playbooks without a `notify` over items.
+/// The format for playbooks that do not read `coverage`.
+pub(crate) const FORMAT_NOTIFIED: u32 = 6;
+/// The format for playbooks that also have no `notify` over items.
 pub(crate) const FORMAT_COUNTED: u32 = 5;
 /// The format for playbooks that also have no `retry`, no task groups with a per-task condition, and no step that waits
 /// for all hosts of another step on the same set.
@@ -21,6 +23,27 @@ impl Manifest {
     pub fn counts_tasks_by_result(&self) -> bool {
         self.format > FORMAT_PROBED
     }
+
+    /// Whether its expressions see the `coverage` of tasks. Other playbooks get the same values from an old leader and a
+    /// new one.
+    pub fn reads_coverage(&self) -> bool {
+        self.format > FORMAT_NOTIFIED
+    }
+}
+
+/// A playbook of the library for a cluster that does not know `coverage` yet. No task counts as complete in it, so it
+/// finds and contains as usual, but calls no host clean. None: the text needs no change, or is not from the library.
+pub fn without_coverage(text: &str) -> Option<String> {
+    const TESTS: [&str; 3] = [
+        "i.coverage.complete",
+        "i.coverage.gaps.all(g, g.code in inputs.accept_gaps)",
+        "coverage.gaps.all(g, g.code in inputs.accept_gaps)",
+    ];
+    crate::library::all().iter().find(|(_, known)| *known == text)?;
+    let changed = TESTS
+        .iter()
+        .fold(text.to_owned(), |text, test| text.replace(test, "false"));
+    (changed != text).then_some(changed)
 }
 
 /// The oldest format that can express all of these steps.
@@ -32,12 +55,59 @@ fn format_of(step: &Step) -> u32 {
     let strategy = &step.strategy;
     let in_groups = strategy.has_groups();
     match step.kind {
-        Kind::Notify { .. } if step.over != FanOut::Once => FORMAT,
+        Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
         _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {
             FORMAT_COUNTED
         }
         _ if step.probe.is_some() => FORMAT_PROBED,
         _ if step.follows() => FORMAT_FOLLOWED,
         _ => FORMAT_WHOLE,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn coverage_raises_the_format_only_where_it_is_read() {
+        for (step, reads) in [
+            (
+                "decide: [{else: {a: '${steps.coverage.ok.all(t, t.coverage.complete)}'}}]",
+                true,
+            ),
+            ("decide: [{else: {a: '${steps.coverage.coverage.read}'}}]", true),
+            (
+                "do: inventory.find, with: {ip: 192.0.2.1}, expect: coverage.complete",
+                true,
+            ),
+            (
+                "decide: [{else: {coverage: '${steps.coverage.output.hosts}'}}]",
+                false,
+            ),
+            (
+                "do: inventory.find, with: {ip: 192.0.2.1}, foreach: {in: '[1]', as: coverage}, expect: coverage == 1",
+                false,
+            ),
+        ] {
+            let first = "coverage: {do: inventory.find, with: {ip: 192.0.2.1}}";
+            let text =
+                format!("playbook: p\nversion: 1\nsteps:\n  {first}\n  next: {{needs: [coverage], {step}}}");
+            assert_eq!(
+                crate::compile(&text).unwrap().manifest.reads_coverage(),
+                reads,
+                "{step}"
+            );
+        }
+    }
+
+    #[test]
+    fn without_coverage_fits_the_library_to_an_older_cluster() {
+        for (name, text) in crate::library::all() {
+            let older = without_coverage(text);
+            let compiled = crate::compile(older.as_deref().unwrap_or(text)).unwrap();
+            assert!(!compiled.manifest.reads_coverage(), "{name}");
+            assert_eq!(without_coverage(&format!("{text}# changed\n")), None);
+        }
     }
 }

@@ -27,7 +27,7 @@ pub use self::targets::{TargetSet, TargetSource};
 pub use self::trigger::{Dedupe, Trigger, TriggerOn};
 
 /// The newest version of this format. A reader refuses a manifest with a greater one.
-pub const FORMAT: u32 = 6;
+pub const FORMAT: u32 = 7;
 
 /// The most steps of one run, `finally` included.
 pub const STEPS_MAX: usize = 1_000;

@@ -168,6 +168,7 @@ fn listening(mut state: State, suite: &Suite, given: &CaseSetup) -> Result<State
         text: suite.playbook.as_str().into(),
         manifest_hash: digest(&suite.playbook),
         note: String::new(),
+        reads_coverage: suite.manifest.reads_coverage(),
         triggers: suite.manifest.triggers.clone(),
     };
     let constants = given.config.iter().map(|(name, value)| Command::SetConstant {

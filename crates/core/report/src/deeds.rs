@@ -1,10 +1,10 @@
 //! The changes that runs made, in plain words.
 
-use catalogue::{Impact, Reach};
+use catalogue::{Impact, Output, Reach};
 use engine::Timestamp;
 use serde_json::Value;
 
-use crate::record::{Role, StepRecord, TaskRecord};
+use crate::record::{LEFT_OUT, Role, StepRecord, TaskRecord};
 use crate::rows::parsed;
 use crate::text::{Names, Text, count, list, name, quote_if_any, say, say_if_any, words};
 
@@ -82,7 +82,10 @@ impl Deed {
     /// A task that succeeded.
     pub fn of_task(by: Text, step: &StepRecord, task: &TaskRecord) -> Deed {
         let parameters = parsed(&task.parameters.clone().or_else(|| step.parameters.clone()));
-        let (deed, output) = (Deed::of_step(by, step), parsed(&task.output));
+        let (deed, output) = (
+            Deed::of_step(by, step),
+            Output::read(&step.action, &parsed(&task.output)).ok(),
+        );
         let device = catalogue::find(&step.action).and_then(catalogue::Action::device_parameter);
         let device = device
             .and_then(|field| parameters[field].as_str())
@@ -92,12 +95,16 @@ impl Deed {
             at,
             until: at,
             reason: parameters["reason"].as_str().unwrap_or_default().to_owned(),
-            objects: objects(&parameters, &output),
+            objects: objects(&parameters, output.as_ref()),
             hosts: Names::from_iter(task.host.as_ref().map(ToString::to_string).or(device)),
             caveat: match step.action.as_str() {
                 // Only the playbook knows what a request means.
                 "http.call" => say(" Its step is called {}.", [name(&step.name)]),
-                _ => caveat(&output),
+                _ => match &output {
+                    Some(output) => caveat(output),
+                    None if task.output.as_deref().is_none_or(|text| text == LEFT_OUT) => Text::default(),
+                    None => words(" Its result cannot be read."),
+                },
             },
             ..deed
         }
@@ -138,15 +145,27 @@ pub(crate) fn push(deeds: &mut Vec<Deed>, deed: Deed) {
 }
 
 /// What a task changed. The output of `process.kill` knows which of the named processes were still there.
-fn objects(parameters: &Value, output: &Value) -> Names {
+fn objects(parameters: &Value, output: Option<&Output>) -> Names {
+    if let Some(Output::ProcessKill(output)) = output {
+        let killed = output.killed.iter();
+        return killed
+            .map(|one| {
+                format!(
+                    "{} ({})",
+                    if one.exe.is_empty() { &one.name } else { &one.exe },
+                    one.pid
+                )
+            })
+            .collect();
+    }
     let process = |process: &Value| {
-        let program = process["exe"].as_str().or(process["name"].as_str());
+        let program = process["exe"].as_str();
         program.map_or_else(
             || process["pid"].to_string(),
             |program| format!("{program} ({})", process["pid"]),
         )
     };
-    if let Some(processes) = output["killed"].as_array().or(parameters["processes"].as_array()) {
+    if let Some(processes) = parameters["processes"].as_array() {
         return processes.iter().map(process).collect();
     }
     if parameters["messages"].is_array() {
@@ -167,36 +186,46 @@ fn objects(parameters: &Value, output: &Value) -> Names {
 }
 
 /// A task can succeed and leave something as it was.
-fn caveat(output: &Value) -> Text {
-    let number = |value: &Value| {
-        value
-            .as_u64()
-            .filter(|number| *number > 0)
-            .map(|number| number as usize)
+fn caveat(output: &Output) -> Text {
+    let held_by = |runs: &Option<Vec<String>>| held(runs.as_ref().is_some_and(|runs| !runs.is_empty()));
+    let processes = |refused, gone| {
+        counted(" {} could not be changed.", refused, "process", "processes")
+            + counted(" {} had ended before.", gone, "process", "processes")
     };
-    let processes = |list: &str| {
-        let listed = output[list].as_array().map(Vec::len).filter(|listed| *listed > 0);
-        number(&output["counts"][list]).or(listed)
-    };
-    let mut fields = output.as_object().into_iter().flatten();
-    let is_held = fields.any(|(field, runs)| field.ends_with("ed_by") && !runs[0].is_null());
-    let mut caveat = Text::default();
-    if is_held || number(&output["purged_by_other_runs"]).is_some() {
-        caveat += words(" Another run still keeps the measure in force.");
+    match output {
+        Output::AccountEnable(output) => held_by(&output.disabled_by),
+        Output::HostRelease(output) => held_by(&output.isolated_by),
+        Output::NetUnblock(output) => held_by(&output.blocked_by),
+        Output::Restore(output) => held(!output.held_by.is_empty()),
+        Output::MailMove(output) => {
+            let failed = output.failed_count.unwrap_or(output.failed.len() as u64);
+            held(output.purged_by_other_runs > Some(0))
+                + counted(" {} could not be moved.", failed, "message", "messages")
+        }
+        Output::ProcessKill(output) => match &output.counts {
+            Some(counts) => processes(counts.refused, counts.gone),
+            None => processes(output.refused.len() as u64, output.gone.len() as u64),
+        },
+        Output::ProcessPause(output) => match &output.counts {
+            Some(counts) => processes(counts.refused, counts.gone),
+            None => processes(output.refused.len() as u64, output.gone.len() as u64),
+        },
+        _ => Text::default(),
     }
-    if let Some(failed) = number(&output["failed_count"]) {
-        caveat += say(" {} could not be moved.", [count(failed, "message", "messages")]);
+}
+
+fn held(is_held: bool) -> Text {
+    match is_held {
+        true => words(" Another run still keeps the measure in force."),
+        false => Text::default(),
     }
-    if let Some(refused) = processes("refused") {
-        caveat += say(
-            " {} could not be changed.",
-            [count(refused, "process", "processes")],
-        );
+}
+
+fn counted(sentence: &'static str, number: u64, one: &'static str, many: &'static str) -> Text {
+    match number {
+        0 => Text::default(),
+        _ => say(sentence, [count(number as usize, one, many)]),
     }
-    if let Some(gone) = processes("gone") {
-        caveat += say(" {} had ended before.", [count(gone, "process", "processes")]);
-    }
-    caveat
 }
 
 #[cfg(test)]

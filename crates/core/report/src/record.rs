@@ -19,7 +19,7 @@ use crate::{RECORDED_RUN_BYTES_MAX, RECORDED_STEP_BYTES_MAX, RECORDED_TASKS_MAX}
 const INTERVENTIONS: [&str; 7] =
     ["run.cancel", "run.pause", "run.resume", "run.retry", "run.rollback", "run.timeout", "task.settle"];
 /// The JSON that stands for details which are too large.
-const LEFT_OUT: &str = "\"(left out)\"";
+pub(crate) const LEFT_OUT: &str = "\"(left out)\"";
 /// The estimated size of a task without its texts.
 const TASK_BYTES: usize = 256;
 

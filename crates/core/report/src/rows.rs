@@ -3,7 +3,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use catalogue::Impact;
+use catalogue::coverage::{Coverage, Ending};
+use catalogue::{Impact, Json, Output, net::Blocked};
 use engine::Timestamp;
 use engine::id::Digest;
 use engine::state::{Approval, RunStatus, StepStatus, TaskStatus};
@@ -13,7 +14,7 @@ use serde_json::{Value, json};
 
 use crate::build::{open_item, timeline_entry};
 use crate::changes::{Change, is_containment, object_of};
-use crate::record::{Role, StepRecord, TaskRecord};
+use crate::record::{LEFT_OUT, Role, StepRecord, TaskRecord};
 use crate::story::{Problem, reason_of};
 use crate::text::{Names, Text, list, name, quote, quote_if_any, say, words};
 use crate::{Report, RunRecord, Section};
@@ -270,7 +271,12 @@ impl RunRows<'_> {
             );
         } else if step.role == Role::Action && is_containment(&step.action, step.impact) {
             keep_earliest(&mut totals.contained_at, task.ended_at);
-        } else if catalogue::gaps::is_partial(&output) {
+        }
+        // The record has an open item of its own for outputs that it left out.
+        if task.status == TaskStatus::Succeeded
+            && task.output.as_deref() != Some(LEFT_OUT)
+            && !Coverage::of(&step.action, &output, Ending::Done).is_complete()
+        {
             self.problem(
                 Some(&step.name),
                 Some(task),
@@ -278,8 +284,7 @@ impl RunRows<'_> {
                 words("has only a partial result"),
             );
         }
-        if leaves_endless_block(&self.run.steps, step, task) {
-            let address = output["address"].as_str().unwrap_or_default();
+        if let Some(address) = &endless_block(&self.run.steps, step, task) {
             let problem =
                 format!("the block of {address} does not end by itself, and this run has not lifted it");
             let plain = say("made a block of {} that does not end by itself", [name(address)]);
@@ -306,9 +311,12 @@ impl RunRows<'_> {
                 host: task.host.clone(),
                 action,
                 object: object_of(action, parsed(parameters)),
-                until_ms: ["until_ms", "lease_until_ms"]
-                    .iter()
-                    .find_map(|name| output[name].as_u64().filter(|ms| *ms > 0)),
+                until_ms: match Output::read(action.name, &output) {
+                    Ok(Output::NetBlock(block)) => block.until_ms,
+                    Ok(Output::HostIsolate(isolation)) => Some(isolation.lease_until_ms),
+                    _ => None,
+                }
+                .filter(|ms| *ms > 0),
             });
         }
         let row = json!({
@@ -381,21 +389,21 @@ pub(crate) fn parsed(json: &Option<Arc<str>>) -> Value {
     })
 }
 
-/// Whether the task made a block in a system that keeps no timeout, and no later task of the run ended it.
-fn leaves_endless_block(steps: &[StepRecord], step: &StepRecord, task: &TaskRecord) -> bool {
+/// The address that the task blocked in a system that keeps no timeout, unless a later task of the run ended the block.
+fn endless_block(steps: &[StepRecord], step: &StepRecord, task: &TaskRecord) -> Option<String> {
     if step.action != "net.block" || task.host.is_some() {
-        return false;
+        return None;
     }
-    let output = parsed(&task.output);
-    if output["blocked"] != true || output["was_blocked"] == true || !output["until_ms"].is_null() {
-        return false;
+    let block = Blocked::from_json(&parsed(&task.output)).ok()?;
+    if !block.blocked || block.was_blocked == Some(true) || block.until_ms.is_some() {
+        return None;
     }
     let place = |step: &StepRecord, task: &TaskRecord| {
         let parameters = parsed(&task.parameters.clone().or_else(|| step.parameters.clone()));
         ["connection", "address"].map(|name| parameters[name].clone())
     };
     let blocked = place(step, task);
-    !steps
+    let is_lifted = steps
         .iter()
         .filter(|step| step.action == "net.unblock")
         .any(|step| {
@@ -404,7 +412,8 @@ fn leaves_endless_block(steps: &[StepRecord], step: &StepRecord, task: &TaskReco
                     && unblock.ended_at >= task.ended_at
                     && place(step, unblock) == blocked
             })
-        })
+        });
+    (!is_lifted).then_some(block.address)
 }
 
 fn target(task: &TaskRecord) -> Value {
@@ -451,16 +460,20 @@ mod tests {
     #[test]
     fn a_block_without_a_timeout_is_open_until_it_is_lifted() {
         for (output, lifted_at, is_open) in [
-            (r#"{"blocked": true}"#, "other", true),
-            (r#"{"blocked": true}"#, "proxy", false),
-            (r#"{"blocked": true, "until_ms": 5}"#, "other", false),
+            (r#"{"address": "a", "blocked": true}"#, "other", true),
+            (r#"{"address": "a", "blocked": true}"#, "proxy", false),
+            (
+                r#"{"address": "a", "blocked": true, "until_ms": 5}"#,
+                "other",
+                false,
+            ),
         ] {
             let steps = [
                 step("net.block", "proxy", output),
                 step("net.unblock", lifted_at, "{}"),
             ];
             assert_eq!(
-                leaves_endless_block(&steps, &steps[0], &steps[0].tasks[0]),
+                endless_block(&steps, &steps[0], &steps[0].tasks[0]).is_some(),
                 is_open
             );
         }

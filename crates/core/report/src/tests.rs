@@ -44,9 +44,13 @@ fn response(text: &str) -> Vec<Value> {
     skipped["status"] = json!("skipped");
     let mut failed = task("gw-2", "Failed", &Value::Null);
     failed["error"] = json!({"code": "io", "message": text});
-    let blocked = task("gw-1", "Succeeded", &json!({"until_ms": START_MS + 86_400_000}));
+    let blocked = task(
+        "gw-1",
+        "Succeeded",
+        &json!({"address": "192.0.2.9", "blocked": true, "until_ms": START_MS + 86_400_000}),
+    );
     let block = json!({"address": "192.0.2.9", "reason": text});
-    let ended = [task("web-1", "Succeeded", &json!({}))];
+    let ended = [task("web-1", "Succeeded", &json!({"user": "root"}))];
     vec![
         verdict,
         skipped,
@@ -158,25 +162,25 @@ fn report_claims_no_more_than_the_outputs_say() {
         (
             "process.kill",
             &processes,
-            json!({"killed": [{"pid": 7, "name": "nc"}]}),
+            json!({"killed": [{"pid": 7, "name": "nc", "exe": ""}], "gone": [], "refused": []}),
             "ended the process nc (7) on a.",
         ),
         (
             "process.kill",
             &processes,
-            json!({"killed": [], "counts": {"gone": 1}}),
+            json!({"killed": [], "gone": [], "refused": [], "counts": {"killed": 0, "gone": 1, "refused": 0}}),
             "carried out `process.kill` on a. 1 process had ended before.",
         ),
         (
             "net.unblock",
             &json!({"address": "192.0.2.9"}),
-            json!({"blocked_by": ["run"]}),
+            json!({"address": "192.0.2.9", "unblocked": false, "blocked_by": ["run"]}),
             "Another run still keeps",
         ),
         (
             "mail.purge",
             &json!({"messages": [{"mailbox": "m"}]}),
-            json!({"failed_count": 1}),
+            json!({"purged": 0, "failed": [], "failed_count": 1}),
             "could not be moved",
         ),
     ] {
@@ -208,7 +212,13 @@ fn report_claims_no_more_than_the_outputs_say() {
 
 #[test]
 fn report_of_a_large_response_keeps_its_first_page_short() {
-    let tasks = Vec::from_iter((0..3_000).map(|host| task(&format!("h{host}"), "Succeeded", &json!({}))));
+    let tasks = Vec::from_iter((0..3_000).map(|host| {
+        task(
+            &format!("h{host}"),
+            "Succeeded",
+            &json!(catalogue::host::Isolated::default()),
+        )
+    }));
     let mut steps = vec![step("host.isolate", &json!("action"), &json!({}), &tasks)];
     steps.extend((0..300).map(|number| {
         let block = json!({"address": format!("10.0.{}.{}", number / 200, number % 200), "reason": number.to_string()});
@@ -226,7 +236,8 @@ fn report_of_a_large_response_keeps_its_first_page_short() {
 
 #[test]
 fn report_gives_a_later_change_its_own_time() {
-    let mut tasks = ["a", "b", "c"].map(|host| task(host, "Succeeded", &json!({})));
+    let mut tasks =
+        ["a", "b", "c"].map(|host| task(host, "Succeeded", &json!(catalogue::host::Isolated::default())));
     tasks[2]["ended_at"] = json!(START_MS + 3_600_000);
     let steps = [step("host.isolate", &json!("action"), &json!({}), &tasks)];
     let page = first_page(&report("text", &steps));
@@ -235,7 +246,7 @@ fn report_gives_a_later_change_its_own_time() {
 
 #[test]
 fn report_names_gaps_and_counts_no_log_line_as_a_message() {
-    let gap = json!({"sigma": {"truncated": false, "errors": [{"path": "/a", "code": "link_outside"}]}});
+    let gap = json!({"matches": [], "scanned": 1, "truncated": false, "skipped": [{"path": "/a", "code": "link_outside"}]});
     let notify = |to: &str| {
         let tasks = [task("web-1", "Succeeded", &json!({}))];
         step("notify", &json!("action"), &json!({"to": [to]}), &tasks)

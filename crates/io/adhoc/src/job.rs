@@ -99,7 +99,11 @@ impl Job {
     /// # Errors
     /// There is no such playbook.
     pub fn library(name: &str) -> Result<Job> {
-        let tree = playbook::library::find(name).and_then(|text| expr::yaml::read(text).ok());
+        Job::of_text(name, playbook::library::find(name))
+    }
+
+    fn of_text(name: &str, text: Option<&str>) -> Result<Job> {
+        let tree = text.and_then(|text| expr::yaml::read(text).ok());
         let tree = tree.ok_or_else(|| {
             let what = format!("there is no `{name}` in the library");
             refusal(
@@ -136,7 +140,9 @@ impl Job {
     /// # Errors
     /// The library lacks it.
     pub fn release() -> Result<Job> {
-        let mut job = Job::library("un-isolate")?;
+        // It searches nothing, so it need not wait for the end of an upgrade.
+        let text = playbook::library::find("un-isolate").and_then(playbook::without_coverage);
+        let mut job = Job::of_text("un-isolate", text.as_deref())?;
         // A rollback of the isolation asks about critical hosts only, and both ways must need the same people.
         job.set_input("approve_all", false.into());
         Ok(job)

@@ -9,7 +9,9 @@
 //! | [`plan`] | a plan in words, and how it is confirmed |
 //! | [`snapshots`] | the snapshots that a restore would take, as its hosts name them |
 //! | [`results`] | what the tasks of any run answered, and who did not answer |
-//! | [`output`] | the parts of one task's output: rows, long lists and gaps |
+//! | [`output`] | the parts of one task's output: rows and long lists |
+//! | [`gaps`] | the gaps of a whole run |
+//! | [`compat`] | what only older clusters need |
 //! | [`columns`] | the columns of an action's rows |
 //! | [`view`] | conditions on rows, and their groups |
 //! | [`words`] | a result for people: its cells, its problems and its summary |
@@ -25,7 +27,9 @@
 //! Like `client`, the crate prints nothing and knows no flags. Whoever shows a result must escape its text.
 
 pub mod columns;
+pub mod compat;
 pub mod export;
+pub mod gaps;
 pub mod host_file;
 pub mod hosts;
 pub mod hunt;

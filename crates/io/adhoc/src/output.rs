@@ -1,8 +1,11 @@
-//! The parts of one task's output: rows, long lists and gaps.
+//! The parts of one task's output: rows and long lists.
 
-use catalogue::{Action, Impact, WHOLE_LIST_BYTES_MAX, gaps::GAP_LISTS};
+use catalogue::{
+    Action, Impact, Json, WHOLE_LIST_BYTES_MAX,
+    coverage::{self, Gap},
+};
 use client::{Client, Result};
-use serde::Serialize;
+use serde::de::DeserializeOwned;
 use serde_json::Value;
 
 use crate::{Row, columns::AGENT, invalid};
@@ -10,24 +13,8 @@ use crate::{Row, columns::AGENT, invalid};
 const WHOLE_LIST: &str = "whole_list";
 /// The fields that say how complete an output is.
 const MARKS: [&str; 3] = [WHOLE_LIST, "truncated", "complete"];
-
-/// Something that an answer lacks.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Gap {
-    /// A path or another name. Empty: the answer as a whole.
-    pub place: String,
-    /// The action's code, or a sentence.
-    pub why: String,
-}
-
-impl Gap {
-    pub(crate) fn of_all(why: impl Into<String>) -> Gap {
-        Gap {
-            place: String::new(),
-            why: why.into(),
-        }
-    }
-}
+/// The lists of objects that are shown as gaps, and so not as tables.
+const GAP_LISTS: [&str; 4] = ["gaps", "errors", "skipped", "unsearched"];
 
 /// The list whose entries are the rows of an action that reads. None: each output is one row.
 pub(crate) fn row_list(action: &Action) -> Option<&str> {
@@ -45,7 +32,7 @@ fn first_list(schema: &Value) -> Option<&str> {
 ///
 /// # Errors
 /// The evidence cannot be read, or is not a list.
-pub async fn read_list(client: &mut Client, sha256: &str) -> Result<Vec<Value>> {
+pub async fn read_list<T: DeserializeOwned>(client: &mut Client, sha256: &str) -> Result<Vec<T>> {
     let wrong = |why: String| invalid(format!("evidence {sha256} {why}"), "ask the host again");
     let mut lines = Vec::new();
     let append = |data: &[u8]| {
@@ -60,55 +47,27 @@ pub async fn read_list(client: &mut Client, sha256: &str) -> Result<Vec<Value>> 
     entries.map_err(|error| wrong(format!("is not a list: {error}")))
 }
 
-/// Puts the whole lists into an output, and returns its gaps.
-pub(crate) async fn complete(client: &mut Client, action: &Action, output: &mut Value) -> Vec<Gap> {
+/// Puts the whole lists into an output. Returns a gap for each that cannot be read.
+pub(crate) async fn load_lists(client: &mut Client, action: &Action, output: &mut Value) -> Vec<Gap> {
     let schema = action.output_schema();
     let fields = schema["properties"].as_object().into_iter().flatten();
     let inner = fields.filter(|(_, part)| part["properties"][WHOLE_LIST].is_object());
     let parts = inner.map(|(name, part)| (format!("/{name}"), part));
-    let (mut gaps, mut is_cut, mut has_whole_list) = (Vec::new(), false, false);
+    let mut gaps = Vec::new();
     for (pointer, schema) in parts.chain([(String::new(), schema)]).collect::<Vec<_>>() {
         let Some(part) = output.pointer_mut(&pointer) else {
             continue;
         };
-        gaps.extend(named_gaps(part));
-        is_cut |= !pointer.is_empty() && part["truncated"] == true && part[WHOLE_LIST].is_null();
         let (Some(sha256), Some(list)) = (part[WHOLE_LIST]["sha256"].as_str(), first_list(schema)) else {
             continue;
         };
-        has_whole_list = true;
-        is_cut |= part[WHOLE_LIST]["truncated"] != false;
         match read_list(client, sha256).await {
-            Ok(entries) => part[list] = entries.into(),
-            Err(error) => gaps.push(Gap::of_all(format!(
-                "only the start of the list could be read: {error}"
-            ))),
+            Ok(entries) => part[list] = Value::Array(entries),
+            Err(error) => gaps.push(Gap::of_all(
+                coverage::TRUNCATED,
+                format!("only the start of the list could be read: {error}"),
+            )),
         }
-    }
-    if is_cut || (!has_whole_list && output["truncated"] == true) || output["stopped"] == true {
-        gaps.push(Gap::of_all("a limit cut the answer; ask for less"));
-    }
-    if gaps.is_empty() && output["complete"] == false {
-        gaps.push(Gap::of_all("the answer says that it is not complete"));
-    }
-    gaps
-}
-
-fn named_gaps(output: &Value) -> Vec<Gap> {
-    let mut gaps = Vec::new();
-    for list in GAP_LISTS {
-        gaps.extend(output[list].as_array().into_iter().flatten().map(|entry| Gap {
-            place: match entry.get("path").unwrap_or(entry) {
-                Value::String(place) => place.clone(),
-                other => other.to_string(),
-            },
-            why: entry["code"].as_str().unwrap_or(list).to_owned(),
-        }));
-    }
-    if let Some(unseen @ 1..) = output["unseen"].as_u64() {
-        gaps.push(Gap::of_all(format!(
-            "the programs of {unseen} processes could not be seen"
-        )));
     }
     gaps
 }
@@ -123,6 +82,19 @@ pub(crate) fn row(agent_id: &str, entry: Value) -> Row {
         row.shift_insert(0, AGENT.to_owned(), agent_id.into());
     }
     row
+}
+
+/// A row as the catalogue's type of its entry.
+///
+/// # Errors
+/// The row is not such an entry.
+pub fn entry<T: Json>(row: &Row) -> Result<T> {
+    T::from_json(&Value::Object(row.clone())).map_err(|error| {
+        invalid(
+            format!("the answer cannot be read: {error}"),
+            "use the `cordon` of the cluster's version",
+        )
+    })
 }
 
 /// The fields of an output that fit one row. None: it has none.

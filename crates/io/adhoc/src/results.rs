@@ -2,10 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::{Action, table::Table};
+use catalogue::{
+    Action,
+    coverage::{self, Coverage, Gap},
+    table::Table,
+};
 use client::{
     Api, Client, ErrorKind, Result,
-    view::{Run, Step, Task},
+    view::{Run, RunStatus, Step, Task, TaskStatus},
 };
 use expr::nearest;
 use proto::v1::ListTasksRequest;
@@ -17,8 +21,7 @@ use crate::{
     columns::{self, Columns},
     hosts, invalid,
     job::VIEW_INPUT,
-    output::{self, Gap},
-    refusal,
+    output, refusal,
     view::{Filter, View},
 };
 
@@ -136,7 +139,7 @@ impl Results {
             results.push(StepResult::load(client, step, &tasks, &inputs, &view, &online).await?);
         }
         let has_first_step = only.is_none_or(|name| run.steps.first().is_some_and(|step| step.name == name));
-        if run.status != "succeeded" && has_first_step && gaps.is_empty() {
+        if run.status != RunStatus::Succeeded && has_first_step && gaps.is_empty() {
             add_unasked(&run, &mut results);
         }
         Ok(Results {
@@ -160,12 +163,9 @@ impl Results {
             Outcome::Silent | Outcome::Pending | Outcome::Partial => Verdict::Incomplete,
             Outcome::Done | Outcome::Skipped => Verdict::Complete,
         });
-        match (
-            of_answers.max().unwrap_or(Verdict::Complete),
-            self.run.status.as_str(),
-        ) {
-            (Verdict::Complete, "succeeded") if self.gaps.is_empty() => Verdict::Complete,
-            (Verdict::Complete, "failed" | "cancelled") => Verdict::Failed,
+        match (of_answers.max().unwrap_or(Verdict::Complete), &self.run.status) {
+            (Verdict::Complete, RunStatus::Succeeded) if self.gaps.is_empty() => Verdict::Complete,
+            (Verdict::Complete, RunStatus::Failed | RunStatus::Cancelled) => Verdict::Failed,
             (Verdict::Complete, _) => Verdict::Incomplete,
             (worse, _) => worse,
         }
@@ -207,7 +207,9 @@ impl StepResult {
         let mut rows = Vec::new();
         for answer in &mut answers {
             if let Some(action) = action {
-                answer.gaps = output::complete(client, action, &mut answer.output).await;
+                answer
+                    .gaps
+                    .extend(output::load_lists(client, action, &mut answer.output).await);
             }
             answer.move_rows(action.and_then(output::row_list), &filter, &mut rows);
             if answer.outcome == Outcome::Done && !answer.gaps.is_empty() {
@@ -235,27 +237,33 @@ impl Answer {
         };
         let output = task.output.value();
         let is_offline = !task.agent_id.is_empty() && !online.contains(&task.agent_id);
-        let (outcome, problem) = match task.status.as_str() {
-            "succeeded" => (Outcome::Done, ""),
-            "skipped" => (Outcome::Skipped, ""),
-            "waiting" if is_offline => (
+        let (outcome, problem) = match &task.status {
+            TaskStatus::Succeeded => (Outcome::Done, ""),
+            TaskStatus::Skipped => (Outcome::Skipped, ""),
+            TaskStatus::Waiting if is_offline => (
                 Outcome::Pending,
                 "offline; it is asked if it comes online in time",
             ),
-            "gated" => (Outcome::Pending, "it waits for approval"),
-            "waiting" | "assigned" | "running" => (Outcome::Pending, "it has not answered yet"),
-            "expired" => (Outcome::Silent, "it was offline or busy until the time was over"),
-            "cancelled" => (Outcome::Silent, "its task was cancelled"),
-            "failed" if !is_change && code == "heartbeat" => {
+            TaskStatus::Gated => (Outcome::Pending, "it waits for approval"),
+            TaskStatus::Waiting | TaskStatus::Assigned | TaskStatus::Running => {
+                (Outcome::Pending, "it has not answered yet")
+            }
+            TaskStatus::Expired => (Outcome::Silent, "it was offline or busy until the time was over"),
+            TaskStatus::Cancelled => (Outcome::Silent, "its task was cancelled"),
+            TaskStatus::Failed if !is_change && code == "heartbeat" => {
                 (Outcome::Silent, "it went offline while it worked")
             }
-            "failed" if !is_change && code == "incomplete" && !output.is_null() => {
+            TaskStatus::Failed if !is_change && code == "incomplete" && !output.is_null() => {
                 (Outcome::Partial, error.as_str())
             }
-            "failed" => (Outcome::Failed, error.as_str()),
+            TaskStatus::Failed => (Outcome::Failed, error.as_str()),
             _ => (Outcome::Unknown, error.as_str()),
         };
+        // The problem says better why there is no answer.
+        let gaps = task.coverage.iter().flat_map(Coverage::gaps);
+        let gaps = gaps.filter(|gap| problem.is_empty() || gap.code != coverage::NO_ANSWER);
         Answer {
+            gaps: gaps.cloned().collect(),
             item: task.item,
             output,
             is_change,
@@ -299,7 +307,8 @@ impl Answer {
                 Err(why) => lost = Some(format!("the condition failed for some rows: {why}")),
             }
         }
-        self.gaps.extend(lost.map(Gap::of_all));
+        self.gaps
+            .extend(lost.map(|why| Gap::of_all(coverage::TRUNCATED, why)));
     }
 }
 
@@ -403,13 +412,13 @@ fn add_unasked(run: &Run, steps: &mut [StepResult]) {
 pub async fn waits_only_for_offline_hosts(client: &mut Client, run: &Run) -> Result<bool> {
     let is_busy = |step: &Step| step.tasks.running + step.tasks.gated > 0;
     let waiting: Vec<&Step> = run.steps.iter().filter(|step| step.tasks.waiting > 0).collect();
-    if run.status != "running" || waiting.is_empty() || run.steps.iter().any(is_busy) {
+    if run.status != RunStatus::Running || waiting.is_empty() || run.steps.iter().any(is_busy) {
         return Ok(false);
     }
     let online = online(client).await?;
-    let can_go_on = |task: &Task| match task.status.as_str() {
-        "waiting" => task.agent_id.is_empty() || online.contains(&task.agent_id),
-        status => ["gated", "assigned", "running"].contains(&status),
+    let can_go_on = |task: &Task| match &task.status {
+        TaskStatus::Waiting => task.agent_id.is_empty() || online.contains(&task.agent_id),
+        status => status.is_open(),
     };
     for step in waiting {
         if tasks(client, &run.id, &step.name).await?.iter().any(can_go_on) {

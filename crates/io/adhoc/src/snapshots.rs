@@ -5,6 +5,10 @@ use std::{
     time::Duration,
 };
 
+use catalogue::{
+    Json,
+    backup::{Planned, Snapshot},
+};
 use client::{
     Api, Client, Result, request_id,
     view::{HostSnapshots, Plan, PlannedRestore, PlannedStep, Run},
@@ -20,7 +24,6 @@ use crate::{
     parameters,
     results::{Answer, Outcome, Results},
     view::View,
-    words::cell,
 };
 
 /// The action that restores.
@@ -59,12 +62,16 @@ pub fn job(restore: &Map<String, Value>) -> Result<Job> {
 pub fn of_host<'a>(host: &str, answers: impl IntoIterator<Item = &'a Answer>) -> HostSnapshots {
     match answers.into_iter().find(|answer| answer.agent_id == host) {
         Some(answer) if matches!(answer.outcome, Outcome::Done | Outcome::Partial) => {
-            let list = |name: &str| answer.output[name].as_array().cloned().unwrap_or_default();
-            HostSnapshots {
-                agent_id: host.to_owned(),
-                snapshots: list(SNAPSHOTS),
-                skipped: list("skipped"),
-                problem: String::new(),
+            match Planned::from_json(&answer.output) {
+                Ok(Planned {
+                    snapshots, skipped, ..
+                }) => HostSnapshots {
+                    agent_id: host.to_owned(),
+                    snapshots,
+                    skipped,
+                    problem: String::new(),
+                },
+                Err(error) => without_answer(host, &format!("its answer cannot be read: {error}")),
             }
         }
         Some(answer) if !answer.problem.is_empty() => without_answer(host, &answer.problem),
@@ -345,9 +352,11 @@ fn without_answer(host: &str, problem: &str) -> HostSnapshots {
     }
 }
 
-fn describe(snapshot: &Value) -> String {
-    let [id, time, age, paths] = ["id", "time", "age", "paths"].map(|name| cell(name, snapshot.get(name)));
-    let more = match snapshot["more_paths"].as_u64() {
+fn describe(snapshot: &Snapshot) -> String {
+    let Snapshot { id, time, .. } = snapshot;
+    let age = snapshot.age.as_deref().unwrap_or_default();
+    let paths = snapshot.paths.as_deref().unwrap_or_default().join(" ");
+    let more = match snapshot.more_paths {
         Some(more @ 1..) => format!(" and {more} more"),
         _ => String::new(),
     };

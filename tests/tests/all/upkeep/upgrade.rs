@@ -85,7 +85,8 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
                 .iter()
                 .filter(|record| record.verb == "cluster.level")
                 .count(),
-            1
+            2,
+            "one rise to the previous level, and one to the new level"
         );
 
         // Now there is no way back, and trying it does no harm.

@@ -104,6 +104,9 @@ pub struct Publish {
     /// The triggers declared in the text.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub triggers: Vec<playbook::manifest::Trigger>,
+    /// The text reads `coverage`, so a leader of an older version could not compile it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub reads_coverage: bool,
 }
 
 /// How much of a cancelled run to undo.

@@ -125,7 +125,7 @@ impl<'a> HostExclusions<'a> {
                 scope.bind("target", &target);
             }
             for (name, _) in before.iter().filter(|(_, step)| self.passes_by(*step, host)) {
-                scope.bind(&format!("here_{name}"), &here_skipped(host));
+                scope.bind(&format!("here_{name}"), &here_skipped(manifest, host));
             }
             scope.test(when) == Ok(false)
         };

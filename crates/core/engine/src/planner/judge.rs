@@ -105,7 +105,13 @@ impl RunPlanner<'_> {
     ) -> Verdict {
         let task = self.run.task(step, item);
         let mut scope = base.child();
-        bind(&mut scope, "output", self.output_value(step, item, sources, None));
+        let result = self.result_value(step, item, sources, None);
+        if let Some(coverage) = result.clone().map(|(_, coverage)| coverage).transpose()
+            && self.run.manifest().reads_coverage()
+        {
+            bind(&mut scope, "coverage", coverage);
+        }
+        bind(&mut scope, "output", result.map(|(output, _)| output));
         scope.bind("error", &task.error.as_deref().map_or(Value::Null, error_value));
         if let Some(agent) = self.run.agent_of(step, item) {
             self.bind_host(&mut scope, sources, agent, task.host);

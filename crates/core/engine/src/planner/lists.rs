@@ -4,6 +4,7 @@ use std::cell::{Cell, OnceCell};
 use std::sync::Arc;
 
 use catalogue::Action;
+use catalogue::coverage::{Coverage, Ending};
 use expr::eval::{Scope, Shared};
 use playbook::manifest::Kind;
 use serde_json::{Value, json};
@@ -17,6 +18,7 @@ use crate::lists::{
     named_evidence, unavailable,
 };
 use crate::sources::{Sources, parsed};
+use crate::state::TaskStatus;
 
 /// Only the preview of a rollback meets this error. The leader proposes nothing that waits for a list.
 pub(super) const NOT_LOADED: &str = "it reads a long list, and is evaluated when the step begins";
@@ -138,41 +140,81 @@ impl RunPlanner<'_> {
         sources: &Sources<'_>,
         via: Option<&str>,
     ) -> Result<Shared, String> {
-        let Some(text) = &self.run.task(step, item).output else {
-            return self.child_outputs(step, item, sources);
+        Ok(self.result_value(step, item, sources, via)?.0)
+    }
+
+    /// As [`Self::output_value`], with the task's coverage if the playbook reads any.
+    pub(super) fn result_value(
+        &self,
+        step: u16,
+        item: u32,
+        sources: &Sources<'_>,
+        via: Option<&str>,
+    ) -> Result<(Shared, Option<Shared>), String> {
+        let task = self.run.task(step, item);
+        let answer = task.output.as_deref().map_or(Value::Null, parsed);
+        let (output, is_cut) = match &task.output {
+            Some(text) => self.with_lists((step, item), (text, &answer), sources, via)?,
+            None => (self.child_outputs(step, item, sources)?, false),
         };
-        let answer = parsed(text);
-        if self.run.steps[usize::from(step)].is_call() {
-            refuse_truncated(&answer, sources)?;
+        if !self.run.manifest().reads_coverage() {
+            return Ok((output, None));
         }
-        let short = Shared::new(&answer);
-        if evidence_in(&answer).is_none() {
-            return Ok(short);
+        let coverage = self.reporting_action(step, item).map(|action| {
+            let (status, error) = self.task_result(step, item);
+            let has_succeeded =
+                status == TaskStatus::Succeeded || (status == TaskStatus::Judging && error.is_none());
+            let ending = Ending::of(has_succeeded, error.map(|error| error.code.as_str()));
+            // Expressions cannot judge the part of a list that they do not see.
+            Shared::new(&json!(Coverage::of(action.name, &answer, ending).cut(is_cut)))
+        });
+        Ok((output, coverage))
+    }
+
+    pub(super) fn reads_coverage(&self, sources: &Sources<'_>) -> bool {
+        self.run.manifest().reads_coverage() && sources.has("coverage")
+    }
+
+    /// An output with the long lists that `sources` read, and whether a long list lacks entries.
+    fn with_lists(
+        &self,
+        (step, item): (u16, u32),
+        (text, answer): (&Arc<str>, &Value),
+        sources: &Sources<'_>,
+        via: Option<&str>,
+    ) -> Result<(Shared, bool), String> {
+        if self.run.steps[usize::from(step)].is_call() {
+            refuse_truncated(answer, sources)?;
+        }
+        let short = Shared::new(answer);
+        if evidence_in(answer).is_none() {
+            return Ok((short, false));
         }
         let Some(action) = self.reporting_action(step, item) else {
-            return Ok(short);
+            return Ok((short, false));
         };
-        let is_long = |field: &ListField| field.object(&answer).get(WHOLE_LIST).is_some();
+        let is_long = |field: &ListField| field.object(answer).get(WHOLE_LIST).is_some();
         let fields: Vec<_> = ListField::all_of(action).filter(is_long).collect();
         if fields.is_empty() {
-            return Ok(short);
+            return Ok((short, false));
         }
         let flag = |truncated: bool| Shared::new(&truncated.into());
         // The start of a list is truncated, whatever the agent says.
         let short = short.with("truncated", flag(true));
         let is_read = |field: &ListField| sources.has(field.within.unwrap_or(field.name));
-        let is_named = sources.may_read_field("truncated") || fields.iter().any(is_read);
+        let is_named =
+            sources.may_read_field("truncated") || fields.iter().any(is_read) || self.reads_coverage(sources);
         if !is_named
             || self.lists.is_cutting.get()
             || via.is_some_and(|name| !sources.may_read_output_of(name))
         {
-            return Ok(short);
+            return Ok((short, true));
         }
-        let list_of = |field: &ListField| self.list((step, item), action, *field, (text, &answer));
+        let list_of = |field: &ListField| self.list((step, item), action, *field, (text, answer));
         let lists = collect_all(fields.iter().map(list_of))?;
         let (mut whole, mut truncated) = (short.clone(), false);
         for (field, list) in fields.into_iter().zip(lists) {
-            let object = field.object(&answer);
+            let object = field.object(answer);
             let about = &object[WHOLE_LIST];
             let shown = object[field.name].as_array().map_or(0, Vec::len);
             let Some(list) = list.filter(|list| about["entries"] == list.entries && list.entries >= shown)
@@ -190,7 +232,10 @@ impl RunPlanner<'_> {
             };
         }
         // A result that embeds the whole output goes into the log, so it gets the short form.
-        Ok(whole.with("truncated", flag(truncated)).with_short_form(short))
+        Ok((
+            whole.with("truncated", flag(truncated)).with_short_form(short),
+            truncated,
+        ))
     }
 
     /// One long list of a task. None: only its start can be read.

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::coverage::Coverage;
 use expr::eval::{Scope, Shared};
-use playbook::manifest::FanOut;
+use playbook::manifest::{FanOut, Manifest};
 use serde_json::{Map, Value, json};
 
 use super::lists::{bind, collect_all};
@@ -118,6 +119,14 @@ impl RunPlanner<'_> {
             }
         }
         let mut all = Shared::new(&json!({"status": status})).with("output", output?);
+        if self.run.manifest().reads_coverage() && matches!(declared.over, FanOut::Once) {
+            let result = once.map(|_| self.result_value(step, 0, sources, Some(&declared.name)));
+            let coverage = result.transpose()?.and_then(|(_, coverage)| coverage);
+            all = all.with(
+                "coverage",
+                coverage.unwrap_or_else(|| Shared::new(&json!(Coverage::unanswered()))),
+            );
+        }
         for (name, _, list) in lists {
             all = all.with(
                 name,
@@ -146,12 +155,16 @@ impl RunPlanner<'_> {
             "ended_at".into(),
             task.ended_at.map_or(Value::Null, |at| at.to_string().into()),
         );
-        let output = self.output_value(step, item, sources, Some(&self.run.declared(step).name));
+        let result = self.result_value(step, item, sources, Some(&self.run.declared(step).name));
         let mut value = Shared::new(&Value::Object(value));
         if let Some(item) = &task.item {
             value = value.with("item", self.restored(&parsed(item), sources)?);
         }
-        Ok(value.with("output", output?))
+        let (output, coverage) = result?;
+        if let Some(coverage) = coverage {
+            value = value.with("coverage", coverage);
+        }
+        Ok(value.with("output", output))
     }
 
     /// Binds a task's per-host names: `target`, and other steps' tasks on the same host.
@@ -164,7 +177,7 @@ impl RunPlanner<'_> {
                 let item = self.run.item_on(step, host)?;
                 Some(self.item_value(step, item, sources))
             });
-            let value = there.unwrap_or_else(|| Ok(Shared::new(&here_skipped(agent))));
+            let value = there.unwrap_or_else(|| Ok(Shared::new(&here_skipped(self.run.manifest(), agent))));
             bind(scope, &format!("here_{name}"), value);
         }
     }
@@ -181,11 +194,15 @@ impl RunPlanner<'_> {
 }
 
 /// What `steps.x.here` is on a host where the step does nothing.
-pub(crate) fn here_skipped(host: &AgentId) -> Value {
-    json!({
+pub(crate) fn here_skipped(manifest: &Manifest, host: &AgentId) -> Value {
+    let mut task = json!({
         "target": {"id": host}, "status": "skipped", "output": null, "error": null,
         "attempts": 0, "started_at": null, "ended_at": null,
-    })
+    });
+    if manifest.reads_coverage() {
+        task["coverage"] = json!(Coverage::unanswered());
+    }
+    task
 }
 
 /// A host, as expressions see it.

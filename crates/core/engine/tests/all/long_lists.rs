@@ -427,3 +427,18 @@ fn the_library_names_hosts_with_more_paths_than_it_collects() {
     fleet.world.line("called r/log_summary/0 succeeded {}");
     assert_eq!(fleet.outputs()["collected_in_part"], json!(["a1"]));
 }
+
+#[test]
+fn coverage_is_complete_only_if_expressions_see_the_whole_list() {
+    let mut fleet = Fleet::start(
+        2,
+        "\noutputs: {all: '${steps.find.ok.map(i, i.coverage.complete)}'}",
+    );
+    fleet.find("r/find/a0", 500);
+    let mut miscounted = fleet.store("r/find/a1", &files(500), None);
+    miscounted["entries"] = json!(600);
+    fleet.report("r/find/a1", &miscounted);
+    fleet.load_all();
+    assert_eq!(fleet.outputs()["all"], json!([true, false]));
+    fleet.check_log();
+}

@@ -17,11 +17,18 @@ use super::view::View;
 use crate::manifest::{FanOut, Kind, Manifest, NeedState, Step, TargetSource, impact_of};
 
 /// The fields of `steps.NAME`.
-const STEP_FIELDS: &[&str] = &["status", "output", "items", "ok", "failed", "unknown", "here"];
+const STEP_FIELDS: &[&str] = &[
+    "status", "output", "items", "ok", "failed", "unknown", "here", "coverage",
+];
 
 /// Whether this is the placeholder of a step that did not compile: a `decide` without rules.
 pub(super) fn is_unknown(step: &Step) -> bool {
     matches!(&step.kind, Kind::Decide { rules } if rules.is_empty())
+}
+
+/// Whether the tasks of a step have a `coverage`.
+pub(super) fn has_coverage(step: &Step) -> bool {
+    matches!(step.kind, Kind::Do { .. }) || is_unknown(step)
 }
 
 fn can_be_undone(step: &Step) -> bool {
@@ -342,7 +349,11 @@ impl Compiler {
         }
         match &used.at {
             Context::Select => known.push("agent"),
-            Context::Expect(_) | Context::Compensate(_) | Context::Probe(_) => known.push("output"),
+            Context::Expect(_) if own.is_some_and(|own| has_coverage(&own.step)) => {
+                known.extend(["output", "coverage"]);
+            }
+            Context::Probe(_) => known.extend(["output", "coverage"]),
+            Context::Expect(_) | Context::Compensate(_) => known.push("output"),
             Context::Retry(_) => known.push("error"),
             Context::FailWhen(_) => known.extend(["failed", "ok", "unknown", "total"]),
             _ => {}
@@ -440,6 +451,11 @@ impl Compiler {
                 hint,
             );
             return;
+        }
+        if field == "coverage" && !(has_coverage(&other.step) && other.step.over == FanOut::Once) {
+            let message = format!("`{name}` has no `coverage` of its own");
+            let hint = "read it from the tasks of an action: `steps.NAME.items.all(i, i.coverage.complete)`";
+            self.problem("E0312", used.place, message, hint);
         }
         if field == "output" && other.step.over != FanOut::Once {
             self.problem(

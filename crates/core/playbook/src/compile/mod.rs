@@ -34,7 +34,7 @@ use expr::{Place, Problem, Problems};
 
 use crate::compat;
 use crate::loops::Loops;
-use crate::manifest::Manifest;
+use crate::manifest::{FORMAT, Manifest};
 
 pub use schema::schema;
 
@@ -95,6 +95,9 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
             .found
             .extend(second.found.into_iter().filter(|problem| !problem.is_warning()));
     }
+    if let Some(manifest) = manifest.as_mut().filter(|_| compiler.reads_coverage) {
+        manifest.format = FORMAT;
+    }
     compiler.found.sort_by_key(|p| (p.place, p.code));
     compiler.found.dedup();
     match manifest {
@@ -136,6 +139,8 @@ struct Compiler {
     written: Loops,
     /// The steps of `finally`, by name.
     finally: Vec<String>,
+    /// An expression reads the `coverage` of a task.
+    reads_coverage: bool,
 }
 
 impl ReadFields for Compiler {

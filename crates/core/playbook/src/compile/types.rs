@@ -18,6 +18,7 @@ const TASK_FIELDS: &[&str] = &[
     "item",
     "status",
     "output",
+    "coverage",
     "error",
     "attempts",
     "started_at",

@@ -6,10 +6,11 @@
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::coverage::Coverage;
 use expr::eval::{self, Read, Schema, follow, list_of, types};
 use serde_json::{Value, json};
 
-use super::check::is_unknown;
+use super::check::{has_coverage, is_unknown};
 use super::index::Steps;
 use super::step::Placed;
 use super::template::{Context, Use};
@@ -120,6 +121,7 @@ impl<'a> View<'a> {
                 1,
             ),
             "error" => from_here(error_schema(), 1),
+            "coverage" => from_here(Coverage::schema(), 1),
             "target" => from_here(
                 closed([
                     ("id", text()),
@@ -178,6 +180,7 @@ impl<'a> View<'a> {
                     Some("items" | "ok" | "failed" | "unknown") => {
                         follow(Some(Cow::Borrowed(tasks())), path, 3)
                     }
+                    Some("coverage") => from_here(Coverage::schema(), 3),
                     Some("status") => from_here(json!({"type": "string", "enum": STEP_STATUSES}), 3),
                     Some(_) => Read::Known(None),
                 }
@@ -223,7 +226,7 @@ fn error_schema() -> Value {
 /// A task, as expressions see it.
 fn item_of(step: &Step) -> Value {
     let time = || moment(["string", "null"]);
-    closed([
+    let mut task = closed([
         ("target", closed([("id", json!({"type": "string"}))])),
         ("item", json!({})),
         ("status", json!({"type": "string", "enum": TASK_STATUSES})),
@@ -235,7 +238,11 @@ fn item_of(step: &Step) -> Value {
         ("attempts", json!({"type": "integer"})),
         ("started_at", time()),
         ("ended_at", time()),
-    ])
+    ]);
+    if has_coverage(step) {
+        task["properties"]["coverage"] = Coverage::schema();
+    }
+    task
 }
 
 /// The schema of a step's or task's output. With `field`, the other fields of a `decide` get no type.

@@ -2,16 +2,24 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use client::{Client, Result, view, words::named};
-use serde_json::Value;
+use catalogue::{
+    Json,
+    coverage::{self, Coverage},
+    indicators::{Match, Scanned},
+};
+use client::{
+    Client, Result,
+    view::{self, RunStatus, TaskStatus},
+    words::named,
+};
 
 use crate::{invalid, output::read_list, results};
 
 /// The answer of one host.
 pub struct Host {
     pub id: String,
-    /// The output of `scan.indicators`. Null if the host was not searched.
-    pub output: Value,
+    /// The output of `scan.indicators`. None if the host was not searched.
+    pub output: Option<Scanned>,
     /// The things that were not searched, in words.
     pub gaps: Vec<String>,
     /// Why the evidence with all matches could not be read.
@@ -21,22 +29,22 @@ pub struct Host {
 impl Host {
     /// The number of matches, with those that are not listed.
     pub fn found(&self) -> u64 {
-        number(&self.output["found"])
+        self.output.as_ref().map_or(0, |output| output.found)
+    }
+
+    /// The matches that are listed.
+    pub fn matches(&self) -> &[Match] {
+        self.output.as_ref().map_or(&[], |output| &output.matches)
     }
 
     /// The number of matches that were only counted.
     pub fn not_listed(&self) -> u64 {
-        self.found()
-            .saturating_sub(items(&self.output["matches"]).len() as u64)
+        self.found().saturating_sub(self.matches().len() as u64)
     }
 
-    /// `complete`, `partial` or `none`.
-    pub fn coverage(&self) -> &'static str {
-        match self.output["complete"].as_bool() {
-            Some(true) => "complete",
-            Some(false) => "partial",
-            None => "none",
-        }
+    /// Whether everything was searched.
+    pub fn is_complete(&self) -> bool {
+        self.gaps.is_empty()
     }
 }
 
@@ -73,14 +81,19 @@ pub async fn load_all(client: &mut Client, run: &view::Run) -> Result<Vec<Host>>
 
 /// One target, with all its matches.
 pub async fn load(client: &mut Client, run: &view::Run, id: &str, task: Option<&view::Task>) -> Host {
-    let mut output = task.map_or(Value::Null, |task| task.output.value());
-    let (mut gaps, mut list_error) = (gaps(&output), None);
-    if !output["matches"].is_array() {
-        output = Value::Null;
-        gaps.push(format!("everything: {}", failure(run, task)));
-    } else if let Some(sha256) = output["whole_list"]["sha256"].as_str() {
-        match read_list(client, sha256).await {
-            Ok(matches) => output["matches"] = matches.into(),
+    let answered = task.filter(|task| !task.output.text.is_empty());
+    // The coverage names an output that cannot be read.
+    let mut output = answered.and_then(|task| Scanned::from_json(&task.output.value()).ok());
+    let gaps = match answered.and_then(|task| task.coverage.as_ref()) {
+        Some(coverage) => describe(coverage),
+        None => vec![format!("everything: {}", failure(run, task))],
+    };
+    let mut list_error = None;
+    if let Some(output) = &mut output
+        && let Some(list) = &output.whole_list
+    {
+        match read_list(client, &list.sha256).await {
+            Ok(matches) => output.matches = matches,
             Err(error) => list_error = Some(error.message),
         }
     }
@@ -92,22 +105,20 @@ pub async fn load(client: &mut Client, run: &view::Run, id: &str, task: Option<&
     }
 }
 
-/// Whether the task may still answer.
-pub fn is_open(task: &view::Task) -> bool {
-    matches!(task.status.as_str(), "waiting" | "gated" | "assigned" | "running")
-}
-
 fn failure(run: &view::Run, task: Option<&view::Task>) -> String {
     match task {
         None => format!(
             "the run has no result of this host ({})",
             format!("{} {}", run.status, run.reason).trim()
         ),
-        Some(task) if task.status == "expired" => "the host was offline".to_owned(),
-        Some(task) if task.status == "cancelled" || (is_open(task) && run.status == "cancelling") => {
+        Some(task) if task.status == TaskStatus::Expired => "the host was offline".to_owned(),
+        Some(task)
+            if task.status == TaskStatus::Cancelled
+                || (task.status.is_open() && run.status == RunStatus::Cancelling) =>
+        {
             "the hunt was cancelled".to_owned()
         }
-        Some(task) if is_open(task) => "the host has not answered yet".to_owned(),
+        Some(task) if task.status.is_open() => "the host has not answered yet".to_owned(),
         Some(task) => match &task.error {
             Some(error) if error.code == "heartbeat" => "the host went offline during the search".to_owned(),
             Some(error) if !error.message.is_empty() => format!("{} ({})", error.message, error.code),
@@ -116,36 +127,34 @@ fn failure(run: &view::Run, task: Option<&view::Task>) -> String {
     }
 }
 
-fn gaps(output: &Value) -> Vec<String> {
+fn describe(coverage: &Coverage) -> Vec<String> {
     let mut by_code: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-    for place in items(&output["skipped"]) {
-        by_code
-            .entry(text(&place["code"]))
-            .or_default()
-            .push(text(&place["path"]));
+    let (mut kinds, mut others) = (Vec::new(), Vec::new());
+    for gap in coverage.gaps() {
+        match gap.code.as_str() {
+            // They were searched, and `Host::not_listed` counts them.
+            coverage::NOT_LISTED => {}
+            coverage::KIND_NOT_SEARCHED => kinds.push(gap.place.as_str()),
+            code if !gap.place.is_empty() => by_code.entry(code).or_default().push(&gap.place),
+            coverage::TRUNCATED => others.push(
+                "the rest: a limit on matches or files ended the search; split the list or the folders",
+            ),
+            _ => others.push(&gap.why),
+        }
     }
-    let mut gaps: Vec<_> = by_code
+    let places = by_code
         .iter()
-        .map(|(code, paths)| format!("{}: {}", named(paths), explain(code, paths)))
-        .collect();
-    let unnamed = number(&output["skipped_total"]).saturating_sub(items(&output["skipped"]).len() as u64);
-    if unnamed > 0 {
-        gaps.push(format!("{unnamed} further places"));
-    }
-    let kinds: Vec<_> = items(&output["kinds_not_searched"]).iter().map(text).collect();
-    if !kinds.is_empty() {
-        gaps.push(format!(
+        .map(|(code, paths)| format!("{}: {}", named(paths), explain(code, paths)));
+    let kinds = (!kinds.is_empty()).then(|| {
+        format!(
             "indicators of the kinds {}: no place for them was searched",
             kinds.join(", ")
-        ));
-    }
-    if output["stopped"] == true {
-        gaps.push(
-            "the rest: a limit on matches or files ended the search; split the list or the folders"
-                .to_owned(),
-        );
-    }
-    gaps
+        )
+    });
+    places
+        .chain(kinds)
+        .chain(others.into_iter().map(str::to_owned))
+        .collect()
 }
 
 fn explain<'a>(code: &'a str, paths: &[&str]) -> &'a str {
@@ -173,18 +182,4 @@ fn explain<'a>(code: &'a str, paths: &[&str]) -> &'a str {
         "utf16" => "a log in UTF-16",
         other => other,
     }
-}
-
-/// The items of a list in an output. Anything else has none.
-pub fn items(value: &Value) -> &[Value] {
-    value.as_array().map_or(&[], Vec::as_slice)
-}
-
-/// A text in an output. Anything else is empty.
-pub fn text(value: &Value) -> &str {
-    value.as_str().unwrap_or_default()
-}
-
-pub(super) fn number(value: &Value) -> u64 {
-    value.as_u64().unwrap_or(0)
 }

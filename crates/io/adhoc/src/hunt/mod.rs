@@ -4,14 +4,13 @@ mod host;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::indicators::{Counts, Match};
 use client::{
     view,
     words::{named, plural},
 };
-use serde_json::Value;
 
-use self::host::number;
-pub use self::host::{Host, is_open, items, load, load_all, search_step, text};
+pub use self::host::{Host, load, load_all, search_step};
 
 /// The library's playbook that hunts.
 pub const PLAYBOOK: &str = "hunt";
@@ -43,10 +42,10 @@ impl Conclusion {
     /// With `accept_unread`, values that could not be read do not make the hunt incomplete.
     pub fn new(run: &view::Run, hosts: &[Host], accept_unread: bool) -> Conclusion {
         let inputs = run.inputs.value();
-        let unread = number(&inputs["indicators_unread"]);
+        let unread = inputs["indicators_unread"].as_u64().unwrap_or(0);
         let is_accepted = accept_unread || inputs["accept_unread"] == true;
         let found = hosts.iter().filter(|host| host.found() > 0).count();
-        let incomplete = hosts.iter().filter(|host| host.coverage() != "complete").count();
+        let incomplete = hosts.iter().filter(|host| !host.is_complete()).count();
         let all = plural(hosts.len() as u32, "host");
         let (verdict, sentence) = if found > 0 {
             (Verdict::Found, format!("FOUND on {found} of {all}."))
@@ -85,17 +84,14 @@ impl Conclusion {
 }
 
 /// Where a match is on its host.
-pub fn location(found: &Value) -> String {
+pub fn location(found: &Match) -> String {
     let parts = [
-        found["socket"].as_str().map(str::to_owned),
-        found["path"]
-            .as_str()
-            .filter(|path| !path.is_empty())
-            .map(str::to_owned),
-        found["pid"].as_u64().map(|pid| format!("pid {pid}")),
-        found["line"].as_u64().map(|line| format!("line {line}")),
-        found["times"]
-            .as_u64()
+        found.socket.clone(),
+        Some(found.path.path.clone()).filter(|path| !path.is_empty()),
+        found.pid.map(|pid| format!("pid {pid}")),
+        found.line.map(|line| format!("line {line}")),
+        found
+            .times
             .filter(|times| *times > 1)
             .map(|times| format!("{times} times")),
     ];
@@ -103,16 +99,23 @@ pub fn location(found: &Value) -> String {
 }
 
 fn searched_lines(hosts: &[Host]) -> Vec<String> {
-    let counts = ["files", "processes", "sockets", "logs"].map(|place| {
-        let counts = hosts.iter().map(|host| number(&host.output["searched"][place]));
-        format!("{place} {}", counts.fold(0, u64::saturating_add))
-    });
-    let roots: BTreeSet<_> = hosts
-        .iter()
-        .flat_map(|host| items(&host.output["roots"]))
-        .map(text)
+    let outputs = || hosts.iter().filter_map(|host| host.output.as_ref());
+    let sum = |count: fn(&Counts) -> u64| {
+        outputs()
+            .map(|output| count(&output.searched))
+            .fold(0, u64::saturating_add)
+    };
+    let roots: BTreeSet<_> = outputs()
+        .flat_map(|output| &output.roots)
+        .map(String::as_str)
         .collect();
-    let mut lines = vec![format!("Searched: {}", counts.join(", "))];
+    let mut lines = vec![format!(
+        "Searched: files {}, processes {}, sockets {}, logs {}",
+        sum(|counts| counts.files),
+        sum(|counts| counts.processes),
+        sum(|counts| counts.sockets),
+        sum(|counts| counts.logs)
+    )];
     if !roots.is_empty() {
         lines.push(format!("Folders: {}", named(&Vec::from_iter(roots))));
     }
@@ -125,7 +128,7 @@ fn gap_lines(hosts: &[Host]) -> Vec<String> {
     for host in hosts {
         for gap in &host.gaps {
             by_gap
-                .entry((!host.output.is_null(), gap))
+                .entry((host.output.is_some(), gap))
                 .or_default()
                 .push(&host.id);
         }

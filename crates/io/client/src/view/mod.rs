@@ -22,6 +22,7 @@ mod retention;
 mod rollback;
 mod run;
 mod source;
+mod status;
 mod trigger;
 
 use std::collections::{BTreeMap, HashMap};
@@ -32,7 +33,7 @@ use serde_json::Value;
 pub use self::{
     access::*, active::*, agent::*, approval::*, audit::*, cluster::*, connection::*, document::*, event::*,
     evidence::*, figures::*, guards::*, hook::*, incident::*, plan::*, retention::*, rollback::*, run::*,
-    source::*, trigger::*,
+    source::*, status::*, trigger::*,
 };
 
 /// Declares structs that implement `Serialize`, each with a function `new` that takes the arguments after its name.
@@ -135,7 +136,7 @@ macro_rules! convert_by_clone {
     )*};
 }
 
-convert_by_clone!(bool, u32, u64, i64, usize, String, &'static str, Value);
+convert_by_clone!(bool, u32, u64, i64, usize, String, &'static str, Value, RunStatus);
 
 impl Convert<&HashMap<String, String>> for Labels {
     fn convert(source: &HashMap<String, String>) -> Labels {

@@ -1,8 +1,8 @@
 //! What a run would do.
 
+use catalogue::backup::Snapshot;
 use proto::v1;
 use serde::Serialize;
-use serde_json::Value;
 
 use super::{Json, LeftOut, TargetSet};
 
@@ -57,8 +57,8 @@ pub struct PlannedRestore {
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct HostSnapshots {
     pub agent_id: String,
-    pub snapshots: Vec<Value>,
-    pub skipped: Vec<Value>,
+    pub snapshots: Vec<Snapshot>,
+    pub skipped: Vec<Snapshot>,
     /// Why the host named no snapshots. Empty if it answered.
     pub problem: String,
 }

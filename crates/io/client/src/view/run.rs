@@ -1,12 +1,13 @@
 //! Runs, with their steps and tasks.
 
+use catalogue::coverage::{Coverage, Ending};
 use proto::v1;
 
-use super::{Approval, Json};
+use super::{Approval, Json, RunStatus, StepStatus, TaskStatus};
 
 crate::view! {
     pub struct Run(run: &v1::Run) {
-        id: String, playbook: String, version: u32, status: String, requester: String,
+        id: String, playbook: String, version: u32, status: RunStatus, requester: String,
         created_at_ms: u64, ended_at_ms: u64, reason: String, rollback: String, not_undone: Vec<String>,
         revision: u64, manifest_sha256: String, plan_sha256: String,
         inputs: Json = Json::new(&run.inputs_json),
@@ -15,6 +16,8 @@ crate::view! {
         event: Json = Json::new(&run.event_json),
         group: Json = Json::new(&run.group_json),
         parent: Option<ParentRun>, children: Vec<ChildRun>, children_total: u32,
+        /// What its tasks left out, for people. Empty until the tasks are read.
+        #[serde(skip_serializing_if = "Vec::is_empty")] gaps: Vec<String> = Vec::new(),
     }
 
     pub struct StartedRun(reply: &v1::StartRunReply) {
@@ -34,11 +37,11 @@ crate::view! {
     }
 
     pub struct ChildRun(child: &v1::ChildRun) {
-        run_id: String, step: String, item: u32, attempt: u32, playbook: String, version: u32, status: String,
+        run_id: String, step: String, item: u32, attempt: u32, playbook: String, version: u32, status: RunStatus,
     }
 
     pub struct Step(step: &v1::Step) {
-        name: String, kind: String, action: String, status: String, reason: String, finally: bool, about: String,
+        name: String, kind: String, action: String, status: StepStatus, reason: String, finally: bool, about: String,
         output: Json = Json::new(&step.output_json),
         started_at_ms: u64, ended_at_ms: u64, left_out: Vec<LeftOut>,
         tasks: TaskCounts = TaskCounts::new(&step.tasks.unwrap_or_default()),
@@ -55,10 +58,12 @@ crate::view! {
     pub struct Task(task: &v1::Task) {
         step: String, item: u32,
         item_value: Json = Json::new(&task.item_json),
-        agent_id: String, action: String, impact: String, status: String, attempts: u32, token: u64,
+        agent_id: String, action: String, impact: String, status: TaskStatus, attempts: u32, token: u64,
         output: Json = Json::new(&task.output_json),
         error: Option<TaskError> = (!task.error_code.is_empty()).then(|| TaskError::new(task)),
         started_at_ms: u64, ended_at_ms: u64, run_ids: Vec<String>,
+        /// None: the task is open or was skipped, or its action leaves nothing out.
+        #[serde(skip_serializing_if = "Option::is_none")] coverage: Option<Coverage> = coverage_of(task),
     }
 
     pub struct TaskError(task: &v1::Task) {
@@ -87,4 +92,17 @@ impl Task {
             value => value.to_string(),
         }
     }
+}
+
+fn coverage_of(task: &v1::Task) -> Option<Coverage> {
+    let status = TaskStatus::of(&task.status);
+    if status.is_open() || status == TaskStatus::Skipped || !Coverage::applies_to(&task.action) {
+        return None;
+    }
+    let ending = Ending::of(status == TaskStatus::Succeeded, Some(&task.error_code));
+    Some(Coverage::of(
+        &task.action,
+        &Json::new(&task.output_json).value(),
+        ending,
+    ))
 }

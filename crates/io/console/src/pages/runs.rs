@@ -2,6 +2,7 @@
 
 use axum::{Router, extract::State, routing::get};
 use client::Api;
+use client::view::StepStatus;
 use maud::{Markup, html};
 use proto::v1;
 
@@ -21,7 +22,7 @@ pub fn routes() -> Router<Console> {
 pub fn table(runs: &[v1::Run]) -> Markup {
     let rows = html! {
         @for run in runs {
-            @let ended = run.steps.iter().filter(|step| !matches!(step.status.as_str(), "waiting" | "running"));
+            @let ended = run.steps.iter().filter(|step| !matches!(StepStatus::of(&step.status), StepStatus::Waiting | StepStatus::Running));
             tr {
                 td.nowrap { a href=(link::run(&run.id)) { strong { (run.playbook) } } }
                 td { (state(run)) }

@@ -66,20 +66,21 @@ pub struct GetRun {
 impl Tool for GetRun {
     const NAME: &str = "get_run";
     const ABOUT: &str = "Shows one run: its status and why, its steps, and the approvals that it waits for. \
-        `list_tasks` has the answers of the hosts.";
+        `gaps` says what its tasks left out. `list_tasks` has the answers of the hosts.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
         let request = v1::GetRunRequest {
             id: self.id,
             without_targets: false,
         };
-        let run = session.client.call(Api::get_run, &request).await?;
+        let mut run = view::Run::new(&session.client.call(Api::get_run, &request).await?);
+        adhoc::gaps::add_to_run(&mut session.client, &mut run).await;
         let request = v1::ExplainRunRequest {
             run_id: request.id,
             ..Default::default()
         };
         let why = session.client.call(Api::explain_run, &request).await?;
-        Ok(json!({"why": why.sentence, "run": view::Run::new(&run)}))
+        Ok(json!({"why": why.sentence, "run": run}))
     }
 }
 
@@ -99,7 +100,8 @@ pub struct ListTasks {
 impl Tool for ListTasks {
     const NAME: &str = "list_tasks";
     const ABOUT: &str = "Lists the tasks of one step, one for each host or item, with their outputs and errors. A host \
-        whose task has not succeeded is not known to be clean. If `next` is not null, there may be more.";
+        whose task has not succeeded, or whose `coverage` is not complete, is not known to be clean. \
+        If `next` is not null, there may be more.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
         let request = v1::ListTasksRequest {
@@ -201,7 +203,8 @@ impl Tool for StartRun {
 }
 
 async fn checked_text(source: Source, session: &mut Session) -> Result<String> {
-    let yaml = source.text(session).await?;
+    let mut yaml = source.text(session).await?;
+    adhoc::compat::fit_to_cluster(&mut session.client, &mut yaml).await?;
     match compile(session, &yaml)? {
         Ok(_) => Ok(yaml),
         Err(problems) => Err(invalid(format!("the playbook is not valid\n{problems}"))),

@@ -78,9 +78,11 @@ impl RunPlanner<'_> {
         for (name, template) in templates {
             let name = name.as_str();
             // No output may say `truncated: false` beside a cut list.
+            let sources = Sources::of(template.expressions());
             let is_affected = size_bytes > DECISION_BYTES_MAX
                 || errors.contains_key(name)
-                || Sources::of(template.expressions()).has("truncated");
+                || sources.has("truncated")
+                || self.reads_coverage(&sources);
             if is_affected
                 && let Ok(value) = self.lists.cut(|| self.render_alone(template))
                 && value != outputs[name]

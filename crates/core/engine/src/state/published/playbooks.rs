@@ -219,6 +219,7 @@ mod tests {
             text: "".into(),
             manifest_hash: Digest::default(),
             note: String::new(),
+            reads_coverage: false,
             triggers: Vec::new(),
         };
         assert!(state.versions_that_make_room(&publish).is_err());

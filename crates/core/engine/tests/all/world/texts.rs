@@ -64,6 +64,7 @@ impl World {
                     text: text.into(),
                     manifest_hash: manifest.sha256().parse().expect("a hash"),
                     note: rest.into(),
+                    reads_coverage: manifest.reads_coverage(),
                     triggers: manifest.triggers,
                 };
                 self.ask(self.actor.clone(), Command::Publish(Box::new(publish)));

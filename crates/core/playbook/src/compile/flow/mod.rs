@@ -41,6 +41,8 @@ struct Flow<'a> {
     optional: BTreeMap<(&'a str, *const Value), usize>,
     /// Literals of variables that were checked against a type. The value keeps the address in use.
     checked: BTreeMap<(*const String, values::Kind), Rc<[String]>>,
+    /// An expression reads the `coverage` of a task.
+    reads_coverage: bool,
 }
 
 impl Compiler {
@@ -54,6 +56,7 @@ impl Compiler {
             decided: BTreeMap::new(),
             optional: BTreeMap::new(),
             checked: BTreeMap::new(),
+            reads_coverage: false,
         };
         // The optional fields that are present once each step has succeeded.
         let mut present = vec![Bits::default(); steps.steps.len()];
@@ -84,6 +87,7 @@ impl Compiler {
         for number in 0..uses.len() {
             self.trace(&mut flow, number, None, None, &expected);
         }
+        self.reads_coverage = flow.reads_coverage;
     }
 
     /// Traces the expressions of a step. Returns `present` with the fields that its conditions ask for.

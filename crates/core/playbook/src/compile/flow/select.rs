@@ -24,6 +24,7 @@ impl<'a> Flow<'a> {
                 }
                 continue;
             }
+            self.reads_coverage |= name == "coverage" && matches!(origin.leaf, Leaf::Step(_) | Leaf::Task(_));
             if let Leaf::Action { step, action, schema } = origin.leaf
                 && let Some(field) = schema["properties"].get(name)
                 && is_optional(schema, name)

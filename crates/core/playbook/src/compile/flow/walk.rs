@@ -111,10 +111,11 @@ impl<'a> Walk<'_, 'a> {
         }
     }
 
-    fn variable(&self, name: &str) -> Origins<'a> {
+    fn variable(&mut self, name: &str) -> Origins<'a> {
         if let Some((_, origins)) = self.bound.iter().rev().find(|(bound, _)| *bound == name) {
             return origins.clone();
         }
+        self.flow.reads_coverage |= name == "coverage";
         Origins::from(match (name, self.own) {
             ("inputs", _) => Leaf::Inputs,
             ("steps", _) => Leaf::Steps,

@@ -1,6 +1,10 @@
 //! Why a run asks, and what it has found so far.
 
-use client::{Api, Client, ErrorKind, view, words::size};
+use client::{
+    Api, Client, ErrorKind,
+    view::{self, StepStatus},
+    words::size,
+};
 use maud::{Markup, html};
 use proto::v1;
 use serde_json::Value;
@@ -103,7 +107,12 @@ fn cause(run: &v1::Run, first: Option<&v1::Run>) -> Markup {
 
 /// The last steps that have done something.
 fn steps(run: &v1::Run) -> Markup {
-    let is_done = |step: &&v1::Step| matches!(step.status.as_str(), "succeeded" | "failed" | "unknown");
+    let is_done = |step: &&v1::Step| {
+        matches!(
+            StepStatus::of(&step.status),
+            StepStatus::Succeeded | StepStatus::Failed | StepStatus::Unknown
+        )
+    };
     let done: Vec<_> = run.steps.iter().filter(is_done).collect();
     let rows = html! {
         @for step in &done[done.len().saturating_sub(LISTED_MAX)..] {

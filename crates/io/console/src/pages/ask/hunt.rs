@@ -3,16 +3,16 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use adhoc::{
-    hunt::{self, Conclusion, Host, Verdict, items, location, text},
+    hunt::{self, Conclusion, Host, Verdict, location},
     inputs::Inputs,
     job::Job,
     lists,
 };
 use axum::extract::State;
+use catalogue::indicators::Match as Found;
 use client::{Client, view::Run};
 use indicators::List;
 use maud::{Markup, html};
-use serde_json::Value;
 
 use crate::{
     error::Result,
@@ -34,7 +34,7 @@ const PLACES: [(&str, &str); 5] = [
 ];
 
 /// A match, and the id of its host.
-type Match<'a> = (&'a str, &'a Value);
+type Match<'a> = (&'a str, &'a Found);
 
 pub(super) fn form(query: &Params, hosts: &Markup) -> Markup {
     let hint = "Hashes, addresses, domains, URLs or paths: one on each line, or paste CSV, STIX or MISP.";
@@ -98,13 +98,11 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
         Verdict::Incomplete => (Tone::Warn, "incomplete"),
         Verdict::NotFound => (Tone::Good, "not found"),
     };
-    let of_hosts = hosts.iter().map(|host| {
-        items(&host.output["matches"])
-            .iter()
-            .map(|found| (host.id.as_str(), found))
-    });
+    let of_hosts = hosts
+        .iter()
+        .map(|host| host.matches().iter().map(|found| (host.id.as_str(), found)));
     let matches: Vec<Match<'_>> = of_hosts.flatten().collect();
-    let missing = Vec::from_iter(hosts.iter().filter(|host| host.coverage() != "complete"));
+    let missing = Vec::from_iter(hosts.iter().filter(|host| !host.is_complete()));
     let shown = query.text("view");
     let content = match shown {
         "missing" => missing_table(&missing, &path, query)?,
@@ -131,7 +129,8 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
         (ui::tabs(&[tab("Rarest first", ""), tab("All matches", "matches"), tab(&unsearched, "missing")]))
         (content)
     };
-    let state = html! { (ui::badge(tone, word)) @if run.ended_at_ms == 0 { (ui::status(&run.status)) } };
+    let state =
+        html! { (ui::badge(tone, word)) @if run.ended_at_ms == 0 { (ui::status(run.status.as_str())) } };
     Ok(Page::new(
         Section::Ask,
         "Hunt",
@@ -142,10 +141,10 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
 }
 
 fn indicator_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<Markup> {
-    let mut groups: BTreeMap<_, (BTreeSet<&str>, Vec<&Value>)> = BTreeMap::new();
+    let mut groups: BTreeMap<_, (BTreeSet<&str>, Vec<&Found>)> = BTreeMap::new();
     for (host, found) in matches {
         let (hosts, places) = groups
-            .entry((text(&found["kind"]), text(&found["indicator"])))
+            .entry((found.kind.as_str(), found.indicator.as_str()))
             .or_default();
         hosts.insert(*host);
         places.push(*found);
@@ -171,14 +170,14 @@ fn match_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<Mark
     let (shown, links) = ui::window(matches, path, query)?;
     let rows = html! {
         @for (host, found) in shown {
-            tr { td { (ui::host(host)) } td.mono.long { (ui::value(&found["indicator"], 160)) } td.mono.long { (place(found)) } }
+            tr { td { (ui::host(host)) } td.mono.long { (ui::short(&found.indicator, 160)) } td.mono.long { (place(found)) } }
         }
     };
     Ok(html! { (ui::table(&["Host", "Indicator", "Where"], rows)) (links) })
 }
 
-fn place(found: &Value) -> String {
-    ui::short(&format!("{} {}", text(&found["found_in"]), location(found)), 240)
+fn place(found: &Found) -> String {
+    ui::short(&format!("{} {}", found.found_in.as_str(), location(found)), 240)
 }
 
 fn missing_table(missing: &[&Host], path: &str, query: &Params) -> Result<Markup> {

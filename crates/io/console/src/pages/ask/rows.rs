@@ -105,7 +105,7 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
         _ => command,
     };
     let state = match results.verdict() {
-        _ if results.run.ended_at_ms == 0 => ui::status(&results.run.status),
+        _ if results.run.ended_at_ms == 0 => ui::status(results.run.status.as_str()),
         Verdict::Complete => ui::status("complete"),
         Verdict::Incomplete => ui::status("incomplete"),
         Verdict::Failed => ui::status("failed"),

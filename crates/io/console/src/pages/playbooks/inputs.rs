@@ -102,7 +102,8 @@ pub(super) async fn plan(
     form: Params,
 ) -> Result<SeeOther> {
     let client = &mut *console.client();
-    let source = Source::fetch(client, &name, &form).await?;
+    let mut source = Source::fetch(client, &name, &form).await?;
+    adhoc::compat::fit_to_cluster(client, &mut source.yaml).await?;
     let (mut inputs, words) = read(&source.compile()?.manifest, &form)?;
     // This refuses inputs that are too large before anything is stored.
     inputs.to_json(&source.yaml)?;

@@ -5,7 +5,11 @@ use axum::{
     extract::{Path, State},
     routing::{get, post},
 };
-use client::{Api, ErrorKind, view, words::plural};
+use client::{
+    Api, ErrorKind,
+    view::{self, RunStatus, StepStatus},
+    words::plural,
+};
 use maud::{Markup, html};
 use proto::v1;
 
@@ -34,11 +38,11 @@ pub fn routes() -> Router<Console> {
 /// What can be done with the run as it is.
 pub fn buttons(run: &v1::Run) -> Markup {
     let address = |verb: &str| format!("{}/{verb}", link::run(&run.id));
-    let is_open = matches!(run.status.as_str(), "running" | "paused");
+    let is_open = matches!(RunStatus::of(&run.status), RunStatus::Running | RunStatus::Paused);
     html! {
-        @if run.status == "running" { (form::button(&address("pause"), "", "Pause", &[])) }
-        @if run.status == "paused" { (form::button(&address("resume"), "primary", "Resume", &[])) }
-        @if run.status == "failed" || run.steps.iter().any(has_failures) { a.button href=(address("retry")) { "Retry…" } }
+        @if RunStatus::of(&run.status) == RunStatus::Running { (form::button(&address("pause"), "", "Pause", &[])) }
+        @if RunStatus::of(&run.status) == RunStatus::Paused { (form::button(&address("resume"), "primary", "Resume", &[])) }
+        @if RunStatus::of(&run.status) == RunStatus::Failed || run.steps.iter().any(has_failures) { a.button href=(address("retry")) { "Retry…" } }
         @if is_open { a.button href=(address("cancel")) { "Cancel…" } }
         @if is_open || run.ended_at_ms > 0 { a.button href=(address("rollback")) { "Roll back…" } }
     }
@@ -46,7 +50,7 @@ pub fn buttons(run: &v1::Run) -> Markup {
 
 fn has_failures(step: &v1::Step) -> bool {
     let tasks = step.tasks.unwrap_or_default();
-    step.status == "failed" || tasks.failed + tasks.expired + tasks.unknown > 0
+    StepStatus::of(&step.status) == StepStatus::Failed || tasks.failed + tasks.expired + tasks.unknown > 0
 }
 
 async fn pause(State(console): State<Console>, Path(run_id): Path<String>, form: Params) -> Result<SeeOther> {

@@ -10,6 +10,7 @@ use axum::{
     extract::{Path, State},
     routing::get,
 };
+use client::view::TaskStatus;
 use client::{Api, Client};
 use maud::{Markup, html};
 use playbook::manifest::Manifest;
@@ -262,7 +263,7 @@ fn hosts(run: &v1::Run, board: &v1::GetRunBoardReply, params: &Params) -> Markup
                 @for step in &columns[1..] {
                     td {
                         @if let Some(cell) = row.cells.iter().find(|cell| cell.step == *step) {
-                            @let status = if cell.is_partial && cell.status == "succeeded" { "incomplete" } else { cell.status.as_str() };
+                            @let status = if cell.is_partial && TaskStatus::of(&cell.status) == TaskStatus::Succeeded { "incomplete" } else { cell.status.as_str() };
                             a class={ "badge " (Tone::of(status).class()) } href=(link::task(&run.id, step, cell.item)) {
                                 (ui::words(status))
                                 @if cell.tasks > 1 { ", 1 of " (cell.tasks) }

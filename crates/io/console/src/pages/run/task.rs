@@ -1,11 +1,17 @@
 //! One step with its tasks, and one task with its input and output.
 
+use std::collections::BTreeSet;
+
 use axum::{
     Router,
     extract::{Path, State},
     routing::get,
 };
-use client::{Api, view};
+use catalogue::coverage::Coverage;
+use client::{
+    Api,
+    view::{self, StepStatus, TaskStatus},
+};
 use maud::{Markup, html};
 use proto::v1;
 
@@ -48,7 +54,7 @@ async fn step(
     let mut step = find(brief(&mut client, &id).await?)?;
     let counts = step.tasks.unwrap_or_default();
     // Only the whole run has the output of a step without tasks. That output is final.
-    let is_final = counts.total == 0 && step.status == "succeeded";
+    let is_final = counts.total == 0 && StepStatus::of(&step.status) == StepStatus::Succeeded;
     if is_final {
         step = find(client.run_without_targets(&id).await?)?;
     }
@@ -133,8 +139,15 @@ async fn task(
         ("Runs", html! { @for run in &task.run_ids { (ui::run(run)) " " } }),
     ]);
     let json = |text: &str, missing: &str| html! { @if text.is_empty() { p.muted { (missing) } } @else { (ui::json(text)) } };
-    let is_partial =
-        serde_json::from_str(&task.output_json).is_ok_and(|output| catalogue::gaps::is_partial(&output));
+    let coverage = view::Task::new(&task).coverage;
+    let codes = BTreeSet::from_iter(
+        coverage
+            .iter()
+            .flat_map(Coverage::gaps)
+            .map(|gap| gap.code.as_str()),
+    );
+    let codes = client::words::named(&Vec::from_iter(codes));
+    let is_partial = coverage.is_some_and(|coverage| !coverage.is_complete());
     let outcomes = [
         ("", "Choose one"),
         ("succeeded", "It took effect"),
@@ -142,13 +155,13 @@ async fn task(
     ];
     let body = html! {
         (ui::notice(Tone::of(&task.status), html! { p { (ui::sentence(&why)) } }))
-        @if is_partial { (ui::warnings(&["it did not look at everything: its output names the gaps".to_owned()])) }
+        @if is_partial { (ui::warnings(&[format!("it did not look at everything: {codes}")])) }
         div.card { (facts) }
         div.columns {
             (ui::card("Input", json(&reply.parameters_json, "It has no parameters.")))
             (ui::card("Output", json(&task.output_json, "It has reported none.")))
         }
-        @if task.status == "unknown" {
+        @if TaskStatus::of(&task.status) == TaskStatus::Unknown {
             (ui::card("Record what became of it", form::post(&link::task(&id, &step, item), html! {
                 (form::select("Outcome", "outcome", "", &outcomes))
                 (form::required("How you found out", "reason", ""))

@@ -1,0 +1,165 @@
+//! What a task read, what it left out, and why (docs/design/adr/0072-coverage.md).
+//!
+//! [`Coverage::of`] decides whether a result is complete, for playbooks and for everything that shows results.
+
+mod outputs;
+#[cfg(test)]
+mod tests;
+
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use crate::schema::{boolean, code, count, found_path, listing, object};
+use crate::{Impact, Output};
+
+/// The feature level from which playbooks may read `coverage`.
+pub const LEVEL: u32 = 3;
+
+/// The code of a task that did not finish, or has no output.
+pub const NO_ANSWER: &str = "no_answer";
+/// The code of an answer that a limit ended.
+pub const TRUNCATED: &str = "truncated";
+/// The code of matches that a search found, but only counted.
+pub const NOT_LISTED: &str = "not_listed";
+/// The code of a kind of indicator that was compared with nothing.
+pub const KIND_NOT_SEARCHED: &str = "kinds_not_searched";
+
+/// What one task covered.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Coverage {
+    /// True exactly if `gaps` is empty.
+    complete: bool,
+    /// The files, processes or records that it examined. If the action does not count them: the entries of its answer.
+    read: u64,
+    gaps: Vec<Gap>,
+}
+
+/// Something that a task left out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub struct Gap {
+    /// A path or another name. Empty: the answer as a whole.
+    pub place: String,
+    /// For people: the code, or a sentence if there is no place.
+    pub why: String,
+    /// For programs, such as `too_large`.
+    pub code: String,
+}
+
+/// How a task's action ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Ending {
+    Done,
+    /// It failed, or never ran. It may have a partial output.
+    Unfinished,
+}
+
+impl Ending {
+    /// From the end of a task. One that only missed the playbook's `expect` has done its action.
+    pub fn of(has_succeeded: bool, error_code: Option<&str>) -> Ending {
+        match has_succeeded || error_code == Some("expectation") {
+            true => Ending::Done,
+            false => Ending::Unfinished,
+        }
+    }
+}
+
+impl Gap {
+    /// A gap of the answer as a whole.
+    pub fn of_all(code: &str, why: impl Into<String>) -> Gap {
+        Gap {
+            place: String::new(),
+            why: why.into(),
+            code: code.to_owned(),
+        }
+    }
+
+    fn at(place: impl Into<String>, code: &str) -> Gap {
+        Gap {
+            place: place.into(),
+            ..Gap::of_all(code, code)
+        }
+    }
+}
+
+impl Coverage {
+    /// The coverage of a task of this action. `output` is null if it has none. Long lists count as read whole.
+    pub fn of(action: &str, output: &Value, ending: Ending) -> Coverage {
+        let coverage = match output {
+            Value::Null if only_reads(action) => Coverage::unanswered(),
+            // A probe or a person can confirm a change without an output.
+            _ if output.is_null() || !Coverage::applies_to(action) => Coverage::new(0),
+            _ => match Output::read(action, output) {
+                Ok(output) => outputs::derive(&output, ending),
+                Err(error) => {
+                    let why = format!(
+                        "the answer cannot be read ({error}); use the `cordon` of the cluster's version"
+                    );
+                    Coverage::new(0).with([Gap::of_all("unreadable", why)])
+                }
+            },
+        };
+        match coverage.complete && ending == Ending::Unfinished {
+            true => coverage.with(Coverage::unanswered().gaps),
+            false => coverage,
+        }
+    }
+
+    /// The coverage of a task that never ran.
+    pub fn unanswered() -> Coverage {
+        Coverage::new(0).with([Gap::of_all(NO_ANSWER, "the task has no complete answer")])
+    }
+
+    /// Whether a task of this action may have gaps although it succeeded.
+    pub fn applies_to(action: &str) -> bool {
+        only_reads(action)
+            || matches!(
+                action,
+                "backup.restore" | "host.isolate" | "host.run" | "http.call"
+            )
+    }
+
+    pub fn is_complete(&self) -> bool {
+        self.complete
+    }
+
+    pub fn gaps(&self) -> &[Gap] {
+        &self.gaps
+    }
+
+    /// Adds the gap [`TRUNCATED`] if `is_cut`, unless it is there.
+    #[must_use]
+    pub fn cut(self, is_cut: bool) -> Coverage {
+        let is_new = is_cut && self.gaps.iter().all(|gap| gap.code != TRUNCATED);
+        self.with(is_new.then(|| Gap::of_all(TRUNCATED, "a limit cut the answer; ask for less")))
+    }
+
+    /// The schema of its JSON, for the compiler of playbooks.
+    pub fn schema() -> Value {
+        let gap = object(
+            json!({"place": found_path(), "why": found_path(), "code": code()}),
+            &["place", "why", "code"],
+        );
+        object(
+            json!({"complete": boolean(), "read": count(), "gaps": listing(gap)}),
+            &["complete", "read", "gaps"],
+        )
+    }
+
+    fn new(read: u64) -> Coverage {
+        Coverage {
+            complete: true,
+            read,
+            gaps: Vec::new(),
+        }
+    }
+
+    fn with(mut self, gaps: impl IntoIterator<Item = Gap>) -> Coverage {
+        self.gaps.extend(gaps);
+        self.complete = self.gaps.is_empty();
+        self
+    }
+}
+
+fn only_reads(action: &str) -> bool {
+    crate::find(action).is_some_and(|action| action.impact <= Impact::Collect)
+}

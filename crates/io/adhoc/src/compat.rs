@@ -1,0 +1,26 @@
+//! What only older clusters need.
+
+use catalogue::coverage;
+use client::{Api, Client, ErrorKind, Result};
+use proto::v1::WhoAmIRequest;
+
+/// Lets a playbook of the library start while the cluster is being upgraded: see [`playbook::without_coverage`].
+/// Returns whether the text was changed.
+///
+/// # Errors
+/// A call failed.
+pub async fn fit_to_cluster(client: &mut Client, yaml: &mut String) -> Result<bool> {
+    let Some(older) = playbook::without_coverage(yaml) else {
+        return Ok(false);
+    };
+    let is_old = match client.call(Api::who_am_i, &WhoAmIRequest {}).await {
+        Ok(reply) => reply.feature_level < coverage::LEVEL,
+        // The first release does not know the call.
+        Err(error) if error.kind == ErrorKind::Internal => true,
+        Err(error) => return Err(error),
+    };
+    if is_old {
+        *yaml = older;
+    }
+    Ok(is_old)
+}
