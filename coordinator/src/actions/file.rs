@@ -53,6 +53,8 @@ pub(super) async fn scan(context: &Context, task: &Task<'_>) -> Result<Scanned, 
         match intel::lookup(context, "sha256", &artifact.to_string(), &hash_lookup, HASH_CACHE).await {
             Ok(finding) => add_answers(&mut output, finding),
             Err(error) if scans.is_empty() => return Err(error),
+            // No provider knows hashes, so none owes an answer.
+            Err(error) if error.code == codes::UNSUPPORTED => {}
             Err(_) => output.unanswered = hash_lookup,
         }
     }
@@ -82,7 +84,7 @@ fn add_answers(output: &mut Scanned, finding: Finding) {
                 name: tags.first().map_or("malicious", String::as_str).to_owned(),
                 tags,
             });
-        } else if answer.error.is_some() || answer.stale == Some(true) {
+        } else if answer.is_missing() {
             output.unanswered.push(answer.provider);
         }
     }
