@@ -145,10 +145,16 @@ impl Control {
 
     /// Reads the state linearizably, on any node.
     pub async fn query<R>(&self, read: impl FnOnce(&State) -> R) -> Result<R, QueryError> {
+        self.catch_up().await?;
+        Ok(self.local(read))
+    }
+
+    /// Waits until this node has applied all that was committed before the call.
+    async fn catch_up(&self) -> Result<(), QueryError> {
         let deadline = Instant::now() + QUERY_DEADLINE;
         loop {
             match self.inner.raft.read_index().await {
-                Ok(_) => return Ok(self.inner.raft.with_state(read)),
+                Ok(_) => return Ok(()),
                 Err(ReadError::Halted) => return Err(QueryError::Halted),
                 Err(ReadError::DiskHangs) => return Err(QueryError::DiskHangs),
                 Err(ReadError::NoLeader | ReadError::Busy) if Instant::now() >= deadline => {

@@ -74,6 +74,7 @@ mod why;
 use std::collections::HashMap;
 
 use client::{Client, Context, view::Labels};
+use futures::future::LocalBoxFuture;
 
 pub use self::completion::run_if_asked as complete_if_asked;
 use crate::{
@@ -173,10 +174,20 @@ fn online_with_ids<A: ids::HasIds>(
 
 /// Reads the configuration, and runs `work` with a client of the cluster.
 fn with_client(global: &Global, work: impl AsyncFnOnce(&mut Client) -> Result<u8>) -> Result<u8> {
+    // Boxed, so that the runtime is compiled once and not for each command.
+    run_with_client(
+        global,
+        Box::new(|mut client| Box::pin(async move { work(&mut client).await })),
+    )
+}
+
+type Work<'a> = Box<dyn FnOnce(Client) -> LocalBoxFuture<'a, Result<u8>> + 'a>;
+
+fn run_with_client(global: &Global, work: Work<'_>) -> Result<u8> {
     let mut client = identity::client(&context(global)?)?;
     let work = async {
         identity::keep_valid(&mut client).await?;
-        work(&mut client).await
+        work(client).await
     };
     runtime()?
         .block_on(work)

@@ -91,8 +91,8 @@ fn operator_routes(
     );
     let watchers = operators.watchers.clone();
     tasks.spawn("the watchers of runs", watchers.dispatch(node.control.watch()));
-    let operators =
-        OperatorServiceServer::new(operators).max_decoding_message_size(limits::REQUEST_BYTES_MAX);
+    let operators = OperatorServiceServer::new(operators.into_service())
+        .max_decoding_message_size(limits::REQUEST_BYTES_MAX);
     Ok(standard.add_service(NamedLimit(operators)))
 }
 

@@ -1,6 +1,9 @@
 //! The list of the operators' calls. Each row names the fields of its request that must be within the caller's scope.
 
+use std::borrow::Borrow;
+
 use engine::command::Follower;
+use futures::future::BoxFuture;
 use futures::stream::BoxStream;
 use proto::v1;
 use proto::v1::operator_service_server::OperatorService;
@@ -11,98 +14,116 @@ use super::scope::Object;
 use crate::api::sizes::checked_answer;
 use crate::api::{auth, roots};
 
+type Stream<T> = BoxStream<'static, Result<T, Status>>;
+
+/// [`Operators`] as a gRPC service.
+///
+/// Within each method of an `async_trait`, the compiler proves anew that all it reaches is `Send` and `Sync`, down to
+/// the last type of the state. That took most of this crate's type check. So the methods see only trait objects.
+pub(crate) struct Service(Box<dyn Borrow<Operators> + Send + Sync>);
+
+impl Operators {
+    pub(crate) fn into_service(self) -> Service {
+        Service(Box::new(self))
+    }
+}
+
 /// The service: first the calls that are written out, then a row for each call that is only checked and handed on.
 macro_rules! service {
     ({ $($written:tt)* } $($rpc:ident($request:ident) -> $reply:ident, [$($object:ident($field:ident)),*];)*) => {
-        #[tonic::async_trait]
-        impl OperatorService for Operators {
+        service! {
             $($written)*
+            $($rpc(api, request: v1::$request) -> v1::$reply {
+                let operator = auth::operator(&request)?;
+                let asked = request.into_inner();
+                let method = stringify!($request).trim_end_matches("Request");
+                let refused = |error| api.audited(&operator, method, error);
+                $(api.check_scope(&operator, Object::$object(asked.$field.to_owned())).await.map_err(refused)?;)*
+                api.$rpc(operator.clone(), asked).await.and_then(checked_answer).map_err(refused)?
+            })*
+        }
+    };
+    ($($rpc:ident($api:ident, $request:ident: $asked:ty) -> $reply:ty $body:block)*) => {
+        #[tonic::async_trait]
+        impl OperatorService for Service {
+            type WatchRunStream = Stream<v1::RunEvent>;
+            type WatchApprovalsStream = Stream<v1::Approval>;
+            type GetEvidenceStream = Stream<v1::EvidenceData>;
+            type BackupStream = Stream<v1::BackupChunk>;
 
-            $(
-                async fn $rpc(&self, request: Request<v1::$request>) -> Result<Response<v1::$reply>, Status> {
-                    let operator = auth::operator(&request)?;
-                    let asked = request.into_inner();
-                    let method = stringify!($request).trim_end_matches("Request");
-                    let refused = |error| self.audited(&operator, method, error);
-                    $(self.check_scope(&operator, Object::$object(asked.$field.to_owned())).await.map_err(refused)?;)*
-                    let reply = Operators::$rpc(self, operator.clone(), asked).await;
-                    Ok(Response::new(reply.and_then(checked_answer).map_err(refused)?))
+            $(async fn $rpc(&self, request: Request<$asked>) -> Result<Response<$reply>, Status> {
+                fn answer(service: &Service, $request: Request<$asked>) -> BoxFuture<'_, Result<Response<$reply>, Status>> {
+                    let $api: &Operators = (*service.0).borrow();
+                    Box::pin(async move { Ok(Response::new($body)) })
                 }
-            )*
+                answer(self, request).await
+            })*
         }
     };
 }
 
 service! {
 {
-    async fn status(&self, request: Request<v1::StatusRequest>) -> Result<Response<v1::StatusReply>, Status> {
+    status(api, request: v1::StatusRequest) -> v1::StatusReply {
         let operator = auth::operator(&request)?;
-        Ok(Response::new(Operators::status(self, operator).await?))
+        api.status(operator).await?
     }
 
-    async fn cluster_status(&self, request: Request<v1::ClusterStatusRequest>) -> Result<Response<v1::ClusterStatusReply>, Status> {
+    cluster_status(api, request: v1::ClusterStatusRequest) -> v1::ClusterStatusReply {
         let operator = auth::operator(&request)?;
-        Ok(Response::new(Operators::cluster_status(self, &operator, request.into_inner()).await?))
+        api.cluster_status(&operator, request.into_inner()).await?
     }
 
-    async fn list_enroll_tokens(&self, request: Request<v1::ListEnrollTokensRequest>) -> Result<Response<v1::ListEnrollTokensReply>, Status> {
+    list_enroll_tokens(api, request: v1::ListEnrollTokensRequest) -> v1::ListEnrollTokensReply {
         auth::operator(&request)?;
-        Ok(Response::new(checked_answer(Operators::list_enroll_tokens(self).await?)?))
+        checked_answer(api.list_enroll_tokens().await?)?
     }
 
-    type WatchRunStream = BoxStream<'static, Result<v1::RunEvent, Status>>;
-
-    async fn watch_run(&self, request: Request<v1::WatchRunRequest>) -> Result<Response<Self::WatchRunStream>, Status> {
+    watch_run(api, request: v1::WatchRunRequest) -> Stream<v1::RunEvent> {
         let run = Object::Run(request.get_ref().run_id.clone());
-        let guard = self.guard(&request, "WatchRun", Some(run)).await?;
-        Ok(Response::new(guard.around(Operators::watch_run(self, request.into_inner()).await?)))
+        let guard = api.guard(&request, "WatchRun", Some(run)).await?;
+        guard.around(api.watch_run(request.into_inner()).await?)
     }
 
-    async fn list_constants(&self, request: Request<v1::ListConstantsRequest>) -> Result<Response<v1::ListConstantsReply>, Status> {
+    list_constants(api, request: v1::ListConstantsRequest) -> v1::ListConstantsReply {
         auth::operator(&request)?;
-        Ok(Response::new(Operators::list_constants(self).await?))
+        api.list_constants().await?
     }
 
-    async fn list_roles(&self, request: Request<v1::ListRolesRequest>) -> Result<Response<v1::ListRolesReply>, Status> {
+    list_roles(api, request: v1::ListRolesRequest) -> v1::ListRolesReply {
         auth::operator(&request)?;
-        Ok(Response::new(Operators::list_roles(self).await?))
+        api.list_roles().await?
     }
 
-    type WatchApprovalsStream = BoxStream<'static, Result<v1::Approval, Status>>;
-
-    async fn watch_approvals(&self, request: Request<v1::WatchApprovalsRequest>) -> Result<Response<Self::WatchApprovalsStream>, Status> {
-        let guard = self.guard(&request, "WatchApprovals", None).await?;
-        Ok(Response::new(guard.around(Operators::watch_approvals(self, auth::operator(&request)?).await?)))
+    watch_approvals(api, request: v1::WatchApprovalsRequest) -> Stream<v1::Approval> {
+        let guard = api.guard(&request, "WatchApprovals", None).await?;
+        guard.around(api.watch_approvals(auth::operator(&request)?).await?)
     }
 
-    async fn submit(&self, request: Request<Streaming<v1::SubmitChunk>>) -> Result<Response<v1::SubmitReply>, Status> {
+    submit(api, request: Streaming<v1::SubmitChunk>) -> v1::SubmitReply {
         let operator = auth::operator(&request)?;
-        Ok(Response::new(self.take_submission(operator, request.into_inner()).await?))
+        api.take_submission(operator, request.into_inner()).await?
     }
 
-    type GetEvidenceStream = BoxStream<'static, Result<v1::EvidenceData, Status>>;
-
-    async fn get_evidence(&self, request: Request<v1::GetEvidenceRequest>) -> Result<Response<Self::GetEvidenceStream>, Status> {
+    get_evidence(api, request: v1::GetEvidenceRequest) -> Stream<v1::EvidenceData> {
         let operator = auth::operator(&request)?;
         let evidence = Object::Evidence(request.get_ref().sha256.clone());
-        let guard = self.guard(&request, "GetEvidence", Some(evidence)).await?;
-        Ok(Response::new(guard.around(Operators::get_evidence(self, operator, request.into_inner()).await?)))
+        let guard = api.guard(&request, "GetEvidence", Some(evidence)).await?;
+        guard.around(api.get_evidence(operator, request.into_inner()).await?)
     }
 
-    type BackupStream = BoxStream<'static, Result<v1::BackupChunk, Status>>;
-
-    async fn backup(&self, request: Request<v1::BackupRequest>) -> Result<Response<Self::BackupStream>, Status> {
-        let guard = self.guard(&request, "Backup", None).await?;
-        Ok(Response::new(guard.around(Operators::backup(self, auth::operator(&request)?).await?)))
+    backup(api, request: v1::BackupRequest) -> Stream<v1::BackupChunk> {
+        let guard = api.guard(&request, "Backup", None).await?;
+        guard.around(api.backup(auth::operator(&request)?).await?)
     }
 
-    async fn sync_roots(&self, request: Request<v1::SyncRootsRequest>) -> Result<Response<v1::SyncRootsReply>, Status> {
+    sync_roots(api, request: v1::SyncRootsRequest) -> v1::SyncRootsReply {
         let (who, leaf) = (Follower::Operator(auth::operator(&request)?), auth::certificate(&request)?);
-        Ok(Response::new(roots::sync(&self.control, &self.about.authorities, who, &leaf, request.get_ref()).await?))
+        roots::sync(&api.control, &api.about.authorities, who, &leaf, request.get_ref()).await?
     }
 
-    async fn who_am_i(&self, request: Request<v1::WhoAmIRequest>) -> Result<Response<v1::WhoAmIReply>, Status> {
-        Ok(Response::new(Operators::who_am_i(self, &*auth::certificate(&request)?).await?))
+    who_am_i(api, request: v1::WhoAmIRequest) -> v1::WhoAmIReply {
+        api.who_am_i(&*auth::certificate(&request)?).await?
     }
 }
     add_member(AddMemberRequest) -> AddMemberReply, [];

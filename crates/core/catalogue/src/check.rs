@@ -2,7 +2,7 @@
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use jsonschema::error::{TypeKind, ValidationErrorKind};
-use jsonschema::{Draft, JsonType, ValidationError, Validator};
+use jsonschema::{JsonType, ValidationError, Validator};
 use serde_json::Value;
 use values::Kind;
 
@@ -54,9 +54,8 @@ impl Schemas {
 }
 
 fn compile(schema: &Value) -> Validator {
-    jsonschema::options()
-        .with_draft(Draft::Draft202012)
-        .build(schema)
+    // `options().build()` is generic, and would compile the whole library once more in this crate.
+    jsonschema::draft202012::new(schema)
         // A test compiles every schema.
         .expect("every schema of the catalogue compiles")
 }
