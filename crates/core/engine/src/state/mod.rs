@@ -1,4 +1,19 @@
 //! The replicated state, and the one way to change it: [`State::apply`].
+//!
+//! | folder | holds |
+//! |---|---|
+//! | [`runs`] | runs, their steps and tasks, and their undo |
+//! | [`fleet`] | agents, their identities and sessions |
+//! | [`people`] | roles, scopes, the policy and approvals |
+//! | [`events`] | hooks, triggers and the numbering of events |
+//! | [`incidents`] | incidents and the runs that belong to them |
+//! | [`evidence`] | custody records, retention and legal holds |
+//! | [`published`] | playbooks, documents, constants and the allow list |
+//! | [`history`] | the audit and the archive |
+//! | [`cluster`] | members, the feature level, rotation and restore |
+//!
+//! The files beside them serve all subjects. A subject's `pub(super)` items are its own. Its `pub(in crate::state)` items
+//! are what other subjects may call during an apply.
 
 pub mod cluster;
 pub mod dedup;
