@@ -44,6 +44,7 @@ fn main() -> std::io::Result<()> {
             fs::write(corpus(target)?.join(number.to_string()), seed)?;
         }
     }
+    fs::write(corpus("mail")?.join("0"), include_str!("mail.eml"))?;
     let rules = fs::read_to_string(here.join("../../crates/formats/rulesets/tests/data/rules.yml"))?;
     let record = "type=EXECVE msg=audit(1.000:1): a0=6120";
     for (number, rule) in rules.split("---\n").enumerate() {
