@@ -1,5 +1,6 @@
 //! The three databases in which rpm keeps the headers of installed packages.
 
+use std::collections::BTreeSet;
 use std::fs::File;
 use std::ops::ControlFlow;
 
@@ -38,11 +39,11 @@ pub fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
     }
     let read = |number: u32, bytes| read_at(file, u64::from(number) * page_bytes as u64, bytes);
     // Each overflow page is used once. This also ends the loops of a damaged file.
-    let mut overflows_left = last_page;
+    let mut used = BTreeSet::new();
     let mut overflows = 0;
     for number in 1..=last_page {
         let kind = read(number, PAGE_HEADER_BYTES)?[25];
-        overflows += u32::from(kind == OVERFLOW_PAGE);
+        overflows += usize::from(kind == OVERFLOW_PAGE);
         if !HASH_PAGES.contains(&kind) {
             continue;
         }
@@ -63,7 +64,9 @@ pub fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
                     }
                     let mut header = Vec::new();
                     while header.len() < total {
-                        overflows_left = overflows_left.checked_sub(1).ok_or(MALFORMED)?;
+                        if !used.insert(next) {
+                            return Err(MALFORMED);
+                        }
                         let part = read(next, page_bytes)?;
                         let bytes = part[PAGE_HEADER_BYTES..].get(..usize::from(u16_at(&part, 22)?));
                         header
@@ -80,7 +83,7 @@ pub fn berkeley(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
         }
     }
     // A damaged page of the table looks like a free one, but nothing leads to the headers of its packages.
-    match overflows == last_page - overflows_left {
+    match overflows == used.len() {
         true => Ok(()),
         false => Err(MALFORMED),
     }
@@ -124,4 +127,36 @@ pub fn ndb(file: &File, visit: Visit<'_>) -> Result<(), Refusal> {
         }
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use std::os::unix::fs::FileExt;
+
+    use super::*;
+
+    #[test]
+    fn berkeley_refuses_an_overflow_page_that_leads_to_itself() {
+        let file = tempfile::tempfile().unwrap();
+        file.set_len(3 * 512).unwrap();
+        // The file claims four billion pages. Its one header has two bytes, from page 2 on, which holds one.
+        let meta = [(12, 0x0006_1561), (20, 512), (32, u32::MAX)];
+        let hash = [
+            (20, 2),
+            (25, 13),
+            (26, 112),
+            (28, 100),
+            (100, 3),
+            (104, 2),
+            (108, 2),
+            (113, 1),
+        ];
+        let overflow = [(16, 2), (22, 1), (25, 7)];
+        for (page, numbers) in (0..).zip([&meta[..], &hash, &overflow]) {
+            for (at, number) in numbers {
+                file.write_all_at(&number.to_le_bytes(), page * 512 + at).unwrap();
+            }
+        }
+        assert_eq!(berkeley(&file, &mut |_| ControlFlow::Break(())), Err(MALFORMED));
+    }
 }
