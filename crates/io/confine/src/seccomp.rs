@@ -30,6 +30,7 @@ const COMPUTING: &[i64] = &[
     libc::SYS_mprotect,
     libc::SYS_mremap,
     libc::SYS_munmap,
+    libc::SYS_sysinfo,
     // Threads, and their own signals.
     libc::SYS_clone3,
     libc::SYS_exit,
@@ -90,7 +91,6 @@ const READING: &[i64] = &[
     // Processes and the system.
     libc::SYS_getpriority,
     libc::SYS_pidfd_open,
-    libc::SYS_sysinfo,
     libc::SYS_uname,
     // Netlink, and long lists for the parent.
     libc::SYS_bind,
