@@ -28,7 +28,7 @@ fn breaking_changes_are_found() {
     let changes: [fn(&mut FileDescriptorProto); 8] = [
         |file| drop(file.service[0].method.remove(0)),
         |file| file.service[0].method[0].client_streaming = Some(true),
-        |file| file.enum_type[0].value[0].number = Some(99),
+        |file| file.service[0].method[0].output_type = Some(".Other".into()),
         |file| drop(agent(file).field.remove(0)),
         |file| agent(file).field[0].number = Some(999),
         |file| agent(file).field[0].name = Some("renamed".into()),

@@ -326,12 +326,14 @@ const CHANGES_WITH_TIME: &[&str] = &["online", "node_id", "tasks_open", "now_ms"
 
 /// What also differs of a run, a step, a task or an approval that had not ended: its time ran out since.
 const CHANGES_WHILE_OPEN: &[&str] = &[
+    "can_answer",
     "ended_at_ms",
     "error",
     "missing",
     "outputs",
     "reason",
     "revision",
+    "sentence",
     "started_at_ms",
     "status",
     "tasks",

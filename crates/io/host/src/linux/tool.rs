@@ -26,9 +26,12 @@ pub struct Limits {
     pub stderr_bytes_max: u64,
 }
 
-/// The limits of the tools that the agent chooses. They fit restic's list of 50,000 snapshots.
+/// Fits restic's list of 50,000 snapshots.
+const STDOUT_BYTES_MAX: u64 = 64 << 20;
+
+/// The limits of the tools that the agent chooses.
 pub(crate) const LIMITS: Limits = Limits {
-    stdout_bytes_max: 64 << 20,
+    stdout_bytes_max: STDOUT_BYTES_MAX,
     stderr_bytes_max: 64 << 10,
 };
 
