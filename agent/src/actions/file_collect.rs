@@ -16,7 +16,7 @@ use catalogue::file::{Collected, CollectedFile};
 use catalogue::{Gap, Missing};
 use host::confined::{Fence, RegularFile};
 use host::threads::blocking;
-use host::walk::{Step, walk};
+use host::walk::Step;
 use host::{ActionError, ExactPath, MissingTargets, Refusal, process};
 use rustix::fs::Stat;
 use tokio_util::sync::CancellationToken;
@@ -278,12 +278,12 @@ fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) ->
             sized.push((bytes, path.clone(), true));
         }
     }
-    let walked = walk(fence, &parameters.roots, &filter.exclude, cancel, |step| {
+    let walked = filter.walk(fence, &parameters.roots, cancel, |step| {
         match step {
             Step::Problem(path, refusal) => {
                 skipped.push(Gap::new(path, refusal));
             }
-            Step::File(entry) if filter.admits(entry.relative, entry.absolute, entry.stat) => {
+            Step::File(entry) => {
                 let path = PathBuf::from(OsString::from_vec(entry.absolute.to_vec()));
                 if !seen.contains(&path) {
                     if sized.len() == files_max {
@@ -293,7 +293,6 @@ fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) ->
                     sized.push((stored_bytes(entry.stat), path, false));
                 }
             }
-            Step::File(_) => {}
         }
         ControlFlow::Continue(())
     })?;

@@ -8,7 +8,7 @@ use catalogue::file::{Found, FoundFile};
 use host::confined::Fence;
 use host::hashing::{HASH_BYTES_MAX, hash};
 use host::threads::blocking;
-use host::walk::{Entry, Step, walk};
+use host::walk::{Entry, Step};
 use host::{ActionError, ExactPath, MissingTargets};
 use rustix::fs::Stat;
 use tokio_util::sync::CancellationToken;
@@ -67,7 +67,7 @@ fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> R
     let mut matches = LongList::new(parameters.max_matches, LISTS_BYTES_MAX - ERRORS_BYTES_MAX);
     let mut errors = Listing::of_problems();
 
-    let walked = walk(fence, &parameters.roots, &filter.exclude, cancel, |step| {
+    let walked = filter.walk(fence, &parameters.roots, cancel, |step| {
         let entry = match step {
             Step::File(entry) => entry,
             Step::Problem(path, refusal) => {
@@ -75,9 +75,6 @@ fn find(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) -> R
                 return ControlFlow::Continue(());
             }
         };
-        if !filter.admits(entry.relative, entry.absolute, entry.stat) {
-            return ControlFlow::Continue(());
-        }
         let (stat, sha256) = if must_hash {
             match hash_entry(&entry, cancel) {
                 Ok((_, sha256)) if !wanted.is_empty() && !wanted.contains(&sha256) => {

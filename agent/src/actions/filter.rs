@@ -1,11 +1,15 @@
 //! Selects files by glob, size and age.
 
+use std::ops::ControlFlow;
+
 use catalogue::Span;
 use catalogue::file::Find;
 use host::ActionError;
+use host::confined::Fence;
 use host::patterns::Patterns;
 use host::times::changed_ms;
-use rustix::fs::Stat;
+use host::walk::{Entry, Selection, Step, Walked, walk};
+use tokio_util::sync::CancellationToken;
 
 use super::parameters::FilePath;
 
@@ -14,7 +18,7 @@ use super::parameters::FilePath;
 pub struct Filter {
     globs: Patterns,
     /// Paths that the walk skips. A matching folder is skipped entirely.
-    pub exclude: Patterns,
+    exclude: Patterns,
     size_min: u64,
     size_max: u64,
     /// Milliseconds since 1970: changed after this.
@@ -56,8 +60,30 @@ impl Filter {
         })
     }
 
+    /// Walks the roots, and passes the matching files and all problems to `visit`.
+    ///
+    /// # Errors
+    /// `cancelled`.
+    pub(super) fn walk(
+        &self,
+        fence: &Fence,
+        roots: &[FilePath],
+        cancel: &CancellationToken,
+        mut visit: impl FnMut(Step<'_>) -> ControlFlow<()>,
+    ) -> Result<Walked, ActionError> {
+        let selection = Selection {
+            exclude: &self.exclude,
+            wants_linked: &|entry| self.admits(entry),
+        };
+        walk(fence, roots, selection, cancel, |step| match step {
+            Step::File(entry) if !self.admits(&entry) => ControlFlow::Continue(()),
+            step => visit(step),
+        })
+    }
+
     /// Whether the file matches the filter. An empty list of globs matches every name.
-    pub(crate) fn admits(&self, relative: &[u8], absolute: &[u8], stat: &Stat) -> bool {
+    fn admits(&self, entry: &Entry<'_>) -> bool {
+        let stat = entry.stat;
         let size_bytes = u64::try_from(stat.st_size).unwrap_or(0);
         (self.size_min..=self.size_max).contains(&size_bytes)
             && self
@@ -66,6 +92,6 @@ impl Filter {
             && self
                 .changed_before_ms
                 .is_none_or(|limit| changed_ms(stat) <= limit)
-            && (self.globs.is_empty() || self.globs.matches(relative, absolute))
+            && (self.globs.is_empty() || self.globs.matches(entry.relative, entry.absolute))
     }
 }

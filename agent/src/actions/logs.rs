@@ -5,7 +5,7 @@ use std::io::{BufRead, BufReader, Read};
 use flate2::bufread::MultiGzDecoder;
 use host::Refusal;
 use host::confined::{RegularFile, code_of_io};
-use host::walk::Walked;
+use host::walk::Entry;
 
 const BUFFER_BYTES: usize = 64 << 10;
 const GZIP: &[u8] = b"\x1f\x8b";
@@ -44,13 +44,9 @@ pub(super) fn start_of(reader: &mut dyn BufRead) -> Result<&[u8], Refusal> {
     reader.fill_buf().map_err(|error| code_of_io(&error))
 }
 
-/// The logs of a walk that are links to files elsewhere, and so were not read. systemd's `README` is no log.
-pub(super) fn linked(walked: &Walked) -> impl Iterator<Item = &[u8]> {
-    let logs = walked
-        .linked_files
-        .iter()
-        .filter(|link| !link.ends_with("README"));
-    logs.map(|link| link.as_os_str().as_encoded_bytes())
+/// Whether a file among the logs may be one. systemd puts a link to its `README` there.
+pub(super) fn may_be_log(entry: &Entry<'_>) -> bool {
+    !entry.absolute.ends_with(b"/README")
 }
 
 /// Without a byte-order mark, UTF-16 shows as characters that alternate with zeros.

@@ -15,7 +15,7 @@ use host::confined::{Fence, RegularFile};
 use host::owners::Owners;
 use host::process::Process;
 use host::threads::blocking;
-use host::walk::{Step, walk};
+use host::walk::Step;
 use host::{ActionError, ExactPath, MissingTargets};
 use serde::Serialize;
 use tokio_util::sync::CancellationToken;
@@ -167,10 +167,9 @@ fn scan<M: Serialize>(
         }
     }
     if !stopped {
-        let walked = walk(fence, &parameters.roots, &filter.exclude, cancel, |step| {
+        let walked = filter.walk(fence, &parameters.roots, cancel, |step| {
             let entry = match step {
-                Step::File(entry) if filter.admits(entry.relative, entry.absolute, entry.stat) => entry,
-                Step::File(_) => return ControlFlow::Continue(()),
+                Step::File(entry) => entry,
                 Step::Problem(path, refusal) => {
                     results.skipped.push(Gap::new(path, refusal));
                     return ControlFlow::Continue(());

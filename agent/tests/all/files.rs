@@ -230,6 +230,34 @@ async fn names_that_are_no_text_are_found_exactly() {
 }
 
 #[tokio::test]
+async fn link_to_a_wanted_file_outside_the_roots_is_a_gap() {
+    let folder = tempfile::tempdir().expect("a folder");
+    write(folder.path(), "www/index.php", "abc");
+    write(folder.path(), "shell", "abc");
+    let root = folder.path().join("www");
+    for (link, target) in [
+        ("out.php", "../shell"),
+        ("out.txt", "../shell"),
+        ("in.php", "index.php"),
+        ("dangling.php", "../none"),
+    ] {
+        symlink(target, root.join(link)).expect("linked");
+    }
+    for (action, list) in [("file.find", "errors"), ("file.collect", "skipped")] {
+        let output = run_in(
+            action,
+            &[folder.path()],
+            json!({"roots": [root], "globs": ["*.php"]}),
+        )
+        .await;
+        assert_eq!(
+            output[list],
+            json!([{"path": root.join("out.php"), "code": "link_outside"}])
+        );
+    }
+}
+
+#[tokio::test]
 async fn the_policy_is_never_left() {
     let folder = tempfile::tempdir().expect("a folder");
     write(folder.path(), "mine/a", "abc");
@@ -246,7 +274,8 @@ async fn the_policy_is_never_left() {
         output["errors"],
         json!([
             {"path": folder.path(), "code": "partly_outside_policy"},
-            {"path": theirs, "code": "outside_policy"}
+            {"path": theirs, "code": "outside_policy"},
+            {"path": mine.join("link"), "code": "link_outside"}
         ])
     );
 

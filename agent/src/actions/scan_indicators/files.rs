@@ -9,7 +9,7 @@ use std::path::Path;
 use catalogue::indicators::FoundIn;
 use host::confined::{RegularFile, code_of_io};
 use host::patterns::Patterns;
-use host::walk::{Step, walk};
+use host::walk::{Selection, Step, walk};
 use host::{ActionError, ExactPath, Refusal};
 use indicators::{Indicator, Kind};
 use sha2::digest::DynDigest;
@@ -47,7 +47,6 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(super) enum Files {
     Any,
-    /// A log that is a link to a file elsewhere is a gap.
     Logs,
 }
 
@@ -64,7 +63,14 @@ pub(super) fn visit_files(
     let walked = walk(
         &search.fence,
         &starts,
-        &Patterns::new("exclude", &[])?,
+        Selection {
+            exclude: &Patterns::new("exclude", &[])?,
+            wants_linked: &|entry| match files {
+                // Every host has links from its default roots to the rest of it, such as `/etc/mtab`.
+                Files::Any => !roots.is_default,
+                Files::Logs => crate::actions::logs::may_be_log(entry),
+            },
+        },
         &search.cancel,
         |step| {
             let (path, outcome) = match &step {
@@ -108,11 +114,6 @@ pub(super) fn visit_files(
         },
     )?;
     results.is_stopped |= walked.stopped;
-    if files == Files::Logs {
-        for link in crate::actions::logs::linked(&walked) {
-            results.skip(link, "link_outside");
-        }
-    }
     for root in roots.paths.iter().filter(|root| !failed_roots.contains(root)) {
         for start in search.fence.narrow(root).0 {
             results

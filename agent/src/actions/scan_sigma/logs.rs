@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use host::confined::{Fence, RegularFile, code_of_io};
 use host::journal::Journal;
 use host::patterns::Patterns;
-use host::walk::{Step, walk};
+use host::walk::{Selection, Step, walk};
 use host::{ActionError, Refusal};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
@@ -55,7 +55,11 @@ pub(super) fn search_files(
     folders.dedup();
     let is_root = |path: &[u8]| folders.iter().any(|root| root.as_os_str().as_bytes() == path);
     let exclude = Patterns::new("logs", &BINARY_LOGS.map(str::to_owned))?;
-    let walked = walk(fence, &folders, &exclude, &search.cancel.clone(), |step| {
+    let selection = Selection {
+        exclude: &exclude,
+        wants_linked: &logs::may_be_log,
+    };
+    walk(fence, &folders, selection, &search.cancel.clone(), |step| {
         match step {
             Step::File(entry) if is_journal(entry.absolute) => search.has_journal = true,
             Step::File(entry) => search_file(search, secrets, entry.absolute, entry.open()),
@@ -64,9 +68,6 @@ pub(super) fn search_files(
         }
         ControlFlow::Continue(())
     })?;
-    for link in logs::linked(&walked) {
-        search.skip(link, "link_outside");
-    }
     Ok(())
 }
 

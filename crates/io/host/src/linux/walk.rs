@@ -2,7 +2,7 @@
 //!
 //! The walk is depth first and opens each folder relative to its parent's handle. If a race replaces a folder with a
 //! symlink, the kernel refuses it and the walk reports it. Each level costs one handle and one buffer of directory
-//! entries. Other mounts (`other_mount`) and symlinks to outside folders (`link_outside`) are reported but not entered;
+//! entries. Other mounts (`other_mount`) and symlinks that leave the roots (`link_outside`) are reported but not entered;
 //! name them as roots to search them. Remote ones are not even inspected, because the kernel blocks if the server is
 //! unreachable, as it is from an isolated host.
 
@@ -38,8 +38,17 @@ pub struct Entry<'a> {
     pub relative: &'a [u8],
     /// The whole path.
     pub absolute: &'a [u8],
-    /// The entry's own metadata.
+    /// The file's metadata.
     pub stat: &'a Stat,
+}
+
+/// What a walk looks for.
+#[derive(Clone, Copy)]
+pub struct Selection<'a> {
+    /// Files and whole folders that are skipped.
+    pub exclude: &'a Patterns,
+    /// Whether the visitor would want this file, which lies outside the roots behind a link. The link is then a problem.
+    pub wants_linked: &'a dyn Fn(&Entry<'_>) -> bool,
 }
 
 /// An event that a walk passes to its visitor.
@@ -59,9 +68,7 @@ pub struct Walked {
     pub stopped: bool,
     /// Roots that could not be read at all.
     pub unseen: MissingTargets,
-    /// The first links to regular files outside the roots. They were not followed.
-    pub linked_files: Vec<PathBuf>,
-    /// Links to folders elsewhere that were listed.
+    /// How many links were reported.
     links: usize,
 }
 
@@ -81,15 +88,14 @@ impl Entry<'_> {
     }
 }
 
-/// Walks `roots` within the fence and passes every regular file to `visit`. Skips files and whole folders that match
-/// `exclude`.
+/// Walks `roots` within the fence and passes every regular file to `visit`.
 ///
 /// # Errors
 /// `cancelled`. All other errors are passed to `visit` as problems.
 pub fn walk(
     fence: &Fence,
     roots: &[impl AsRef<Path>],
-    exclude: &Patterns,
+    selection: Selection<'_>,
     cancel: &CancellationToken,
     mut visit: impl FnMut(Step<'_>) -> ControlFlow<()>,
 ) -> Result<Walked, ActionError> {
@@ -116,7 +122,7 @@ pub fn walk(
     for (wanted, starts, mut refusal) in narrowed {
         let mut is_seen = false;
         for start in starts {
-            let opened = walk_one(fence, &start, &real, exclude, cancel, &mut visit, &mut walked)?;
+            let opened = walk_one(fence, &start, &real, selection, cancel, &mut visit, &mut walked)?;
             match opened {
                 Ok(()) => is_seen = true,
                 Err(reason) => refusal = Some(reason),
@@ -133,10 +139,16 @@ pub fn walk(
 }
 
 impl Walked {
-    /// Notes a symlink that points outside `roots`, and returns whether to report it as one to a folder. Links to an
+    /// Notes a symlink that points outside `roots`, and returns whether to report it. Links to an
     /// ancestor of a root are ignored, because they do not indicate where data is. A remote target is assumed to be a
     /// folder.
-    fn note_link(&mut self, link: &Path, roots: &[PathBuf], fence: &Fence) -> bool {
+    fn note_link(
+        &mut self,
+        link: &Path,
+        roots: &[PathBuf],
+        fence: &Fence,
+        is_wanted: impl Fn(&Stat) -> bool,
+    ) -> bool {
         if self.links == LINKS_MAX {
             return false;
         }
@@ -148,15 +160,15 @@ impl Walked {
         let Some((target, is_remote)) = fence.target_of(link).filter(is_outside) else {
             return false;
         };
-        let target = fence.on_host(&target);
-        if is_remote || target.is_dir() {
-            self.links += 1;
-            return true;
-        }
-        if self.linked_files.len() < LINKS_MAX && target.is_file() {
-            self.linked_files.push(link.to_owned());
-        }
-        false
+        let is_left_out = is_remote
+            || rustix::fs::stat(&*fence.on_host(&target)).is_ok_and(|stat| {
+                match FileType::from_raw_mode(stat.st_mode) {
+                    FileType::RegularFile => is_wanted(&stat),
+                    kind => kind == FileType::Directory,
+                }
+            });
+        self.links += usize::from(is_left_out);
+        is_left_out
     }
 }
 
@@ -165,7 +177,7 @@ fn walk_one(
     fence: &Fence,
     root: &Path,
     roots: &[PathBuf],
-    exclude: &Patterns,
+    selection: Selection<'_>,
     cancel: &CancellationToken,
     visit: &mut impl FnMut(Step<'_>) -> ControlFlow<()>,
     walked: &mut Walked,
@@ -235,7 +247,7 @@ fn walk_one(
         path.push(b'/');
         path.extend_from_slice(name);
         let relative = &path[root_len..];
-        if exclude.matches(relative, &path) {
+        if selection.exclude.matches(relative, &path) {
             continue;
         }
         let folder = level
@@ -274,6 +286,15 @@ fn walk_one(
                 }
             },
             Err(refusal @ ("not_a_folder" | "symlink")) => {
+                let is_wanted = |stat: &Stat| {
+                    (selection.wants_linked)(&Entry {
+                        folder,
+                        name,
+                        relative,
+                        absolute: &path,
+                        stat,
+                    })
+                };
                 match statat(folder, entry.file_name(), AtFlags::SYMLINK_NOFOLLOW) {
                     Err(error) => visit(Step::Problem(&path, confined::code(error))),
                     Ok(stat) => match FileType::from_raw_mode(stat.st_mode) {
@@ -285,7 +306,12 @@ fn walk_one(
                             stat: &stat,
                         })),
                         FileType::Symlink
-                            if walked.note_link(Path::new(OsStr::from_bytes(&path)), roots, fence) =>
+                            if walked.note_link(
+                                Path::new(OsStr::from_bytes(&path)),
+                                roots,
+                                fence,
+                                is_wanted,
+                            ) =>
                         {
                             visit(Step::Problem(&path, "link_outside"))
                         }
@@ -320,12 +346,19 @@ mod tests {
         Patterns::new("exclude", &[]).expect("no globs")
     }
 
+    fn all_but(exclude: &Patterns) -> Selection<'_> {
+        Selection {
+            exclude,
+            wants_linked: &|_| false,
+        }
+    }
+
     fn look(fence: &Fence, root: &Path, exclude: &Patterns) -> (Vec<String>, BTreeMap<String, Refusal>) {
         let (mut files, mut problems) = (Vec::new(), BTreeMap::new());
         walk(
             fence,
             &[root.to_owned()],
-            exclude,
+            all_but(exclude),
             &CancellationToken::new(),
             |step| {
                 match step {
@@ -442,7 +475,7 @@ mod tests {
             walk(
                 &fence,
                 std::slice::from_ref(&root),
-                &nothing(),
+                all_but(&nothing()),
                 &CancellationToken::new(),
                 |step| {
                     let said = match step {
@@ -471,7 +504,7 @@ mod tests {
         let walked = walk(
             &Fence::new(&[]),
             &[PathBuf::from("/etc")],
-            &nothing(),
+            all_but(&nothing()),
             &cancel,
             |_| ControlFlow::Continue(()),
         );
