@@ -82,3 +82,9 @@ cases:
     people: {isolate: []}
     fakes: *gap
     expect: {run: succeeded, outputs: {verdict: below_thresholds}}
+
+  a mistyped folder beside a good one is named:
+    inputs: {roots: [/var/log, /srv/lgo/]}
+    people: {isolate: []}
+    fakes: {scan: {output: {matches: [*read], scanned: 1, skipped: [{path: /srv/lgo, code: not_found}]}}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, nowhere: [/srv/lgo]}}

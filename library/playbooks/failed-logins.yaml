@@ -76,6 +76,9 @@ steps:
           unread: >-
             ${steps.scan.items.filter(i, i.status != "succeeded" || !i.output.matches.exists(m, m.rule == "has_logins")
             || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)).map(i, i.target.id)}
+          nowhere: >-                       # folders that no host has
+            ${size(steps.scan.ok) == 0 ? [] : inputs.roots.map(r, "/" + r.split("/").filter(p, !(p in ["", "."])).join("/"))
+            .filter(r, steps.scan.ok.all(i, i.output.skipped.exists(s, s.path == r && s.code == "not_found")))}
   verdict:
     needs: [classify_hosts]
     decide:
@@ -83,7 +86,7 @@ steps:
         set: {verdict: entered, severity: critical}
       - when: size(steps.classify_hosts.output.attacked) > 0
         set: {verdict: attacked, severity: medium}
-      - when: size(steps.classify_hosts.output.unread) > 0
+      - when: size(steps.classify_hosts.output.unread + steps.classify_hosts.output.nowhere) > 0
         set: {verdict: incomplete, severity: medium}
       - else: {verdict: below_thresholds, severity: low}
   isolate:
@@ -128,3 +131,4 @@ outputs:
   logged_in: "${steps.sessions.ok.map(i, {'host': i.target.id, 'users': has(i.output.users_logged_in) ? i.output.users_logged_in : []})}"
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   not_looked_at: "${steps.classify_hosts.output.unread}"
+  nowhere: "${steps.classify_hosts.output.nowhere}"

@@ -141,3 +141,8 @@ cases:
     inputs: {sha256: [*bad]}
     fakes: {large_files: {error: broken}}
     expect: {run: succeeded, outputs: {verdict: incomplete, not_searched: [a1, b2, c3]}}
+
+  a large file that the person accepts is still named:
+    inputs: {sha256: [*bad], accept_gaps: [too_large]}
+    fakes: {large_files: {host: a1, output: {matches: [{path: /srv/big}], visited: 9}}}
+    expect: {run: succeeded, outputs: {verdict: not_found, in_part: [a1]}}

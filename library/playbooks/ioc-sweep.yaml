@@ -29,7 +29,7 @@ steps:
   large_files:                              # `hashes` leaves them out, and does not name them
     needs: [hashes.done]
     targets: all
-    when: steps.hashes.here.status == "succeeded" && size(steps.hashes.here.output.matches) == 0 && !("too_large" in inputs.accept_gaps)
+    when: steps.hashes.here.status == "succeeded" && size(steps.hashes.here.output.matches) == 0
     do: file.find
     with: {roots: "${inputs.roots}", size_min: "${inputs.size_max}", max_matches: 20, missing: allow}
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
@@ -69,7 +69,7 @@ steps:
             ${(steps.hashes.items.filter(i, i.status != "skipped" && (i.status != "succeeded" || (size(i.output.matches) == 0
             && (i.output.visited == 0 || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)))))
             + steps.large_files.items.filter(i, i.status != "skipped" && (i.status != "succeeded" || size(i.output.matches) > 0
-            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)))
+            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)) && !("too_large" in inputs.accept_gaps))
             + steps.yara.items.filter(i, i.status != "skipped" && (i.status != "succeeded" || (size(i.output.matches) == 0
             && (i.output.scanned == 0 || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)))))).map(i, i.target.id).distinct()}
           part: >-                          # without a match, and with gaps, accepted or not

@@ -70,7 +70,7 @@ cases:
       run: succeeded
       asked: [{step: keep_persistence, host: a1, with: {paths: [/etc/cron.d/x]}}]
       outputs:
-        verdict: nothing_striking
+        verdict: incomplete
         dropped: [{host: a1, path: /dev/shm/x}]
         persistence: [{host: a1, path: /etc/cron.d/x}]
         without_tables: [a1, b2]
@@ -144,3 +144,9 @@ cases:
     inputs: {accept_gaps: [other_mount]}
     fakes: *gap
     expect: {run: succeeded, outputs: {verdict: nothing_striking}}
+
+  a missing history of logins and an unread table are gaps:
+    fakes:
+      logins: {host: a1, output: {table: logins, rows: [], gaps: [{path: /var/log/wtmp, code: not_found}]}}
+      package_changes: {host: b2, error: broken}
+    expect: {run: succeeded, outputs: {verdict: incomplete, incomplete: [a1, b2]}}

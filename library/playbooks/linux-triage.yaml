@@ -160,6 +160,7 @@ steps:
     on_failure: continue
   coverage:                                 # hosts that a step failed on, or of which a part was not looked at
     needs: [host.done, processes.done, temp_files.done, startup.done, find_temp_files.done, persistence.done,
+            sockets.done, logins.done, package_changes.done,
             keep_programs.done, keep_persistence.done, keep_dropped.done, keep_changed.done, keep_logs.done]
     decide:
       - else:
@@ -167,7 +168,8 @@ steps:
             ${((steps.host.items + steps.find_temp_files.items + steps.persistence.items + steps.keep_logs.items
             + steps.keep_programs.items + steps.keep_persistence.items + steps.keep_dropped.items + steps.keep_changed.items).filter(i, !(i.status in ["succeeded", "skipped"]))
             + steps.processes.items.filter(i, i.status != "succeeded")
-            + (steps.processes.ok + steps.temp_files.ok + steps.startup.ok + steps.find_temp_files.ok + steps.persistence.ok)
+            + (steps.processes.ok + steps.temp_files.ok + steps.startup.ok + steps.find_temp_files.ok + steps.persistence.ok
+            + steps.sockets.items + steps.logins.items + steps.package_changes.items)
             .filter(i, !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))
             + steps.persistence.ok.filter(i, i.output.visited == 0)).map(i, i.target.id).distinct()}
   verdict:                                  # what deserves a second look, not what is bad

@@ -92,9 +92,7 @@ pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, 
 async fn text_to_run(client: &mut Client, name: &str) -> Result<String> {
     let mut yaml = super::published::text(client, name).await?;
     if adhoc::compat::fit_to_cluster(client, &mut yaml).await? {
-        crate::output::print_stderr(
-            "warning: until all coordinators are upgraded, no search of this playbook counts as complete",
-        );
+        crate::output::print_stderr(format_args!("warning: {}", adhoc::compat::OLDER_CLUSTER));
     }
     Ok(yaml)
 }

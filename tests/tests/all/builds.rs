@@ -78,7 +78,13 @@ fn has_example(source: &str) -> bool {
 
 /// Each crate with its version and features. Only with a target does Cargo list those of build scripts apart.
 fn crates(selection: &[&str]) -> BTreeSet<String> {
-    let tree = cargo(&[&["tree", "--target=host-tuple", "--prefix=none", "--format={p} {f}"], selection].concat());
+    let tree = cargo(
+        &[
+            &["tree", "--target=host-tuple", "--prefix=none", "--format={p} {f}"],
+            selection,
+        ]
+        .concat(),
+    );
     tree.lines()
         .map(|line| line.trim_end_matches("(*)").trim().to_owned())
         .collect()

@@ -4,6 +4,10 @@ use catalogue::coverage;
 use client::{Api, Client, ErrorKind, Result};
 use proto::v1::WhoAmIRequest;
 
+/// What to tell the person if [`fit_to_cluster`] changed the text.
+pub const OLDER_CLUSTER: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
+    as complete: it calls no host clean, and releases none that it had to search";
+
 /// Lets a playbook of the library start while the cluster is being upgraded: see [`playbook::without_coverage`].
 /// Returns whether the text was changed.
 ///

@@ -25,7 +25,7 @@ pub(super) fn derive(output: &Output, ending: Ending) -> Coverage {
         Output::FileFind(found) => Coverage::new(found.visited)
             .paths(&found.errors)
             .lists(found.truncated, &[found.whole_list.as_ref()])
-            .without_empty_places(ending),
+            .of_search(ending),
         Output::FileHash(hashed) => listed(&hashed.files)
             .paths(&hashed.errors)
             .lists(hashed.truncated, &[hashed.whole_list.as_ref()]),
@@ -81,7 +81,7 @@ pub(super) fn derive(output: &Output, ending: Ending) -> Coverage {
                 .lists(list.truncated, &[list.whole_list.as_ref()])
         }
         Output::ScanIndicators(scan) => of_hunt(scan),
-        Output::ScanYara(scan) => of_yara(scan).without_empty_places(ending),
+        Output::ScanYara(scan) => of_yara(scan).of_search(ending),
         Output::AccountDisable(_)
         | Output::AccountEnable(_)
         | Output::Artifact(_)
@@ -181,6 +181,14 @@ impl Coverage {
     fn claimed(self, is_complete: bool) -> Coverage {
         let is_unexplained = self.complete && !is_complete;
         self.with(is_unexplained.then(|| Gap::of_all(INCOMPLETE, "the answer says that it is not complete")))
+    }
+
+    /// A search that read nothing keeps all its gaps: they say why, such as a mistyped root.
+    fn of_search(self, ending: Ending) -> Coverage {
+        match self.read {
+            0 => self,
+            _ => self.without_empty_places(ending),
+        }
     }
 
     /// For a search that fails over a missing root, unless the playbook allows that.

@@ -72,7 +72,8 @@ fn coverage_tells_gaps_from_empty_places_and_long_lists() {
     let memory = |code: &str| json!({"matches": [], "scanned": 1, "whole_list": long(Some(false)), "skipped": [{"pid": 1, "name": "a", "code": code}]});
     for (action, fields, expected) in [
         ("scan.yara", json!({"skipped": at("too_large")}), "too_large"),
-        ("scan.yara", json!({"skipped": at("not_found")}), ""),
+        ("scan.yara", json!({"scanned": 1, "skipped": at("not_found")}), ""),
+        ("scan.yara", json!({"skipped": at("not_found")}), "not_found"),
         (
             "scan.yara",
             json!({"truncated": true, "processes": memory("gone")}),
@@ -122,7 +123,7 @@ fn coverage_tells_gaps_from_empty_places_and_long_lists() {
     assert_eq!(
         codes(
             "file.find",
-            &json!({"errors": at("not_found")}),
+            &json!({"visited": 1, "errors": at("not_found")}),
             Ending::Unfinished
         ),
         "not_found"

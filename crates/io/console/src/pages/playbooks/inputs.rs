@@ -103,8 +103,11 @@ pub(super) async fn plan(
 ) -> Result<SeeOther> {
     let client = &mut *console.client();
     let mut source = Source::fetch(client, &name, &form).await?;
-    adhoc::compat::fit_to_cluster(client, &mut source.yaml).await?;
+    let is_fitted = adhoc::compat::fit_to_cluster(client, &mut source.yaml).await?;
     let (mut inputs, words) = read(&source.compile()?.manifest, &form)?;
+    inputs
+        .notes
+        .extend(is_fitted.then(|| adhoc::compat::OLDER_CLUSTER.to_owned()));
     // This refuses inputs that are too large before anything is stored.
     inputs.to_json(&source.yaml)?;
     let proposal = Proposal {
