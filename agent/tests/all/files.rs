@@ -230,7 +230,7 @@ async fn names_that_are_no_text_are_found_exactly() {
 }
 
 #[tokio::test]
-async fn link_to_a_wanted_file_outside_the_roots_is_a_gap() {
+async fn link_to_a_wanted_file_outside_the_search_is_a_gap() {
     let folder = tempfile::tempdir().expect("a folder");
     write(folder.path(), "www/index.php", "abc");
     write(folder.path(), "shell", "abc");
@@ -239,21 +239,18 @@ async fn link_to_a_wanted_file_outside_the_roots_is_a_gap() {
         ("out.php", "../shell"),
         ("out.txt", "../shell"),
         ("in.php", "index.php"),
+        ("in.log", "index.php"),
         ("dangling.php", "../none"),
     ] {
         symlink(target, root.join(link)).expect("linked");
     }
-    for (action, list) in [("file.find", "errors"), ("file.collect", "skipped")] {
-        let output = run_in(
-            action,
-            &[folder.path()],
-            json!({"roots": [root], "globs": ["*.php"]}),
-        )
-        .await;
-        assert_eq!(
-            output[list],
-            json!([{"path": root.join("out.php"), "code": "link_outside"}])
-        );
+    // The target of `in.log` is beneath the root, but its name does not fit.
+    for (glob, link) in [("*.php", "out.php"), ("*.log", "in.log")] {
+        let gaps = json!([{"path": root.join(link), "code": "link_outside"}]);
+        let mut with = json!({"roots": [root], "globs": [glob], "missing": "allow"});
+        assert_eq!(run_in("file.find", &[], with.clone()).await["errors"], gaps);
+        with["max_bytes"] = 1000.into();
+        assert_eq!(run_in("file.collect", &[], with).await["skipped"], gaps);
     }
 }
 

@@ -47,7 +47,7 @@ pub struct Entry<'a> {
 pub struct Selection<'a> {
     /// Files and whole folders that are skipped.
     pub exclude: &'a Patterns,
-    /// Whether the visitor would want this file, which lies outside the roots behind a link. The link is then a problem.
+    /// Whether the visitor would want the target of a link under this path. If the walk does not reach it, that is a problem.
     pub wants_linked: &'a dyn Fn(&Entry<'_>) -> bool,
 }
 
@@ -138,38 +138,39 @@ pub fn walk(
     Ok(walked)
 }
 
-impl Walked {
-    /// Notes a symlink that points outside `roots`, and returns whether to report it. Links to an
-    /// ancestor of a root are ignored, because they do not indicate where data is. A remote target is assumed to be a
-    /// folder.
-    fn note_link(
-        &mut self,
-        link: &Path,
-        roots: &[PathBuf],
-        fence: &Fence,
-        is_wanted: impl Fn(&Stat) -> bool,
-    ) -> bool {
-        if self.links == LINKS_MAX {
-            return false;
-        }
-        let is_outside = |(target, _): &(PathBuf, bool)| {
-            !roots
-                .iter()
-                .any(|root| target.starts_with(root) || root.starts_with(target))
-        };
-        let Some((target, is_remote)) = fence.target_of(link).filter(is_outside) else {
-            return false;
-        };
-        let is_left_out = is_remote
-            || rustix::fs::stat(&*fence.on_host(&target)).is_ok_and(|stat| {
-                match FileType::from_raw_mode(stat.st_mode) {
-                    FileType::RegularFile => is_wanted(&stat),
-                    kind => kind == FileType::Directory,
-                }
-            });
-        self.links += usize::from(is_left_out);
-        is_left_out
+/// Whether a symlink leads to something wanted that the walk of `roots` does not visit. `wants` judges a file by its
+/// relative and absolute path. A remote target is assumed to be a folder.
+fn leaves_search(
+    (relative, link): (&[u8], &[u8]),
+    roots: &[PathBuf],
+    fence: &Fence,
+    wants: impl Fn(&[u8], &[u8], &Stat) -> bool,
+) -> bool {
+    let Some((target, is_remote)) = fence.target_of(Path::new(OsStr::from_bytes(link))) else {
+        return false;
+    };
+    // A link to an ancestor of a root does not indicate where data is.
+    if roots.iter().any(|root| root.starts_with(&target)) {
+        return false;
     }
+    let mut beneath_roots = roots.iter().filter_map(|root| target.strip_prefix(root).ok());
+    if is_remote {
+        return beneath_roots.next().is_none();
+    }
+    rustix::fs::stat(&*fence.on_host(&target)).is_ok_and(|stat| match FileType::from_raw_mode(stat.st_mode) {
+        FileType::Directory => beneath_roots.next().is_none(),
+        FileType::RegularFile => {
+            let is_visited = |inside: &Path| {
+                wants(
+                    inside.as_os_str().as_bytes(),
+                    target.as_os_str().as_bytes(),
+                    &stat,
+                )
+            };
+            wants(relative, link, &stat) && !beneath_roots.any(is_visited)
+        }
+        _ => false,
+    })
 }
 
 /// Walks one tree. The inner error means that the root was unreadable; it has already been passed to `visit`.
@@ -286,12 +287,12 @@ fn walk_one(
                 }
             },
             Err(refusal @ ("not_a_folder" | "symlink")) => {
-                let is_wanted = |stat: &Stat| {
+                let wants = |relative: &[u8], absolute: &[u8], stat: &Stat| {
                     (selection.wants_linked)(&Entry {
                         folder,
                         name,
                         relative,
-                        absolute: &path,
+                        absolute,
                         stat,
                     })
                 };
@@ -306,13 +307,10 @@ fn walk_one(
                             stat: &stat,
                         })),
                         FileType::Symlink
-                            if walked.note_link(
-                                Path::new(OsStr::from_bytes(&path)),
-                                roots,
-                                fence,
-                                is_wanted,
-                            ) =>
+                            if walked.links < LINKS_MAX
+                                && leaves_search((relative, &path), roots, fence, wants) =>
                         {
+                            walked.links += 1;
                             visit(Step::Problem(&path, "link_outside"))
                         }
                         // The entry became a folder after it was listed.
