@@ -115,7 +115,7 @@ steps:
       (steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches) > 0)
       || (steps.scan_critical.here.status == "succeeded" && size(steps.scan_critical.here.output.matches) > 0)
     do: process.list
-    with: {exe: "${inputs.process_exe}", with_hash: true}
+    with: {exe: "${inputs.process_exe}", with_hash: true, missing: allow}   # what the agent sees is ended; `not_killed` names a host with more
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 2m, attempt: 2m}
     on_failure: continue

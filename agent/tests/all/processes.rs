@@ -36,9 +36,11 @@ fn start(folder: &Path) -> Sleeper {
 
 async fn listed(folder: &Path, pid: u32) -> Value {
     let exe = folder.join("cordon-sleeper");
+    // Only root sees the programs of other users.
+    let with = json!({"exe": exe, "with_hash": true, "missing": "allow"});
     // Until the child has become its program, it still runs this test.
     loop {
-        let output = run_in("process.list", &[], json!({"exe": exe, "with_hash": true})).await;
+        let output = run_in("process.list", &[], with.clone()).await;
         let found = output["processes"]
             .as_array()
             .expect("a list")

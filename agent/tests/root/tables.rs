@@ -244,6 +244,7 @@ fn sockets_of_a_namespace_without_a_process_are_listed() {
 }
 
 fn processes_agree_with_ps() {
+    crate::needs::require(rustix::process::geteuid().is_root(), "root");
     let shell = Shell::start(Command::new("/bin/sh").uid(65_534).stdin(Stdio::piped()), "true");
     let by_ps = || tool("ps", "-eo pid=,ppid=,ruid=,euid=");
     let (before, ours, after) = (by_ps(), rows("processes", json!({})), by_ps());

@@ -232,7 +232,7 @@ fn a_probe_on_the_host_finds_out_what_an_interrupted_task_did() {
     in_world(async |world| {
         let deployment = Deployment::start(world, 1, 1).await?;
         let probe =
-            "probe: {do: process.list, with: {exe: /no/such/program}, expect: size(output.processes) == 0}";
+            "probe: {do: process.list, with: {name: no-such-program}, expect: size(output.processes) == 0}";
         let playbook = KILL_SOON.replace("timeout: {queue: 5s}", probe);
         let end = killed_at(&deployment, "after-intent", &playbook).await?;
         assert_eq!(end.task.status, "succeeded", "{:?}", end.task);
