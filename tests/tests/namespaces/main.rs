@@ -1,13 +1,14 @@
-//! End-to-end tests that need root, namespaces and nft. Each module lists its tests.
+//! End-to-end tests that need root, namespaces, or programs such as nft and curl. Each module lists its tests.
 
 #[path = "../harness/mod.rs"]
-#[expect(unused_imports, reason = "no test here runs on the loopback")]
 mod harness;
 #[path = "../support/mod.rs"]
 mod support;
 
 mod children;
 mod disk_full;
+mod export;
+mod hooks;
 mod hunt;
 mod inventory;
 mod isolation;
@@ -24,6 +25,9 @@ fn main() -> std::process::ExitCode {
     let modules = [
         children::TESTS,
         disk_full::TESTS,
+        export::TESTS,
+        hooks::credentials::TESTS,
+        hooks::delivery::TESTS,
         hunt::TESTS,
         inventory::TESTS,
         isolation::TESTS,

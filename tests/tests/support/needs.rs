@@ -49,6 +49,17 @@ pub fn require(is_met: bool, need: &str) {
     }
 }
 
+/// As [`unmet`], unless all these programs are installed.
+pub fn require_programs(names: &[&str]) {
+    let path = std::env::var_os("PATH").unwrap_or_default();
+    for name in names {
+        require(
+            std::env::split_paths(&path).any(|folder| folder.join(name).is_file()),
+            name,
+        );
+    }
+}
+
 /// Runs the tests that the command line selects.
 pub fn run(arguments: &Arguments, modules: &[&[Test]]) -> ExitCode {
     let trials = modules.concat().into_iter().map(|(path, test)| {

@@ -5,8 +5,6 @@ mod by_hand;
 mod campaign;
 mod connections;
 mod events;
-mod export;
-mod hooks;
 mod improving;
 mod incidents;
 mod integrations;

@@ -4,11 +4,20 @@ use anyhow::ensure;
 use serde_json::json;
 use testbed::HookClient;
 
-use super::{EVENT, Site, alert, bearer, shell};
+use super::{EVENT, SENDER, Site, alert, bearer, shell};
 use crate::harness::{eventually, on_loopback};
+use crate::needs::{Test, require_programs, tests};
 
-#[test]
+pub const TESTS: &[Test] = tests![
+    the_dry_run_and_the_answer_agree_on_each_event_and_each_run,
+    retries_at_any_coordinator_start_nothing_twice_and_a_minority_accepts_nothing,
+    each_bad_request_has_its_status_and_one_sender_does_not_throttle_another,
+    the_mapping_of_the_manual_is_published_and_used,
+    a_hooks_mapping_remembers_earlier_lines_after_a_restart
+];
+
 fn the_dry_run_and_the_answer_agree_on_each_event_and_each_run() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
         let token = bearer(&site.secret("hook create wazuh --mapping wazuh")?);
@@ -66,8 +75,8 @@ fn the_dry_run_and_the_answer_agree_on_each_event_and_each_run() {
     });
 }
 
-#[test]
 fn retries_at_any_coordinator_start_nothing_twice_and_a_minority_accepts_nothing() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 3).await?;
         let token = site.secret("hook create wazuh --mapping wazuh --rate 100000")?;
@@ -96,8 +105,8 @@ fn retries_at_any_coordinator_start_nothing_twice_and_a_minority_accepts_nothing
     });
 }
 
-#[test]
 fn each_bad_request_has_its_status_and_one_sender_does_not_throttle_another() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
         let slow = bearer(&site.secret("hook create slow --rate 1")?);
@@ -163,11 +172,11 @@ fn each_bad_request_has_its_status_and_one_sender_does_not_throttle_another() {
     });
 }
 
-#[test]
 fn the_mapping_of_the_manual_is_published_and_used() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
-        let mut blocks = include_str!("../../../../../docs/guides/mappings.md").split("```");
+        let mut blocks = include_str!("../../../../docs/guides/mappings.md").split("```");
         let text = blocks.find_map(|block| block.strip_prefix("yaml\n")).unwrap();
         site.write("wrong.yaml", text.replace("severity_id: 5}", "severity_id: 4}"))?;
         assert_eq!(
@@ -206,8 +215,8 @@ fn the_mapping_of_the_manual_is_published_and_used() {
     });
 }
 
-#[test]
 fn a_hooks_mapping_remembers_earlier_lines_after_a_restart() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
         let token = bearer(&site.secret("hook create logins --mapping sshd")?);

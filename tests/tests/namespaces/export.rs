@@ -12,6 +12,9 @@ use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::harness::{Cordon, on_loopback};
+use crate::needs::{Test, require_programs, tests};
+
+pub const TESTS: &[Test] = tests![export_holds_odd_files_and_verifies_with_ordinary_tools];
 
 const COLLECT: &str = r#"
 playbook: collect
@@ -62,8 +65,8 @@ fn manifest(folder: &Path) -> Result<Vec<Value>> {
     Ok(serde_json::from_value(manifest["evidence"].take())?)
 }
 
-#[test]
 fn export_holds_odd_files_and_verifies_with_ordinary_tools() {
+    require_programs(&["openssl", "unzip"]);
     on_loopback(async |mut world| {
         let cordon = Cordon::start(&mut world, "").await?;
         let agent = cordon.agent(&mut world, "web-1", "").await?;

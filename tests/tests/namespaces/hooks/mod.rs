@@ -1,7 +1,7 @@
 //! Alerts of other products: hooks, mappings and dry runs. The sender is curl, with openssl for its keys.
 
-mod credentials;
-mod delivery;
+pub mod credentials;
+pub mod delivery;
 
 use std::process::Command;
 
@@ -22,6 +22,7 @@ inputs:
 steps:
   tell: {notify: {to: ["log:soc"], text: "${inputs.ip}"}}
 "#;
+const SENDER: &[&str] = &["curl", "openssl"];
 const EVENT: &str = r#"{"class_uid":3002}"#;
 
 struct Site {

@@ -6,11 +6,20 @@ use std::time::{Duration, UNIX_EPOCH};
 
 use testbed::HookClient;
 
-use super::{EVENT, Site, bearer, shell};
+use super::{EVENT, SENDER, Site, bearer, shell};
 use crate::harness::{Cordon, on_loopback};
+use crate::needs::{Test, require_programs, tests};
 
-#[test]
+pub const TESTS: &[Test] = tests![
+    a_token_is_valid_for_its_hook_until_its_overlap_ends,
+    a_signature_covers_the_body_and_the_time_and_cannot_be_replayed,
+    a_client_certificate_is_trusted_by_its_key_or_by_its_issuer_and_name,
+    silent_clients_do_not_lock_a_sender_out,
+    unfinished_uploads_do_not_crowd_out_a_signed_sender
+];
+
 fn a_token_is_valid_for_its_hook_until_its_overlap_ends() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
         let status = |options: &str| site.post("edr", EVENT, options).unwrap().status;
@@ -57,8 +66,8 @@ fn a_token_is_valid_for_its_hook_until_its_overlap_ends() {
     });
 }
 
-#[test]
 fn a_signature_covers_the_body_and_the_time_and_cannot_be_replayed() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
         let key =
@@ -94,8 +103,8 @@ fn a_signature_covers_the_body_and_the_time_and_cannot_be_replayed() {
     });
 }
 
-#[test]
 fn a_client_certificate_is_trusted_by_its_key_or_by_its_issuer_and_name() {
+    require_programs(SENDER);
     on_loopback(async |mut world| {
         let keys = "new() { openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=$1 -keyout $1.key -out $1.pem ${@:2}; }
             leaf() { new $1 -addext basicConstraints=CA:FALSE -addext subjectAltName=DNS:$2 ${@:3}; }
@@ -126,8 +135,8 @@ fn a_client_certificate_is_trusted_by_its_key_or_by_its_issuer_and_name() {
     });
 }
 
-#[test]
 fn silent_clients_do_not_lock_a_sender_out() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
         let token = site.secret("hook create edr")?;
@@ -142,8 +151,8 @@ fn silent_clients_do_not_lock_a_sender_out() {
     });
 }
 
-#[test]
 fn unfinished_uploads_do_not_crowd_out_a_signed_sender() {
+    require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
         let key = site.secret("hook create edr --hmac X-Signature")?;
