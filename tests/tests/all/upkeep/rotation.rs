@@ -5,6 +5,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Result, ensure};
+use aws_lc_rs::hmac;
 use certs::rotation::Issuers;
 use certs::tls::{ClientTls, ConnectOptions, ServerTls, connect};
 use certs::{Identity, Role, Roots};
@@ -64,7 +65,7 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
             await_behind(&admin, &["away"]).await?;
             load.goes_on().await?;
             sender.take_roots()?;
-            sender.is_heard()?;
+            sender.is_heard().await?;
 
             // No force leaves a coordinator behind.
             let last = &cluster.nodes[2];
@@ -75,7 +76,7 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
             admin.ok("ca activate --force");
             admin.ok("ca adopt cluster");
             await_behind(&admin, &["bot", "edr", "away"]).await?;
-            sender.is_heard()?;
+            sender.is_heard().await?;
             last.kill().await?;
             restart(last).await?;
             admin.check("ca retire", 6, "");
@@ -96,9 +97,9 @@ fn rotation_under_load_cuts_off_the_old_issuers() {
                 .await?;
             }
             await_behind(&admin, &["bob", "bot", "away"]).await?;
-            sender.is_heard()?;
+            sender.is_heard().await?;
             sender.take_roots()?;
-            sender.is_heard()?;
+            sender.is_heard().await?;
             bob.ok("ca trust");
             bot.ok("ca trust");
             Ok(())
@@ -187,16 +188,29 @@ impl<'a> Sender<'a> {
         Ok(fs::copy(roots, self.folder.join("sender.pem")).map(drop)?)
     }
 
-    fn is_heard(&self) -> Result<()> {
-        const POST: &str = r#"event="{\"class_uid\": 3002, \"message\": \"$$\"}"
-            signature=$(printf %s "$event" | openssl dgst -sha256 -hmac "$(cat secret)" -r | cut -d' ' -f1)
-            curl -sS --fail-with-body --retry 5 --noproxy '*' --cacert sender.pem -H "X-Signature: $signature" \
-                --data-binary "$event" "https://$0:7443/hooks/edr""#;
+    async fn is_heard(&self) -> Result<()> {
+        let roots = reqwest::Certificate::from_pem_bundle(&fs::read(self.folder.join("sender.pem"))?)?;
+        let client = reqwest::Client::builder()
+            .no_proxy()
+            .tls_certs_only(roots)
+            .build()?;
+        let secret = fs::read_to_string(self.folder.join("secret"))?;
+        let key = hmac::Key::new(hmac::HMAC_SHA256, secret.trim_end().as_bytes());
         for node in &self.cluster.nodes {
-            let mut shell = std::process::Command::new("sh");
-            shell.args(["-c", POST, &node.member.host.to_string()]);
-            let output = shell.current_dir(self.folder).output()?;
-            ensure!(output.status.success(), "{}: {output:?}", node.name());
+            let event = format!(r#"{{"class_uid": 3002, "message": "{}"}}"#, uuid::Uuid::new_v4());
+            let signature = hex::encode(hmac::sign(&key, event.as_bytes()));
+            let url = format!("https://{}:7443/hooks/edr", node.member.host);
+            // Like a real sender, it tries again while the cluster is busy.
+            for retries_left in (0..=5).rev() {
+                let post = client.post(&url).header("X-Signature", &signature);
+                let status = post.body(event.clone()).send().await?.status();
+                if status.is_success() {
+                    break;
+                }
+                let is_busy = status.is_server_error() || status == 429;
+                ensure!(is_busy && retries_left > 0, "{}: {status}", node.name());
+                tokio::time::sleep(Duration::from_secs(5)).await;
+            }
         }
         Ok(())
     }
