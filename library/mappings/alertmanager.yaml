@@ -17,7 +17,7 @@ rules:
       severity: coalesce(item.labels.severity, '')
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
-    techniques: coalesce(item.labels.technique, '').split(',')
+    techniques: coalesce(item.labels.technique, '').split(',') + coalesce(item.labels.tactic, '').split(',')
     evidences:
       - src_endpoint: {ip: "${coalesce(item.labels.src_ip, item.labels.source_ip, item.labels.client_ip)}"}
         dst_endpoint: {ip: "${coalesce(item.labels.dst_ip, item.labels.dest_ip, item.labels.destination_ip)}"}
@@ -35,6 +35,7 @@ rules:
       finding_info:
         uid: "${coalesce(item.fingerprint, sha256(toJson(item.labels)))}/${item.startsAt}"
         title: ${item.labels.alertname}
+        analytic: {type_id: 1, name: "${item.labels.alertname}"}
         desc: ${item.annotations.description}
         src_url: "${canonical('url', coalesce(item.generatorURL))}"
       device: {ip: "${ip}", hostname: "${ip == null ? address : null}"}

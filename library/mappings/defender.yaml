@@ -1,6 +1,7 @@
 mapping: defender
 summary: Alerts of Microsoft Defender, from Graph (alerts_v2) or the APIs of Defender for Endpoint and XDR; alone, in a page or in an incident
 relayed: true
+indexed: true
 each: coalesce(record.value, [record]).map(entry, coalesce(entry.alerts, [entry])).flatten()
 incomplete: >-
   '@odata.nextLink' in record || coalesce(record.value, [record]).exists(entry, 'alerts@odata.nextLink' in entry)
@@ -16,7 +17,7 @@ rules:
       severity: string(item.severity)
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
-    techniques: item.mitreTechniques
+    techniques: "[coalesce(item.mitreTechniques), coalesce(item.categories, item.category)]"
     evidences:
       - >-
         ${found.map(e, {
@@ -37,6 +38,8 @@ rules:
     event:
       activity_id: "${resolved ? 3 : 1}"
       time: "${coalesce(item.createdDateTime, item.alertCreationTime, item.creationTime)}"
+      start_time: "${coalesce(item.firstActivityDateTime, item.firstEventTime, item.firstActivity)}"
+      end_time: "${coalesce(item.lastActivityDateTime, item.lastEventTime, item.lastActivity)}"
       severity_id: "${resolved ? 1 : level}"
       severity: "${level == null && severity != '' ? severity : null}"
       finding_info:
@@ -44,6 +47,7 @@ rules:
         title: ${item.title}
         desc: ${item.description}
         types: ["${item.category}"]
+        analytic: {type_id: 1, uid: "${item.detectorId}", name: "${item.title}"}
         src_url: ${item.alertWebUrl}
       # Of several devices, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
@@ -110,3 +114,7 @@ examples:
           - {src_endpoint: {ip: 10.0.4.17}, dst_endpoint: {ip: 203.0.113.9, port: 443}}
           - file: {hashes: [{algorithm_id: 1}]}
           - query: {hostname: evil.example}
+  - name: the rule, the time of the activity, and a tactic without a technique
+    origin: model-written
+    input: {title: Dump, severity: low, category: CredentialAccess, detectorId: d1, createdDateTime: "2026-03-02T09:30:00Z", firstActivityDateTime: "2026-03-02T09:00:00Z"}
+    events: [{start_time: 1772442000000, finding_info: {analytic: {uid: d1}, attacks: [{tactic: {uid: TA0006}}]}}]

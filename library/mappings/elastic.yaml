@@ -2,17 +2,14 @@ mapping: elastic
 summary: Alerts of Elastic Security 8 and newer, as documents, as search hits or in a list named alerts
 expand_dots: true
 relayed: true
-each: coalesce(record.alerts, record.hits.hits, [record]).map(hit, coalesce(hit._source, hit))
-incomplete: >-
-  coalesce(record.timed_out, false) || coalesce(record._shards.failed, 0) > 0 ? 'the search failed in part: repeat it'
-  : has(record.hits.hits) && coalesce(record.hits.total.value, record.hits.total, 0) > size(record.hits.hits)
-  ? 'the search has further hits: fetch and send them too' : null
+indexed: true
+each: coalesce(record.alerts, [record]).map(hit, coalesce(hit._source, hit))
 rules:
   - when: has(item.kibana.alert.rule)
     let:
       alert: item.kibana.alert
       closed: coalesce(alert.workflow_status) == 'closed'
-      levels: "{'critical': 5, 'high': 4, 'medium': 3, 'low': 2}"
+      levels: "{'critical': 5, 'high': 4, 'medium': 3, 'low': 2, 'informational': 1}"
       # Any field can be a list. An alert about several hosts names no device.
       hosts: "[coalesce(item.host.name, item.host.hostname, [])].flatten()"
       # For a sensor, a firewall or a cloud, `host` is often the machine that shipped the record.
@@ -22,10 +19,14 @@ rules:
         && (!has(item.agent.name) || hosts.exists(h, string(h).lowerAscii() == string([item.agent.name].flatten()[0]).lowerAscii()))
       severity: string(coalesce(alert.severity, alert.rule.severity, ''))
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
+      rule: "{'type_id': 1, 'uid': coalesce(alert.rule.rule_id, alert.rule.uuid)}"
+      # One rule of Elastic passes on all alerts of another product.
+      inner_rule: >-
+        coalesce(alert.original_event.kind) == 'alert' && has(item.rule.id) ? {'type_id': 1, 'uid': [item.rule.id].flatten().map(id, string(id)).join(',')} : null
     class: detection_finding
     techniques: >-
-      coalesce(alert.rule.threat, []).map(threat, coalesce(threat.technique, [])).flatten()
-      .map(t, size(coalesce(t.subtechnique, [])) > 0 ? t.subtechnique : [t]).flatten().map(t, coalesce(t.id))
+      (coalesce(alert.rule.threat, []) + [coalesce(item.threat, [])].flatten()).map(threat, [coalesce(threat.tactic.id, threat.tactic.name)]
+      + [coalesce(threat.technique, [])].flatten().map(t, size(coalesce(t.subtechnique, [])) > 0 ? t.subtechnique : [t]).flatten().map(t, coalesce(t.id)))
     evidences:
       - src_endpoint: {ip: "${coalesce(item.source.ip, item.client.ip, canonical('ip', coalesce(item.source.address)))}", port: "${item.source.port}"}
         dst_endpoint: {ip: "${coalesce(item.destination.ip, item.server.ip, canonical('ip', coalesce(item.destination.address)))}", port: "${item.destination.port}"}
@@ -49,6 +50,7 @@ rules:
     event:
       activity_id: "${closed ? 3 : 1}"
       time: ${item['@timestamp']}
+      start_time: ${alert.original_time}
       severity_id: "${closed ? 1 : level}"
       severity: "${level == null && severity != '' ? severity : null}"
       risk_score: ${alert.risk_score}
@@ -58,7 +60,8 @@ rules:
         title: ${alert.rule.name}
         desc: ${alert.rule.description}
         src_url: ${alert.url}
-        analytic: {type_id: 1, uid: "${coalesce(alert.rule.rule_id, alert.rule.uuid)}"}
+        analytic: "${coalesce(inner_rule, rule)}"
+        related_analytics: "${inner_rule == null ? null : [rule]}"
       device: {hostname: "${size(hosts) == 1 && !is_relayed ? hosts[0] : null}"}
       metadata: {product: {name: Elastic Security}}
       unmapped: {host: "${item.host}", event: "${item.event}", tags: "${alert.rule.tags}", threshold_result: "${alert.threshold_result}"}
@@ -114,3 +117,12 @@ examples:
       destination.address: 203.0.113.9
       url: {original: "https://evil.example/a", domain: evil.example}
     events: [{evidences: [{process: {cmd_line: curl -O}, dst_endpoint: {ip: 203.0.113.9}, url: {url_string: "https://evil.example/a"}}]}]
+  - name: an alert of another product keeps its rule, its time and its tactic
+    origin: model-written
+    input:
+      kibana.alert: {rule: {name: Beacon, rule_id: external}, original_event.kind: alert, original_time: "2026-03-02T09:00:00Z"}
+      rule.id: "7"
+      threat: {tactic.id: [TA0011], technique.id: [T1071]}
+    events:
+      - start_time: 1772442000000
+        finding_info: {analytic: {uid: "7"}, related_analytics: [{uid: external}], attacks: [{technique: {uid: T1071}, tactic: {uid: TA0011}}]}

@@ -1,5 +1,6 @@
 mapping: falco
 summary: Alerts of Falco with json_output, also through Falcosidekick
+indexed: true
 rules:
   - when: has(record.rule) && has(record.priority)
     let:
@@ -34,7 +35,7 @@ rules:
           port: "${coalesce(fields['fd.sport'], coalesce(fields['fd.name'], '').extract('^[0-9a-f.:]+->[0-9a-f.:]+:([0-9]+)$'))}"
     event:
       activity_id: 1
-      time: ${record.time}
+      time: "${coalesce(record.time, record['@timestamp'], fields['evt.time'])}"
       severity_id: ${level}
       severity: "${level == null && severity != '' ? severity : null}"
       message: ${record.output}
@@ -53,13 +54,13 @@ examples:
     origin: model-written after the page "Output Channels" of Falco's documentation
     input: |
       {"hostname":"node-3","output":"Sensitive file opened","priority":"Warning","rule":"Read sensitive file","source":"syscall",
-       "tags":["T1555","filesystem"],"time":"2026-03-02T09:00:00.250445995Z","output_fields":{"container.id":"host",
+       "tags":["T1555","filesystem","mitre_credential_access"],"time":"2026-03-02T09:00:00.250445995Z","output_fields":{"container.id":"host",
        "container.image.repository":null,"fd.name":"/etc/shadow","proc.name":"cat","user.name":"www-data"}}
     events:
       - time: 1772442000250
         severity_id: 3
         device: {hostname: node-3}
-        finding_info: {title: Read sensitive file, attacks: [{technique: {uid: T1555}}]}
+        finding_info: {title: Read sensitive file, attacks: [{technique: {uid: T1555}, tactic: {uid: TA0006}}]}
         evidences: [{process: {name: cat}, file: {path: /etc/shadow}, container: null}]
   - name: a padded priority, a number as text, and a priority that is not known
     origin: model-written

@@ -1,5 +1,6 @@
 mapping: osquery
 summary: Results of osquery's scheduled queries, as events, batches or snapshots; one event for each row
+indexed: true
 each: >-
   has(record.snapshot) ? record.snapshot.map(row, {'action': 'snapshot', 'columns': row})
   : has(record.diffResults) ? ['added', 'removed'].filter(side, size(coalesce(record.diffResults[side], [])) > 0)
@@ -29,7 +30,7 @@ rules:
         file: "${is_process ? null : file}"
     event:
       activity_id: "${item.action == 'removed' ? 3 : 1}"
-      time: ${record.unixTime}
+      time: "${coalesce(record.unixTime, record['@timestamp'])}"
       # osquery does not rate its results. Triggers select by the query's name.
       severity_id: 1
       finding_info:

@@ -1,6 +1,7 @@
 mapping: sentinel
 summary: Incidents and alerts of Microsoft Sentinel, from a Logic App, its API or the table SecurityAlert
 relayed: true
+indexed: true
 each: coalesce(record.value, record.records, [coalesce(record.object, record)])
 incomplete: "has(record.nextLink) || '@odata.nextLink' in record ? 'the list has further pages: fetch and send them too' : null"
 let:
@@ -14,7 +15,7 @@ rules:
       # The table holds lists as JSON in a text.
       given: coalesce(about.relatedEntities, about.Entities, [])
       lists: >-
-        [given, coalesce(about.additionalData.techniques, about.Techniques, [])]
+        [given, coalesce(about.additionalData.techniques, about.techniques, about.Techniques, [])]
         .map(v, toJson(v).startsWith('[') ? v : toJson(v).startsWith('"[') ? fromJson(v) : [])
       # An alert describes each entity once, perhaps within another, and refers to it elsewhere by `$ref`.
       entities: >-
@@ -25,10 +26,11 @@ rules:
       hosts: >-
         entities.map(e, [coalesce(e.hostName, e.HostName, e.netBiosName, e.NetBiosName, ''), coalesce(e.dnsDomain, e.DnsDomain, '')])
         .filter(h, h[0] != '').map(h, (h[1] == '' || h[0].contains('.') ? h[0] : h.join('.')).lowerAscii()).distinct()
+      rule: coalesce(about.alertType, about.AlertType, about.relatedAnalyticRuleIds[0])
       severity: string(coalesce(about.severity, about.AlertSeverity, about.Severity, ''))
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
-    techniques: lists[1]
+    techniques: lists[1] + [coalesce(about.additionalData.tactics, about.tactics, about.Tactics, about.Intent, [])].flatten().map(t, t.split(',')).flatten()
     evidences:
       - "${hosts.map(name, {'device': {'hostname': name}})}"
       - >-
@@ -44,13 +46,16 @@ rules:
         coalesce(hash.Value, entities.filter(other, coalesce(other['$id'], '') == coalesce(hash['$ref'])).map(other, coalesce(other.Value)))))}})}
     event:
       activity_id: "${closed ? 3 : 1}"
-      time: "${coalesce(about.createdTimeUtc, about.timeGenerated, about.TimeGenerated)}"
+      time: "${coalesce(about.createdTimeUtc, about.timeGenerated, about.TimeGenerated, about.CreatedTime, about.StartTimeUtc)}"
+      start_time: "${coalesce(about.firstActivityTimeUtc, about.FirstActivityTime, about.startTimeUtc, about.StartTimeUtc, about.StartTime)}"
+      end_time: "${coalesce(about.lastActivityTimeUtc, about.LastActivityTime, about.endTimeUtc, about.EndTimeUtc, about.EndTime)}"
       severity_id: "${closed ? 1 : level}"
       severity: "${level == null && severity != '' ? severity : null}"
       finding_info:
         uid: "${coalesce(about.systemAlertId, about.SystemAlertId, about.IncidentName, item.name)}"
         title: "${coalesce(about.title, about.Title, about.alertDisplayName, about.AlertDisplayName, about.DisplayName, about.AlertName)}"
         desc: "${coalesce(about.description, about.Description)}"
+        analytic: "${rule == null ? null : {'type_id': 1, 'uid': rule}}"
         src_url: "${coalesce(about.incidentUrl, about.IncidentUrl, about.alertLink, about.AlertLink)}"
       # Of several hosts, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
@@ -103,3 +108,7 @@ examples:
       {"SystemAlertId":"b1","Entities":[{"Type":"host","HostName":"web-1.corp.example","DnsDomain":"corp.example"}]}
       {"SystemAlertId":"b2","Entities":[{"Type":"host","NetBiosName":"PC-7"}]}
     events: [{device: {hostname: web-1.corp.example}}, {device: {hostname: pc-7}}]
+  - name: the rule and its tactics
+    origin: model-written
+    input: {SystemAlertId: b3, AlertType: r1, Tactics: "Discovery, LateralMovement"}
+    events: [{finding_info: {analytic: {uid: r1}, attacks: [{tactic: {uid: TA0007}}, {tactic: {uid: TA0008}}]}}]

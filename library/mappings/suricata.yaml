@@ -3,6 +3,7 @@ summary: The alerts in Suricata's eve.json; its other records are ignored
 # Tools that enrich eve.json can write a name twice.
 repeated_names: true
 relayed: true
+indexed: true
 rules:
   - {when: "has(record.event_type) && record.event_type != 'alert'", ignore: true}
   - when: has(record.alert.signature_id)
@@ -12,9 +13,10 @@ rules:
       sender: "{'ip': coalesce(record.src_ip), 'port': coalesce(record.src_port)}"
       receiver: "{'ip': coalesce(record.dest_ip), 'port': coalesce(record.dest_port)}"
       # For Suricata, 1 is the worst.
-      priority: coalesce(record.alert.severity, 3)
+      priority: int(coalesce(record.alert.severity, 3))
+      at: coalesce(record.timestamp, record['@timestamp'])
     class: detection_finding
-    techniques: record.alert.metadata.mitre_technique_id
+    techniques: "[coalesce(record.alert.metadata.mitre_technique_id), coalesce(record.alert.metadata.mitre_tactic_id, record.alert.metadata.mitre_tactic_name)]"
     evidences:
       - src_endpoint: "${reply ? receiver : sender}"
         dst_endpoint: "${reply ? sender : receiver}"
@@ -28,11 +30,11 @@ rules:
         .map(f, {'file': {'name': coalesce(f.filename), 'hashes': [coalesce(f.sha256), coalesce(f.sha1), coalesce(f.md5)]}})}
     event:
       activity_id: 1
-      time: ${record.timestamp}
+      time: ${at}
       severity_id: "${coalesce(record.alert.metadata.signature_severity[0]) == 'Critical' ? 5 : priority <= 1 ? 4 : priority <= 3 ? 5 - priority : 1}"
       action_id: "${coalesce(record.alert.action) == 'blocked' ? 2 : 1}"
       finding_info:
-        uid: "${record.alert.signature_id}/${coalesce(record.flow_id, 0)}/${record.timestamp}"
+        uid: "${record.alert.signature_id}/${coalesce(record.flow_id, 0)}/${coalesce(at, '')}"
         title: ${record.alert.signature}
         types: ["${record.alert.category}"]
         analytic: {type_id: 1, uid: "${string(record.alert.signature_id)}"}

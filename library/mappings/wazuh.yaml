@@ -1,10 +1,22 @@
 mapping: wazuh
-summary: Alerts of Wazuh 4, as in alerts.json and as its integrator passes them on
+summary: Alerts of Wazuh 4 and findings of Wazuh 5, from alerts.json, the integrator or the indexer
+indexed: true
 relayed: true
 rules:
   - when: has(record.rule.level)
+    inner:
+      suricata: "has(record.data.alert.signature_id) ? record.data : null"
+      defender: "has(record.data['ms-graph'].evidence) ? record.data['ms-graph'] : null"
+      # Wazuh splits the names of fields at their dots.
+      falco: >-
+        !(has(record.data.output_fields) && has(record.data.priority)) ? null : record.data.merge({'output_fields': [record.data.output_fields].map(f, {
+        'proc.name': coalesce(f.proc.name), 'proc.pid': coalesce(f.proc.pid), 'proc.cmdline': coalesce(f.proc.cmdline), 'proc.exepath': coalesce(f.proc.exepath),
+        'user.name': coalesce(f.user.name), 'fd.name': coalesce(f.fd.name), 'container.id': coalesce(f.container.id)}.merge(f))[0]})
     let:
       level: int(record.rule.level)
+      rule: "has(record.rule.id) ? {'type_id': 1, 'uid': string(record.rule.id)} : null"
+      # Wazuh's own rules only pass an inner alert on. Users number their rules from 100000.
+      is_wrapper: inner != null && size(coalesce(rule.uid, '')) < 6
       location: coalesce(record.location, '')
       is_manager: coalesce(record.agent.id) == '000'
       # The host that a syslog line names, if it is not the agent.
@@ -24,7 +36,7 @@ rules:
       win: |-
         has(record.data.win.eventdata) ? fromJson(toJson(record.data.win.eventdata).replace('\\\\\\\\', '\\\\')) : null
     class: detection_finding
-    techniques: record.rule.mitre.id
+    techniques: "[coalesce(record.rule.mitre.id), coalesce(record.rule.mitre.tactic, record.rule.mitre.tactics)]"
     evidences:
       # The first one has who acted. `flow` has the side that began a connection.
       - src_endpoint:
@@ -67,17 +79,48 @@ rules:
       - device: {hostname: "${relayed ? coalesce(writer, record.agentless.host) : null}"}
     event:
       activity_id: 1
-      time: ${record.timestamp}
-      severity_id: "${level >= 12 ? 5 : level >= 10 ? 4 : level >= 7 ? 3 : level >= 4 ? 2 : 1}"
+      time: "${coalesce(record.timestamp, record['@timestamp'], inner.time)}"
+      severity_id: "${[level >= 12 ? 5 : level >= 10 ? 4 : level >= 7 ? 3 : level >= 4 ? 2 : 1, coalesce(inner.severity_id, 0)].max()}"
+      action_id: ${inner.action_id}
       message: ${record.full_log}
       finding_info:
-        uid: ${record.id}
-        title: ${record.rule.description}
+        uid: "${coalesce(record.id, record._id)}"
+        title: "${is_wrapper ? coalesce(inner.finding_info.title, record.rule.description) : coalesce(record.rule.description)}"
         types: ${record.rule.groups}
-        analytic: {type_id: 1, uid: "${has(record.rule.id) ? string(record.rule.id) : null}"}
+        analytic: "${is_wrapper ? coalesce(inner.finding_info.analytic, rule) : rule}"
+        related_analytics: "${inner == null ? null : [is_wrapper ? rule : coalesce(inner.finding_info.analytic)]}"
       device: {hostname: "${relayed ? null : coalesce(record.agent.name)}"}
-      metadata: {product: {name: Wazuh}}
+      metadata: {product: {name: "${coalesce(inner.metadata.product.name, 'Wazuh')}"}}
       unmapped: {agent: "${record.agent}", level: "${level}", location: "${record.location}", data: "${record.data}", syscheck: "${record.syscheck}"}
+  # A finding of Wazuh 5 is an event in the Elastic Common Schema, with the rule that it matched.
+  - when: has(record.wazuh.rule)
+    inner:
+      elastic: >-
+        record.merge({'kibana': {'alert': {'rule': {'severity': coalesce(record.wazuh.rule.level, '')}}},
+        'agent': {'name': coalesce(record.wazuh.agent.name)}, 'host': {'name': coalesce(record.host.name, record.host.hostname, record.wazuh.agent.name)},
+        'event': {'module': coalesce(record.wazuh.integration.name, record.event.module, record.event.dataset)}})
+    let:
+      rule: record.wazuh.rule
+      named: "['subtechnique', 'technique', 'tactic'].map(kind, coalesce(rule.mitre[kind].id, rule.mitre[kind], [])).flatten()"
+      login: >-
+        'authentication' in [coalesce(record.event.category)].flatten() ? coalesce(record.event.outcome) : null
+    class: detection_finding
+    techniques: (named + coalesce(rule.tags, [])).map(tag, tag.upperAscii().replace('ATTACK.', '')).distinct()
+    event:
+      activity_id: 1
+      time: ${inner.time}
+      severity_id: ${inner.severity_id}
+      severity: ${inner.severity}
+      message: "${coalesce(record.event.original, record.message)}"
+      finding_info:
+        uid: "${coalesce(record._id, has(record.wazuh.event.id) ? string(record.wazuh.event.id) + '/' + string(coalesce(rule.id, '')) : null)}"
+        title: ${rule.title}
+        # Logins get the groups that they have in Wazuh 4.
+        types: "${[coalesce(rule.tags), login == 'success' ? 'authentication_success' : login == 'failure' ? 'authentication_failed' : null].flatten()}"
+        analytic: {type_id: 1, uid: "${has(rule.id) ? string(rule.id) : null}"}
+      device: "${coalesce(record.wazuh.integration.category) == 'cloud-services' ? null : coalesce(inner.device)}"
+      metadata: {product: {name: Wazuh}}
+      unmapped: {agent: "${record.wazuh.agent}", level: "${rule.level}", location: "${record.wazuh.protocol.location}", event: "${record.event}"}
 
 examples:
   - name: a ransom note
@@ -91,7 +134,7 @@ examples:
         time: 1772442000250
         severity_id: 5
         device: {hostname: files-1}
-        finding_info: {uid: "1772442000.5120", title: Ransom note created, attacks: [{technique: {uid: T1486}}]}
+        finding_info: {uid: "1772442000.5120", title: Ransom note created, attacks: [{technique: {uid: T1486}, tactic: {uid: TA0040, name: Impact}}]}
         evidences: [{file: {path: /srv/README.txt}, src_endpoint: null}]
   - name: a sub-technique names its technique, and relayed syslog does not name the manager
     origin: *origin
@@ -142,3 +185,54 @@ examples:
     origin: model-written
     input: {rule: {level: 12, groups: [fortigate]}, agent: {id: "000", name: manager}, location: /var/log/firewall.log}
     events: [{device: null}]
+  - name: several tactics of one technique, and of several
+    origin: *origin
+    input: |
+      {"rule":{"level":3,"mitre":{"id":["T1548.003"],"tactic":["Privilege Escalation","Defense Evasion"]}}}
+      {"rule":{"level":5,"mitre":{"id":["T1110","T1021"],"tactic":["Credential Access","Lateral Movement"]}}}
+    events:
+      - finding_info: {attacks: [{technique: {uid: T1548}, tactic: {uid: TA0004}}, {technique: {uid: T1548}, tactic: {uid: TA0005}}]}
+      - finding_info: {attacks: [{technique: {uid: T1110}, tactic: null, tactics: [{uid: TA0006}, {uid: TA0008}]}, {technique: {uid: T1021}}]}
+  - name: alerts of Suricata, Defender and Falco within Wazuh's
+    origin: model-written
+    input: |
+      {"rule":{"level":3,"id":"86601"},"agent":{"name":"gateway"},"data":{"event_type":"alert","dns":{"query":[{"rrname":"evil.example"}]},
+       "alert":{"signature_id":"7","signature":"Beacon","severity":"1","metadata":{"mitre_technique_id":["T1071"]}}}}
+      {"rule":{"level":3,"id":"99532"},"agent":{"name":"manager"},"data":{"integration":"ms-graph","ms-graph":{"title":"Miner","severity":"high",
+       "createdDateTime":"2026-03-02T09:00:00Z","evidence":[{"deviceDnsName":"pc-7"}]}}}
+      {"rule":{"level":12,"id":"100600"},"data":{"rule":"Shell","priority":"Notice","output_fields":{"proc":{"name":"sh"}}}}
+    events:
+      - severity_id: 4
+        device: null
+        finding_info: {title: Beacon, analytic: {uid: "7"}, related_analytics: [{uid: "86601"}], attacks: [{technique: {uid: T1071}}]}
+        evidences: [{query: {hostname: evil.example}}]
+        metadata: {product: {name: Suricata}}
+      - {severity_id: 5, time: 1772442000000, finding_info: {title: Miner}, evidences: [{device: {hostname: pc-7}}]}
+      - {severity_id: 5, finding_info: {analytic: {uid: "100600"}, related_analytics: [{name: Shell}]}, evidences: [{process: {name: sh}}]}
+  - name: an inner alert that cannot be read does not cost the outer one
+    origin: model-written
+    input: {rule: {level: 12, id: "86601"}, data: {src_ip: 203.0.113.9, alert: {signature_id: "7", severity: grave}}}
+    events: [{severity_id: 5, finding_info: {analytic: {uid: "86601"}}, evidences: [{src_endpoint: {ip: 203.0.113.9}}]}]
+  - name: a search's response, a hit and a bulk file of the indexer
+    origin: model-written
+    input: |
+      {"hits":{"total":{"value":2},"hits":[{"_source":{"rule":{"level":3}}}]}}
+      {"_id":"a","_source":{"@timestamp":"2026-03-02T09:00:00Z","rule":{"level":7}}}
+      {"index":{"_index":"wazuh-alerts"}}
+      {"rule":{"level":12}}
+    events:
+      - metadata: {debug: ["the search has further hits: fetch and send them too"]}
+      - {time: 1772442000000, finding_info: {uid: a}}
+      - {severity_id: 5}
+  - name: a finding of Wazuh 5
+    origin: model-written after reports about the betas of Wazuh 5
+    input: |
+      {"@timestamp":"2026-03-02T09:00:00Z","source":{"ip":"203.0.113.9"},"event":{"category":["authentication"],"outcome":"failure"},
+       "wazuh":{"agent":{"name":"web-1"},"event":{"id":"e1"},"rule":{"id":"r1","title":"Failed login","level":"low","tags":["attack.t1110"],
+       "mitre":{"technique":{"id":["T1110"]},"tactic":{"id":["TA0006"]}}}}}
+    events:
+      - time: 1772442000000
+        severity_id: 2
+        device: {hostname: web-1}
+        evidences: [{src_endpoint: {ip: 203.0.113.9}}]
+        finding_info: {uid: e1/r1, analytic: {uid: r1}, types: [attack.t1110, authentication_failed], attacks: [{technique: {uid: T1110}, tactic: {uid: TA0006}}]}

@@ -5,7 +5,10 @@ use std::ops::ControlFlow;
 use expr::eval::{EvalError, Scope, Shared};
 use serde_json::{Map, Value, json};
 
-use crate::{Bindings, Format, Mapping, Output, Received, Recent, Rule, event, evidence, repair, syslog};
+use crate::{
+    Bindings, Format, Mapping, Output, Received, Recent, Rule, attack, event, evidence, indexer, library,
+    repair, syslog,
+};
 
 /// The most events that one line of a log becomes.
 pub const LINE_EVENTS_MAX: usize = 500;
@@ -104,10 +107,33 @@ impl Mapping {
             Ok(parsed) => parsed,
             Err(problem) => return take(Err(problem)),
         };
+        let (missing, documents) = match self.is_indexed {
+            true => (indexer::missing(&record), indexer::documents(record)),
+            false => (None, vec![record]),
+        };
+        if documents.is_empty() {
+            return take(nothing(missing));
+        }
+        documents.iter().try_for_each(|document| {
+            self.map_document(document, missing, received, recent, &mut |mapped| {
+                let copies = if matches!(mapped, Ok(Some(_))) { repeats } else { 1 };
+                std::iter::repeat_n(mapped, copies).try_for_each(&mut *take)
+            })
+        })
+    }
+
+    fn map_document(
+        &self,
+        record: &Value,
+        missing: Option<&str>,
+        received: Received,
+        recent: &mut Recent,
+        take: &mut dyn FnMut(Mapped) -> ControlFlow<()>,
+    ) -> ControlFlow<()> {
         let mut scope = Scope::new();
-        scope.bind("record", &record);
+        scope.bind("record", record);
         let missing = match self.incomplete.as_ref().map(|sentence| scope.eval(sentence)) {
-            None | Some(Ok(Value::Null)) => None,
+            None | Some(Ok(Value::Null)) => missing.map(str::to_owned),
             Some(Ok(Value::String(sentence))) => Some(sentence),
             Some(Ok(other)) => Some(other.to_string()),
             Some(Err(error)) => Some(format!("the mapping cannot tell whether it is complete: {error}")),
@@ -115,7 +141,7 @@ impl Mapping {
         let items = match self.each.as_ref().map(|each| scope.eval(each)) {
             None => vec![Value::Null],
             Some(Ok(Value::Array(items))) if items.is_empty() => {
-                return take(missing.map_or(Ok(None), |sentence| Err(MapError::Incomplete(sentence))));
+                return take(nothing(missing.as_deref()));
             }
             Some(Ok(Value::Array(items))) => items,
             Some(Ok(_)) => return take(Err(MapError::NoList)),
@@ -125,9 +151,7 @@ impl Mapping {
         for item in items {
             let mut scope = scope.child();
             scope.bind("item", &item);
-            let mapped = self.map_item(scope, message, missing.as_deref(), received, recent);
-            let copies = if matches!(mapped, Ok(Some(_))) { repeats } else { 1 };
-            std::iter::repeat_n(mapped, copies).try_for_each(&mut *take)?;
+            take(self.map_item(scope, message, missing.as_deref(), received, recent))?;
         }
         ControlFlow::Continue(())
     }
@@ -222,6 +246,26 @@ impl Output {
         received: Received,
         recent: &mut Recent,
     ) -> Mapped {
+        let mut unread = Vec::from_iter(missing.map(str::to_owned));
+        let inner = self.map_inner(&scope, received).unwrap_or_else(|why| {
+            unread.push(format!("the inner alert cannot be read: {why}"));
+            Value::Null
+        });
+        if !self.inner.is_empty() {
+            scope.bind("inner", &inner);
+        }
+        let inherited = |path| {
+            inner
+                .pointer(path)
+                .and_then(Value::as_array)
+                .map_or(&[][..], Vec::as_slice)
+        };
+        unread.extend(
+            inherited("/metadata/debug")
+                .iter()
+                .filter_map(Value::as_str)
+                .map(str::to_owned),
+        );
         bind(&mut scope, &self.bindings)?;
         if let Some(key) = &self.unless_remembered
             && recent.has(&scope.eval(key)?)
@@ -229,14 +273,22 @@ impl Output {
             return Ok(None);
         }
         let mut event = scope.render(&self.event)?;
-        let mut unread = Vec::from_iter(missing.map(str::to_owned));
         let techniques = self.techniques.as_ref().map(|ids| {
             scope.eval(ids).unwrap_or_else(|error| {
                 unread.push(format!("the techniques cannot be read: {error}"));
                 Value::Null
             })
         });
-        if let Some(template) = &self.evidences {
+        let mut attacks = techniques.as_ref().map(attack::from_tags);
+        for attack in inherited("/finding_info/attacks") {
+            let attacks = attacks.get_or_insert_default();
+            if !attacks.contains(attack) {
+                attacks.push(attack.clone());
+            }
+        }
+        if let evidences @ [_, ..] = inherited("/evidences") {
+            event["evidences"] = evidences.into();
+        } else if let Some(template) = &self.evidences {
             event["evidences"] = evidence::render(&scope, template, &mut unread);
         }
         if let Some(key) = &self.remember {
@@ -245,11 +297,35 @@ impl Output {
         Ok(Some(event::complete(
             event,
             self.class_uid,
-            techniques,
+            attacks,
             unread,
             received,
         )))
     }
+
+    /// The event of the alert that the record wraps. Null if it wraps none.
+    fn map_inner(&self, scope: &Scope<'_>, received: Received) -> Result<Value, String> {
+        for (mapping, alert) in &self.inner {
+            let text = match scope.eval(alert).map_err(|error| error.to_string())? {
+                Value::Null => continue,
+                Value::String(text) => text,
+                alert => alert.to_string(),
+            };
+            let mut events = library::apply(mapping, &text, received.at_ms)?;
+            return match events.len() {
+                0 | 1 => Ok(events.pop().unwrap_or_default()),
+                count => Err(format!("it holds {count} alerts; list them with `each`")),
+            };
+        }
+        Ok(Value::Null)
+    }
+}
+
+/// The result of a record without items.
+fn nothing(missing: Option<&str>) -> Mapped {
+    missing.map_or(Ok(None), |sentence| {
+        Err(MapError::Incomplete(sentence.to_owned()))
+    })
 }
 
 fn bind(scope: &mut Scope<'_>, bindings: &Bindings) -> Result<(), EvalError> {

@@ -9,13 +9,14 @@ use regex::Regex;
 use serde_json::{Map, Value, json};
 
 use crate::examples::Example;
-use crate::{Bindings, Format, Mapping, Output, Rule};
+use crate::{Bindings, Format, Mapping, Output, Rule, library};
 
 const MAPPING_FIELDS: &[&str] = &[
     "mapping",
     "summary",
     "format",
     "expand_dots",
+    "indexed",
     "repeated_names",
     "relayed",
     "each",
@@ -28,6 +29,7 @@ const RULE_FIELDS: &[&str] = &[
     "when",
     "match",
     "ignore",
+    "inner",
     "let",
     "class",
     "techniques",
@@ -88,6 +90,9 @@ fn mapping(reader: &mut Reader, root: &Node) -> Option<Mapping> {
         is_relayed: fields
             .get("relayed")
             .is_some_and(|node| reader.flag(node, "`relayed`")),
+        is_indexed: fields
+            .get("indexed")
+            .is_some_and(|node| reader.flag(node, "`indexed`")),
         expands_dots: fields
             .get("expand_dots")
             .is_some_and(|node| reader.flag(node, "`expand_dots`")),
@@ -163,6 +168,11 @@ fn patterns(reader: &mut Reader, node: &Node, format: Format) -> Vec<Regex> {
 }
 
 fn output(reader: &mut Reader, fields: &Fields<'_>, mut variables: Variables) -> Option<Output> {
+    let mut inner = Vec::new();
+    if let Some(node) = fields.get("inner") {
+        inner = inner_alerts(reader, node, &variables);
+        variables = variables.with("inner");
+    }
     let bindings = bindings(reader, fields, &mut variables);
     let class_uid = reader
         .required(fields, "class")
@@ -178,6 +188,7 @@ fn output(reader: &mut Reader, fields: &Fields<'_>, mut variables: Variables) ->
     let mut event = reader.template(node, &variables)?;
     make_fields_optional(&mut event);
     Some(Output {
+        inner,
         bindings,
         class_uid: class_uid?,
         techniques,
@@ -186,6 +197,26 @@ fn output(reader: &mut Reader, fields: &Fields<'_>, mut variables: Variables) ->
         unless_remembered,
         event,
     })
+}
+
+fn inner_alerts(reader: &mut Reader, node: &Node, variables: &Variables) -> Vec<(String, Expression)> {
+    let mut alerts = Vec::new();
+    for (key, node) in reader.entries(node, "`inner`") {
+        if library::text(&key.name).is_none() {
+            let hint = expr::nearest::hint(&key.name, library::ALL.iter().map(|(name, _)| *name));
+            reader.invalid(
+                key.place,
+                format!("there is no built-in mapping `{}`", key.name),
+                hint,
+            );
+        }
+        alerts.extend(
+            reader
+                .expression(node, variables)
+                .map(|alert| (key.name.clone(), optional(&alert))),
+        );
+    }
+    alerts
 }
 
 fn class(reader: &mut Reader, node: &Node) -> Option<u64> {

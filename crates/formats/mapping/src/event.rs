@@ -27,7 +27,7 @@ const NUMBERS: [&str; 4] = ["pid", "port", "risk_score", "tid"];
 pub(crate) fn complete(
     mut event: Value,
     class_uid: u64,
-    techniques: Option<Value>,
+    attacks: Option<Vec<Value>>,
     mut unread: Vec<String>,
     received: Received,
 ) -> Value {
@@ -42,8 +42,18 @@ pub(crate) fn complete(
         );
         event["time"] = time.into();
     }
-    if let Some(ids) = techniques {
-        set_default(&mut event, "finding_info", "attacks", attacks(&ids));
+    for name in ["start_time", "end_time"] {
+        if event[name].is_string()
+            && let Some(given) = event.as_object_mut().and_then(|fields| fields.shift_remove(name))
+        {
+            match time_ms(&given, received) {
+                Some(time) => event[name] = time.into(),
+                None => unread.push(format!("{given} is not a valid `{name}`")),
+            }
+        }
+    }
+    if let Some(attacks) = attacks {
+        set_default(&mut event, "finding_info", "attacks", attacks.into());
     }
     set_default(&mut event, "metadata", "version", OCSF_VERSION.into());
     for (name, default) in [("activity_id", 0), ("severity_id", 0), ("time", received.at_ms)] {
@@ -122,28 +132,6 @@ fn restore_numbers(value: &mut Value) {
         }
         _ => {}
     }
-}
-
-/// The ATT&CK techniques among one tag or a list of tags. A sub-technique also names its technique.
-fn attacks(tags: &Value) -> Value {
-    let is_number =
-        |text: &str, digits| text.len() == digits && text.bytes().all(|byte| byte.is_ascii_digit());
-    let attack = |tag: &Value| {
-        let id = tag.as_str()?.trim().strip_prefix(['T', 't'])?;
-        let (main, sub) = id
-            .split_once(['.', '_'])
-            .map_or((id, None), |(main, sub)| (main, Some(sub)));
-        let mut attack = is_number(main, 4).then(|| json!({"technique": {"uid": format!("T{main}")}}))?;
-        if let Some(sub) = sub.filter(|sub| is_number(sub, 3)) {
-            attack["sub_technique"] = json!({"uid": format!("T{main}.{sub}")});
-        }
-        Some(attack)
-    };
-    tags.as_array()
-        .map_or(std::slice::from_ref(tags), Vec::as_slice)
-        .iter()
-        .filter_map(attack)
-        .collect()
 }
 
 /// Shortens an oversized event. A refusal would let an intruder suppress an alert with a long command line.

@@ -6,6 +6,8 @@
 //! | `repair` | mends the strings of JSON that a strict parser refuses |
 //! | `compile` | reads a mapping's text |
 //! | `apply` | applies the rules to a record |
+//! | `indexer` | takes the documents out of an export of an indexer |
+//! | `attack` | finds techniques and tactics among tags |
 //! | `syslog` | reads the headers of log lines |
 //! | `event` | adds the attributes that every event has, and bounds its size |
 //! | `evidence` | gives `evidences` one form, and notes what cannot be read |
@@ -16,10 +18,12 @@
 //! The crate is pure: callers bring the bytes and the time. The engine validates the events.
 
 mod apply;
+mod attack;
 mod compile;
 mod event;
 mod evidence;
 mod examples;
+mod indexer;
 pub mod library;
 mod recent;
 pub mod records;
@@ -45,6 +49,8 @@ pub struct Mapping {
     pub is_relayed: bool,
     format: Format,
     expands_dots: bool,
+    /// Its records may come within an export of an indexer.
+    is_indexed: bool,
     /// Of two fields with one name the last counts. Otherwise the record is refused.
     allows_repeated_names: bool,
     /// Gives the items of a record that holds several.
@@ -87,6 +93,8 @@ struct Rule {
 
 #[derive(Debug)]
 struct Output {
+    /// Built-in mappings by name, each with the alert of its product that the record may wrap.
+    inner: Vec<(String, Expression)>,
     bindings: Bindings,
     class_uid: u64,
     techniques: Option<Expression>,

@@ -92,6 +92,10 @@ fn mistakes_in_a_mapping_are_named() {
             "{match: '(?P<user>.*)', class: 2004, event: {a: '${match.usr}'}}",
             "`user`",
         ),
+        (
+            "{inner: {surikata: record}, class: 2004, event: {}}",
+            "`suricata`",
+        ),
         ("{ignore: true, event: {}}", "cannot have both"),
         ("{let: {record: '1'}, class: 2004, event: {}}", "defined already"),
     ] {
