@@ -44,8 +44,8 @@ const PAM: Joining = Joining {
 pub(crate) enum Format {
     /// The file is only listed.
     Listed,
-    /// The file has hashes of passwords, and is not opened.
-    Passwords,
+    /// The file is not opened: it has hashes of passwords, or is very large.
+    Unopened,
     /// The file is itself what is run or loaded.
     Program,
     /// A shell script that people edit. Each line is a command.
@@ -65,6 +65,8 @@ pub(crate) enum Format {
     Pam,
     Logrotate,
     AuthorizedKeys,
+    /// Docker's `hostconfig.json` of one container.
+    Docker,
     /// The values of these keys are commands.
     Settings(&'static [&'static str]),
     /// As `Settings`, in the syntax of OpenSSH.
@@ -91,13 +93,13 @@ pub(crate) type Entries<'a> = Box<dyn Iterator<Item = Entry> + 'a>;
 impl Format {
     /// Whether the file is a text with commands.
     pub fn is_parsed(self) -> bool {
-        !matches!(self, Format::Listed | Format::Passwords | Format::Program)
+        !matches!(self, Format::Listed | Format::Unopened | Format::Program)
     }
 
     pub fn parse(self, text: &str) -> Entries<'_> {
         let (plain, joined) = (lines::plain(text), |joining| lines::joined(text, joining));
         match self {
-            Format::Listed | Format::Passwords | Format::Program => Box::new(std::iter::empty()),
+            Format::Listed | Format::Unopened | Format::Program => Box::new(std::iter::empty()),
             Format::Script => Box::new(
                 joined(SHELL)
                     .filter(|line| !is_shell_keyword(&line.content))
@@ -118,6 +120,7 @@ impl Format {
                 let key = authorized_keys::parse(&line.content)?;
                 Some(entry(&line, Some(authorized_keys::forced_command(key.options)?)))
             })),
+            Format::Docker => Box::new(docker(text).into_iter()),
             Format::Settings(keys) => Box::new(plain.filter_map(move |line| {
                 let (key, value) = setting(line.content.trim_start_matches('-'));
                 is_among(keys, key).then(|| entry(&line, Some(value)))
@@ -296,6 +299,29 @@ fn udev(line: &Line<'_>) -> Option<Entry> {
         }
     }
     (!commands.is_empty()).then(|| entry(line, Some(&commands.join("; "))))
+}
+
+/// The restart policy is the schedule. The rest of the file may hold passwords.
+fn docker(text: &str) -> Option<Entry> {
+    let first = Entry {
+        line: 1,
+        ..Entry::default()
+    };
+    let Ok(settings) = serde_json::from_str::<serde_json::Value>(text) else {
+        return (!text.is_empty()).then_some(Entry {
+            is_malformed: true,
+            ..first
+        });
+    };
+    let policy = &settings["RestartPolicy"];
+    let name = policy["Name"]
+        .as_str()
+        .filter(|name| !matches!(*name, "" | "no"))?;
+    Some(Entry {
+        text: policy.to_string(),
+        schedule: Some(format!("restart={name}")),
+        ..first
+    })
 }
 
 fn modprobe(line: &Line<'_>) -> Option<Entry> {
@@ -493,6 +519,13 @@ mod tests {
             &["4|||a"],
         );
         check(Format::Settings(&["Exec"]), "TryExec=a\nexec = b c", &["2|||b c"]);
+        check(
+            Format::Docker,
+            r#"{"RestartPolicy":{"Name":"always"}}"#,
+            &["1|restart=always||"],
+        );
+        check(Format::Docker, r#"{"RestartPolicy":{"Name":"no"}}"#, &[]);
+        check(Format::Docker, "{", &["1|||!"]);
         check(Format::Script, "if a\nthen\n b\nfi", &["1|||if a", "3|||b"]);
     }
 }

@@ -81,6 +81,58 @@ fn accounts_have_each_sudo_rule_as_sudo_reads_it() {
 }
 
 #[test]
+fn accounts_have_each_sudo_rule_that_reaches_an_account() {
+    let system = System::new();
+    system.write("/etc/group", "ann:x:4001:\nsudo:x:27:bob\n");
+    system.write(
+        "/etc/sudo.conf",
+        "Plugin sudoers_policy sudoers.so sudoers_file=/rules",
+    );
+    system.write(
+        "/rules",
+        "OPS ALL=/a\nUser_Alias OPS = DEV, carl:DEV=ann, OPS\n%ann ALL=/b\n%#27 ALL=/c\n#4001 ALL=/d\nALL, ! DEV ALL=/e\n",
+    );
+    let mut query = system.query();
+    query.equals.insert("kind".into(), vec!["sudo".into()]);
+    let all = ["ann|", "carl|", "|", "|[ann]", "|[bob]", "|", "ALL|"];
+    assert_eq!(cells(&ask(accounts::read, &query).0, "username members"), all);
+    for (user, expected) in [("ann", "ALL=/a ALL=/b ALL=/d"), ("bob", "ALL=/c ALL=/e")] {
+        query.equals.insert("username".into(), vec![user.into()]);
+        let (rows, gaps) = ask(accounts::read, &query);
+        assert_eq!(
+            (&*cells(&rows, "rule_details").join(" "), gaps.len()),
+            (expected, 0)
+        );
+    }
+    for line in ["sudoers : files [NOTFOUND=return]ldap", "group: files winbind"] {
+        system.write("/etc/nsswitch.conf", line);
+        assert_eq!(
+            ask(accounts::read, &query).1,
+            ["/etc/nsswitch.conf directory_service"]
+        );
+    }
+}
+
+#[test]
+fn ssh_keys_of_a_directory_are_found_where_the_host_keeps_them() {
+    let system = System::new();
+    system.write("/etc/nsswitch.conf", "passwd: files sss");
+    system.write("/etc/ssh/sshd_config", "AuthorizedKeysFile /keys/%u.pub");
+    let settings = system.at("/etc/sssd/sssd.conf");
+    assert_eq!(system.rows(ssh_keys::read), []);
+
+    std::fs::write(settings, "[nss]\nfallback_homedir = /srv/people/%d/%u").unwrap();
+    system.write("/home/corp.example/dave/.ssh/authorized_keys", KEY);
+    system.write("/srv/people/corp/fay/.ssh/authorized_keys", KEY);
+    system.write("/keys/erin.pub", KEY);
+    system.write("/keys/ann.pub", KEY);
+    let (rows, gaps) = ask(ssh_keys::read, &system.query());
+    assert_eq!(cells(&rows, "user"), ["erin", "ann", "dave", "fay"]);
+    assert_eq!(rows[0].uid, None);
+    assert_eq!(gaps, ["/etc/nsswitch.conf directory_service"]);
+}
+
+#[test]
 fn ssh_keys_are_found_however_they_are_written() {
     let system = System::new();
     system.write("/etc/ssh/sshd_config", "=Authorized\"KeysFile\" '.a b' .c\\ d\n");

@@ -65,11 +65,35 @@ fn startup_has_the_command_of_each_place() {
         ("sshrc", "/home/ann/.ssh/rc", "/x"),
         ("sshd", "/etc/ssh/sshd_config", "Match User a\n  ForceCommand /x"),
         ("kernel_helper", "/etc/sysctl.d/a.conf", "kernel.modprobe = /x"),
+        (
+            "systemd_unit",
+            "/run/user/4001/systemd/transient/d.service",
+            service,
+        ),
+        ("shell", "/home/corp.example/dave/.bashrc", "/x"),
+        (
+            "init",
+            "/etc/supervisord.conf",
+            "command=/x\n[include]\nfiles = ../srv/*.ini",
+        ),
+        (
+            "init",
+            "/srv/included.ini",
+            "command=/x\nfiles = /etc/supervisord.conf",
+        ),
+        ("network_hook", "/etc/dhcp/dhclient-exit-hooks", "/x"),
+        ("device_hook", "/etc/acpi/events/a", "action=/x"),
+        (
+            "server_module",
+            "/etc/php/8.2/fpm/conf.d/a.ini",
+            "auto_prepend_file = /x",
+        ),
     ];
     let programs = [
         ("cron_script", "/etc/cron.daily/a"),
         ("systemd_generator", "/usr/lib/systemd/system-generators/a"),
         ("init", "/etc/init.d/a"),
+        ("package_script", "/var/lib/dpkg/info/a.postinst"),
         ("motd", "/etc/update-motd.d/9"),
         ("network_hook", "/etc/NetworkManager/dispatcher.d/a"),
         ("pam_module", "/usr/lib/x86_64-linux-gnu/security/pam_a.so"),
@@ -92,6 +116,32 @@ fn startup_has_the_command_of_each_place() {
     found.sort();
     expected.sort();
     assert_eq!(found, expected);
+}
+
+#[test]
+fn startup_follows_settings_only_to_files_that_their_account_may_read() {
+    let system = System::new();
+    system.write("/etc/ssh/sshd_config", "AuthorizedPrincipalsFile /principals/%u");
+    system.write("/etc/pam.d/sshd", "auth include /opt/stack");
+    system.write("/var/lib/kubelet/config.yaml", "staticPodPath: /pods");
+    system.write("/home/ann/.ssh/config", "Include ~/more /private");
+    let named = [
+        "/principals/root",
+        "/principals/erin",
+        "/opt/stack",
+        "/pods/a.yaml",
+    ];
+    for path in named {
+        system.write(path, "auth optional /x");
+    }
+    system.write("/private", "ProxyCommand HIDDEN");
+    set_permissions(system.at("/private"), Permissions::from_mode(0o600)).unwrap();
+    let (rows, gaps) = ask(read, &system.query());
+    for path in named {
+        assert_eq!(rows.iter().filter(|row| row.path == path).count(), 1, "{path}");
+    }
+    assert_eq!(gaps, ["/private foreign_link"]);
+    assert!(!format!("{rows:?}").contains("HIDDEN"));
 }
 
 #[test]

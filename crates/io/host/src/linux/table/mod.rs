@@ -19,12 +19,14 @@ mod rows;
 pub mod sockets;
 pub mod ssh_keys;
 pub mod startup;
+mod sudoers;
 mod system;
 
 use serde::Serialize;
 
 pub use query::{Query, SecretCheck};
 pub use rows::{Gap, Gaps, Rows, Stop};
+pub use system::users::{Home, other_homes};
 
 use crate::{ActionError, ExactPath};
 

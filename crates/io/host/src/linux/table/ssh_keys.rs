@@ -15,6 +15,14 @@ use crate::formats::{MALFORMED, authorized_keys, lines};
 /// The most keys of one file, so that one account cannot crowd out the others.
 const KEYS_MAX: usize = 2_000;
 
+/// Whose keys a file has.
+enum Holder<'a> {
+    Authority,
+    Account(&'a Home),
+    /// An account that is only known from the file's name.
+    Unlisted(Option<&'a str>),
+}
+
 /// Reads the table.
 ///
 /// # Errors
@@ -26,13 +34,17 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, SshKey>) -> Result<(), Stop> 
     }
     for path in &settings.authorities {
         for node in disk::find(query, Path::new("/"), path, rows.gaps()) {
-            push_keys(query, rows, &node, None)?;
+            push_keys(query, rows, &node, Holder::Authority)?;
         }
     }
-    for home in users::homes(query, rows.gaps()) {
+    let homes = users::homes(query, rows.gaps());
+    for (user, node) in settings.keys.of_others(query, &homes, rows.gaps()) {
+        push_keys(query, rows, &node, Holder::Unlisted(user.as_deref()))?;
+    }
+    for home in homes {
         if query.wants("user", home.user.as_str()) {
-            for node in settings.key_files(query, &home, rows.gaps()) {
-                push_keys(query, rows, &node, Some(&home))?;
+            for node in settings.keys.of(query, &home, rows.gaps()) {
+                push_keys(query, rows, &node, Holder::Account(&home))?;
             }
         }
     }
@@ -50,7 +62,7 @@ pub fn paths_of(user: &str, uid: u32, folder: &Path) -> (BTreeSet<PathBuf>, Gaps
         is_owner: true,
     };
     let mut paths = BTreeSet::new();
-    for (base, pattern) in Settings::read(&query, &mut gaps).key_patterns(&home) {
+    for (base, pattern) in Settings::read(&query, &mut gaps).keys.patterns(&home) {
         if !pattern.contains('*') {
             paths.insert(base.join(pattern));
             continue;
@@ -76,10 +88,15 @@ fn push_keys(
     query: &Query<'_>,
     rows: &mut Rows<'_, SshKey>,
     node: &Node,
-    home: Option<&Home>,
+    holder: Holder<'_>,
 ) -> Result<(), Stop> {
-    let uid = home.map(|home| home.uid);
-    let Some((real, opened)) = present(node.open(query, uid), &node.path, rows.gaps()) else {
+    let (kind, user, uid, reader) = match holder {
+        Holder::Authority => ("authority", None, None, None),
+        Holder::Account(home) => ("key", Some(&*home.user), Some(home.uid), Some(home.uid)),
+        // No account has this number, so a link must lead to a file that all may read.
+        Holder::Unlisted(user) => ("key", user, None, Some(u32::MAX)),
+    };
+    let Some((real, opened)) = present(node.open(query, reader), &node.path, rows.gaps()) else {
         return Ok(());
     };
     let changed_ms = node.changed_ms(Some(&opened));
@@ -103,8 +120,8 @@ fn push_keys(
             break;
         }
         rows.push(SshKey {
-            kind: if home.is_some() { "key" } else { "authority" },
-            user: home.map(|home| home.user.clone()),
+            kind,
+            user: user.map(str::to_owned),
             uid,
             algorithm: key.algorithm.to_owned(),
             fingerprint: key.fingerprint,

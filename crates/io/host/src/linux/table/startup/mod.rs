@@ -3,6 +3,7 @@
 //! It first finds the files of all [`places`], then asks the package databases about them, and then reads each one.
 //! Every file gets a row, also one that cannot be read.
 
+mod includes;
 mod owners;
 mod places;
 mod units;
@@ -16,7 +17,7 @@ use rustix::fs::{FileType, readlinkat};
 use sha2::{Digest, Sha256};
 
 use self::owners::Owners;
-use self::places::{OF_A_HOME, OF_THE_SYSTEM, Place, SSHD, USER_UNITS, alternatives};
+use self::places::{OF_A_HOME, OF_A_SESSION, OF_THE_SYSTEM, Place, SSHD, USER_UNITS, alternatives};
 use self::units::{Units, classify};
 use super::system::disk::{
     self, DATABASE_BYTES_MAX, Folder, Node, TEXT_BYTES_MAX, is_recent, required, shown,
@@ -88,6 +89,7 @@ fn find_all<'a>(query: &Query<'_>, homes: &'a [Home], gaps: &mut Gaps) -> Result
                 all.extend(nodes.map(|node| Found::new(query, (kind, format), node, home)));
             }
         }
+        includes::add(query, &mut all, gaps);
         all
     };
     let sshd = Settings::read(query, gaps);
@@ -102,22 +104,43 @@ fn find_all<'a>(query: &Query<'_>, homes: &'a [Home], gaps: &mut Gaps) -> Result
                 .map(|node| of_sshd(Format::Listed, node)),
         );
     }
+    let of_accounts = [
+        (&sshd.keys, ("ssh_key", Format::AuthorizedKeys)),
+        (&sshd.principals, ("sshd", Format::Listed)),
+    ];
+    for (files, place) in of_accounts {
+        let nodes = files.of_others(query, homes, gaps).into_iter();
+        all.extend(nodes.map(|(_, node)| Found::new(query, place, node, None)));
+    }
     // Of accounts that share a home, its owner is named.
     let mut homes: Vec<&Home> = homes.iter().collect();
     homes.sort_by_key(|home| !home.is_owner);
+    let sessions = Path::new("/run/user");
+    let sessions = disk::present(Folder::open(query, sessions), sessions, gaps);
     let mut seen_homes = BTreeSet::new();
     for home in homes {
         if query.cancel.is_cancelled() {
             return Err(ActionError::cancelled().into());
         }
-        let keys = sshd.key_files(query, home, gaps).into_iter();
-        all.extend(keys.map(|node| Found::new(query, ("ssh_key", Format::AuthorizedKeys), node, Some(home))));
-        if let Some(folder) = home.folder.as_ref().filter(|folder| seen_homes.insert(*folder)) {
-            let own = find(folder, OF_A_HOME, Some(home), gaps);
-            if own.len() > ENTRIES_MAX {
-                gaps.add(folder, "too_many");
+        for (files, place) in of_accounts {
+            let nodes = files.of(query, home, gaps).into_iter();
+            all.extend(nodes.map(|node| Found::new(query, place, node, Some(home))));
+        }
+        let session = sessions.as_ref().and_then(|sessions| {
+            let path = sessions.path.join(home.uid.to_string());
+            Some(disk::present(Folder::open(query, &path), &path, gaps)?.path)
+        });
+        for (folder, places) in [(&home.folder, OF_A_HOME), (&session, OF_A_SESSION)] {
+            if let Some(folder) = folder
+                .as_ref()
+                .filter(|&folder| seen_homes.insert(folder.clone()))
+            {
+                let own = find(folder, places, Some(home), gaps);
+                if own.len() > ENTRIES_MAX {
+                    gaps.add(folder, "too_many");
+                }
+                all.extend(own.into_iter().take(ENTRIES_MAX));
             }
-            all.extend(own.into_iter().take(ENTRIES_MAX));
         }
     }
     // Each account counts by itself, so that one cannot claim the files of another with a link.
@@ -165,7 +188,7 @@ impl<'a> Reader<'a> {
     fn push_rows(&mut self, rows: &mut Rows<'_, Startup>, found: &'a Found<'a>) -> Result<(), Stop> {
         let Found { format, node, .. } = found;
         let is_masked = found.is_masked();
-        let is_read = *format != Format::Passwords && !is_masked;
+        let is_read = *format != Format::Unopened && !is_masked;
         let opened = is_read.then(|| node.open(self.query, found.home.map(|home| home.uid)));
         let changed_ms = node.changed_ms(opened.as_ref().and_then(|opened| Some(&opened.as_ref().ok()?.1)));
         let is_folder = |path| Folder::open(self.query, path).is_ok();

@@ -1,5 +1,6 @@
 //! What several tables read from a system's files: its folders, its accounts and its package databases.
 
+pub(super) mod directory;
 pub(super) mod disk;
 mod dpkg;
 pub(super) mod installed;

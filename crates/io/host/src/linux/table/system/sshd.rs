@@ -15,8 +15,10 @@ const INCLUDED_MAX: usize = 1_000;
 /// The settings of all `Match` blocks together, since any of them may apply to some login.
 #[derive(Default)]
 pub struct Settings {
-    /// The usual files, and those of `AuthorizedKeysFile`, with their tokens.
-    key_files: BTreeSet<String>,
+    /// The usual files, and those of `AuthorizedKeysFile`.
+    pub keys: AccountFiles,
+    /// The files of `AuthorizedPrincipalsFile`.
+    pub principals: AccountFiles,
     /// The files of `TrustedUserCAKeys`.
     pub authorities: BTreeSet<String>,
     /// The files that set `AuthorizedKeysCommand`.
@@ -25,10 +27,14 @@ pub struct Settings {
     pub files: Vec<Node>,
 }
 
+/// Patterns of files that each account has, with sshd's tokens such as `%u`.
+#[derive(Default)]
+pub struct AccountFiles(BTreeSet<String>);
+
 impl Settings {
     pub fn read(query: &Query<'_>, gaps: &mut Gaps) -> Settings {
         let mut settings = Settings {
-            key_files: USUAL_KEY_FILES.map(str::to_owned).into(),
+            keys: AccountFiles(USUAL_KEY_FILES.map(str::to_owned).into()),
             ..Settings::default()
         };
         let find = |pattern: &str, gaps: &mut Gaps| disk::find(query, Path::new("/etc/ssh"), pattern, gaps);
@@ -59,7 +65,10 @@ impl Settings {
                         }
                         "include" => left.extend(find(value, gaps)),
                         "authorizedkeysfile" | "authorizedkeysfile2" => {
-                            settings.key_files.insert(value.to_owned());
+                            settings.keys.0.insert(value.to_owned());
+                        }
+                        "authorizedprincipalsfile" => {
+                            settings.principals.0.insert(value.to_owned());
                         }
                         "trustedusercakeys" => {
                             settings.authorities.insert(value.to_owned());
@@ -75,9 +84,11 @@ impl Settings {
         }
         settings
     }
+}
 
-    /// Where an account's keys are looked for: each a folder, and a pattern from there on.
-    pub fn key_patterns<'a>(&self, home: &'a Home) -> Vec<(&'a Path, String)> {
+impl AccountFiles {
+    /// Where an account's files are looked for: each a folder, and a pattern from there on.
+    pub fn patterns<'a>(&self, home: &'a Home) -> Vec<(&'a Path, String)> {
         let folder = home.folder.as_ref().map(disk::shown).unwrap_or_default();
         let expand = |pattern: &String| {
             let in_home = pattern.strip_prefix("%h/").or(pattern.strip_prefix("~/"));
@@ -94,17 +105,53 @@ impl Settings {
             });
             Some((base, parts.collect::<Vec<_>>().join("%")))
         };
-        self.key_files.iter().filter_map(expand).collect()
+        self.0.iter().filter_map(expand).collect()
     }
 
-    /// The files that may hold an account's keys, each once.
-    pub fn key_files(&self, query: &Query<'_>, home: &Home, gaps: &mut Gaps) -> Vec<Node> {
+    /// The files of an account, each once.
+    pub fn of(&self, query: &Query<'_>, home: &Home, gaps: &mut Gaps) -> Vec<Node> {
         let mut nodes = Vec::new();
-        for (base, pattern) in self.key_patterns(home) {
+        for (base, pattern) in self.patterns(home) {
             nodes.extend(disk::find(query, base, &pattern, gaps));
         }
         nodes.sort_by(|one, other| one.path.cmp(&other.path));
         nodes.dedup_by(|one, other| one.path == other.path);
         nodes
+    }
+
+    /// The files outside of homes that are named after other accounts than these, each with the account's name if its
+    /// path has that. An account of a directory has no home before its first login.
+    pub fn of_others(
+        &self,
+        query: &Query<'_>,
+        homes: &[Home],
+        gaps: &mut Gaps,
+    ) -> Vec<(Option<String>, Node)> {
+        let mut files = Vec::new();
+        for pattern in self.0.iter().filter(|pattern| pattern.starts_with('/')) {
+            let any_account = pattern.replace("%u", "*").replace("%U", "*");
+            if any_account == *pattern {
+                continue;
+            }
+            let one = AccountFiles([pattern.clone()].into());
+            let claimed: BTreeSet<_> = homes
+                .iter()
+                .flat_map(|home| one.of(query, home, gaps))
+                .map(|node| node.path)
+                .collect();
+            let nodes = disk::find(query, Path::new("/"), &any_account, gaps).into_iter();
+            for node in nodes.filter(|node| !claimed.contains(&node.path)) {
+                let path = disk::shown(&node.path);
+                let user = pattern
+                    .rsplit('/')
+                    .zip(path.rsplit('/'))
+                    .find_map(|(part, name)| {
+                        let (before, after) = part.split_once("%u")?;
+                        name.strip_prefix(before)?.strip_suffix(after)
+                    });
+                files.push((user.map(str::to_owned), node));
+            }
+        }
+        files
     }
 }

@@ -1,16 +1,22 @@
 //! Local accounts and their homes, from the files. The host's NSS modules are programs, and are not asked.
 
-use std::ffi::OsStr;
+use std::collections::{BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
 use rustix::fs::FileType;
 
+use super::directory::{self, DIRECTORY_SERVICE};
 use super::disk::{self, DATABASE_BYTES_MAX, Folder, path_of, present, required};
 use crate::formats::MALFORMED;
 use crate::table::{Gaps, Query, text};
 
 /// The folders of `passwd` and `group`: the usual one, and those of nss-altfiles and libnss-extrausers.
 const FOLDERS: [&str; 3] = ["/etc", "/usr/lib", "/var/lib/extrausers"];
+
+/// How far beneath a folder such as `/home` homes are looked for, as in `/home/local/DOMAIN/USER`.
+const HOME_LEVELS: usize = 3;
+/// The most folders that are looked at for that.
+const HOME_FOLDERS_MAX: usize = 100_000;
 
 /// A line of `passwd`.
 pub struct User {
@@ -84,8 +90,7 @@ pub fn groups(query: &Query<'_>, gaps: &mut Gaps) -> Vec<Group> {
     })
 }
 
-/// The homes of local accounts, then the other folders in `/home`, which belong to accounts of a directory service or
-/// to deleted ones. Such an account is named after its folder.
+/// The homes of local accounts, then [`other_homes`].
 pub fn homes(query: &Query<'_>, gaps: &mut Gaps) -> Vec<Home> {
     let mut homes = Vec::new();
     for user in users(query, gaps) {
@@ -101,22 +106,57 @@ pub fn homes(query: &Query<'_>, gaps: &mut Gaps) -> Vec<Home> {
             folder: found.map(|folder| folder.path),
         });
     }
-    let all = Path::new("/home");
-    let Some(all) = present(Folder::open(query, all), all, gaps) else {
-        return homes;
-    };
-    let known: std::collections::BTreeSet<_> = homes.iter().filter_map(|home| home.folder.clone()).collect();
-    for (name, kind) in all.entries(gaps) {
-        let path = all.path.join(&name);
-        if kind == FileType::RegularFile || name == OsStr::new("lost+found") {
+    let known = homes.iter().filter_map(|home| home.folder.clone()).collect();
+    homes.extend(other_homes(query, known, gaps));
+    homes
+}
+
+/// The homes of a directory's accounts and of deleted ones. Such an account is named after its folder.
+///
+/// A directory can give an account any home, so it stays a gap.
+pub fn other_homes(query: &Query<'_>, mut seen: BTreeSet<PathBuf>, gaps: &mut Gaps) -> Vec<Home> {
+    let mut roots = BTreeSet::from([PathBuf::from("/home")]);
+    if directory::add_gap(query, &["passwd"], gaps) {
+        roots.extend(directory::home_roots(query, gaps));
+    }
+    let mut homes = Vec::new();
+    // Each with its level, and the owner of the folder above it.
+    let mut left = VecDeque::from_iter(roots.into_iter().map(|root| (root, 0, None)));
+    while let Some((path, level, above)) = left.pop_front() {
+        let Some(folder) = present(Folder::open(query, &path), &path, gaps) else {
+            continue;
+        };
+        let Some(uid) = required(owner(&folder).ok_or("io"), &path, gaps) else {
+            continue;
+        };
+        if level > 0 && !seen.insert(folder.path.clone()) {
             continue;
         }
-        if let Some(folder) = present(Folder::open(query, &path), &path, gaps)
-            && !known.contains(&folder.path)
-            && let Some(uid) = required(owner(&folder).ok_or("io"), &path, gaps)
-        {
+        // What an account owns is a home. Only the administrator's folders hold further homes.
+        let is_shared = above.is_none_or(|above| above == uid);
+        let entries = if is_shared {
+            folder.entries(gaps)
+        } else {
+            Vec::new()
+        };
+        let (hidden, mut inner): (Vec<_>, Vec<_>) = entries
+            .into_iter()
+            .partition(|(name, _)| level > 0 && name.as_encoded_bytes().starts_with(b"."));
+        inner.retain(|(name, kind)| {
+            level < HOME_LEVELS && *kind != FileType::RegularFile && name != "lost+found"
+        });
+        if seen.len() + left.len() + inner.len() > HOME_FOLDERS_MAX {
+            gaps.add(&path, "too_many");
+        } else {
+            left.extend(
+                inner
+                    .iter()
+                    .map(|(name, _)| (folder.path.join(name), level + 1, Some(uid))),
+            );
+        }
+        if level == 1 || !is_shared || !hidden.is_empty() {
             homes.push(Home {
-                user: disk::shown(name),
+                user: path.file_name().map(disk::shown).unwrap_or_default(),
                 uid,
                 folder: Some(folder.path),
                 is_owner: true,
@@ -148,7 +188,7 @@ fn records<T>(
         for (line, number) in bytes.unwrap_or_default().split(|byte| *byte == b'\n').zip(1..) {
             match line.trim_ascii_start() {
                 [] | [b'#', ..] => {}
-                [b'+' | b'-', ..] => gaps.add(&path, "directory_service"),
+                [b'+' | b'-', ..] => gaps.add(&path, DIRECTORY_SERVICE),
                 line => {
                     let fields: Vec<&[u8]> = line.split(|byte| *byte == b':').collect();
                     records.extend(required(
