@@ -1,4 +1,4 @@
-//! `cordon-agent`: run, hold, release, enroll, journal, check, check-config.
+//! `cordon-agent`: run, hold, release, enroll, journal, check, check-config, recover-config.
 //!
 //! Exit codes: 0 done · 1 unexpected · 2 usage · 3 configuration · 4 identity · 5 journal · 6 enrolment
 //! refused · 7 the cluster was not reached.
@@ -21,7 +21,7 @@ use crate::abilities::Abilities;
 use crate::addresses::Addresses;
 use crate::cluster::Cluster;
 use crate::cluster::machine::Machine;
-use crate::config::{Config, DEFAULT_FILE};
+use crate::config::{Config, DEFAULT_FILE, copy};
 use crate::context::IsolationMode;
 use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
@@ -94,6 +94,8 @@ enum Command {
     Check(ConfigFile),
     /// Check only the configuration, and name all its problems
     CheckConfig(ConfigFile),
+    /// After a new installation, put back the configuration with which this host demanded signatures
+    RecoverConfig(ConfigFile),
     #[command(flatten)]
     Packaging(Packaging),
 }
@@ -122,8 +124,13 @@ impl ConfigFile {
             let example = include_bytes!("../../packaging/agent.toml");
             certs::files::create_new(&self.path, example, certs::files::PUBLIC_MODE)
                 .map_err(|error| failed(&error))?;
+            self.recover()?;
         }
         self.load()
+    }
+
+    fn recover(&self) -> Result<bool, Failed> {
+        copy::recover(&self.path, &self.load()?).map_err(|error| Failed::new(EXIT_CONFIG, error))
     }
 }
 
@@ -146,7 +153,12 @@ fn command(command: Command) -> Result<(), Failed> {
             ca_sha256,
             endpoint,
             hostname,
-        } => enroll(&config.load_or_create()?, token, &ca_sha256, endpoint, hostname),
+        } => {
+            let loaded = config.load_or_create()?;
+            enroll(&loaded, token, &ca_sha256, endpoint, hostname)?;
+            copy::update(&config.path, &loaded);
+            Ok(())
+        }
         Command::Journal { config, json } => {
             let folder = config.load()?.journal_dir();
             dump::write(&folder, json, &mut std::io::stdout().lock())
@@ -157,6 +169,7 @@ fn command(command: Command) -> Result<(), Failed> {
             config.load()?;
             print_line(&serde_json::json!({"ok": true}))
         }
+        Command::RecoverConfig(config) => print_line(&serde_json::json!({"recovered": config.recover()?})),
         Command::Packaging(command) => command
             .run::<Arguments>()
             .map_err(|error| Failed::new(EXIT_UNEXPECTED, error)),
@@ -188,6 +201,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
     }
     let journal =
         FileJournal::open(&config.journal_dir()).map_err(|error| Failed::new(EXIT_JOURNAL, error))?;
+    copy::update(&file.path, &config);
     let spiffe = identity.spiffe().clone();
     let cluster = Cluster::in_folder(&config.state_dir, &config.coordinators);
     let clock = cluster.clock.clone();

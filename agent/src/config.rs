@@ -1,5 +1,6 @@
 //! Loads and validates `agent.toml`.
 
+pub(crate) mod copy;
 mod signatures;
 
 use std::collections::BTreeMap;
@@ -10,7 +11,7 @@ use catalogue::RunsOn;
 use program::config::{Problem, Table};
 use values::config::single_entry;
 
-use crate::actions::removal::QUARANTINE_FOLDER;
+use crate::actions::removal::{LINES_FOLDER, QUARANTINE_FOLDER};
 use crate::addresses::check_endpoint;
 use crate::backup::Repository;
 use crate::context::IsolationMode;
@@ -257,6 +258,8 @@ fn own_secrets(file: &Path, state_dir: &Path, backups: &BTreeMap<String, Reposit
         file.to_owned(),
         state_dir.join(IDENTITY_FOLDER),
         state_dir.join(QUARANTINE_FOLDER),
+        state_dir.join(LINES_FOLDER),
+        state_dir.join(copy::FOLDER),
     ];
     for backup in backups.values() {
         files.push(backup.password_file.clone());

@@ -9,7 +9,7 @@ use tokio::signal::unix::Signal;
 use tokio::sync::mpsc;
 
 use crate::abilities::Abilities;
-use crate::config::Config;
+use crate::config::{Config, copy};
 use crate::facts::Facts;
 use crate::session::driver::Reloaded;
 use crate::status::HostStatus;
@@ -66,7 +66,9 @@ pub(crate) async fn serve(
 
 /// Reads on another thread, so that a disk that hangs does not stop the agent.
 async fn load(file: PathBuf) -> Result<Config, String> {
-    let loaded = FILES.run(move || Config::load(&file)).await;
+    let loaded = FILES
+        .run(move || Config::load(&file).inspect(|config| copy::update(&file, config)))
+        .await;
     loaded
         .map_err(|error| error.to_string())?
         .map_err(|error| error.to_string())

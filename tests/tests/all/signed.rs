@@ -35,20 +35,9 @@ pub fn cluster(approvers: u32) -> Computer {
         std::fs::set_permissions(home.join(program), std::fs::Permissions::from_mode(0o755)).unwrap();
     }
     write("agent.deb", "!<arch>\ndebian-binary");
-    computer.ok("agent installer --include agent.deb");
-    let script = std::fs::read_to_string(home.join("cordon-install.sh")).unwrap();
-    let script = script
-        .replace("/etc/cordon", ".")
-        .replace("/run/systemd/system", "absent");
-    write("install.sh", &script);
-    let path = format!("{}:/usr/bin:/bin", home.display());
     for _ in 0..2 {
-        let output = Command::new("sh")
-            .arg("install.sh")
-            .current_dir(&home)
-            .env("PATH", &path)
-            .output();
-        assert!(output.as_ref().unwrap().status.success(), "{output:?}");
+        let output = install(&computer, "");
+        assert!(output.status.success(), "{output:?}");
     }
     let config = std::fs::read_to_string(home.join("agent.toml")).unwrap();
     assert!(config.contains("\nttl_max = \"7d\""), "{config}");
@@ -59,6 +48,24 @@ pub fn cluster(approvers: u32) -> Computer {
     });
     computer.ok("agent confirm web-1");
     computer
+}
+
+/// Writes an installer with these flags, and runs it on the host of [`cluster`].
+fn install(computer: &Computer, flags: &str) -> std::process::Output {
+    let home = computer.home.path();
+    computer.ok(&format!("agent installer --include agent.deb {flags}"));
+    let script = std::fs::read_to_string(home.join("cordon-install.sh")).unwrap();
+    let script = script
+        .replace("/etc/cordon", ".")
+        .replace("/run/systemd/system", "absent");
+    std::fs::write(home.join("install.sh"), script).unwrap();
+    let path = format!("{}:/usr/bin:/bin", home.display());
+    Command::new("sh")
+        .arg("install.sh")
+        .current_dir(home)
+        .env("PATH", path)
+        .output()
+        .unwrap()
 }
 
 pub fn as_json(computer: &Computer, line: &str) -> Value {
@@ -200,4 +207,36 @@ fn signed_by_two_marked_approvers_and_not_by_others() {
     computer.ok(&approve("ben", 3));
     computer.ok(&format!("run watch {run}"));
     assert!(!is_alive(&mut computer));
+}
+
+#[test]
+fn installer_never_lowers_the_signatures_of_a_host() {
+    let computer = cluster(2);
+    let path = |name: &str| computer.home.path().join(name);
+    let policy = || ["agent.toml", "operators.pem"].map(|name| std::fs::read_to_string(path(name)).unwrap());
+    let before = policy();
+    let packaged = include_str!("../../../packaging/agent.toml").replace("/var/lib/cordon", "state");
+    for flags in ["--signatures 1", "--signatures 0"] {
+        std::fs::write(path("agent.toml"), &packaged).unwrap();
+        std::fs::remove_file(path("operators.pem")).unwrap();
+        let output = install(&computer, flags);
+        assert!(output.status.success(), "{output:?}");
+        assert_eq!(policy(), before, "{flags}");
+    }
+
+    // Somebody's own settings are not overwritten.
+    let own = packaged.replace("#mode = \"check\"", "mode = \"check\"");
+    std::fs::write(path("agent.toml"), &own).unwrap();
+    let output = install(&computer, "--signatures 1");
+    let said = String::from_utf8_lossy(&output.stderr);
+    assert!(
+        !output.status.success() && said.contains("this host demanded signatures"),
+        "{output:?}"
+    );
+    assert_eq!(policy()[0], own);
+
+    // An older agent has left no copy.
+    std::fs::remove_dir_all(path("state/last-config")).unwrap();
+    assert!(install(&computer, "").status.success());
+    assert_eq!(policy(), before);
 }

@@ -16,6 +16,8 @@ use super::{Records, Removed, bytes_of, path_of, subject};
 use crate::actions::users::Entry;
 use crate::context::Context;
 
+/// The ledger has the removed lines themselves.
+pub(crate) const LEDGER: &str = "lines";
 /// The largest file that is edited.
 const EDITED_BYTES_MAX: u64 = 16 << 20;
 /// The most lines that an output names.
@@ -47,7 +49,7 @@ pub(super) struct Lines {
 /// An open file with its lines.
 pub(super) struct Text {
     pub place: Place,
-    found: Found,
+    pub found: Found,
     lines: Vec<Vec<u8>>,
 }
 
@@ -236,7 +238,7 @@ impl Wanted {
 }
 
 impl Removed for Lines {
-    const LEDGER: &'static str = "lines";
+    const LEDGER: &'static str = LEDGER;
 
     fn observe(&self, _: &Path, fence: &Fence) -> Option<bool> {
         let mut paths = BTreeSet::from([path_of(&self.path).to_owned()]);

@@ -22,6 +22,7 @@ use host::confined::Fence;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
+pub(crate) use self::lines::LEDGER as LINES_FOLDER;
 pub(crate) use self::quarantine::LEDGER as QUARANTINE_FOLDER;
 use super::parameters::{self, FilePath};
 use crate::context::Context;

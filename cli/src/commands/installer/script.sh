@@ -52,11 +52,19 @@ install_agent() {
   fi
 }
 
+has_signatures() { grep -q '^[[:space:]]*\[[[:space:]]*signatures[[:space:]]*\]' $config; }
+
+# A purge deletes agent.toml and keeps the identity. An older agent has no copy to put back.
+recover_config() {
+  cordon-agent recover-config --help >/dev/null 2>&1 || return 0
+  has_signatures || cordon-agent recover-config --config $config >/dev/null
+}
+
 # Comes before the enrolment, so that the host is never in the cluster without its policy. An own [signatures] stays.
 demand_signatures() {
   [ -f "$files/signatures" ] || return 0
   install -m 644 "$files/operators" /etc/cordon/operators.pem
-  ! grep -q '^[[:space:]]*\[[[:space:]]*signatures[[:space:]]*\]' $config || return 0
+  ! has_signatures || return 0
   cp -p $config $config.new
   { sed 's/^#ttl_max = /ttl_max = /' $config && cat "$files/signatures"; } >$config.new
   if ! cordon-agent check-config --config $config.new >/dev/null; then
@@ -83,11 +91,19 @@ main() {
   has cordon-agent || install_agent
   config=/etc/cordon/agent.toml
   [ -e $config ] || install -D -m 644 "$files/config" $config
+  before=$(sha256sum <$config)
+  recover_config
   if checked=$(cordon-agent check 2>/dev/null); then
     case $checked in
     *"$pin"*) result="already enrolled, with its old labels," start=start ;;
     *) fail "this host is enrolled in another cluster: to move it, stop the agent and delete its state folder" ;;
     esac
+    # A host that demands signatures keeps its own root for them.
+    case $checked in *'"signatures":'[1-9]*) ;; *) demand_signatures ;; esac
+    if [ "$before" != "$(sha256sum <$config)" ]; then
+      say "$config demanded no signatures, and now it does"
+      start=restart
+    fi
   else
     demand_signatures
     enrol "$@"
