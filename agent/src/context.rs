@@ -56,7 +56,7 @@ pub struct Environment {
     pub isolation: IsolationMode,
     /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
     pub isolation_allow: Option<Vec<Peer>>,
-    /// The longest isolation that one order can give. `None` allows any.
+    /// The longest isolation or block that one order can give. `None` allows any.
     pub isolation_ttl_max: Option<Duration>,
     /// The local policy's path roots: actions on files never leave them. Empty: `/`.
     pub roots: Vec<PathBuf>,

@@ -44,7 +44,7 @@ pub struct Policy {
     pub backups: BTreeMap<String, Repository>,
     /// The peers that playbooks may exempt from isolation, besides the coordinators and DNS. `None` allows any.
     pub isolation_allow: Option<Vec<Peer>>,
-    /// The longest isolation that one order can give. `None` allows any.
+    /// The longest isolation or block that one order can give. `None` allows any.
     pub isolation_ttl_max: Option<Duration>,
     /// The signatures that this host demands. `None`: it trusts its coordinators.
     pub signatures: Option<SignaturePolicy>,

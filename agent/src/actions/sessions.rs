@@ -18,6 +18,7 @@ use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use tokio_util::sync::CancellationToken;
 
+pub(super) use self::members::login_uid;
 use self::members::{Candidate, User};
 use super::{account, parameters, users};
 use crate::context::Context;
@@ -33,9 +34,14 @@ pub(super) async fn revoke(mut context: Context) -> Result<Revoked, ActionError>
     let users::Entry { name, uid, .. } = users::look_up(&user, &context.cancel).await?;
     let user = User { name, uid };
     account::refuse_protected(&context, &user.name)?;
-    refuse_protected_uid(&context, &user).await?;
+    let (protected, protected_users) = (
+        context.environment.protected.clone(),
+        users::protected(&context).await?,
+    );
+    refuse_protected_uid(&protected_users, &user)?;
+    let read = move |pid| Candidate::read(pid, &protected, &protected_users);
     let (uid, cancel) = (user.uid, context.cancel.clone());
-    let ended = URGENT.run(move || end_processes(user, &cancel)).await??;
+    let ended = URGENT.run(move || end_processes(user, read, &cancel)).await??;
     close_in_logind(uid, &context.cancel)
         .await
         .map_err(ActionError::uncertain)?;
@@ -43,12 +49,8 @@ pub(super) async fn revoke(mut context: Context) -> Result<Revoked, ActionError>
 }
 
 /// Processes belong to a uid, and several names can share one.
-async fn refuse_protected_uid(context: &Context, user: &User) -> Result<(), ActionError> {
-    match users::protected(context)
-        .await?
-        .iter()
-        .find(|protected| protected.uid == user.uid)
-    {
+fn refuse_protected_uid(protected: &[users::Entry], user: &User) -> Result<(), ActionError> {
+    match protected.iter().find(|protected| protected.uid == user.uid) {
         Some(protected) => {
             let message = format!(
                 "{} has the uid of {}, who is in this host's `protected_users`: use `process.kill`",
@@ -60,7 +62,11 @@ async fn refuse_protected_uid(context: &Context, user: &User) -> Result<(), Acti
     }
 }
 
-fn end_processes(user: User, cancel: &CancellationToken) -> Result<Revoked, ActionError> {
+fn end_processes(
+    user: User,
+    read: impl Fn(i32) -> Option<Candidate>,
+    cancel: &CancellationToken,
+) -> Result<Revoked, ActionError> {
     let (mut killed, mut revoked) = (BTreeSet::new(), 0);
     loop {
         let uncertain = !killed.is_empty();
@@ -69,7 +75,7 @@ fn end_processes(user: User, cancel: &CancellationToken) -> Result<Revoked, Acti
             ..ActionError::new(code, message)
         };
         let pids = process::pids().map_err(|error| failed("io", format!("listing processes: {error}")))?;
-        let all: Vec<_> = pids.into_iter().filter_map(Candidate::read).collect();
+        let all: Vec<_> = pids.into_iter().filter_map(&read).collect();
         let members = members::of(&user, &all);
         if members
             .iter()

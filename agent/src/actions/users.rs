@@ -60,3 +60,24 @@ pub(super) async fn protected(context: &Context) -> Result<Vec<Entry>, ActionErr
     }
     Ok(entries)
 }
+
+/// Refuses the units in which systemd runs the logins of a protected user.
+pub(super) async fn refuse_unit_of_protected(context: &Context, unit: &str) -> Result<(), ActionError> {
+    let Some(("user" | "user-runtime-dir", instance)) = unit.split_once('@') else {
+        return Ok(());
+    };
+    let users = protected(context).await?;
+    match users
+        .iter()
+        .find(|user| instance == format!("{}.service", user.uid))
+    {
+        Some(user) => {
+            let message = format!(
+                "{unit} serves the logins of {}, who is in this host's `protected_users`",
+                user.name
+            );
+            Err(ActionError::new("protected", message))
+        }
+        None => Ok(()),
+    }
+}

@@ -11,6 +11,7 @@ use crate::support::context;
 pub const TESTS: &[Test] = tests![
     a_block_stops_new_and_established_traffic_in_every_direction,
     the_kernel_ends_a_block_and_no_repeat_shortens_one,
+    the_hosts_policy_bounds_a_block,
     a_rollback_lifts_only_its_own_block,
     a_block_outlasts_an_isolation_and_a_flush,
     a_table_that_was_switched_off_or_brought_back_is_corrected,
@@ -66,6 +67,17 @@ fn the_kernel_ends_a_block_and_no_repeat_shortens_one() {
     }
     until("the end of the short blocks", || world.host.reaches(OTHER_V6));
     assert!(!world.host.reaches(OTHER));
+}
+
+fn the_hosts_policy_bounds_a_block() {
+    let world = World::new();
+    let mut bounded = world.environment(&[COORDINATOR]);
+    bounded.isolation_ttl_max = Some(std::time::Duration::from_secs(3));
+    let output = world
+        .act("net.block", bounded, json!({"address": ADDRESS, "ttl": "300d"}))
+        .unwrap();
+    assert!(output["until_ms"].as_u64().unwrap() <= program::now_ms() + 3_000);
+    until("the end of the bound", || world.host.reaches(OTHER));
 }
 
 fn a_rollback_lifts_only_its_own_block() {

@@ -22,6 +22,7 @@ use super::{Records, Removed, restored};
 use crate::actions::output::Room;
 use crate::actions::parameters::{self, Program};
 use crate::actions::process_kill::{Refusals, Verdict, examine, protected};
+use crate::actions::sessions::login_uid;
 use crate::actions::users::{self, Entry};
 use crate::context::Context;
 
@@ -244,10 +245,14 @@ impl Pausing {
     }
 
     fn protection(&self, pid: i32) -> Option<String> {
-        let uid = process::uid(pid);
-        if let Some(user) = self.protected_users.iter().find(|user| Some(user.uid) == uid) {
+        let uids = [process::uid(pid), login_uid(pid)];
+        if let Some(user) = self
+            .protected_users
+            .iter()
+            .find(|user| uids.contains(&Some(user.uid)))
+        {
             return Some(format!(
-                "it runs as {}, who is in this host's `protected_users`",
+                "it runs as, or in a login of, {}, who is in this host's `protected_users`",
                 user.name
             ));
         }

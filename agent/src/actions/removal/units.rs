@@ -14,6 +14,7 @@ use host::threads::URGENT;
 use serde::{Deserialize, Serialize};
 
 use super::{Records, Removed, restored, subject};
+use crate::actions::users;
 use crate::context::Context;
 
 /// The largest file of a unit that is hashed.
@@ -39,6 +40,7 @@ pub(super) async fn disable(
     let unit = systemd::unit(name, &context.cancel).await?;
     refuse_protected(context, given)?;
     refuse_protected(context, &unit.name)?;
+    users::refuse_unit_of_protected(context, &unit.name).await?;
     // A unit whose file was deleted runs on.
     if unit.file.is_none() && !unit.is_active && !unit.is_masked {
         let message = format!("this host has no unit {given}. For a user's own unit, quarantine its file");

@@ -3,6 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use host::process::{self, Process};
+use host::systemd;
+
+use crate::actions::users::Entry;
+use crate::guard::Protected;
 
 /// Accounts below this uid run services (`UID_MIN` in login.defs(5)), and so does `nobody`.
 const PERSON_UID_MIN: u32 = 1000;
@@ -25,17 +29,15 @@ pub(super) struct Candidate {
     ssh_user: Option<String>,
     /// In a container, the same uid is another user.
     in_container: bool,
+    /// It belongs to a protected unit, or to the login of a protected user.
+    is_protected: bool,
 }
 
 impl Candidate {
     /// None: the process has ended, or belongs to the kernel.
-    pub fn read(pid: i32) -> Option<Candidate> {
+    pub fn read(pid: i32, protected: &Protected, protected_users: &[Entry]) -> Option<Candidate> {
         let process = process::read(pid).filter(|process| !process.kernel_thread && !process.has_ended())?;
-        let read = |file| {
-            Some(String::from_utf8_lossy(&std::fs::read(format!("/proc/{pid}/{file}")).ok()?).into_owned())
-        };
-        let audit_id = |file| read(file)?.trim().parse().ok().filter(|id| *id != u32::MAX);
-        let status = read("status")?;
+        let status = read(pid, "status")?;
         let numbers = |field| {
             Some(
                 status
@@ -48,9 +50,12 @@ impl Candidate {
         let in_container = numbers("NSpid:").is_some_and(|pids| pids.count() > 1);
         // Anybody can set a title, so only root's counts.
         let is_sshd = real_uid == 0 && !in_container && process.name.starts_with("sshd");
+        let login_uid = login_uid(pid);
         Some(Candidate {
-            login_uid: slice_owner(&read("cgroup").unwrap_or_default()).or_else(|| audit_id("loginuid")),
-            audit_session: audit_id("sessionid"),
+            login_uid,
+            is_protected: protected_users.iter().any(|user| Some(user.uid) == login_uid)
+                || systemd::service_of(pid).is_some_and(|unit| protected.has_unit(&unit)),
+            audit_session: audit_id(pid, "sessionid"),
             ssh_user: is_sshd
                 .then(|| process::arguments(pid))
                 .and_then(|title| Some(ssh_user(title.first()?)?.to_owned())),
@@ -61,7 +66,8 @@ impl Candidate {
     }
 }
 
-/// The processes of the user's logins with their descendants, and everything else that a person's account runs.
+/// The processes of the user's logins with their descendants, and everything else that a person's account runs,
+/// unless the host protects it.
 pub(super) fn of<'a>(user: &User, all: &'a [Candidate]) -> Vec<&'a Candidate> {
     let is_person = user.uid >= PERSON_UID_MIN && user.uid != NOBODY;
     let login_programs: BTreeSet<i32> = all
@@ -75,7 +81,8 @@ pub(super) fn of<'a>(user: &User, all: &'a [Candidate]) -> Vec<&'a Candidate> {
         let runs_as_user = one.real_uid == user.uid && !one.in_container;
         if one.login_uid == Some(user.uid)
             || one.ssh_user.as_ref() == Some(&user.name)
-            || (runs_as_user && (is_person || login_programs.contains(&one.process.ppid)))
+            || (runs_as_user
+                && ((is_person && !one.is_protected) || login_programs.contains(&one.process.ppid)))
         {
             members.push(one);
         } else if one.login_uid.is_none() {
@@ -98,6 +105,19 @@ pub(super) fn count_sessions(members: &[&Candidate]) -> usize {
         .filter(|one| one.ssh_user.is_some())
         .count()
         .max(audited.len())
+}
+
+/// The user to whose login a process belongs, also after `sudo`.
+pub(in crate::actions) fn login_uid(pid: i32) -> Option<u32> {
+    slice_owner(&read(pid, "cgroup").unwrap_or_default()).or_else(|| audit_id(pid, "loginuid"))
+}
+
+fn audit_id(pid: i32, file: &str) -> Option<u32> {
+    read(pid, file)?.trim().parse().ok().filter(|id| *id != u32::MAX)
+}
+
+fn read(pid: i32, file: &str) -> Option<String> {
+    Some(String::from_utf8_lossy(&std::fs::read(format!("/proc/{pid}/{file}")).ok()?).into_owned())
 }
 
 fn slice_owner(cgroups: &str) -> Option<u32> {
@@ -137,6 +157,7 @@ mod tests {
             (31, 30, 0, None, "bash"),
             (40, 1, 33, None, "nginx"),
             (50, 1, 1000, None, "container"),
+            (60, 1, 1000, None, "protected"),
         ]
         .map(|(pid, ppid, real_uid, login_uid, title)| Candidate {
             process: Process {
@@ -154,6 +175,7 @@ mod tests {
             audit_session: None,
             ssh_user: ssh_user(title).map(str::to_owned),
             in_container: title == "container",
+            is_protected: title == "protected",
         });
         let pids = |name: &str, uid| -> BTreeSet<i32> {
             let name = name.to_owned();

@@ -49,7 +49,7 @@ struct BlockRequest {
     lease: Lease,
 }
 
-/// Blocks a network for at least `ttl`.
+/// Blocks a network for at least `ttl`, or the host's `ttl_max` if that is shorter.
 ///
 /// # Errors
 /// `protected` for loopback and coordinators, `limit`, `not_held` if the kernel does not show the block, and nft's.
@@ -72,6 +72,9 @@ pub(crate) async fn block(
             format!("this host has {ORDERS_MAX} blocks: end some, or block networks in place of addresses");
         return Err(ActionError::new("limit", message));
     }
+    let ttl = environment
+        .isolation_ttl_max
+        .map_or(ttl, |ttl_max| ttl.min(ttl_max));
     let ttl = Duration::from_secs(seconds(ttl));
     orders.push(BlockRequest {
         run_id: run_id.to_owned(),
