@@ -106,7 +106,11 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
     let problem;
     (search, problem) = match (wants_journal, may_read) {
         (true, true) => {
+            let environment = context.environment.clone();
             blocking(move || {
+                if Secrets::cover_journal(environment.secret_paths.as_deref(), None) {
+                    return Ok((search, Some("secret")));
+                }
                 let problem = logs::search_journal(&mut search)?;
                 Ok((search, problem))
             })

@@ -2,6 +2,8 @@
 //!
 //! The check is made on the open file. A file is secret by the path that the task used, by its real path, or because
 //! it is the same file as a secret one: a hard link, a bind mount, or the target of a secret link.
+//!
+//! The links on the way to a secret file are guarded too. Without them, the file would have no secret name.
 
 use std::collections::BTreeSet;
 use std::fs::{self, Metadata};
@@ -9,10 +11,11 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use approval::secrets::{DEFAULT_PATTERNS, is_secret, name_fits};
+use approval::secrets::{default_patterns, is_secret, name_fits};
 use host::Refusal;
 use host::confined::{Fence, RegularFile, code_of_io};
-use host::symlinks::target_of;
+use host::place::Found;
+use host::symlinks::{links_on_way, target_of};
 
 /// Where patterns that fit at any depth are looked for, to learn the other names of their files.
 const USUAL_PLACES: [&str; 3] = ["", "/root", "/home/*"];
@@ -27,6 +30,8 @@ pub(crate) struct Secrets {
     own: Option<Vec<String>>,
     /// Device and inode.
     files: BTreeSet<(u64, u64)>,
+    /// The secret names by which they were found.
+    names: Vec<PathBuf>,
 }
 
 impl Secrets {
@@ -36,26 +41,26 @@ impl Secrets {
             return Secrets::default();
         };
         let remote = fence.mounts().remote();
-        let (mut files, mut folders) = (BTreeSet::new(), BTreeSet::new());
+        let (mut files, mut folders, mut names) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
         for place in USUAL_PLACES {
-            let patterns = DEFAULT_PATTERNS
-                .iter()
-                .copied()
-                .chain(own.iter().map(String::as_str));
+            let patterns = default_patterns().chain(own.iter().map(String::as_str));
             for pattern in patterns.filter(|pattern| place.is_empty() || !pattern.starts_with('/')) {
                 let mut left = expand(&format!("{place}/{pattern}"), remote);
                 while let Some(path) = left
                     .pop()
-                    .filter(|_| files.len() + folders.len() < SECRET_FILES_MAX)
+                    .filter(|_| names.len() + folders.len() < SECRET_FILES_MAX)
                 {
                     let Some(found) = follow(&path, remote) else {
                         continue;
                     };
                     let id = (found.dev(), found.ino());
-                    if found.is_dir() && folders.insert(id) {
+                    let is_named = |path: &Path| is_secret(path.as_os_str().as_bytes(), own);
+                    // Some patterns cover a file, but not what is in a folder of that name.
+                    if found.is_dir() && is_named(&path.join("file")) && folders.insert(id) {
                         left.extend(entries(&path));
-                    } else if found.is_file() && is_secret(path.as_os_str().as_bytes(), own) {
+                    } else if found.is_file() && is_named(&path) {
                         files.insert(id);
+                        names.push(path);
                     }
                 }
             }
@@ -63,6 +68,7 @@ impl Secrets {
         Secrets {
             own: Some(own.to_vec()),
             files,
+            names,
         }
     }
 
@@ -79,6 +85,38 @@ impl Secrets {
             || is_secret(path, own)
             || is_secret(opened.real_path()?.as_os_str().as_bytes(), own);
         if is_withheld { Err("secret") } else { Ok(opened) }
+    }
+
+    /// Whether what was found at a path without links is secret, or is a link on the way to a secret file. What cannot
+    /// be identified counts as secret.
+    pub fn guard(&self, path: &Path, found: Option<&Found>, fence: &Fence) -> bool {
+        let Some(own) = &self.own else { return false };
+        let is_guarded = |found: &Found| {
+            let Ok(found) = found.file.metadata() else {
+                return true;
+            };
+            let id = (found.dev(), found.ino());
+            let is_it =
+                |link: PathBuf| fs::symlink_metadata(link).is_ok_and(|link| (link.dev(), link.ino()) == id);
+            let mut links = self
+                .names
+                .iter()
+                .flat_map(|name| links_on_way(name, fence.mounts().remote()));
+            self.files.contains(&id) || (found.is_symlink() && links.any(is_it))
+        };
+        is_secret(path.as_os_str().as_bytes(), own) || found.is_some_and(is_guarded)
+    }
+
+    /// Whether the journal in this folder, or else the host's own, has a secret file. `journalctl` opens the files by
+    /// itself, so it gets all of them or none. It blocks.
+    pub fn cover_journal(own: Option<&[String]>, folder: Option<&str>) -> bool {
+        let Some(own) = own else { return false };
+        let folders = folder.map_or(host::journal::FOLDERS.to_vec(), |folder| vec![folder]);
+        let is_named = |path: &Path| is_secret(path.as_os_str().as_bytes(), own);
+        // Each machine's files are in a folder of their own.
+        let inside = folders.into_iter().flat_map(|folder| entries(Path::new(folder)));
+        let mut files = inside.flat_map(|path| entries(&path).into_iter().chain([path]));
+        files.any(|path| is_named(&path) || path.canonicalize().is_ok_and(|real| is_named(&real)))
     }
 }
 
@@ -117,4 +155,19 @@ fn follow(path: &Path, remote: &[PathBuf]) -> Option<Metadata> {
 fn entries(folder: &Path) -> Vec<PathBuf> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     entries.take(SECRET_FILES_MAX).map(|entry| entry.path()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn cover_journal_finds_a_secret_file_of_any_machine() {
+        let folder = tempfile::tempdir().unwrap();
+        fs::create_dir(folder.path().join("machine")).unwrap();
+        fs::write(folder.path().join("machine/user-1000.journal"), "").unwrap();
+        let covers =
+            |pattern: &str| Secrets::cover_journal(Some(&[pattern.to_owned()]), folder.path().to_str());
+        assert!(covers("user-*.journal") && !covers("/srv/vault"));
+    }
 }

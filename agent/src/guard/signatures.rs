@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU32, Ordering};
 
+use approval::secrets::Defaults;
 use approval::{Demand, Order, Permit, Refusal, Signer, Task, Work};
 use catalogue::Impact;
 use certs::Roots;
@@ -105,8 +106,8 @@ impl SignatureGuard {
             code: code.to_owned(),
             message,
         };
-        let needs_signatures =
-            order.impact >= Impact::Destroy || approval::is_sensitive(&order.action, &order.parameters_json);
+        let needs_signatures = order.impact >= Impact::Destroy
+            || approval::is_sensitive(&order.action, &order.parameters_json, Defaults::Current);
         let only_observes = self.0.bad_orders.load(Ordering::Relaxed) >= BAD_ORDERS_MAX;
         if only_observes && (needs_signatures || order.impact > Impact::Observe) {
             return Err(failure("denied", alarm()));

@@ -1,8 +1,10 @@
 //! Lists the files of a source: those that match its path, the targets of links among them, and their rotated copies.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
 use std::io::{self, ErrorKind};
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
@@ -13,6 +15,7 @@ use host::symlinks::target_of;
 use proto::v1::host_source::Log;
 
 use super::log_file::{LogFile, modified_ns};
+use crate::guard::Secrets;
 use crate::source_policy::SourcePolicy;
 
 /// Files of one source, and folders that its wildcards match.
@@ -30,6 +33,10 @@ pub(super) struct Finder {
     roots: Vec<PathBuf>,
     fence: Fence,
     policy: SourcePolicy,
+    /// Nobody signs a source, so it never sends a secret file. None: the host demands no signatures.
+    secret_paths: Option<Vec<String>>,
+    /// Looked for when the first file of a listing is opened.
+    secrets: RefCell<Option<Secrets>>,
 }
 
 /// One part of a path.
@@ -74,7 +81,12 @@ pub(super) struct Listing {
 }
 
 impl Finder {
-    pub fn new(path: &str, roots: &[PathBuf], policy: SourcePolicy) -> Result<Finder, String> {
+    pub fn new(
+        path: &str,
+        roots: &[PathBuf],
+        policy: SourcePolicy,
+        secret_paths: Option<Vec<String>>,
+    ) -> Result<Finder, String> {
         let parts = path.split('/').filter(|part| !["", "."].contains(part));
         let finder = Finder {
             path: path.to_owned(),
@@ -82,6 +94,8 @@ impl Finder {
             roots: roots.to_vec(),
             fence: Fence::new(roots),
             policy,
+            secret_paths,
+            secrets: RefCell::default(),
         };
         if finder.names.is_empty() || finder.fence.narrow(Path::new(path)).1 == Some("invalid_path") {
             return Err(format!("{path} is an invalid path"));
@@ -111,6 +125,7 @@ impl Finder {
     }
 
     pub fn list(&self) -> io::Result<Listing> {
+        self.secrets.take();
         let mut listing = Listing::default();
         let (last, above) = self.names.split_last().expect("the path has a name");
         let mut folders = vec![PathBuf::from("/")];
@@ -149,11 +164,17 @@ impl Finder {
 
     /// Fails with `Interrupted` if the name has passed to another file since the listing.
     pub fn open(&self, found: &Found) -> io::Result<LogFile> {
-        match self.fence.open_file(&found.path) {
+        let mut secrets = self.secrets.borrow_mut();
+        let secrets = secrets.get_or_insert_with(|| Secrets::find(self.secret_paths.as_deref(), &self.fence));
+        let opened = self.fence.open_file(&found.path);
+        match opened.and_then(|opened| secrets.check(found.path.as_os_str().as_bytes(), opened)) {
             Ok(opened) if self.id(&opened.file.metadata()?) == found.id => {
                 Ok(LogFile::new(opened.file, found.compression() == Some("gz")))
             }
             Ok(_) | Err("not_found" | "symlink") => Err(ErrorKind::Interrupted.into()),
+            Err("secret") => Err(io::Error::other(
+                "it is a secret file on this host: narrow the source",
+            )),
             Err(code) => Err(io::Error::other(code.replace('_', " "))),
         }
     }

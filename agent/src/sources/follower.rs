@@ -16,7 +16,7 @@ use super::file::FileLog;
 use super::finder::Finder;
 use super::journald::JournalLog;
 use super::{Batch, Log, RETRY_PAUSE};
-use crate::guard::Policy;
+use crate::guard::{Policy, Secrets};
 use crate::session::shared_connection::Current;
 
 /// How often an idle log is read.
@@ -77,9 +77,10 @@ impl Follower {
             .as_ref()
             .ok_or("this agent does not know that kind of log: upgrade it")?;
         let (roots, from_beginning) = (&self.policy.roots, self.source.from_beginning);
+        let secret_paths = self.policy.secret_paths();
         match wanted {
             WantedLog::File(path) => {
-                let finder = Finder::new(path, roots, self.policy.sources.clone())?;
+                let finder = Finder::new(path, roots, self.policy.sources.clone(), secret_paths)?;
                 Ok(Box::new(FileLog::new(finder, from_beginning)))
             }
             WantedLog::Journal(journal) => {
@@ -87,6 +88,12 @@ impl Follower {
                 let directory = &journal.directory;
                 if !directory.is_empty() && !Fence::new(roots).holds(Path::new(directory)) {
                     return Err(format!("{directory} is outside `policy.roots` in agent.toml"));
+                }
+                let folder = Some(directory.as_str()).filter(|folder| !folder.is_empty());
+                if Secrets::cover_journal(secret_paths.as_deref(), folder) {
+                    return Err(
+                        "the journal is secret on this host: see `secret_paths` in agent.toml".to_owned(),
+                    );
                 }
                 Ok(Box::new(JournalLog::new(journal.clone(), from_beginning)))
             }

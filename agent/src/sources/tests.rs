@@ -17,6 +17,7 @@ struct Host {
     folder: tempfile::TempDir,
     /// The source's path within the folder. The policy allows everything there but names that begin with `s`.
     name: &'static str,
+    secret_paths: Option<Vec<String>>,
     follower: Option<FileLog>,
     seconds: u64,
     cursor: String,
@@ -37,6 +38,7 @@ impl Host {
         Host {
             folder: tempfile::tempdir().unwrap(),
             name,
+            secret_paths: None,
             follower: None,
             seconds: 0,
             cursor: String::new(),
@@ -106,7 +108,12 @@ impl Host {
             files: vec![allowed.try_into().unwrap()],
             ..SourcePolicy::default()
         };
-        Finder::new(&self.path(name).display().to_string(), &[], policy)
+        Finder::new(
+            &self.path(name).display().to_string(),
+            &[],
+            policy,
+            self.secret_paths.clone(),
+        )
     }
 
     /// Gives the log new content: in the same file, or in one that takes its place.
@@ -282,6 +289,21 @@ fn a_link_is_followed_only_to_what_the_policy_allows() {
         problem.contains("symbolic link, and the host's policy"),
         "{problem}"
     );
+}
+
+#[test]
+fn source_sends_no_secret_file_under_any_name() {
+    let mut host = Host::following("*");
+    host.secret_paths = Some(vec![host.path(".vault").display().to_string()]);
+    host.write("log", "old\n");
+    host.drain();
+    host.write("tls.key", "password\n");
+    host.write(".vault", "token\n");
+    fs::hard_link(host.path(".vault"), host.path("notes")).unwrap();
+    host.write("log", "new\n");
+    let batch = host.read().unwrap();
+    assert_eq!(batch.lines, ["new"]);
+    assert!(batch.problem.unwrap().contains("a secret file"));
 }
 
 #[test]

@@ -24,6 +24,8 @@ pub const TESTS: &[Test] = tests![
     restore_returns_what_release_39196341_quarantined,
     restore_waits_for_every_run_and_replaces_nothing,
     cron_lines_return_in_any_order,
+    cron_confirms_no_line_of_a_secret_file,
+    protected_user_keeps_the_units_of_their_logins,
     pause_stops_a_tree_and_undo_resumes_it,
 ];
 
@@ -286,6 +288,36 @@ fn restore_waits_for_every_run_and_replaces_nothing() {
         "{restored:?}"
     );
     assert_eq!(host.refusal("file.restore", &host.file("d/never")), "not_found");
+}
+
+fn cron_confirms_no_line_of_a_secret_file() {
+    let mut host = Host::new();
+    host.shell("mkdir -p spool/cron; ln d/x spool/cron/ann");
+    host.environment.secret_paths = Some(vec![host.path("d").display().to_string()]);
+    with_own_mounts(|| {
+        rustix::mount::mount_bind(host.path("spool"), "/var/spool").unwrap();
+        for guess in ["implant", "wrong"] {
+            let line = json!({"path": "/var/spool/cron/ann", "text": guess});
+            assert_eq!(host.refusal("service.disable", &line), "secret");
+        }
+    });
+}
+
+fn protected_user_keeps_the_units_of_their_logins() {
+    let mut host = Host::new();
+    host.shell("mkdir etc run; echo rescue:x:4001:4001::/:/bin/sh >etc/passwd");
+    host.environment.protected_users = vec!["rescue".to_owned()];
+    with_own_mounts(|| {
+        for folder in ["etc", "run"] {
+            rustix::mount::mount_bind(host.path(folder), format!("/{folder}")).unwrap();
+        }
+        for unit in ["user@4001.service", "user-runtime-dir@4001.service"] {
+            assert_eq!(
+                host.refusal("service.disable", &json!({"unit": unit})),
+                "protected"
+            );
+        }
+    });
 }
 
 fn cron_lines_return_in_any_order() {

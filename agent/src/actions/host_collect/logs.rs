@@ -66,7 +66,11 @@ impl Logs {
             let environment = context.environment.clone();
             let found = blocking(move || {
                 let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
-                Ok(rotations(&fence, &secrets, files, since_s))
+                let is_journal_secret = || Secrets::cover_journal(environment.secret_paths.as_deref(), None);
+                Ok(match rotations(&fence, &secrets, files, since_s) {
+                    Ok(files) if files.is_empty() && is_journal_secret() => Err("secret"),
+                    found => found,
+                })
             });
             problem = match found.await? {
                 _ if self.collected.len() == LOGS_MAX => Some("over_limit"),

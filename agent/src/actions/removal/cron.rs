@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use approval::secrets::{covers, is_secret};
+use approval::secrets::covers;
 use catalogue::removal::{Restored, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
@@ -14,6 +14,7 @@ use super::lines::{Lines, Text, Wanted};
 use super::{Records, bytes_of, restored};
 use crate::actions::parameters::FilePath;
 use crate::context::Context;
+use crate::guard::Secrets;
 
 /// Only these are edited. In other files, one line less can let anybody in.
 const CRONTABS: [&str; 5] = [
@@ -72,11 +73,8 @@ fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
         .protected
         .check_path(&text.place.path, fence.mounts())?;
     // The answer would confirm a guess at one of its lines.
-    if environment
-        .secret_paths
-        .as_ref()
-        .is_some_and(|own| is_secret(bytes_of(&text.place.path), own))
-    {
+    let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
+    if secrets.guard(&text.place.path, Some(&text.found), &fence) {
         let message = format!("{} is secret: quarantine it with `secrets: true`", path.display());
         return Err(ActionError::new("secret", message));
     }

@@ -11,7 +11,7 @@ use approval::system::is_system_file;
 use catalogue::measure::Kind;
 use catalogue::removal::{self, Restored};
 use host::attributes::Attributes;
-use host::confined::{Fence, RegularFile};
+use host::confined::Fence;
 use host::hashing::hash;
 use host::place::{Found, Place, refusal_at};
 use host::threads::{URGENT, blocking};
@@ -198,22 +198,9 @@ fn check_policy(
         return Ok(());
     };
     let path = bytes_of(&place.path);
-    let is_secret = match found.filter(|found| found.target.is_none()) {
-        Some(found) => {
-            let file = found
-                .file
-                .try_clone()
-                .map_err(|error| ActionError::io("opening the file", &error))?;
-            let opened = RegularFile {
-                file,
-                stat: found.stat,
-            };
-            Secrets::find(Some(own), fence).check(path, opened).is_err()
-        }
-        None => approval::secrets::is_secret(path, own),
-    };
+    let is_secret = Secrets::find(Some(own), fence).guard(&place.path, found, fence);
     let (code, what) = match (is_secret, is_system_file(path)) {
-        (true, _) => ("secret", "secret"),
+        (true, _) => ("secret", "secret, or leads to a secret file"),
         (false, true) => ("unsigned", "a file of the system"),
         (false, false) => return Ok(()),
     };

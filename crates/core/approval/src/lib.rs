@@ -32,6 +32,7 @@ pub const VALIDITY_MS: u64 = 3 * 3_600_000;
 pub const VALIDITY_MS_MAX: u64 = 24 * 3_600_000;
 
 /// Whether a task that does not destroy needs signatures all the same, on a host that demands them.
-pub fn is_sensitive(action: &str, parameters_json: &str) -> bool {
-    secrets::are_asked_for(action, parameters_json) || system::is_removed_by(action, parameters_json)
+pub fn is_sensitive(action: &str, parameters_json: &str, defaults: secrets::Defaults) -> bool {
+    secrets::are_asked_for(action, parameters_json, defaults)
+        || system::is_removed_by(action, parameters_json, defaults)
 }

@@ -5,10 +5,18 @@
 
 use serde_json::Value;
 
-/// The files that are secret on every host that demands signatures.
+/// An edition of the files that are secret on every host that demands signatures.
 ///
-/// The state machine reads this list, so a change here changes the meaning of stored logs.
-pub const DEFAULT_PATTERNS: &[&str] = &[
+/// The state machine reads these lists. So a released edition never changes, or stored logs would change their meaning.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Defaults {
+    /// For logs below feature level 3.
+    First,
+    /// What hosts enforce.
+    Current,
+}
+
+const FIRST_PATTERNS: &[&str] = &[
     "etc/shadow*",
     "etc/gshadow*",
     "etc/security/opasswd*",
@@ -36,6 +44,24 @@ pub const DEFAULT_PATTERNS: &[&str] = &[
     "/swap.img",
 ];
 
+const ADDED_PATTERNS: &[&str] = &[
+    "etc/kubernetes/*.conf",
+    "etc/rancher/*/k3s.yaml",
+    "etc/rancher/*/rke2.yaml",
+    "run/secrets",
+    "run/credentials",
+    // Where the host keeps what containers see in `/run/secrets`.
+    "volumes/kubernetes.io~secret",
+    "volumes/kubernetes.io~projected",
+    "containers/*/mounts/secrets",
+    ".my.cnf",
+    ".mylogin.cnf",
+    "etc/mysql/debian.cnf",
+];
+
+/// Each fits only the end of a path, because a folder `.env` is a virtual environment of Python.
+const ADDED_FILES: &[&str] = &[".env", ".env.*"];
+
 /// Files among the defaults that hold no secret, and that responders need. Each pattern fits the end of a path.
 const PUBLIC_PATTERNS: &[&str] = &[
     ".ssh/authorized_keys*",
@@ -48,7 +74,7 @@ const PUBLIC_PATTERNS: &[&str] = &[
 /// Whether a task asks for secrets: with `secrets: true`, by naming a secret file in the `paths` of `file.collect`, or
 /// for the memory or the environment of a process. Any other task runs without signatures, and the host leaves secret
 /// files out.
-pub fn are_asked_for(action: &str, parameters_json: &str) -> bool {
+pub fn are_asked_for(action: &str, parameters_json: &str, defaults: Defaults) -> bool {
     if action == "process.dump" {
         return true;
     }
@@ -71,18 +97,34 @@ pub fn are_asked_for(action: &str, parameters_json: &str) -> bool {
         .filter(|_| action == "host.query");
     parameters["secrets"] == true
         || included.is_some_and(|extras| extras.contains(&"environment".into()))
-        || paths.any(|path| is_secret(path.as_bytes(), &[]))
+        || paths.any(|path| defaults.cover(path.as_bytes()))
 }
 
 /// Whether an absolute path is secret by the defaults, or by one of the host's `own` patterns.
 pub fn is_secret(path: &[u8], own: &[String]) -> bool {
-    let path: Vec<&[u8]> = names(path).collect();
-    let is_covered = |pattern: &str| covers_names(pattern, &path);
-    let is_end = |pattern: &&str| {
-        (0..path.len()).any(|start| fitting_names(pattern, &path[start..]) == Some(path.len() - start))
-    };
-    own.iter().any(|pattern| is_covered(pattern))
-        || (DEFAULT_PATTERNS.iter().any(|pattern| is_covered(pattern)) && !PUBLIC_PATTERNS.iter().any(is_end))
+    own.iter().any(|pattern| covers(pattern, path)) || Defaults::Current.cover(path)
+}
+
+/// The patterns of [`Defaults::Current`].
+pub fn default_patterns<'a>() -> impl Iterator<Item = &'a str> {
+    [FIRST_PATTERNS, ADDED_PATTERNS, ADDED_FILES]
+        .into_iter()
+        .flatten()
+        .copied()
+}
+
+impl Defaults {
+    /// Whether an absolute path is secret by this edition.
+    pub(crate) fn cover(self, path: &[u8]) -> bool {
+        let path: Vec<&[u8]> = names(path).collect();
+        let is_covered = |pattern: &&str| covers_names(pattern, &path);
+        let is_end = |pattern: &&str| {
+            (0..path.len()).any(|start| fitting_names(pattern, &path[start..]) == Some(path.len() - start))
+        };
+        let is_added = || ADDED_PATTERNS.iter().any(is_covered) || ADDED_FILES.iter().any(is_end);
+        (FIRST_PATTERNS.iter().any(is_covered) || (self == Defaults::Current && is_added()))
+            && !PUBLIC_PATTERNS.iter().any(is_end)
+    }
 }
 
 /// Whether a pattern fits an absolute path, or one of the folders above it.
@@ -158,10 +200,30 @@ mod tests {
             "/opt/srv/vault",
             "/tmp/a-c-b",
             "/tmp/swapfile",
+            "/srv/app/.env/bin/python",
+            "/etc/kubernetes/manifests/etcd.yaml",
         ] {
             assert!(!is_secret(path.as_bytes(), &own), "{path}");
         }
         assert!(!name_fits(b"ab*ba", b"aba") && name_fits(b"*", b"\xff"));
+    }
+
+    #[test]
+    fn defaults_have_grown_and_the_first_edition_has_not() {
+        for path in [
+            "/etc/kubernetes/admin.conf",
+            "/run/secrets/db",
+            "/var/run/secrets/kubernetes.io/serviceaccount/token",
+            "/var/lib/kubelet/pods/1/volumes/kubernetes.io~secret/db/password",
+            "/srv/app/.env",
+            "/srv/app/.env.production",
+            "/root/.my.cnf",
+        ] {
+            assert!(
+                is_secret(path.as_bytes(), &[]) && !Defaults::First.cover(path.as_bytes()),
+                "{path}"
+            );
+        }
     }
 
     #[test]
@@ -183,7 +245,11 @@ mod tests {
             ("file.collect", "[", false),
             ("file.collect", "7", false),
         ] {
-            assert_eq!(are_asked_for(action, parameters), is_asked, "{parameters}");
+            assert_eq!(
+                are_asked_for(action, parameters, Defaults::Current),
+                is_asked,
+                "{parameters}"
+            );
         }
     }
 }

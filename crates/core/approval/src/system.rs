@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 
-use crate::secrets::{covers, is_secret};
+use crate::secrets::{Defaults, covers};
 
 /// The state machine reads this list, so a change here changes the meaning of stored logs.
 const PATTERNS: &[&str] = &["/bin", "/boot", "/efi", "/etc", "/lib*", "/sbin", "/usr"];
@@ -13,12 +13,12 @@ pub fn is_system_file(path: &[u8]) -> bool {
 }
 
 /// Whether a task quarantines a file of the system or a secret one. A host that demands signatures demands them for it.
-pub fn is_removed_by(action: &str, parameters_json: &str) -> bool {
+pub fn is_removed_by(action: &str, parameters_json: &str, defaults: Defaults) -> bool {
     action == "file.quarantine"
         && serde_json::from_str::<Value>(parameters_json).is_ok_and(|parameters| {
             let file = &parameters["path"];
             let path = file.as_str().or(file["path"].as_str()).unwrap_or_default();
-            is_system_file(path.as_bytes()) || is_secret(path.as_bytes(), &[])
+            is_system_file(path.as_bytes()) || defaults.cover(path.as_bytes())
         })
 }
 
@@ -36,11 +36,15 @@ mod tests {
             ("[", false),
         ] {
             assert_eq!(
-                is_removed_by("file.quarantine", parameters),
+                is_removed_by("file.quarantine", parameters, Defaults::Current),
                 expected,
                 "{parameters}"
             );
         }
-        assert!(!is_removed_by("file.restore", r#"{"path":"/usr/bin/ls"}"#));
+        assert!(!is_removed_by(
+            "file.restore",
+            r#"{"path":"/usr/bin/ls"}"#,
+            Defaults::Current
+        ));
     }
 }

@@ -16,6 +16,9 @@ use crate::command::{AccessCommand, Command, SignedPolicyChange};
 pub const FEATURE_LEVEL: u32 = 3;
 /// The level of a state that was never raised.
 pub const FIRST_LEVEL: u32 = 1;
+/// From this level on, all who chose what a run does are its requesters, a broken glass only tightens, more files are
+/// secret, and a host that demands fewer signatures raises an alarm.
+pub(crate) const GUARDS_LEVEL: u32 = 3;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,

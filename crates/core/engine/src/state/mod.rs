@@ -344,6 +344,7 @@ impl State {
         ctx: &mut ApplyContext<'_>,
         change: impl FnOnce(&mut Run, &mut RunContext<'_>) -> R,
     ) -> Option<R> {
+        let level = self.feature_level();
         let mut run = self.runs.get_mut(&id)?;
         let mut root = id;
         if run.parent.is_some() {
@@ -352,6 +353,7 @@ impl State {
         }
         let mut ctx = RunContext {
             root,
+            level,
             access: &mut self.access,
             allowlist: &self.allowlist,
             index: self.applied_index,

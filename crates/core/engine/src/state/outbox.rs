@@ -50,6 +50,8 @@ impl Outbox {
 pub(crate) struct RunContext<'a> {
     pub index: u64,
     pub now: Timestamp,
+    /// The cluster's feature level.
+    pub level: u32,
     /// The root of the changed run's tree.
     pub root: RunId,
     pub access: &'a mut Access,

@@ -12,7 +12,8 @@ use tokio_util::sync::CancellationToken;
 use super::confined::Fence;
 use super::tool;
 
-const FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
+/// Where journald keeps its files.
+pub const FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
 
 /// How often a read that waits checks for a cancel.
 const CANCEL_CHECK_EVERY: Duration = Duration::from_millis(100);

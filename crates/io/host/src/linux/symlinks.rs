@@ -13,8 +13,24 @@ pub fn target_of(link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
     target_beneath(Path::new("/"), link, remote)
 }
 
+/// The links that [`target_of`] follows for this path.
+pub fn links_on_way(path: &Path, remote: &[PathBuf]) -> Vec<PathBuf> {
+    let mut links = Vec::new();
+    resolve(Path::new("/"), path, remote, |link| links.push(link.to_owned()));
+    links
+}
+
 /// As [`target_of`], for a system whose root is the folder `top`. All other paths are as seen from there.
 pub(crate) fn target_beneath(top: &Path, link: &Path, remote: &[PathBuf]) -> Option<(PathBuf, bool)> {
+    resolve(top, link, remote, |_| {})
+}
+
+fn resolve(
+    top: &Path,
+    link: &Path,
+    remote: &[PathBuf],
+    mut on_link: impl FnMut(&Path),
+) -> Option<(PathBuf, bool)> {
     let outside = |path: &Path| top.join(path.strip_prefix("/").unwrap_or(path));
     let mut real = PathBuf::from("/");
     let mut left: VecDeque<OsString> = names(link).collect();
@@ -31,6 +47,7 @@ pub(crate) fn target_beneath(top: &Path, link: &Path, remote: &[PathBuf]) -> Opt
         let Ok(target) = std::fs::read_link(outside(&real)) else {
             continue;
         };
+        on_link(&real);
         followed += 1;
         if followed > FOLLOWED_MAX {
             return None;

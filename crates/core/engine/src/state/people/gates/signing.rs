@@ -9,10 +9,12 @@ use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use approval::secrets::Defaults;
 use approval::{Envelope, Proof, SIGNATURES_MAX, Statement, Tree, Work};
 use catalogue::Impact;
 use serde::{Deserialize, Serialize};
 
+use crate::level::GUARDS_LEVEL;
 use crate::state::State;
 use crate::state::fleet::agents::Agents;
 use crate::state::history::audit::TaskEvent;
@@ -102,7 +104,12 @@ impl State {
         let Some(run) = self.runs.get(&approval.run) else {
             return 0;
         };
-        let demands = run.demands(approval.step, approval.each_item(), &self.agents);
+        let demands = run.demands(
+            approval.step,
+            approval.each_item(),
+            &self.agents,
+            self.feature_level(),
+        );
         demands.into_iter().map(|(_, demand)| demand).max().unwrap_or(0)
     }
 
@@ -238,15 +245,27 @@ impl Run {
         let lacks = |&(item, demand): &(u32, u32)| {
             signing.count(item, self.task(step, item).attempt + 1, ctx.now) < demand
         };
-        let demands = self.demands(step, waiting, ctx.agents).into_iter();
+        let demands = self.demands(step, waiting, ctx.agents, ctx.level).into_iter();
         demands.filter(lacks).map(|(item, _)| item).collect()
     }
 
     /// The tasks whose hosts demand signatures for them, each with the number.
-    fn demands(&self, step: u16, items: impl Iterator<Item = u32>, agents: &Agents) -> Vec<(u32, u32)> {
+    fn demands(
+        &self,
+        step: u16,
+        items: impl Iterator<Item = u32>,
+        agents: &Agents,
+        level: u32,
+    ) -> Vec<(u32, u32)> {
+        let defaults = if level >= GUARDS_LEVEL {
+            Defaults::Current
+        } else {
+            Defaults::First
+        };
         let state = &self.steps[usize::from(step)];
-        let is_sensitive =
-            |parameters: &str| approval::is_sensitive(self.kind(step).1.unwrap_or_default(), parameters);
+        let is_sensitive = |parameters: &str| {
+            approval::is_sensitive(self.kind(step).1.unwrap_or_default(), parameters, defaults)
+        };
         let shared_asks = OnceCell::new();
         let demand = |item: u32| {
             // An old run has lost its tasks.
