@@ -9,6 +9,7 @@ use serde::{Deserialize, Serialize};
 use values::first_chars;
 
 use super::former_keys::FormerKey;
+use super::lowered_demand::LoweredDemand;
 use super::machines::Machines;
 use super::sessions::continuity::Continuity;
 use crate::command::{HostStatus, Measure, Measures, Problem};
@@ -62,6 +63,9 @@ pub struct Agent {
     /// The last host status that it reported.
     #[serde(default, skip_serializing_if = "Observed::is_empty")]
     pub observed: Observed,
+    /// Set while its host demands fewer signatures than before.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) lowered_demand: Option<LoweredDemand>,
     /// The machines that present its identity.
     #[serde(default, skip_serializing_if = "Machines::is_empty")]
     pub machines: Machines,
@@ -218,6 +222,7 @@ impl Agent {
             unconfirmed: false,
             enrolled_as: String::new(),
             observed: Observed::default(),
+            lowered_demand: None,
             machines: Machines::default(),
             former_keys: Vec::new(),
             other_keys: Vec::new(),
@@ -238,7 +243,9 @@ impl Agent {
             .iter()
             .cloned()
             .chain(lost.map(|_| LOST_ISOLATION.to_owned()));
-        all.chain(former).collect()
+        let lowered = self.lowered_demand.filter(|lowered| lowered.until > now);
+        let lowered = lowered.map(|lowered| lowered.in_words(self.observed.signatures));
+        all.chain(former).chain(lowered).collect()
     }
 
     /// Whether the agent has a session.

@@ -4,6 +4,7 @@ pub mod agents;
 pub(super) mod enrolment;
 pub(crate) mod former_keys;
 mod identities;
+mod lowered_demand;
 pub mod machines;
 mod sessions;
 pub mod tokens;

@@ -198,6 +198,7 @@ impl State {
     /// Stores an agent's host status. Each new problem raises an alarm.
     fn observe_host(&mut self, id: &AgentId, status: &HostStatus, ctx: &mut ApplyContext<'_>) {
         let observed = Observed::new(status, self.now);
+        self.compare_demand(id, observed.signatures, ctx);
         let Some(agent) = self.agents.get_mut(id) else {
             return;
         };
