@@ -521,6 +521,11 @@ fn describe_answer(refusal: &AnswerRefusal) -> (Code, &'static str, &'static str
             "approval_publisher",
             "somebody else must answer; `cordon approval show` says who can",
         ),
+        AnswerRefusal::Chooser { .. } => (
+            Code::PermissionDenied,
+            "approval_requester",
+            "somebody else must answer, or adopt the request first; `cordon approval show` says who",
+        ),
         AnswerRefusal::Requester { .. } => (
             Code::PermissionDenied,
             "approval_requester",

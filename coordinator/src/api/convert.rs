@@ -334,7 +334,12 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         }
         .into(),
         sentence: request_in_words(state, approval),
-        can_answer: state.who_can_answer(approval),
+        can_answer: state
+            .adopter_of(approval)
+            .map(str::to_owned)
+            .into_iter()
+            .chain(state.who_can_answer(approval))
+            .collect(),
         publishers: approval.barred_publishers().cloned().collect(),
         needs: needs(approval),
         document_text: change

@@ -81,7 +81,8 @@ impl Operators {
             .control
             .local(|state| draft.operator_view(state, &operator, request, now));
         if let Some(reason) = &break_glass {
-            self.control.local(|state| state.check_break_glass(reason))?;
+            self.control
+                .local(|state| state.check_break_glass(&operator, reason))?;
             warnings.extend(self.unheard_glass());
         }
         let cluster_view = cluster_view.breaking_glass(break_glass);

@@ -112,8 +112,10 @@ impl Operators {
         self.control
             .local(|state| check_may_ask(state, &operator, &person))?;
         let glass = asked.break_glass.as_deref();
-        let refusal =
-            glass.and_then(|reason| self.control.local(|state| state.check_break_glass(reason).err()));
+        let refusal = glass.and_then(|reason| {
+            self.control
+                .local(|state| state.check_break_glass(&person, reason).err())
+        });
         if let Some(refusal) = refusal {
             return Ok(v1::TestPolicyReply {
                 why: refusal.for_people(),
@@ -155,6 +157,7 @@ impl Operators {
         if let Some(id) = approval.filter(|_| needed == Permission::Answer).map(ApprovalId) {
             self.control.local(|state| match asked.rpc.as_str() {
                 "WithdrawApproval" => state.may_withdraw(person, id).map(drop),
+                _ if state.approval(id).and_then(|asked| state.adopter_of(asked)) == Some(person) => Ok(()),
                 _ => state.may_answer(person, id).map(drop),
             })?;
         }

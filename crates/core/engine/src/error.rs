@@ -144,6 +144,16 @@ pub enum AnswerRefusal {
         /// The operator's id.
         operator: String,
     },
+    /// The operator chose what the run does, although it runs in another person's name.
+    #[error(
+        "{operator} chose what this run does, by an event, an answer, a retry or a setting, and may not answer approval {id} for that"
+    )]
+    Chooser {
+        /// The request's id.
+        id: u64,
+        /// The operator's id.
+        operator: String,
+    },
     /// The operator published a playbook of the run's tree.
     #[error("{operator} published a playbook of this run, and may not answer approval {id} for that")]
     Publisher {

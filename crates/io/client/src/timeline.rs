@@ -213,6 +213,7 @@ fn describe(verb: &str, detail: &Value, on: &str) -> Option<String> {
             };
             format!("approval {approval}{what}{}", because("why"))
         }
+        "approval.adopt" => format!("adopted approval {approval}{}", because("reason")),
         "approval.withdraw" => format!("withdrew approval {approval}{}", because("reason")),
         "run.break_glass" => format!(
             "broke the glass, to be reviewed as approval {approval}{}",

@@ -17,7 +17,7 @@ pub use identity::{Account, Program};
 pub use permission::{ADMIN, Denial, Permission};
 pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, RESPONDER, VIEWER};
 pub use policy::{APPROVERS_DEFAULT, Policy, PolicyChange};
-pub(crate) use policy::{Footprint, ISOLATE, RELEASE, is_containment};
+pub(crate) use policy::{Footprint, ISOLATE, RELEASE, ends_processes, is_containment, openings};
 pub use retention::{Retention, RetentionChange};
 pub use revocation::{Certificate, Certificates, Party, Revocation};
 pub use scope::Scope;

@@ -231,6 +231,19 @@ pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
     impact == Impact::Contain && !catalogue::find(action).is_some_and(catalogue::Action::undoes_another)
 }
 
+/// Whether a containment ends processes. No undo brings them back, so breaking the glass does not cover it.
+pub(crate) fn ends_processes(action: &str, is_on_hosts: bool) -> bool {
+    is_on_hosts && matches!(action, "identity.revoke_sessions" | "service.disable")
+}
+
+/// What the parameters of `host.isolate` keep reachable, besides the coordinators.
+pub(crate) fn openings(parameters: &serde_json::Value) -> impl Iterator<Item = &str> {
+    let allowed = parameters["allow"].as_array().into_iter().flatten();
+    allowed
+        .filter_map(serde_json::Value::as_str)
+        .filter(|entry| *entry != "coordinator")
+}
+
 /// New values for fields of the [`Policy`]. None: the field stays.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PolicyChange {

@@ -55,6 +55,13 @@ pub fn request_in_words(state: &State, approval: &Approval) -> String {
             (verb, format!(" by {date} {clock:.5} UTC"))
         }
     };
+    if state.adopter_of(approval).is_some() {
+        let others = either(&Vec::from_iter(approval.barred_requesters().take(NAMED_MAX)));
+        return format!(
+            "{what}; {others} had a hand in it, so {requester} must adopt it by approving first, and then the others \
+             must {verb}{until}."
+        );
+    }
     let (who, lacking) = answerers(state, approval);
     format!("{what}; {who} must {verb}{until}{lacking}.")
 }
@@ -132,17 +139,10 @@ fn on(mut hosts: Vec<&str>) -> String {
 
 /// Whose answers are missing, and a clause that says so if too few people can give them.
 fn answerers(state: &State, approval: &Approval) -> (String, &'static str) {
-    let whole = Quorum {
-        roles: approval.roles.clone(),
-        people: approval.quorum,
-    };
-    let quorums = match &approval.needs {
-        Some(needs) => needs.gate.iter().chain([&needs.policy]).collect(),
-        None => vec![&whole],
-    };
+    let quorums = approval.quorums();
     let able = state.who_can_answer(approval);
     let mut groups: Vec<(u32, Vec<&String>, &Quorum)> = Vec::new();
-    for quorum in quorums {
+    for quorum in &quorums {
         let counts = |person: &&String| state.roles().first_held(person, &quorum.roles).is_some();
         let (missing, people) = (
             quorum.missing(&approval.answers),

@@ -8,7 +8,7 @@ use expr::eval::{HostAliases, Shared};
 use playbook::manifest::{Kind, Manifest};
 use serde_json::{Map, Value};
 
-use crate::access::{Scope, is_containment};
+use crate::access::{Scope, ends_processes, is_containment};
 use crate::id::{AgentId, Digest, RunId};
 use crate::names::{HostNames, Names, aliases_of_devices};
 use crate::plan::child::{Source, source};
@@ -151,8 +151,8 @@ impl ClusterView {
     }
 
     /// Whether the broken glass covers an action.
-    pub(super) fn breaks_glass(&self, action: &str, impact: Impact) -> bool {
-        self.break_glass.is_some() && is_containment(action, impact)
+    pub(super) fn breaks_glass(&self, action: &str, impact: Impact, is_on_hosts: bool) -> bool {
+        self.break_glass.is_some() && is_containment(action, impact) && !ends_processes(action, is_on_hosts)
     }
 
     /// Sets the triggering event or group of events.

@@ -122,7 +122,7 @@ pub(super) fn of_gate(
         Kind::Do { action, .. } => action.as_str(),
         _ => "",
     };
-    let is_passed = cluster_view.breaks_glass(action, impact)
+    let is_passed = cluster_view.breaks_glass(action, impact, !hosts.is_empty())
         && policy.is_some_and(|policy| asks_approvers(gate, policy));
     let waits = match is_passed {
         true => Some(0),

@@ -242,7 +242,7 @@ fn make_plan(
     let mut warnings = left_out.clone();
     warnings.extend(unconfirmed);
     warn(&hosts, &steps, &mut warnings);
-    warnings.extend(policy::not_covered_by_glass(&steps, cluster_view));
+    warnings.extend(policy::not_covered_by_glass(&steps, &targets, cluster_view));
     let copied = |host: &PlannedHost| cluster_view.get(&host.id)?.copied.clone();
     let touched = hosts.iter().filter(|host| host.is_touched);
     warnings.extend(touched.filter_map(copied).take(NAMED_MAX));

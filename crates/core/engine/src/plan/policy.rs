@@ -9,7 +9,7 @@ use playbook::manifest::OnExpiry;
 use super::gate::{PlannedGate, critical};
 use super::left_out::HostExclusions;
 use super::{ClusterView, PlannedStep, Sets};
-use crate::access::{Footprint, Guards, ISOLATE, Policy, Scope};
+use crate::access::{Footprint, Guards, ISOLATE, Policy, Scope, openings};
 use crate::id::AgentId;
 use crate::state::State;
 use crate::state::people::access::total_with;
@@ -83,7 +83,7 @@ pub(super) fn add_gates(
         }
         in_run.extend(hosts.iter().cloned());
         let with_these = |counted: &[AgentId]| total_with(&counted.iter().collect(), &hosts.iter().collect());
-        let breaks_glass = cluster_view.breaks_glass(&step.action, impact);
+        let breaks_glass = cluster_view.breaks_glass(&step.action, impact, set.is_some());
         let mut reasons = known.policy.reasons(Footprint {
             action: &step.action,
             impact,
@@ -144,19 +144,31 @@ fn guard_reasons(step: &PlannedStep, guards: &Guards) -> Vec<String> {
 }
 
 /// Warns of each step that changes something, and for which the glass cannot be broken.
-pub(super) fn not_covered_by_glass(steps: &[PlannedStep], cluster_view: &ClusterView) -> Vec<String> {
-    let is_left = |step: &&PlannedStep| {
-        let changes = step.impact.filter(|impact| *impact > Impact::Collect);
-        cluster_view.break_glass.is_some()
-            && changes.is_some_and(|impact| !cluster_view.breaks_glass(&step.action, impact))
+pub(super) fn not_covered_by_glass(
+    steps: &[PlannedStep],
+    targets: &Sets,
+    cluster_view: &ClusterView,
+) -> Vec<String> {
+    let is_isolated = |host: &AgentId| {
+        let known = cluster_view.policy.as_ref();
+        known.is_some_and(|known| known.policy.approvers > 0 && known.isolated.binary_search(host).is_ok())
     };
     let warning = |step: &PlannedStep| {
-        format!(
-            "step {}: --break-glass only contains, so {} is approved as usual",
-            step.name, step.action
-        )
+        cluster_view.break_glass.as_ref()?;
+        let impact = step.impact.filter(|impact| *impact > Impact::Collect)?;
+        let (name, action, hosts) = (&step.name, &step.action, targets.get(&step.set));
+        if !cluster_view.breaks_glass(action, impact, hosts.is_some()) {
+            return Some(format!(
+                "step {name}: --break-glass only contains, and ends no process, so {action} is approved as usual"
+            ));
+        }
+        let opens = action == ISOLATE && openings(&step.parameters).next().is_some();
+        let host = hosts.filter(|_| opens)?.iter().find(|host| is_isolated(host))?;
+        Some(format!(
+            "step {name}: {host} is isolated already, and --break-glass only tightens, so a wider `allow` waits for approvers"
+        ))
     };
-    steps.iter().filter(is_left).map(warning).collect()
+    steps.iter().filter_map(warning).collect()
 }
 
 /// The warning that too few people can approve, if so.

@@ -198,6 +198,7 @@ impl State {
                     .is_none_or(|barred| !people.contains(barred))
                     && approval
                         .barred_publishers()
+                        .chain(approval.barred_requesters())
                         .all(|barred| !people.contains(barred)),
                 "{at}: who may not answer has not"
             );

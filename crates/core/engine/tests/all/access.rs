@@ -78,6 +78,35 @@ fn what_is_done_without_approvers_is_reviewed() {
 }
 
 #[test]
+fn requesters_are_all_who_chose_what_a_run_does() {
+    let cases = include_str!("../access/requesters.txt")
+        .replace("TEAM", "newest-level\nuser-grant ann admin responder")
+        .replace("ON_LOGIN", "triggers: [{event: authentication}]")
+        .replace("KILL_A1", "targets: {hosts: {hosts: [a1]}}, steps: {s: {KILL}}")
+        .replace("LOGIN", r#"{"class_uid":3002,"activity_id":1}"#);
+    assert!(check(&cases) > 0);
+}
+
+#[test]
+fn broken_glass_only_tightens() {
+    let cases = include_str!("../access/glass.txt")
+        .replace("ALLOWED", "newest-level\nsigned-policy on {\"break_glass\":true}")
+        .replace("CUT", "do: host.isolate, targets: hosts");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
+fn token_takes_no_id_of_an_enrolled_host() {
+    check(
+        "
+## by its host name, or by a token for that id
+token stolen
+enroll stolen key=thief host=a1 own=1 => enrolled a1-
+token named agent=a1 => exists already",
+    );
+}
+
+#[test]
 fn requests_read_as_a_sentence_and_can_be_withdrawn() {
     assert!(check(include_str!("../access/requests.txt")) > 0);
 }
@@ -266,8 +295,17 @@ fn carry_out(world: &mut World, line: &str) -> String {
             world.report_demand(host, count.parse().expect("a number"));
             Vec::new()
         }
-        ["reports-isolation", host] => {
-            report_isolation(world, host);
+        ["newest-level"] => {
+            let to = engine::level::FEATURE_LEVEL;
+            world.apply(Actor::Leader, Command::RaiseLevel { to });
+            Vec::new()
+        }
+        ["hook", change] => {
+            world.use_hook(person, change);
+            vec!["tick 1".to_owned()]
+        }
+        ["reports-isolation", host, runs @ ..] => {
+            report_isolation(world, host, runs);
             Vec::new()
         }
         [verb @ ("go" | "glass"), run, hosts, body @ ..] => vec![
@@ -336,6 +374,11 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
                 " ",
             )
         }
+        ["alarms", host] => state
+            .agent(&agent(host))
+            .expect("a host")
+            .alarms(state.now())
+            .join("; "),
         ["signers", host] => world.signers(host),
         ["in-flight"] => state.tasks_in_flight().to_string(),
         ["halted"] => joined(state.emergency_stop().map(|stop| stop.runs()), ""),
@@ -520,12 +563,12 @@ fn audit(state: &State, reader: &str, filters: &Value) -> String {
     joined(found, "; ")
 }
 
-/// The host's agent says that it is isolated for an hour.
-fn report_isolation(world: &mut World, host: &str) {
+/// The host's agent says that it is isolated for an hour, for these runs.
+fn report_isolation(world: &mut World, host: &str, runs: &[&str]) {
     let isolation = ReportedIsolation {
         left_ms: 3_600_000,
         allowed: Vec::new(),
-        runs: Vec::new(),
+        runs: runs.iter().map(|run| RunId(uuid(run)).to_string()).collect(),
     };
     let status = HostStatus {
         isolation: Some(isolation),

@@ -1,6 +1,6 @@
 //! Hooks, their credentials, and the receipts by which a sender's retry is recognised.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::{OrdMap, Vector};
 use serde::{Deserialize, Serialize};
@@ -30,6 +30,9 @@ pub struct Hook {
     pub replaced: Vec<(HookCredential, Timestamp)>,
     /// The operator's id.
     pub created_by: String,
+    /// Who has given it a new credential since.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub rotated_by: BTreeSet<String>,
     /// The number of accepted events.
     pub events: u64,
     /// When it last accepted an event.
@@ -151,6 +154,7 @@ impl State {
                     credential: credential.clone(),
                     replaced: Vec::new(),
                     created_by: ctx.actor.person().unwrap_or_default(),
+                    rotated_by: BTreeSet::new(),
                     events: 0,
                     last_event_at: None,
                     remembered: Remembered::default(),
@@ -164,8 +168,10 @@ impl State {
                 credential,
                 overlap_ms,
             } => {
+                let person = self.chooser(ctx.actor);
                 let hook = self.hooks.get_mut(name).ok_or_else(|| not_found("hook", name))?;
                 hook.rotate(credential, self.now, *overlap_ms)?;
+                hook.rotated_by.extend(person);
                 json!({"overlap_ms": overlap_ms})
             }
             HookChange::Delete => {

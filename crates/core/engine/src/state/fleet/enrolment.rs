@@ -388,6 +388,9 @@ impl State {
         if self.access.rules().guards_critical_label && is_critical(&agent.labels) && weakens {
             return self.ask_to_relabel(id, labels, ctx);
         }
+        if agent.labels != *labels {
+            self.note_labels(id, ctx.actor);
+        }
         self.relabel(id, labels, ctx);
         Ok(Reply::Done)
     }

@@ -24,7 +24,8 @@ use crate::time::Timestamp;
 #[rustfmt::skip]
 pub const VERBS: &[&str] = &[
     "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.rejoin", "agent.renew",
-    "agent.replace", "agent.revoke", "agent.split", "allowlist.add", "allowlist.remove", "approval.announce", "approval.answer",
+    "agent.replace", "agent.revoke", "agent.split", "allowlist.add", "allowlist.remove", "approval.adopt",
+    "approval.announce", "approval.answer",
     "approval.approve", "approval.ask", "approval.deny", "approval.end", "approval.escalate", "approval.void",
     "approval.withdraw", "archive.expire",
     "certificate.forget", "certificate.revoke", "cluster.backup", "cluster.bootstrap", "cluster.level", "cluster.lift", "cluster.restore",

@@ -79,6 +79,9 @@ pub struct Approval {
     /// Who published the playbooks of the run's tree. If the requester may not answer, they may not either.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub publishers: BTreeSet<String>,
+    /// Who else chose what the run does. If the requester may not answer, they may not either. An adoption empties it.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub requesters: BTreeSet<String>,
     /// When the request was opened.
     pub created_at: Timestamp,
     /// The deadline for answers. Escalation sets a new one. It does not hold for a review.
@@ -196,6 +199,7 @@ impl Approval {
             barred: None,
             retried_by: None,
             publishers: BTreeSet::new(),
+            requesters: BTreeSet::new(),
             created_at: now,
             expires_at: now.plus_ms(expires_ms),
             escalated: false,
@@ -236,6 +240,22 @@ impl Approval {
     /// The publishers who may not answer.
     pub fn barred_publishers(&self) -> impl Iterator<Item = &String> {
         self.publishers.iter().filter(|_| self.barred.is_some())
+    }
+
+    /// The further requesters who may not answer.
+    pub(crate) fn barred_requesters(&self) -> impl Iterator<Item = &String> {
+        self.requesters.iter().filter(|_| self.barred.is_some())
+    }
+
+    /// The quorums that must all be met.
+    pub(crate) fn quorums(&self) -> Vec<Quorum> {
+        match &self.needs {
+            Some(needs) => needs.gate.iter().chain([&needs.policy]).cloned().collect(),
+            None => vec![Quorum {
+                roles: self.roles.clone(),
+                people: self.quorum,
+            }],
+        }
     }
 
     /// Whether it asks to review what was done without approvers.

@@ -34,6 +34,7 @@ impl State {
             self.constants
                 .remove(name)
                 .ok_or_else(|| not_found("constant", name))?;
+            self.note_constant(name, None);
             self.record(ctx, "constant.unset", name.to_owned(), &json!({}));
             return Ok(Reply::Done);
         };
@@ -45,6 +46,7 @@ impl State {
             size + name.len() + value.len(),
             CONSTANTS_BYTES_MAX,
         )?;
+        self.note_constant(name, Some(ctx.actor));
         if self.constants.get(name) != Some(value) {
             self.constants.insert(name.to_owned(), value.clone());
             let detail = match value.len() <= MESSAGE_BYTES_MAX {

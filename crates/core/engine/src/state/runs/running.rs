@@ -41,7 +41,7 @@ impl State {
             other => other.to_string(),
         };
         if let Some(reason) = &start.break_glass {
-            self.check_break_glass(reason)?;
+            self.check_break_glass(&requester, reason)?;
         }
         let attachment = start.incident.map(|id| self.prepare_start_in(id, start, ctx));
         let attachment = attachment.transpose()?;
@@ -209,6 +209,7 @@ impl State {
             label_rule: start.label_rule,
             trigger,
         });
+        self.add_requesters_of_settings(start);
         self.timers.change(Timer::Run(start.run), None, deadline);
         ctx.out.runs.insert(start.run);
         self.record(ctx, "run.start", start.run.to_string(), &detail);

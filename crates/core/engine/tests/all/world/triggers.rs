@@ -2,12 +2,14 @@
 
 use std::fmt::Write as _;
 
-use engine::command::{Command, Schedule};
+use engine::command::{
+    ChangeHook, Command, Delivery, HookChange, HookCredential, HookFormat, HookSettings, Schedule,
+};
 use engine::events::{Source, match_triggers, read, read_any};
-use engine::id::TriggerId;
+use engine::id::{NodeId, RequestId, TriggerId};
 use engine::{Actor, Timestamp};
 
-use super::{World, short};
+use super::{World, digest, short, uuid};
 
 impl World {
     /// `events [stale] [webhook=NAME] JSON...`, a line of events: weighed, then committed. `stale`: by a node to which
@@ -52,6 +54,42 @@ impl World {
             command.listeners -= 1;
         }
         self.ask(self.actor.clone(), Command::Events(Box::new(command)));
+    }
+
+    /// A person does `create` or `rotate` to the hook `edr`. Any other text is an event that the hook delivers.
+    pub fn use_hook(&mut self, person: &str, text: &str) {
+        let (name, credential) = ("edr".to_owned(), HookCredential::Token(digest(person)));
+        let settings = HookSettings {
+            format: HookFormat::Ocsf(None),
+            signature: None,
+            events_per_second: 1,
+            retry_window_ms: 0,
+        };
+        let change = match text {
+            "create" => HookChange::Create(settings, credential),
+            "rotate" => HookChange::Rotate {
+                credential,
+                overlap_ms: 0,
+            },
+            event => {
+                let events = [read(event, None).expect("an event")];
+                let mut taken = match_triggers(&self.state, Timestamp(self.now), &events)
+                    .command
+                    .expect("a listener");
+                taken.delivery = Some(Delivery {
+                    hook: name,
+                    key: digest(event),
+                    request: RequestId(uuid("hook")),
+                    events: 1,
+                    remembered: Vec::new(),
+                });
+                return self.ask(Actor::Node(NodeId(1)), Command::Events(Box::new(taken)));
+            }
+        };
+        self.ask(
+            Actor::Operator(person.to_owned()),
+            Command::Hook(Box::new(ChangeHook { name, change })),
+        );
     }
 
     /// `schedule PLAYBOOK/N [due=MS] [next=MS]`, after the world's beginning.

@@ -61,6 +61,7 @@ impl State {
             }
         }
         let mut heard = 0;
+        let senders = self.senders_of(taken, ctx.actor);
         let mut firings = RequestFirings {
             own: Vec::new(),
             duplicates: taken.pending_duplicates.clone(),
@@ -76,7 +77,9 @@ impl State {
             for hit in &event.hits {
                 match hit {
                     Hit::Trigger { of, by, dedupe } => {
+                        let next = self.triggers.last + 1;
                         let is_duplicate = self.trigger_hit(event, of, by.as_deref(), *dedupe);
+                        self.triggers.note_senders(of, &senders, next, now);
                         deduplicated += u32::from(is_duplicate);
                         if let (true, Some(key)) = (is_duplicate, dedupe)
                             && let Some(firing) = self.triggers.firing_with_key(of, key)
@@ -86,7 +89,10 @@ impl State {
                     }
                     Hit::Wait { run, step } => {
                         let took = self.with_run(*run, ctx, |run, ctx| run.deliver_event(*step, event, ctx));
-                        heard += u32::from(took == Some(true));
+                        if took == Some(true) {
+                            heard += 1;
+                            self.add_requesters(*run, senders.iter().cloned());
+                        }
                     }
                 }
             }
@@ -211,6 +217,7 @@ impl State {
                     scheduled: false,
                     seen: DedupKeys::default(),
                     windows: Windows::default(),
+                    senders: BTreeMap::new(),
                 },
             };
             trigger.version = publish.version;
@@ -370,6 +377,7 @@ impl State {
         let published = self.playbooks.get(&firing.trigger.playbook, Some(firing.version));
         let requester = published.map_or(String::new(), |published| published.published_by.clone());
         let reply = self.begin_run(start, requester, None, ctx)?;
+        self.add_requesters(start.run, firing.senders);
         let now = self.now;
         if let Some(trigger) = self.triggers.by_id.get_mut(&firing.trigger)
             && let Some(key) = fired.dedupe

@@ -56,6 +56,9 @@ pub struct Trigger {
     pub scheduled: bool,
     seen: DedupKeys,
     windows: Windows,
+    /// The people whose events a threshold may still count, and until when.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    senders: BTreeMap<String, Timestamp>,
 }
 
 /// Who disabled a trigger, when and why.
@@ -112,6 +115,9 @@ pub struct Firing {
     /// The deduplication key. It keeps suppressing duplicates only if this firing becomes a run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub dedupe: Option<Digest>,
+    /// The people who may have written its events. They become requesters of its run.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub senders: BTreeSet<String>,
 }
 
 impl Triggers {
@@ -292,7 +298,25 @@ impl Triggers {
             group,
             sha256,
             dedupe,
+            senders: BTreeSet::new(),
         });
+    }
+
+    /// Notes who sent an event that hit a trigger. `next` was the number of the next firing before that hit.
+    fn note_senders(&mut self, id: &TriggerId, senders: &BTreeSet<String>, next: u64, now: Timestamp) {
+        let Some(trigger) = self.by_id.get_mut(id) else {
+            return;
+        };
+        if let TriggerOn::Threshold { within_ms, .. } = trigger.declared.on {
+            trigger.senders.retain(|_, until| *until > now);
+            let until = now.plus_ms(within_ms);
+            trigger
+                .senders
+                .extend(senders.iter().map(|person| (person.clone(), until)));
+        }
+        if let Some(firing) = self.firings.get_mut(&next) {
+            firing.senders = senders.iter().chain(trigger.senders.keys()).cloned().collect();
+        }
     }
 
     /// How many firings these events give, and at most how many bytes those take.
@@ -415,6 +439,7 @@ mod tests {
             group: None,
             sha256: Digest([0; 32]),
             dedupe: None,
+            senders: BTreeSet::new(),
         };
         let mut triggers = Triggers::default();
         for (id, playbook) in [(1, "storm"), (2, "storm"), (3, "storm"), (4, "calm")] {

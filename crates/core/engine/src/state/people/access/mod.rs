@@ -9,6 +9,8 @@
 //! | `programs` | the identities of programs |
 //! | `revocations` | the denylist |
 //! | `two_person_hold` | holds tasks back for two people, where the policy says so |
+//! | `requesters` | who chose what a run does, and so does not approve it |
+//! | `loosening` | finds the orders that would widen or shorten an isolation |
 //! | `devices` | finds the hosts that calls change through other systems |
 //! | `usage` | counts hosts for the policy |
 //! | `assets` | counts accounts, mailboxes and addresses, and refuses protected accounts |
@@ -22,9 +24,11 @@ mod changes;
 mod check;
 mod devices;
 mod logins;
+mod loosening;
 mod people;
 mod programs;
 mod reach;
+mod requesters;
 mod reviews;
 mod revocations;
 mod stop;
@@ -43,7 +47,7 @@ use crate::access::{Certificate, Policy, Scope};
 use crate::command::{AccessCommand, Actor, Command, CredentialCommand, RefusedCall};
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::id::{Digest, RunId};
+use crate::id::{AgentId, Digest, RunId};
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::state::fleet::enrolment::within;
 use crate::state::timers::Timer;
@@ -78,6 +82,11 @@ pub struct Access {
     /// Who published the playbooks in a run's tree, by root run. The policy treats them like the requester.
     #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
     pub(in crate::state) publishers: OrdMap<RunId, BTreeSet<String>>,
+    #[serde(default, skip_serializing_if = "requesters::Choices::is_unused")]
+    choices: requesters::Choices,
+    /// The last order to isolate each host, unless the host was released since.
+    #[serde(default, skip_serializing_if = "OrdMap::is_empty")]
+    isolations: OrdMap<AgentId, loosening::IsolationOrder>,
     /// When the glass was broken, by root run. Entries that no longer count are dropped with the next one.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     glass_broken_at: BTreeMap<RunId, Timestamp>,
@@ -102,6 +111,7 @@ impl Access {
     pub(in crate::state) fn forget_run(&mut self, root: RunId) {
         self.retried_by.remove(&root);
         self.publishers.remove(&root);
+        self.choices.by_run.remove(&root);
         self.glass_broken_at.remove(&root);
         self.usage.by_run.remove(&root);
         for usage in self.usage.assets.values_mut() {

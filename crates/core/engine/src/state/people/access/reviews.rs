@@ -10,11 +10,12 @@ use serde_json::json;
 
 use super::changes::NO_RUN;
 use super::{Change, ChangeRequest, acting_person, check_reason};
-use crate::access::{ADMIN, Policy, is_containment};
+use crate::access::{ADMIN, Policy, ends_processes, is_containment};
 use crate::command::SignedPolicyChange;
 use crate::error::Refusal;
 use crate::hash::FieldHasher;
 use crate::id::{ApprovalId, RunId};
+use crate::level::GUARDS_LEVEL;
 use crate::limits::{BREAK_GLASS_MS, REVIEWS_WAITING_MAX};
 use crate::state::fleet::enrolment::within;
 use crate::state::incidents::Incident;
@@ -68,14 +69,19 @@ impl State {
     }
 
     /// # Errors
-    /// The glass cannot be broken, or not with this reason.
-    pub fn check_break_glass(&self, reason: &str) -> Result<(), Refusal> {
+    /// The glass cannot be broken, or not by this operator or with this reason.
+    pub fn check_break_glass(&self, operator: &str, reason: &str) -> Result<(), Refusal> {
         if !self.policy().ok_or(Refusal::RolesOff)?.break_glass {
             return Err(Refusal::State(
                 "the policy does not allow `--break-glass`: start the run without it, and ask the approvers; an \
                  admin allows it with `cordon policy set --break-glass on`"
                     .into(),
             ));
+        }
+        if self.feature_level() >= GUARDS_LEVEL && self.roles.program(operator).is_some() {
+            return Err(Refusal::State(format!(
+                "{operator} is a program, and only people break the glass: start the run without `--break-glass`"
+            )));
         }
         check_reason(reason)?;
         within(
@@ -199,9 +205,12 @@ impl Run {
     /// Whether a broken glass covers this step now.
     pub(in crate::state) fn breaks_glass(&self, step: u16, ctx: &RunContext<'_>) -> bool {
         let broken_at = ctx.access.glass_broken_at.get(&ctx.root);
+        let action = self.kind(step).1.unwrap_or_default();
+        let is_on_hosts = !self.steps[usize::from(step)].is_call();
         broken_at.is_some_and(|at| at.plus_ms(BREAK_GLASS_MS) > ctx.now)
             && ctx.access.policy().is_some_and(|policy| policy.break_glass)
             && self.undoes(step).is_none()
-            && is_containment(self.kind(step).1.unwrap_or_default(), self.impact(step))
+            && is_containment(action, self.impact(step))
+            && !(ctx.level >= GUARDS_LEVEL && ends_processes(action, is_on_hosts))
     }
 }

@@ -208,6 +208,7 @@ impl Run {
                 ctx.access.usage.count_device(action, device.id, ctx.now);
             }
             self.count_assets_for_hour(step, items, ctx);
+            self.note_isolations(step, items, ctx);
         }
     }
 
@@ -282,8 +283,13 @@ impl Run {
                 || devices.get(item).is_some_and(|device| device.may_be_critical);
             is_critical && !is_alone
         };
+        let loosens = |item: &u32| self.loosens_isolation(step, *item, ctx);
         if reasons.is_empty() {
-            items.retain(on_critical);
+            let passes_approvers = footprint.breaks_glass && policy.approvers > 0;
+            items.retain(|item| on_critical(item) || (passes_approvers && loosens(item)));
+        }
+        if items.iter().any(loosens) {
+            reasons.push("this may widen or shorten an isolation, which is a release".to_owned());
         }
         let why = policy.explain(reasons, items.iter().any(on_critical))?;
         let why = match self.siblings(step) {

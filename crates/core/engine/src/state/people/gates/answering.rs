@@ -28,6 +28,12 @@ impl State {
         if !approval.status.is_end() && approval.expires_at <= self.now && !stands_still {
             self.approval_is_due(id, ctx);
         }
+        if given.said == AnswerContent::Approve && self.adopter_of(self.known_approval(id)?) == Some(operator)
+        {
+            self.check_answer(given)?;
+            self.adopt(given, ctx);
+            return Ok(Reply::Done);
+        }
         let (role, other_roles) = self.may_answer(operator, id)?;
         self.check_answer(given)?;
         self.check_signed(operator, given)?;
@@ -40,6 +46,9 @@ impl State {
             at: self.now,
             signature: given.signature.clone(),
         };
+        if let AnswerContent::Fill(_) = given.said {
+            self.add_requesters(run, self.chooser(ctx.actor));
+        }
         if is_change {
             self.answer_change(id, answer, ctx);
         } else {
@@ -82,6 +91,12 @@ impl State {
             .any(|publisher| self.acts_as(&operator, publisher))
         {
             return Err(AnswerRefusal::Publisher { id, operator }.into());
+        }
+        if approval
+            .barred_requesters()
+            .any(|requester| self.acts_as(&operator, requester))
+        {
+            return Err(AnswerRefusal::Chooser { id, operator }.into());
         }
         let others = if approval.needs.is_some() { others } else { &[] };
         // Somebody who was granted a further role may answer again. The new answer replaces the old one.

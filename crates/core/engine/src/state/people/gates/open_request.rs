@@ -88,6 +88,8 @@ impl Run {
                     "{person} had the run tried again, and cannot be one of them"
                 ));
                 approval.retried_by = Some(person.clone());
+                // No adoption lets this person answer.
+                approval.requesters.remove(person);
             }
         }
     }
@@ -131,6 +133,7 @@ impl Run {
         Approval {
             items,
             publishers,
+            requesters: self.further_requesters(step, ctx),
             question,
             ..open
         }
@@ -145,6 +148,9 @@ impl Run {
         });
         if approval.barred_publishers().next().is_some() {
             detail["publishers"] = json!(approval.publishers);
+        }
+        if approval.barred_requesters().next().is_some() {
+            detail["requesters"] = json!(approval.requesters);
         }
         ctx.events.note("approval.ask", self.id, detail);
         let due = Some(approval.expires_at).filter(|_| self.paused_at.is_none());

@@ -58,7 +58,8 @@ impl State {
             return Err(AnswerRefusal::Kind { id: id.0, what }.into());
         }
         let requester = self.requester_of(approval);
-        if person != requester && approval.retried_by.as_deref() != Some(person) {
+        let mut others = approval.retried_by.iter().chain(&approval.requesters);
+        if person != requester && !others.any(|other| other == person) {
             let requester = requester.to_owned();
             return Err(AnswerRefusal::NotOwn { id: id.0, requester }.into());
         }
