@@ -1,7 +1,7 @@
 //! A malicious coordinator against `cordon-agent`. It holds every key but the operators', and signatures that people
 //! really gave.
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
@@ -12,6 +12,7 @@ use proto::v1;
 use proto::v1::agent_message::Body as AgentBody;
 use proto::v1::coordinator_message::Body;
 use serde_json::{Value, json};
+use sha2::{Digest, Sha256};
 use tokio::process::{Child, Command};
 use tokio::sync::mpsc;
 
@@ -28,6 +29,8 @@ struct Host {
     ben: Identity,
     store: Store,
     victim: Child,
+    /// The keys of `[policy]`.
+    policy: String,
 }
 
 /// A running agent and its coordinator.
@@ -48,6 +51,7 @@ impl Host {
             ben: person(&operators, "ben", true, WEEK.into()),
             operators,
             store: Store::default(),
+            policy: String::new(),
             victim: Command::new("sleep")
                 .arg("3600")
                 .kill_on_drop(true)
@@ -76,8 +80,11 @@ impl Host {
         let mut node = Node::start(&self.authorities, &self.store).await;
         let config = format!(
             "state_dir = 'state'\ncoordinators = ['{}']\n[isolation]\nmode = 'check'\n\
-             [signatures]\nrequired = 2\noperator_root = 'operators.pem'\nrevoked = ['eve']\n",
-            node.addr
+             [signatures]\nrequired = 2\noperator_root = 'operators.pem'\nrevoked = ['eve']\n\
+             secret_paths = ['{}']\n[policy]\n{}",
+            node.addr,
+            self.path("home/cloud/token").display(),
+            self.policy
         );
         certs::files::replace(&self.path("agent.toml"), config.as_bytes(), 0o644).unwrap();
         let mut agent = Command::new(env!("CARGO_BIN_EXE_cordon-agent"));
@@ -198,6 +205,159 @@ fn signed(mut order: v1::Assign, agent: &str, people: &[&Identity], not_after_ms
         });
     }
     order
+}
+
+fn quarantine(item: u32, path: &Path) -> v1::Assign {
+    let with = match std::fs::read_link(path) {
+        Ok(target) => json!({"path": path, "target": target}),
+        Err(_) => json!({"path": path, "sha256": hex::encode(Sha256::digest(std::fs::read(path).unwrap()))}),
+    };
+    unsigned(item, "file.quarantine", &with)
+}
+
+#[tokio::test]
+async fn stolen_coordinator_cannot_destroy() {
+    let mut host = Host::new();
+    host.policy = "actions = ['process.kill', 'backup.restore', 'host.run']".to_owned();
+    let orders = [
+        host.kill("KILL"),
+        unsigned(1, "backup.restore", &json!({"point": "2026-01-01T00:00:00Z"})),
+        unsigned(
+            2,
+            "host.run",
+            &json!({"program": "/usr/bin/touch", "arguments": [host.path("ran")]}),
+        ),
+    ];
+    let mut session = host.start().await;
+    for order in orders {
+        let ended = session.order(order).await;
+        assert_eq!(ended.error_code, "unsigned", "{ended:?}");
+    }
+    assert!(host.is_unharmed() && !host.path("ran").exists());
+}
+
+#[tokio::test]
+async fn stolen_coordinator_cannot_quarantine_system_files() {
+    let host = Host::new();
+    let mut session = host.start().await;
+    for (item, folder) in (0..).zip(["bin", "boot", "efi", "etc", "lib64", "sbin", "usr"]) {
+        let with = json!({"path": format!("/{folder}/cordon-test-absent"), "sha256": "0".repeat(64)});
+        let ended = session.order(unsigned(item, "file.quarantine", &with)).await;
+        assert_eq!(ended.error_code, "unsigned", "{folder}: {ended:?}");
+    }
+}
+
+#[tokio::test]
+async fn stolen_coordinator_cannot_change_the_hosts_policy() {
+    let host = Host::new();
+    let mut session = host.start().await;
+    let files = [
+        "agent.toml",
+        "operators.pem",
+        "state/pinned-id",
+        "state/last-config/agent.toml",
+    ];
+    for (item, name) in (0..).zip(files) {
+        let ended = session.order(quarantine(item, &host.path(name))).await;
+        assert_eq!(ended.error_code, "protected", "{name}: {ended:?}");
+    }
+    let line = json!({"path": host.path("agent.toml"), "text": "revoked = ['eve']"});
+    let ended = session.order(unsigned(9, "service.disable", &line)).await;
+    assert_eq!(ended.error_code, "not_a_crontab");
+}
+
+#[tokio::test]
+async fn stolen_coordinator_cannot_take_the_secret_name_from_a_file() {
+    let host = Host::new();
+    for folder in ["home", "dotfiles"] {
+        std::fs::create_dir(host.path(folder)).unwrap();
+    }
+    std::fs::write(host.path("plain"), "hunter2").unwrap();
+    // The secret path `home/cloud/token` leads through each of the first four.
+    let links = [
+        ("home/cloud", "../current", true),
+        ("dotfiles/token", "../newest", true),
+        ("newest", "plain", true),
+        ("current", "dotfiles", true),
+        ("bystander", "plain", false),
+    ];
+    for (name, target, _) in links {
+        std::os::unix::fs::symlink(target, host.path(name)).unwrap();
+    }
+    let mut session = host.start().await;
+    for (item, (name, _, stays)) in (0..).zip(links) {
+        let ended = session.order(quarantine(item, &host.path(name))).await;
+        assert_eq!(host.path(name).is_symlink(), stays, "{name}: {ended:?}");
+    }
+    assert_eq!(
+        session.order(quarantine(8, &host.path("plain"))).await.error_code,
+        "secret"
+    );
+    let paths = ["plain", "state/last-config/agent.toml"].map(|name| host.path(name));
+    let ended = session
+        .order(unsigned(
+            9,
+            "file.collect",
+            &json!({"paths": paths, "max_bytes": 9_999}),
+        ))
+        .await;
+    assert_eq!(
+        ended.output_json.matches(r#""code":"secret""#).count(),
+        2,
+        "{ended:?}"
+    );
+    assert!(!host.has_leaked("hunter2"));
+}
+
+#[tokio::test]
+async fn stolen_keys_cannot_exceed_the_hosts_policy() {
+    let mut host = Host::new();
+    for policy in ["mode = 'observe-only'", "actions = ['host.info']"] {
+        host.policy = policy.to_owned();
+        let ended = host.order(host.approved(host.kill("KILL"))).await;
+        assert_eq!(ended.error_code, "denied", "{policy}: {ended:?}");
+    }
+    std::fs::write(host.path("tls.key"), "hunter2").unwrap();
+    let policies = [
+        (
+            format!("roots = ['{}']", host.path("elsewhere").display()),
+            "outside_policy",
+        ),
+        ("protected_paths = ['tls.key']".to_owned(), "protected"),
+    ];
+    for (item, (policy, code)) in (1..).zip(policies) {
+        host.policy = policy;
+        let ended = host
+            .order(host.approved(quarantine(item, &host.path("tls.key"))))
+            .await;
+        assert_eq!(ended.error_code, code, "{ended:?}");
+    }
+    assert!(host.is_unharmed() && !host.has_leaked("hunter2"));
+}
+
+#[tokio::test]
+async fn stolen_key_cannot_sign_without_the_offline_cas_mark() {
+    let mut host = Host::new();
+    let marked_by = |role| {
+        let ca = IssuingCa::create(role, TRUST_DOMAIN, WEEK).unwrap();
+        person(&ca, "ben", true, WEEK.into())
+    };
+    let unmarked = person(&host.operators, "ben", false, WEEK.into());
+    for key in [unmarked, marked_by(Role::Login), marked_by(Role::Program)] {
+        let order = signed(
+            host.kill("KILL"),
+            "web-1",
+            &[&host.ann, &key],
+            now_ms() + VALIDITY_MS,
+        );
+        assert_eq!(
+            host.order(order).await.error_code,
+            "bad_signature",
+            "{}",
+            key.spiffe()
+        );
+    }
+    assert!(host.is_unharmed());
 }
 
 #[tokio::test]

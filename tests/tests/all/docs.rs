@@ -37,6 +37,37 @@ fn links_lead_somewhere() {
     );
 }
 
+/// The table of what thieves can do links each "cannot" to its test, by a reference whose title is the test's name.
+#[test]
+fn security_page_names_a_test_for_each_cannot() {
+    let path = root().join("docs/guides/security.md");
+    let page = read(&path);
+    let table = page
+        .lines()
+        .skip_while(|line| !line.starts_with("| stolen | can | cannot |"));
+    let rows: Vec<&str> = table.skip(2).take_while(|line| line.starts_with('|')).collect();
+    assert!(!rows.is_empty());
+    for claim in rows
+        .iter()
+        .flat_map(|row| row.split(" | ").nth(2).unwrap().split("; "))
+    {
+        let label = claim.strip_suffix(']').and_then(|claim| claim.rsplit_once("]["));
+        let is_linked = label.is_some_and(|(_, label)| page.contains(&format!("\n[{label}]: ")));
+        assert!(is_linked, "link a test to: cannot {claim}");
+    }
+    for (_, target) in page
+        .lines()
+        .filter_map(|line| line.strip_prefix('[')?.split_once("]: "))
+    {
+        let (file, title) = target.split_once(' ').expect(target);
+        let test = format!("fn {}()", title.trim_matches('"'));
+        assert!(
+            read(&normal(&path.with_file_name(file))).contains(&test),
+            "{file} has no {test}"
+        );
+    }
+}
+
 /// The pages at the root, and those beneath `docs/`.
 fn pages(root: &Path) -> Vec<PathBuf> {
     let mut found: Vec<PathBuf> = list(root).into_iter().filter(|path| path.is_file()).collect();

@@ -220,6 +220,28 @@ fn restore_keeps_what_is_in_the_bucket_and_what_was_deleted() {
 }
 
 #[test]
+fn backup_has_no_private_key() {
+    let desk = Desk::new();
+    let (_, bytes) = desk.back_up(None);
+    let has = |part: &[u8]| bytes.windows(part.len()).any(|window| window == part);
+    let (mut left, mut keys) = (vec![desk.path("old")], 0);
+    while let Some(path) = left.pop() {
+        if path.is_dir() {
+            left.extend(fs::read_dir(path).unwrap().map(|entry| entry.unwrap().path()));
+        } else if let Some((_, rest)) = fs::read_to_string(&path).unwrap().split_once("PRIVATE KEY-----") {
+            let base64: String = rest.lines().take_while(|line| !line.starts_with('-')).collect();
+            assert!(
+                !has(&BASE64_STANDARD.decode(base64).unwrap()),
+                "{}",
+                path.display()
+            );
+            keys += 1;
+        }
+    }
+    assert!(keys > 0 && has(b"good") && !has(b"PRIVATE KEY"));
+}
+
+#[test]
 fn reading_refuses_every_changed_byte_and_every_cut() {
     for is_encrypted in [false, true] {
         let desk = Desk::new();
