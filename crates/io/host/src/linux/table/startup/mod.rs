@@ -4,7 +4,6 @@
 //! Every file gets a row, also one that cannot be read.
 
 mod includes;
-mod owners;
 mod places;
 mod units;
 
@@ -16,12 +15,12 @@ use catalogue::table::startup::Startup;
 use rustix::fs::{FileType, readlinkat};
 use sha2::{Digest, Sha256};
 
-use self::owners::Owners;
 use self::places::{OF_A_HOME, OF_A_SESSION, OF_THE_SYSTEM, Place, SSHD, USER_UNITS, alternatives};
 use self::units::{Units, classify};
 use super::system::disk::{
     self, DATABASE_BYTES_MAX, Folder, Node, TEXT_BYTES_MAX, is_recent, required, shown,
 };
+use super::system::owners::Owners;
 use super::system::sshd::Settings;
 use super::system::users::{self, Home};
 use super::{Gaps, Query, Rows, Stop, text};

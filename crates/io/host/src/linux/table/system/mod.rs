@@ -4,6 +4,7 @@ pub(super) mod directory;
 pub(super) mod disk;
 mod dpkg;
 pub(super) mod installed;
+pub(super) mod owners;
 mod rpm;
 pub(super) mod sshd;
 pub(super) mod tree;

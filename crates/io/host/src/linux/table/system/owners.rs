@@ -10,7 +10,7 @@ use crate::table::system::installed::{self, Algorithm, Files};
 use crate::table::{Query, Rows, Stop};
 
 /// The packages of some paths.
-pub(super) struct Owners(BTreeMap<Vec<u8>, Owner>);
+pub struct Owners(BTreeMap<Vec<u8>, Owner>);
 
 struct Owner {
     package: String,
