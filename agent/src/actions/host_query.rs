@@ -9,7 +9,7 @@ use catalogue::query::{Rows, Since};
 use catalogue::schema::LISTING_LENGTH_MAX;
 use host::ActionError;
 use host::confined::{Fence, RegularFile};
-use host::table::{self, Gaps, Query, SecretCheck, Sink};
+use host::table::{Gaps, Query, SecretCheck, Sink, Tracer};
 use host::threads::blocking;
 use serde::Serialize;
 use serde_json::Value;
@@ -76,7 +76,7 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         gaps.add_missing(Path::new(host::containers::FOLDER).join(name), code);
         return Ok((rows, gaps));
     }
-    let gaps = table::read(&parameters.table, &query, &mut rows)?;
+    let gaps = Tracer::default().read(&parameters.table, &query, &mut rows)?;
     Ok((rows, gaps))
 }
 

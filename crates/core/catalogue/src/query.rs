@@ -17,7 +17,14 @@ use crate::table::{self, TEXT_BYTES_MAX};
 use crate::{Action, Impact, RunsOn};
 
 /// The values of `include`: columns that are costly or private.
-pub const INCLUDE: &[&str] = &["hash", "environment", "open_files", "libraries"];
+pub const INCLUDE: &[&str] = &[
+    "hash",
+    "environment",
+    "open_files",
+    "libraries",
+    "provenance",
+    "traits",
+];
 
 /// The parameters that only some tables take.
 const OF_SOME_TABLES: [&str; 4] = ["paths", "depth", "changed_since", "container"];
@@ -155,7 +162,7 @@ pub(crate) fn check(parameters: &Value) -> Vec<String> {
     findings
 }
 
-fn table_name() -> Value {
+pub(crate) fn table_name() -> Value {
     one_of(&Vec::from_iter(table::all().iter().map(|table| table.name)))
 }
 

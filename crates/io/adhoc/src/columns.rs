@@ -35,16 +35,6 @@ pub fn table(name: &str) -> Result<&'static Table> {
     })
 }
 
-/// The value of `include` without which a column stays empty.
-pub fn include_for(table: &Table, column: &str) -> Option<&'static str> {
-    let wanted = match column {
-        "sha256" | "secret" => "hash",
-        other => other,
-    };
-    let mut offered = catalogue::query::INCLUDE.iter().copied();
-    offered.find(|include| *include == wanted && table.takes.contains(include))
-}
-
 /// The spelling of a value in a column's description, if it differs only by case, as osquery's `LISTEN` does.
 pub(crate) fn other_spelling(table: &Table, column: &str, value: &str) -> Option<&'static str> {
     let mut quoted = table.column(column)?.about.split('`').skip(1).step_by(2);
@@ -55,7 +45,7 @@ impl Columns {
     /// The columns of a host's table. Those that were read on request are shown by default.
     pub fn of_table(table: &Table, included: &[Value]) -> Columns {
         Columns::with_agent(table.columns.iter().map(|column| {
-            let include = include_for(table, column.name);
+            let includes = table.includes_for(column.name);
             Column {
                 name: column.name.to_owned(),
                 schema: match column.kind {
@@ -64,7 +54,10 @@ impl Columns {
                     Kind::Bool => json!({"type": "boolean"}),
                     Kind::List => json!({"type": "array", "items": {"type": "string"}}),
                 },
-                is_default: column.is_default || included.iter().any(|one| one.as_str() == include),
+                is_default: column.is_default
+                    || included
+                        .iter()
+                        .any(|one| includes.iter().any(|include| one == include)),
             }
         }))
     }
@@ -185,7 +178,7 @@ mod tests {
                 .filter(|one| table.takes.contains(one))
             {
                 let is_its =
-                    |column: &catalogue::table::Column| include_for(table, column.name) == Some(include);
+                    |column: &catalogue::table::Column| table.includes_for(column.name).contains(&include);
                 assert!(table.columns.iter().any(is_its), "{}: {include}", table.name);
             }
         }

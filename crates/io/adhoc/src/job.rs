@@ -25,7 +25,7 @@ const LITERAL: [&str; 2] = [CONNECTION, "method"];
 /// A run that can be planned and started.
 #[derive(Clone, Debug)]
 pub struct Job {
-    playbook: Value,
+    pub(crate) playbook: Value,
     pub inputs: Map<String, Value>,
     /// Notes on values that were given defanged, or look mistyped.
     pub warnings: Vec<String>,
@@ -61,10 +61,7 @@ impl Job {
         let filter = Filter::new(view, &Columns::of_table(table, &[]))?;
         let asked = given.get("include").and_then(Value::as_array);
         let mut include = asked.cloned().unwrap_or_default();
-        for needed in filter
-            .columns()
-            .filter_map(|name| columns::include_for(table, name))
-        {
+        for needed in filter.columns().flat_map(|name| table.includes_for(name)) {
             if !include.iter().any(|asked| asked == needed) {
                 include.push(needed.into());
             }
@@ -174,6 +171,12 @@ impl Job {
             self.playbook["inputs"][name] = json!({"type": kind});
         }
         self.inputs.insert(name.to_owned(), value);
+    }
+
+    /// Gives a step one more parameter.
+    pub fn set_parameter(&mut self, step: &str, name: &str, value: Value) {
+        self.set_input(name, value);
+        self.playbook["steps"][step]["with"][name] = format!("${{inputs.{name}}}").into();
     }
 
     /// Gives each host its own value of a parameter. The keys of `values` are the ids of the hosts.

@@ -18,7 +18,7 @@ use serde_json::Value;
 
 use crate::{
     Row,
-    columns::{self, Columns},
+    columns::Columns,
     hosts, invalid,
     job::VIEW_INPUT,
     output, refusal,
@@ -359,8 +359,10 @@ fn columns_and_filter(
     // Only the inputs of a job tell what the hosts were asked for.
     if let Some(table) = table.filter(|table| inputs["table"] == table.name) {
         for column in filter.columns() {
-            if columns::include_for(table, column)
-                .is_some_and(|needed| !included.iter().any(|one| one == needed))
+            if table
+                .includes_for(column)
+                .into_iter()
+                .any(|needed| !included.iter().any(|one| one == needed))
             {
                 let what = format!("the hosts were not asked for the column `{column}`");
                 return Err(invalid(what, "name it in a new query"));

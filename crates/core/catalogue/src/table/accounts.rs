@@ -2,7 +2,7 @@
 
 super::table! {
     /// Local users, groups and sudo rules. It never has the hash of a password.
-    pub struct Account in "accounts" takes ["container"] {
+    pub struct Account in "accounts" takes ["container", "provenance"] {
         /// `user`, `group` or `sudo`.
         kind: &'static str = shown,
         /// The user, also the one that a sudo rule names.
@@ -37,5 +37,9 @@ super::table! {
         path: String,
         /// The number of its line, from 1.
         line: u32,
+        /// With `provenance`, of a sudo rule's file: `packaged`, `modified`, `unowned` or `unknown`.
+        provenance: Option<&'static str>,
+        /// With `provenance`: its package, as `NAME=VERSION`.
+        package: Option<String>,
     }
 }

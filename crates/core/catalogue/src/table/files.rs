@@ -2,7 +2,7 @@
 
 super::table! {
     /// What the folders of `paths` hold, or the file that a path names. With `changed_since` it is a timeline, and `depth` has no limit by default.
-    pub struct File in "files" takes ["paths", "depth", "changed_since", "container", "hash"] {
+    pub struct File in "files" takes ["paths", "depth", "changed_since", "container", "hash", "provenance", "traits"] {
         /// The permissions in octal, such as `4755`.
         mode: String = shown,
         /// The owner's name, if it is a local account.
@@ -43,5 +43,11 @@ super::table! {
         sha256: Option<String>,
         /// With `include: [hash]`: whether collecting the file needs signed approvals on this host.
         secret: Option<bool>,
+        /// With `provenance`, of the entry: `packaged`, `modified`, `unowned` or `unknown`.
+        provenance: Option<&'static str>,
+        /// With `provenance`: its package, as `NAME=VERSION`.
+        package: Option<String>,
+        /// With `traits`: `executable`, `setuid`, `setgid`, `capabilities`, `world_writable`, `immutable`, `append_only`.
+        traits: Option<Vec<String>>,
     }
 }

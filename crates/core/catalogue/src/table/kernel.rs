@@ -2,14 +2,15 @@
 
 super::table! {
     /// The kernel, the code that was loaded into it, and what is hidden from its lists.
-    pub struct KernelItem in "kernel" takes [] {
-        /// `kernel`, `taint`, `module`, `hidden_module` (in `/sys/module`, but not in `/proc/modules`), `bpf` or
+    pub struct KernelItem in "kernel" takes ["provenance"] {
+        /// `kernel`, `taint`, `module`, `hidden_module` (in `/sys/module`, but not in `/proc/modules`), `bpf`,
+        /// `helper` (a setting that makes the kernel start a program) or
         /// `hidden_process` (it answers, but `/proc` does not show it).
         kind: &'static str = shown,
-        /// The kernel's release, the taint's letter, or the name of the module, BPF program or process.
+        /// The kernel's release, the taint's letter, or the name of the module, BPF program, setting or process.
         name: String = shown,
-        /// The kernel's arguments, the taint's meaning, the module's state and taints, the BPF program's type, or how
-        /// the process is hidden.
+        /// The kernel's arguments, the taint's meaning, the module's state and taints, the BPF program's type, the
+        /// helper's command, or how the process is hidden.
         detail: String = shown,
         /// Of a module: its bytes in memory.
         size: Option<u64>,
@@ -29,5 +30,9 @@ super::table! {
         start_ticks: Option<u64>,
         /// Of a hidden process: its program, if that can be read.
         exe: Option<String>,
+        /// With `provenance`, of a module, by its name: `packaged`, `modified`, `unowned` or `unknown`.
+        provenance: Option<&'static str>,
+        /// With `provenance`: its package, as `NAME=VERSION`.
+        package: Option<String>,
     }
 }

@@ -91,6 +91,20 @@ pub fn find(name: &str) -> Option<&'static Table> {
 }
 
 impl Table {
+    /// The values of `include` without which a column stays empty.
+    pub fn includes_for(&self, column: &str) -> Vec<&'static str> {
+        let needed: &[&str] = match column {
+            "sha256" | "secret" => &["hash"],
+            "package" | "copy_of" | "added" | "foreign_program" => &["provenance"],
+            "foreign_libraries" => &["provenance", "libraries"],
+            other => &[other],
+        };
+        let offered = crate::query::INCLUDE.iter().copied();
+        offered
+            .filter(|include| needed.contains(include) && self.takes.contains(include))
+            .collect()
+    }
+
     /// Finds a column by its name.
     pub fn column(&self, name: &str) -> Option<&'static Column> {
         self.columns.iter().find(|column| column.name == name)

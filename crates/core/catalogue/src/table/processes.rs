@@ -2,7 +2,7 @@
 
 super::table! {
     /// The processes, also those of containers and the kernel's threads.
-    pub struct Process in "processes" takes ["container", "hash", "environment", "open_files", "libraries"] {
+    pub struct Process in "processes" takes ["container", "hash", "environment", "open_files", "libraries", "provenance"] {
         /// Its id on the host.
         pid: i32 = shown,
         /// The id of its parent.
@@ -63,5 +63,15 @@ super::table! {
         open_files: Option<Vec<String>>,
         /// With `libraries`: the other files whose code it has mapped.
         libraries: Option<Vec<String>>,
+        /// With `provenance`, of the file at `exe`: `packaged`, `modified`, `unowned`, `missing` or `unknown`.
+        provenance: Option<&'static str>,
+        /// With `provenance`: its package, as `NAME=VERSION`.
+        package: Option<String>,
+        /// With `provenance`: the packaged file of which the program is a copy.
+        copy_of: Option<String>,
+        /// With `provenance`: the script that an interpreter runs, if it is not as a package ships it.
+        foreign_program: Option<String>,
+        /// With `provenance` and `libraries`: the libraries that are not as a package ships them.
+        foreign_libraries: Option<Vec<String>>,
     }
 }

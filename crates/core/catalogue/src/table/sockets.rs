@@ -2,7 +2,7 @@
 
 super::table! {
     /// The sockets of all network namespaces. A socket has a row for each process that holds it.
-    pub struct Socket in "sockets" takes ["container"] {
+    pub struct Socket in "sockets" takes ["container", "provenance"] {
         /// `tcp`, `udp`, `icmp`, `raw`, `packet` or `unix`; for others the kernel's name, such as `netlink` or `sctp`.
         protocol: String = shown,
         /// `listen` for all that wait for packets from anybody, `established`, another state of TCP such as `time_wait`,
@@ -38,5 +38,9 @@ super::table! {
         socket: u64,
         /// The inode of its network namespace.
         net_namespace: Option<u64>,
+        /// With `provenance`, of the file at `exe`: `packaged`, `modified`, `unowned`, `missing` or `unknown`.
+        provenance: Option<&'static str>,
+        /// With `provenance`: its package, as `NAME=VERSION`.
+        package: Option<String>,
     }
 }

@@ -2,7 +2,7 @@
 
 super::table! {
     /// All that starts programs or lets people in: a row for each command, and one for a file that has none.
-    pub struct Startup in "startup" takes ["changed_since", "container"] {
+    pub struct Startup in "startup" takes ["changed_since", "container", "provenance"] {
         /// What starts it, such as `cron`, `systemd_unit` or `shell`.
         kind: &'static str = shown,
         /// The name of the unit, or else of the file.
@@ -39,5 +39,15 @@ super::table! {
         changed_ms: i64,
         /// The deb or rpm package that installed the file, if the file is unchanged.
         package_name: Option<String>,
+        /// With `provenance`, of the file or link: `packaged`, `modified`, `unowned` or `unknown`.
+        provenance: Option<&'static str>,
+        /// With `provenance`: its package, as `NAME=VERSION`.
+        package: Option<String>,
+        /// With `provenance`: the packaged file that it links to, or of which it is a copy. `package` is then that file's.
+        copy_of: Option<String>,
+        /// With `provenance`, if the file is a packaged one plus one line or plus its last lines: whether this is such a line.
+        added: Option<bool>,
+        /// With `provenance`: the first program, script or library in the command that is not as a package ships it.
+        foreign_program: Option<String>,
     }
 }

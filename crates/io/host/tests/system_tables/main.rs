@@ -3,5 +3,6 @@
 mod accounts;
 mod files;
 mod packages;
+mod provenance;
 mod startup;
 mod system;

@@ -9,7 +9,7 @@ use catalogue::table::files::File;
 use rustix::fs::{AtFlags, FileType, StatxFlags, readlinkat, statx};
 
 use super::system::disk::{Folder, HASHED_BYTES_MAX, is_recent, present, shown};
-use super::system::{tree, users};
+use super::system::{traits, tree, users};
 use super::{Gaps, Query, Rows, Stop, text};
 use crate::confined::code;
 use crate::hashing::hash;
@@ -95,8 +95,8 @@ impl Lister<'_> {
         let ExactPath { path, path_base64 } = ExactPath::new(whole.as_os_str().as_bytes());
         // Old kernels and some file systems have no time of birth.
         let flags = AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT;
-        let born = statx(&folder.handle, name, flags, StatxFlags::BTIME).ok();
-        let born = born.filter(|born| born.stx_mask & StatxFlags::BTIME.bits() != 0);
+        let extended = statx(&folder.handle, name, flags, StatxFlags::BTIME).ok();
+        let born = extended.filter(|born| born.stx_mask & StatxFlags::BTIME.bits() != 0);
         let mut row = File {
             mode: format!("{:04o}", stat.st_mode & 0o7777),
             user: self.users.get(&stat.st_uid).cloned(),
@@ -115,6 +115,10 @@ impl Lister<'_> {
             btime: born.map(|born| born.stx_btime.tv_sec),
             inode: stat.st_ino,
             hard_links: u32::try_from(stat.st_nlink).unwrap_or(u32::MAX),
+            traits: self
+                .query
+                .includes("traits")
+                .then(|| traits::of(folder, name, &stat, extended.as_ref(), gaps)),
             ..File::default()
         };
         if kind == FileType::Symlink {
@@ -122,21 +126,23 @@ impl Lister<'_> {
             row.target = present(target, &whole, gaps).map(|target| text(target.as_bytes()));
         }
         if kind == FileType::RegularFile && self.query.includes("hash") {
-            (row.sha256, row.secret) = present(self.hash(&whole), &whole, gaps).unzip();
+            (row.sha256, row.secret) = present(hash_of(self.query, &whole), &whole, gaps).unzip();
         }
         Ok(Some(row))
     }
+}
 
-    /// The file's hash, and whether it is secret.
-    fn hash(&self, path: &Path) -> Result<(String, bool), Refusal> {
-        let opened = self.query.fence.open_file(path)?;
-        let hashed = hash(&opened.file, &opened.stat, HASHED_BYTES_MAX, &self.query.cancel)?;
-        let is_secret = self
-            .query
-            .secrets
-            .is_some_and(|check| check(path.as_os_str().as_bytes(), opened).is_err());
-        Ok((hashed.sha256, is_secret))
-    }
+/// The file's hash, and whether it is secret.
+///
+/// # Errors
+/// Why it cannot be read.
+pub fn hash_of(query: &Query<'_>, path: &Path) -> Result<(String, bool), Refusal> {
+    let opened = query.fence.open_file(path)?;
+    let hashed = hash(&opened.file, &opened.stat, HASHED_BYTES_MAX, &query.cancel)?;
+    let is_secret = query
+        .secrets
+        .is_some_and(|check| check(path.as_os_str().as_bytes(), opened).is_err());
+    Ok((hashed.sha256, is_secret))
 }
 
 fn type_name(kind: FileType) -> &'static str {

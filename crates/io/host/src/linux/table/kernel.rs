@@ -8,6 +8,7 @@ use catalogue::table::kernel::KernelItem as Row;
 use rustix::io::Errno;
 use rustix::process::{Pid, PidfdFlags, geteuid, getpid, pidfd_open};
 
+use super::system::helpers;
 use super::{Gaps, Query, Rows, Stop, text};
 use crate::confined::{code, code_of_io};
 use crate::linux::{bpf, netlink};
@@ -61,6 +62,7 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
         gaps,
     ));
     found.extend(programs(gaps));
+    found.extend(helpers::read(query, gaps));
     if query.wants("kind", "hidden_process") {
         found.extend(hidden_processes(gaps)?);
     }

@@ -14,6 +14,7 @@ use crate::confined::{Fence, RegularFile};
 pub type SecretCheck<'a> = &'a dyn Fn(&[u8], RegularFile) -> Result<RegularFile, Refusal>;
 
 /// A question to a table.
+#[derive(Clone)]
 pub struct Query<'a> {
     /// The files of the host or of a container. All paths are as seen from its root.
     pub fence: Fence,

@@ -35,6 +35,7 @@ pub enum Algorithm {
 }
 
 /// A digest that is being computed.
+#[derive(Clone)]
 pub enum Hasher {
     Md5(md5::Md5),
     Sha256(sha2::Sha256),
@@ -92,11 +93,26 @@ impl Hasher {
 
     /// Whether the bytes so far have this digest, which is in hex.
     pub fn matches(self, expected: &[u8]) -> bool {
-        let found = match self {
+        self.finish().as_bytes().eq_ignore_ascii_case(expected)
+    }
+
+    /// The digest in hex.
+    pub fn finish(self) -> String {
+        match self {
             Hasher::Md5(hasher) => hex::encode(md5::Digest::finalize(hasher)),
             Hasher::Sha256(hasher) => hex::encode(hasher.finalize()),
             Hasher::Sha512(hasher) => hex::encode(hasher.finalize()),
-        };
-        found.as_bytes().eq_ignore_ascii_case(expected)
+        }
+    }
+}
+
+impl std::io::Write for Hasher {
+    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
+        self.update(bytes);
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> std::io::Result<()> {
+        Ok(())
     }
 }

@@ -3,9 +3,11 @@
 pub(super) mod directory;
 pub(super) mod disk;
 mod dpkg;
+pub(super) mod helpers;
 pub(super) mod installed;
 pub(super) mod owners;
 mod rpm;
 pub(super) mod sshd;
+pub(super) mod traits;
 pub(super) mod tree;
 pub(super) mod users;

@@ -1,64 +1,103 @@
-//! Which package installed a file that starts programs.
+//! Which package installed a file.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeSet, HashMap};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use catalogue::table::startup::Startup;
+use catalogue::table::Row;
+use catalogue::table::packages::Package;
 
-use crate::table::system::installed::{self, Algorithm, Files};
+use super::installed::{self, Algorithm, Files};
 use crate::table::{Query, Rows, Stop};
 
-/// The packages of some paths.
-pub struct Owners(BTreeMap<Vec<u8>, Owner>);
+/// The packages of paths.
+#[derive(Default)]
+pub struct Owners {
+    pub packages: Vec<Package>,
+    files: HashMap<Box<[u8]>, Owned>,
+}
 
-struct Owner {
-    package: String,
-    digest: Option<(Algorithm, Vec<u8>)>,
+/// What a package says about one of its files.
+pub struct Owned {
+    /// An index into [`Owners::packages`].
+    pub package: usize,
+    pub digest: Option<(Algorithm, Box<[u8]>)>,
+    /// Whether a regular file in this place must have a digest.
+    pub needs_digest: bool,
+    /// Whether [`key`] took `/usr` off its path.
+    is_in_usr: bool,
 }
 
 impl Owners {
     /// Reads the package databases once, for these paths.
-    pub fn find<'a>(
+    pub fn find<'a, R: Row>(
         query: &Query<'_>,
-        rows: &mut Rows<'_, Startup>,
+        rows: &mut Rows<'_, R>,
         paths: impl Iterator<Item = &'a Path>,
     ) -> Result<Owners, Stop> {
         let wanted: BTreeSet<&[u8]> = paths.map(|path| key(path.as_os_str().as_bytes())).collect();
-        let mut owners = BTreeMap::new();
-        if !wanted.is_empty() {
-            installed::each(query, rows, Files::With, &mut |_, package, files| {
-                for file in files.iter().filter(|file| wanted.contains(key(&file.path))) {
-                    let digest = file
-                        .digest
-                        .map(|(algorithm, digest)| (algorithm, digest.to_vec()));
-                    owners.insert(
-                        key(&file.path).to_vec(),
-                        Owner {
-                            package: package.name.clone(),
-                            digest,
-                        },
-                    );
-                }
-                Ok(())
-            })?;
+        match wanted.is_empty() {
+            true => Ok(Owners::default()),
+            false => Owners::read(query, rows, &|key| wanted.contains(key)),
         }
-        Ok(Owners(owners))
+    }
+
+    /// Reads the package databases once, for the paths that are wanted.
+    pub fn read<R: Row>(
+        query: &Query<'_>,
+        rows: &mut Rows<'_, R>,
+        is_wanted: &dyn Fn(&[u8]) -> bool,
+    ) -> Result<Owners, Stop> {
+        let mut owners = Owners::default();
+        installed::each(query, rows, Files::With, &mut |_, package, files| {
+            for file in &files {
+                let key = key(&file.path);
+                if is_wanted(key) {
+                    let owned = Owned {
+                        package: owners.packages.len(),
+                        digest: file.digest.map(|(algorithm, digest)| (algorithm, digest.into())),
+                        needs_digest: file.needs_digest,
+                        is_in_usr: key.len() < file.path.len(),
+                    };
+                    owners.files.insert(key.into(), owned);
+                }
+            }
+            owners.packages.push(package);
+            Ok(())
+        })?;
+        Ok(owners)
+    }
+
+    pub fn get(&self, path: &Path) -> Option<&Owned> {
+        self.files.get(key(path.as_os_str().as_bytes()))
+    }
+
+    /// Each file, by the path that its package gives it.
+    pub fn files(&self) -> impl Iterator<Item = (Vec<u8>, &Owned)> {
+        self.files.iter().map(|(key, owned)| {
+            let top: &[u8] = if owned.is_in_usr { b"/usr" } else { b"" };
+            ([top, key].concat(), owned)
+        })
     }
 
     /// The package that installed a file with this content at this path.
     pub fn of_file(&self, path: &Path, content: &[u8]) -> Option<&str> {
-        let owner = self.0.get(key(path.as_os_str().as_bytes()))?;
-        let (algorithm, digest) = owner.digest.as_ref()?;
+        let owned = self.get(path)?;
+        let (algorithm, digest) = owned.digest.as_ref()?;
         let mut hasher = algorithm.hasher();
         hasher.update(content);
-        hasher.matches(digest).then_some(&owner.package)
+        hasher
+            .matches(digest)
+            .then_some(&self.packages[owned.package].name)
     }
 
     /// The package that installed a link at this path.
     pub fn of_link(&self, path: &Path) -> Option<&str> {
-        let owner = self.0.get(key(path.as_os_str().as_bytes()))?;
-        owner.digest.is_none().then_some(&owner.package)
+        let owned = self.get(path)?;
+        owned
+            .digest
+            .is_none()
+            .then_some(&self.packages[owned.package].name)
     }
 }
 

@@ -1,0 +1,75 @@
+//! Provenance: what the package databases say about the files that rows name.
+//!
+//! No reader of a table knows of it. A [`Tracer`] fills these columns on a row's way out, if the query includes them.
+
+mod columns;
+mod origins;
+
+use catalogue::table::packages::Package;
+
+use self::columns::Traced;
+use self::origins::{Database, Origins};
+use super::system::installed;
+use super::system::owners::Owners;
+use super::{Gaps, Query, Reader, Rows, Sink, Stop};
+use crate::ActionError;
+
+/// Reads tables of one system. It reads the package databases at most once.
+#[derive(Default)]
+pub struct Tracer {
+    database: Option<Database>,
+}
+
+impl Tracer {
+    /// The packages as `NAME=VERSION`, once a query has included provenance.
+    pub fn packages(&self) -> &[String] {
+        self.database.as_ref().map_or(&[], |database| &database.packages)
+    }
+
+    /// As [`super::each`], with the columns of provenance.
+    pub(super) fn each<R: Traced>(
+        &mut self,
+        reader: Reader<R>,
+        query: &Query<'_>,
+        sink: &mut impl Sink,
+    ) -> Result<Gaps, ActionError> {
+        if !query.includes("provenance") {
+            return super::each(reader, query, |row| sink.take(&row));
+        }
+        let mut own_gaps = Gaps::default();
+        let database = match &mut self.database {
+            Some(database) => database,
+            unread => unread.insert(read_database(query, &mut own_gaps)?),
+        };
+        let mut untraced = query.clone();
+        (untraced.equals).retain(|column, _| !R::TABLE.includes_for(column).contains(&"provenance"));
+        let mut origins = Origins {
+            query,
+            database,
+            gaps: &mut own_gaps,
+        };
+        let mut gaps = super::each(reader, &untraced, |mut row| {
+            row.trace(&mut origins);
+            let mut wanted = query.equals.iter();
+            !wanted.all(|(column, values)| values.iter().any(|value| row.has(column, value)))
+                || sink.take(&row)
+        })?;
+        gaps.all.append(&mut own_gaps.all);
+        Ok(gaps)
+    }
+}
+
+fn read_database(query: &Query<'_>, gaps: &mut Gaps) -> Result<Database, ActionError> {
+    let mut take = |_: Package| true;
+    let mut rows = Rows::new(query, &mut take);
+    let owners = Owners::read(query, &mut rows, &|_| true).map_err(|stop| match stop {
+        Stop::Failed(error) => error,
+        Stop::Full => unreachable!("no row is pushed"),
+    })?;
+    installed::name_others(query, &mut rows);
+    if owners.packages.is_empty() {
+        rows.gap("/var/lib", "no_package_database");
+    }
+    *gaps = rows.into_gaps();
+    Ok(Database::new(owners))
+}
