@@ -1,10 +1,10 @@
-//! `service.disable` and `service.enable` for a line of a crontab.
+//! `service.disable` and `service.enable` for a line of a crontab or of a shell's profile.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use approval::secrets::covers;
-use catalogue::removal::{Restored, ServiceDisabled};
+use catalogue::removal::{COMMAND_FILES, Restored, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
 use host::place::refusal_at;
@@ -15,15 +15,6 @@ use super::{Records, bytes_of, restored};
 use crate::actions::parameters::FilePath;
 use crate::context::Context;
 use crate::guard::Secrets;
-
-/// Only these are edited. In other files, one line less can let anybody in.
-const CRONTABS: [&str; 5] = [
-    "/etc/crontab",
-    "/etc/anacrontab",
-    "/etc/cron.d",
-    "/etc/crontabs",
-    "/var/spool/cron",
-];
 
 pub(super) async fn disable(
     context: Context,
@@ -58,11 +49,14 @@ pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Re
 }
 
 fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
-    if !CRONTABS.iter().any(|pattern| covers(pattern, bytes_of(path))) {
+    if !COMMAND_FILES
+        .iter()
+        .any(|pattern| covers(pattern, bytes_of(path)))
+    {
         let message = format!(
-            "{} is not a crontab: lines are only taken out of {}. Quarantine the file",
+            "{} is not a crontab or a profile: lines are only taken out of {}. Quarantine the file",
             path.display(),
-            CRONTABS.join(", ")
+            COMMAND_FILES.join(", ")
         );
         return Err(ActionError::new("not_a_crontab", message));
     }

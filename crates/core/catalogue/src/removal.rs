@@ -19,6 +19,28 @@ pub(crate) const UNIT_PATTERN: &str =
 /// A key's fingerprint, as `ssh-keygen -l` prints it.
 pub(crate) const FINGERPRINT_PATTERN: &str = "^SHA256:[A-Za-z0-9+/]{43}$";
 
+/// The files from which `service.disable` takes a line, as patterns like those of secret files. Their lines only start
+/// programs. In other files, one line less can let anybody in.
+pub const COMMAND_FILES: &[&str] = &[
+    "/etc/crontab",
+    "/etc/anacrontab",
+    "/etc/cron.d",
+    "/etc/crontabs",
+    "/var/spool/cron",
+    "/etc/profile",
+    "/etc/profile.d",
+    "/etc/*bashrc",
+    "/etc/bash.bash_logout",
+    "/etc/zsh",
+    "/etc/rc.local",
+    "/etc/rc.d/rc.local",
+    ".profile",
+    ".bashrc",
+    ".bash_profile",
+    ".bash_logout",
+    ".zshrc",
+];
+
 /// All of these actions contain, on Linux hosts, and may be repeated.
 const fn action(
     (name, inverse): (&'static str, Option<&'static str>),
@@ -74,7 +96,7 @@ pub(crate) const fn restore_file() -> Action {
 pub(crate) const fn disable_service() -> Action {
     action(
         ("service.disable", Some("service.enable")),
-        "Stops and masks a systemd unit, or takes a line out of a crontab.",
+        "Stops and masks a systemd unit, or takes a line out of a crontab or a shell's profile.",
         "The unit does not run and cannot be started, or the crontab no longer has the line. A cron job that runs goes on.",
         180_000,
         || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
@@ -161,7 +183,7 @@ parameters! {
         unit: Option<String> = None => json!({"type": "string", "pattern": UNIT_PATTERN}),
         /// With `unit`: the SHA-256 that its file must still have.
         sha256: Option<String> = None => sha256(),
-        /// Instead of `unit`: a crontab.
+        /// Instead of `unit`: a crontab, `rc.local`, or a shell's profile such as `.bashrc`.
         path: Option<File> = None => given_file(),
         /// With `path`: the line, as it is written there.
         text: Option<String> = None => filled_text(64 * TEXT_LENGTH_MAX),
