@@ -45,3 +45,19 @@ pub fn json(text: &str) -> String {
     }
     safe
 }
+
+/// A command line. Each word is quoted if a shell would read it as something else. Hidden characters become escapes,
+/// so that a copy from the screen is exact.
+pub fn shell<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
+    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./=:,@+%".contains(&byte);
+    let escape = |byte: u8| match byte {
+        b' '..=b'~' if !br"'\".contains(&byte) => char::from(byte).to_string(),
+        _ => format!("\\{byte:03o}"),
+    };
+    let quote = |word: &str| match !word.is_empty() && word.bytes().all(is_plain) {
+        true => word.to_owned(),
+        false if word.contains(is_hidden) => format!("$'{}'", String::from_iter(word.bytes().map(escape))),
+        false => format!("'{}'", word.replace('\'', r"'\''")),
+    };
+    Vec::from_iter(words.into_iter().map(|word| quote(word.as_ref()))).join(" ")
+}

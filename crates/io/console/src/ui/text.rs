@@ -2,6 +2,7 @@
 
 use maud::{Markup, html};
 use serde_json::Value;
+pub use values::escape::shell;
 
 /// The most characters of one block of text or JSON.
 const BLOCK_CHARS_MAX: usize = 12_000;
@@ -88,17 +89,6 @@ pub fn value(value: &Value, chars_max: usize) -> String {
         other => other.to_string(),
     };
     values::shorten(&text, chars_max).into_owned()
-}
-
-/// A command line. Each word is quoted if a shell would read it as something else.
-pub fn shell<S: AsRef<str>>(words: impl IntoIterator<Item = S>) -> String {
-    let is_plain = |byte: u8| byte.is_ascii_alphanumeric() || b"-_./=:,@+%".contains(&byte);
-    let quote = |word: &str| match !word.is_empty() && word.bytes().all(is_plain) {
-        true => word.to_owned(),
-        false => format!("'{}'", word.replace('\'', r"'\''")),
-    };
-    let words: Vec<_> = words.into_iter().map(|word| quote(word.as_ref())).collect();
-    words.join(" ")
 }
 
 /// A line of [`shell`] with one more flag, which must stand before the words after `--`.
