@@ -15,6 +15,7 @@ mod file_collect;
 mod file_find;
 mod file_hash;
 mod filter;
+pub(crate) mod host_check;
 mod host_collect;
 mod host_info;
 mod host_isolate;
@@ -63,6 +64,7 @@ const SUPPORTED: &[&str] = &[
     "file.hash",
     "file.quarantine",
     "file.restore",
+    "host.check",
     "host.collect",
     "host.diagnose",
     "host.info",
@@ -105,6 +107,7 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "file.hash" => file_hash::run(context).await?.to_json(),
         "file.quarantine" => removal::quarantine::quarantine(context).await?.to_json(),
         "file.restore" => removal::quarantine::restore(context).await?.to_json(),
+        "host.check" => host_check::run(context).await?.to_json(),
         "host.collect" => host_collect::run(context).await?.to_json(),
         "host.info" => host_info::run(context).await?.to_json(),
         "host.isolate" => host_isolate::run(context).await?.to_json(),

@@ -15,7 +15,7 @@ use crate::context::Context;
 const EVIDENCE: &str = "sha256:";
 
 /// The longest text of rules that the cluster takes.
-const BYTES_MAX: u64 = 16 << 20;
+pub(super) const BYTES_MAX: u64 = 16 << 20;
 
 /// Texts that are kept for the next tasks with the same rules.
 const KEPT_MAX: usize = 4;
@@ -46,7 +46,7 @@ pub async fn text(context: &Context, rules: String) -> Result<String, ActionErro
 }
 
 /// The hash of the evidence that the parameter names. The leader has pinned every published rule set by its hash.
-fn evidence(rules: &str) -> Result<Option<&str>, ActionError> {
+pub(super) fn evidence(rules: &str) -> Result<Option<&str>, ActionError> {
     if !rules.starts_with("ruleset://") {
         return Ok(rules.strip_prefix(EVIDENCE));
     }

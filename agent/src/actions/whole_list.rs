@@ -14,7 +14,7 @@ use rustix::fs::{MemfdFlags, memfd_create};
 use serde::Serialize;
 
 use super::output::Listing;
-use crate::context::Context;
+use crate::context::{Context, Receipt};
 
 /// The timeout for uploading the list.
 const KEPT_WITHIN: Duration = Duration::from_secs(60);
@@ -192,16 +192,26 @@ impl Whole {
             .lines
             .into_inner()
             .map_err(|error| ActionError::io("writing a long list", error.error()))?;
-        let path = name.as_bytes().to_vec();
-        let (key, cancel) = (context.key.clone(), context.cancel.clone());
-        let evidence = &context.environment.evidence;
-        let kept = evidence.put(key, file, path, WHOLE_LIST_BYTES_MAX, cancel);
-        let receipt = tokio::time::timeout(KEPT_WITHIN, kept).await.map_err(|_| {
-            ActionError::new(
-                "timeout",
-                format!("the upload did not finish within {KEPT_WITHIN:?}"),
-            )
-        })??;
+        let receipt = store(context, file, name, WHOLE_LIST_BYTES_MAX).await?;
         Ok((receipt.sha256, receipt.size_bytes))
     }
+}
+
+/// Stores a part of an action's result as evidence.
+pub(super) async fn store(
+    context: &Context,
+    file: File,
+    name: &str,
+    bytes_max: u64,
+) -> Result<Receipt, ActionError> {
+    let path = name.as_bytes().to_vec();
+    let (key, cancel) = (context.key.clone(), context.cancel.clone());
+    let evidence = &context.environment.evidence;
+    let kept = evidence.put(key, file, path, bytes_max, cancel);
+    tokio::time::timeout(KEPT_WITHIN, kept).await.map_err(|_| {
+        ActionError::new(
+            "timeout",
+            format!("the upload did not finish within {KEPT_WITHIN:?}"),
+        )
+    })?
 }

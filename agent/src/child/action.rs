@@ -42,6 +42,7 @@ use crate::status::HostStatus;
 const IN_A_CHILD: &[&str] = &[
     "file.find",
     "file.hash",
+    "host.check",
     "host.info",
     "host.query",
     "process.list",
@@ -148,6 +149,7 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
     })?;
     // A child has no connection to the cluster.
     let evidence = match action {
+        "host.check" => actions::host_check::fetch_checks(&context).await?,
         "scan.indicators" => actions::scan_indicators::fetch_set(&context).await?,
         _ => Vec::new(),
     };

@@ -36,6 +36,8 @@ pub struct Context {
     pub(crate) connection_tests: ConnectionTests,
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
+    /// Held while a run reads and replaces the list of raised findings.
+    pub(super) raising_findings: Arc<tokio::sync::Mutex<()>>,
     connections: Arc<Mutex<Option<CachedConnections>>>,
     /// The connections that the person behind this clone may not use, each with the reason.
     denied: Arc<BTreeMap<String, String>>,
@@ -60,6 +62,7 @@ impl Context {
             connection_tests: ConnectionTests::default(),
             intel: Intel::default(),
             tickets: Tickets::default(),
+            raising_findings: Arc::default(),
             connections: Arc::default(),
             denied: Arc::default(),
         }

@@ -5,6 +5,7 @@
 
 pub(crate) mod announcements;
 mod artifact;
+mod check;
 pub(crate) mod connection_tests;
 mod context;
 mod email;
@@ -57,6 +58,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         "events.search" => events::search(context, task).await?.to_json(),
         "artifact.quarantine" => artifact::quarantine(context, task).await?.to_json(),
         "artifact.release" => artifact::release(context, task).await?.to_json(),
+        "check.judge" => check::judge(context, task).await?.to_json(),
         "email.authenticate" => email::authenticate(context, task).await?.to_json(),
         "email.parse" => email::parse(context, task).await?.to_json(),
         "file.scan" => file::scan(context, task).await?.to_json(),

@@ -59,6 +59,8 @@ pub(crate) enum Sender {
     /// The coordinator itself.
     Node {
         request: RequestId,
+        /// The label in the metric of events.
+        source: &'static str,
     },
     /// `key` is the same for every retry.
     Hook {
@@ -114,7 +116,7 @@ impl Intake {
     /// As [`Intake::take`], for a caller that needs the events again after an error.
     pub(crate) async fn take_shared(&self, batch: &Arc<Batch>) -> Result<CommittedBatch, ApiError> {
         let request = match batch.sender {
-            Sender::Operator { request, .. } | Sender::Node { request } => request,
+            Sender::Operator { request, .. } | Sender::Node { request, .. } => request,
             Sender::Hook { .. } | Sender::Host { .. } => RequestId(uuid::Uuid::now_v7()),
         };
         let heard = batch.for_listeners(self.control.local(State::restored));
@@ -267,7 +269,7 @@ impl Batch {
     fn count(&self, committed: &CommittedBatch) {
         let source = match self.sender {
             Sender::Operator { .. } => "operator",
-            Sender::Node { .. } => "mailbox",
+            Sender::Node { source, .. } => source,
             Sender::Hook { .. } => "hook",
             Sender::Host { .. } => "host",
         };

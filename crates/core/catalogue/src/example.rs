@@ -15,6 +15,7 @@ impl Action {
             "account.disable" | "account.enable" | "identity.revoke_sessions" => json!({"user": "deploy"}),
             "artifact.quarantine" | "artifact.release" => json!({"artifact": SHA256}),
             "backup.plan" | "backup.restore" => json!({"point": "2026-03-01T00:00:00Z", "paths": ["/srv"]}),
+            "check.judge" => json!({"step": "check"}),
             "email.authenticate" | "email.parse" => json!({"message": SHA256}),
             "events.search" => {
                 json!({"class": "authentication", "where": "event.status_id == 2", "within": "1h"})
@@ -24,6 +25,7 @@ impl Action {
             "file.hash" => json!({"paths": ["/usr/sbin/sshd"]}),
             "file.quarantine" | "file.restore" => json!({"path": "/tmp/.x", "sha256": SHA256}),
             "file.scan" => json!({"artifact": SHA256, "yara": "ruleset://maldoc"}),
+            "host.check" => json!({"tables": ["startup", "processes"]}),
             "host.collect" => json!({"files": ["**/*.php"], "roots": ["/var/www"], "max_bytes": "200MiB"}),
             "host.diagnose" => json!({"program": "/usr/bin/ss", "arguments": ["-anp"]}),
             "host.info" => json!({}),

@@ -6,6 +6,7 @@
 //!
 //! - `host`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
 //! - `query`, [`table`]: the action that reads a host's tables, and their columns.
+//! - `findings`: the actions that check these tables for signs of an intruder.
 //! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
 //! - `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
@@ -41,6 +42,7 @@ pub mod events;
 mod example;
 pub mod fault;
 pub mod file;
+pub mod findings;
 pub mod host;
 pub mod http;
 pub mod identity;
@@ -168,13 +170,14 @@ pub struct Action {
 }
 
 /// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 46] = [
+static ALL: [Action; 48] = [
     account::disable(),
     account::enable(),
     artifact::quarantine(),
     artifact::release(),
     backup::plan(),
     backup::restore(),
+    findings::judge(),
     email::authenticate(),
     email::parse(),
     events::search(),
@@ -184,6 +187,7 @@ static ALL: [Action; 46] = [
     removal::quarantine_file(),
     removal::restore_file(),
     file::scan(),
+    findings::check(),
     host::collect(),
     host::diagnose(),
     host::info(),

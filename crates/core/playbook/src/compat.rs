@@ -3,9 +3,11 @@
 //! The format's number is in the manifest's hash, by which runs and published playbooks name it. To keep that hash
 //! stable, a playbook compiles to the lowest format that has all of its features.
 
-use crate::manifest::{FanOut, Kind, Manifest, Step};
+use catalogue::findings::{CHECK, JUDGE};
 
-/// The format for playbooks that do not read `coverage`.
+use crate::manifest::{FORMAT, FanOut, Kind, Manifest, Step};
+
+/// The format for playbooks that do not read `coverage`, and check no hosts.
 pub(crate) const FORMAT_NOTIFIED: u32 = 6;
 /// The format for playbooks that also have no `notify` over items.
 pub(crate) const FORMAT_COUNTED: u32 = 5;
@@ -32,18 +34,30 @@ impl Manifest {
 }
 
 /// A playbook of the library for a cluster that does not know `coverage` yet. No task counts as complete in it, so it
-/// finds and contains as usual, but calls no host clean. None: the text needs no change, or is not from the library.
+/// finds and contains as usual, but calls no host clean. None: the text needs no change, is not from the library,
+/// or is of no use without `check.judge`.
 pub fn without_coverage(text: &str) -> Option<String> {
     const TESTS: [&str; 3] = [
         "i.coverage.complete",
         "i.coverage.gaps.all(g, g.code in inputs.accept_gaps)",
         "coverage.gaps.all(g, g.code in inputs.accept_gaps)",
     ];
-    crate::library::all().iter().find(|(_, known)| *known == text)?;
+    crate::library::all()
+        .iter()
+        .find(|(_, known)| *known == text && !text.contains(JUDGE))?;
     let changed = TESTS
         .iter()
-        .fold(text.to_owned(), |text, test| text.replace(test, "false"));
+        .fold(without_checks(text), |text, test| text.replace(test, "false"));
     (changed != text).then_some(changed)
+}
+
+/// Puts a harmless action without findings in the place of `host.check`, whose parameters are on the next line.
+fn without_checks(text: &str) -> String {
+    let Some((before, rest)) = text.split_once(&format!("do: {CHECK}\n")) else {
+        return text.to_owned();
+    };
+    let after = rest.split_once('\n').map_or("", |(_, after)| after);
+    format!("{before}do: host.info\n{after}").replace("i.output.findings", "[]")
 }
 
 /// The oldest format that can express all of these steps.
@@ -54,7 +68,9 @@ pub(crate) fn lowest_format<'a>(steps: impl Iterator<Item = &'a Step>) -> u32 {
 fn format_of(step: &Step) -> u32 {
     let strategy = &step.strategy;
     let in_groups = strategy.has_groups();
-    match step.kind {
+    match &step.kind {
+        // Older coordinators do not know these actions, and this format waits for their upgrade.
+        Kind::Do { action, .. } if action == CHECK || action == JUDGE => FORMAT,
         Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
         _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {
             FORMAT_COUNTED
@@ -106,7 +122,7 @@ mod tests {
         for (name, text) in crate::library::all() {
             let older = without_coverage(text);
             let compiled = crate::compile(older.as_deref().unwrap_or(text)).unwrap();
-            assert!(!compiled.manifest.reads_coverage(), "{name}");
+            assert_eq!(compiled.manifest.reads_coverage(), text.contains(JUDGE), "{name}");
             assert_eq!(without_coverage(&format!("{text}# changed\n")), None);
         }
     }

@@ -17,6 +17,8 @@ mod yaml;
 
 use std::fmt;
 
+use checks::{Baseline, Check};
+
 /// What the text of a rule set holds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Kind {
@@ -26,6 +28,10 @@ pub enum Kind {
     Sigma,
     /// Definitions of ForensicArtifacts.
     Artifacts,
+    /// Checks of the tables of hosts.
+    Checks,
+    /// What people have accepted of the results of checks.
+    Baseline,
 }
 
 /// A rule or a definition that cannot be used.
@@ -48,6 +54,8 @@ pub struct Checked {
     pub refused: Vec<Refused>,
 }
 
+/// The most checks of a set. With those of the library, their conditions fit the cache of compiled expressions.
+const CHECKS_MAX: usize = 500;
 /// The longest title or name that is kept.
 const NAME_CHARS_MAX: usize = 200;
 
@@ -63,6 +71,8 @@ impl Kind {
         let has = |key: &str| text.lines().any(|line| line.starts_with(key));
         match is_yaml {
             false => Kind::Yara,
+            true if text.starts_with(Baseline::MARK) => Kind::Baseline,
+            true if has("check:") && !has("detection:") => Kind::Checks,
             true if has("sources:") && !has("detection:") => Kind::Artifacts,
             true => Kind::Sigma,
         }
@@ -75,6 +85,14 @@ impl Kind {
             Kind::Sigma => {
                 let set = sigma::Set::load(text);
                 (set.rules.len(), set.refused)
+            }
+            Kind::Checks => {
+                let (checks, refused) = load_checks(text);
+                (checks.len(), refused)
+            }
+            Kind::Baseline => {
+                let refused = load_texts(text, "baseline", |text| Baseline::read(text.as_bytes()).map(drop));
+                (usize::from(refused.is_empty()), refused)
             }
             Kind::Artifacts => {
                 let set = artifacts::Set::load(text);
@@ -90,6 +108,8 @@ impl Kind {
             Kind::Yara => "YARA rule",
             Kind::Sigma => "Sigma rule",
             Kind::Artifacts => "artifact definition",
+            Kind::Checks => "check",
+            Kind::Baseline => "baseline",
         }
     }
 }
@@ -100,15 +120,37 @@ impl fmt::Display for Refused {
     }
 }
 
+/// Loads a set of checks. Returns those that can be used, and the others.
+pub fn load_checks(text: &str) -> (Vec<Check>, Vec<Refused>) {
+    let mut checks: Vec<Check> = Vec::new();
+    let refused = load_texts(text, "check", |document| {
+        if checks.len() == CHECKS_MAX {
+            return Err(format!("a set has at most {CHECKS_MAX} checks"));
+        }
+        let check = Check::parse(document)?;
+        if checks.iter().any(|other| other.name() == check.name()) {
+            return Err("an earlier check has the same name".to_owned());
+        }
+        checks.push(check);
+        Ok(())
+    });
+    (checks, refused)
+}
+
 /// Reads each document with `read`, and returns those that it refuses. `name_key` is the key that names a document.
 fn load_each(
     text: &str,
     name_key: &str,
     mut read: impl FnMut(&yaml::Node) -> Result<(), String>,
 ) -> Vec<Refused> {
+    load_texts(text, name_key, |document| read(&yaml::read(document)?))
+}
+
+/// As [`load_each`], with the text of each document.
+fn load_texts(text: &str, name_key: &str, mut read: impl FnMut(&str) -> Result<(), String>) -> Vec<Refused> {
     let mut refused = Vec::new();
     for (line, document) in yaml::documents(text) {
-        let Err(reason) = yaml::read(document).and_then(|node| read(&node)) else {
+        let Err(reason) = read(document) else {
             continue;
         };
         // The name is taken from the text, because the YAML may be what is wrong.

@@ -15,6 +15,15 @@ pub(super) fn derive(output: &Output, ending: Ending) -> Coverage {
         Output::BackupRestore(done) => {
             Coverage::new(done.restored_files.unwrap_or(0)).with(done.skipped.iter().flatten().map(outdated))
         }
+        Output::CheckJudge(judged) => Coverage::new(judged.checked)
+            .with(
+                judged
+                    .gaps
+                    .iter()
+                    .map(|gap| Gap::at(format!("{} {}", gap.host, gap.place).trim_end(), &gap.code)),
+            )
+            .out_of(judged.gaps_total)
+            .lists(judged.truncated, &[judged.whole_list.as_ref()]),
         Output::EmailParse(mail) => Coverage::new(1).cut(mail.truncated == Some(true)),
         Output::EventsSearch(found) => Coverage::new(found.searched.unwrap_or(found.events.len() as u64))
             .with(found.incomplete.iter().map(|why| Gap::of_all(INCOMPLETE, why)))
@@ -32,6 +41,9 @@ pub(super) fn derive(output: &Output, ending: Ending) -> Coverage {
         Output::FileScan(scan) => {
             Coverage::new(1).with(scan.unanswered.iter().map(|name| Gap::at(name, UNANSWERED)))
         }
+        Output::HostCheck(checked) => Coverage::new(checked.rows)
+            .paths(&checked.gaps)
+            .lists(checked.truncated, &[checked.whole_list.as_ref()]),
         Output::HostCollect(kept) => Coverage::new((kept.files.len() + kept.logs.len()) as u64)
             .paths(&kept.skipped)
             .lists(kept.truncated, &[kept.whole_list.as_ref()]),

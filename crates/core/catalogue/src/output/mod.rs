@@ -15,8 +15,8 @@ pub use self::json::{Json, ReadError};
 pub use self::path::ExactPath;
 use crate::schema::{code, sha256};
 use crate::{
-    account, artifact, backup, email, events, file, host, http, identity, incident, indicators, intel,
-    inventory, mail, net, process, query, removal, scan,
+    account, artifact, backup, email, events, file, findings, host, http, identity, incident, indicators,
+    intel, inventory, mail, net, process, query, removal, scan,
 };
 
 macro_rules! any_output {
@@ -50,6 +50,7 @@ any_output! {
     Artifact(artifact::Marked),
     BackupPlan(backup::Planned),
     BackupRestore(backup::Restored),
+    CheckJudge(findings::Judged),
     EmailAuthenticate(email::Authenticated),
     EmailParse(email::Parsed),
     EventsSearch(events::Found),
@@ -58,6 +59,7 @@ any_output! {
     FileHash(file::Hashed),
     FileQuarantine(removal::Quarantined),
     FileScan(file::Scanned),
+    HostCheck(findings::Checked),
     HostCollect(host::Collected),
     HostInfo(host::Info),
     HostIsolate(host::Isolated),

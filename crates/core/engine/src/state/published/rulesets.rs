@@ -8,7 +8,7 @@ use crate::id::Digest;
 use crate::state::State;
 
 /// The parameters of actions that may name a rule set.
-const PARAMETERS: [&str; 4] = ["definitions", "rules", "sigma", "yara"];
+const PARAMETERS: [&str; 5] = ["checks", "definitions", "rules", "sigma", "yara"];
 
 impl State {
     /// The evidence that `ruleset://NAME` or `ruleset://NAME@sha256:PREFIX` names. None if it is not published.

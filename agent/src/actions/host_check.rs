@@ -1,0 +1,150 @@
+//! `host.check`: tests the rows of [`host::table`] with [`checks`].
+
+mod tester;
+
+use std::cell::LazyCell;
+use std::cmp::Reverse;
+use std::collections::BTreeMap;
+use std::fs::File;
+use std::os::unix::ffi::OsStrExt;
+
+use catalogue::Gap;
+use catalogue::findings::{Check as Parameters, Checked};
+use catalogue::schema::LISTING_LENGTH_MAX;
+use checks::{Check, Inventory};
+use host::ActionError;
+use host::confined::{Fence, RegularFile};
+use host::table::{Query, SecretCheck};
+use host::threads::blocking;
+use rustix::fs::{MemfdFlags, memfd_create};
+
+use self::tester::Tested;
+use super::output::Listing;
+use super::whole_list::LongList;
+use super::{parameters, rules};
+use crate::context::Context;
+use crate::guard::Secrets;
+
+/// The bytes of findings in the answer, which goes through the log for every host. The others become a long list.
+const SHOWN_BYTES_MAX: usize = 8 << 10;
+
+/// Runs the action.
+///
+/// # Errors
+/// The user's checks cannot be fetched, or are something else.
+pub async fn run(context: Context) -> Result<Checked, ActionError> {
+    let parameters: Parameters = parameters::parse(context.parameters.clone())?;
+    let (own, keeps_inventory) = (fetch_checks(&context).await?, parameters.inventory);
+    let Tested {
+        mut inventory,
+        rows,
+        mut gaps,
+    } = blocking({
+        let context = context.clone();
+        move || test(&parameters, &own, &context)
+    })
+    .await?;
+    let mut stored = None;
+    if keeps_inventory {
+        match store(&context, &inventory).await {
+            Ok(sha256) => stored = Some(sha256),
+            Err(error) if error.code == "cancelled" => return Err(error),
+            // The findings matter also when the cluster's disks are full.
+            Err(error) => gaps.add("the inventory", error.code),
+        }
+    }
+    inventory.matches.sort_by_key(|found| Reverse(found.severity));
+    let mut findings = LongList::new(LISTING_LENGTH_MAX as usize, SHOWN_BYTES_MAX);
+    for found in inventory
+        .matches
+        .into_iter()
+        .filter(|found| found.only_if.is_none())
+    {
+        findings.push(found);
+    }
+    let mut named = Listing::of_problems();
+    for gap in &gaps.all {
+        named.push(Gap::new(gap.path.as_os_str().as_bytes(), gap.code));
+    }
+    let findings = findings
+        .finish(&context, "host.check/findings.jsonl", named.truncated())
+        .await?;
+    Ok(Checked {
+        findings: findings.items,
+        whole_list: findings.whole,
+        rows,
+        inventory: stored,
+        gaps: named.into_items(),
+        truncated: findings.truncated,
+    })
+}
+
+/// The bytes of the rule set that the task names. Empty: it names none.
+pub(crate) async fn fetch_checks(context: &Context) -> Result<Vec<u8>, ActionError> {
+    let Some(sha256) = rules::evidence(context.parameters["checks"].as_str().unwrap_or_default())? else {
+        return Ok(Vec::new());
+    };
+    let (key, cancel) = (context.key.clone(), context.cancel.clone());
+    context
+        .environment
+        .evidence
+        .get(key, sha256.to_owned(), rules::BYTES_MAX, cancel)
+        .await
+}
+
+fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested, ActionError> {
+    let own =
+        values::text::decode(own).map_err(|error| ActionError::new("invalid_rules", error.to_string()))?;
+    let (own, refused) = rulesets::load_checks(&own);
+    if let Some(name) = parameters.checks.as_ref().filter(|_| own.is_empty()) {
+        return Err(ActionError::new(
+            "invalid_rules",
+            format!("{name} has no checks that this agent can use"),
+        ));
+    }
+    let all = checks::library::all().into_iter().chain(own);
+    let by_name = BTreeMap::from_iter(all.map(|check| (check.name().to_owned(), check)));
+    let is_wanted = |check: &Check| {
+        (parameters.inventory || !check.needs_comparison())
+            && (parameters.tables.is_empty()
+                || parameters.tables.iter().any(|table| table == check.table.name))
+    };
+    let fence = Fence::new(&context.environment.roots);
+    let secret_paths = context.environment.secret_paths.as_deref();
+    let secrets = LazyCell::new(|| Secrets::find(secret_paths, &fence));
+    let check_secret = |path: &[u8], opened: RegularFile| secrets.check(path, opened);
+    let query = Query {
+        secrets: secret_paths.map(|_| &check_secret as SecretCheck<'_>),
+        cancel: context.cancel.clone(),
+        ..Query::new(fence.clone())
+    };
+    let checks = Vec::from_iter(by_name.into_values().filter(is_wanted));
+    let mut tested = tester::test(&checks, &query)?;
+    for table in parameters
+        .tables
+        .iter()
+        .filter(|table| checks.iter().all(|check| check.table.name != *table))
+    {
+        tested.gaps.add(format!("table {table}"), "no_checks");
+    }
+    for check in refused {
+        tested.gaps.add(format!("check {}", check.name), "invalid_rules");
+    }
+    Ok(tested)
+}
+
+async fn store(context: &Context, inventory: &Inventory) -> Result<String, ActionError> {
+    let write = || {
+        let file = File::from(memfd_create("cordon-inventory", MemfdFlags::CLOEXEC)?);
+        inventory.write(&file).map(|()| file)
+    };
+    let file = write().map_err(|error| ActionError::io("writing the inventory", &error))?;
+    let receipt = super::whole_list::store(
+        context,
+        file,
+        "host.check/inventory.json.gz",
+        Inventory::BYTES_MAX,
+    )
+    .await?;
+    Ok(receipt.sha256)
+}

@@ -1,0 +1,191 @@
+//! Reads each source once, and shows its rows to all checks that ask for it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use catalogue::findings::Match;
+use checks::{Check, Inventory, Source};
+use host::confined::code_of_io;
+use host::table::{Gaps, Query, Sink, Tracer, exact_path, files};
+use host::{ActionError, Refusal};
+use serde::Serialize;
+use serde_json::{Value, json};
+
+/// The most matches of one check.
+const MATCHES_MAX: usize = 10_000;
+/// How much of a file's start `contains` searches.
+const SEARCHED_BYTES_MAX: u64 = 1 << 20;
+
+/// What the checks saw.
+#[derive(Default)]
+pub struct Tested {
+    pub inventory: Inventory,
+    pub rows: u64,
+    pub gaps: Gaps,
+}
+
+struct Tester<'a> {
+    query: &'a Query<'a>,
+    own_program: PathBuf,
+    /// The checks of the source that is being read.
+    checks: Vec<&'a Check>,
+    /// By check and digest.
+    matches: BTreeMap<&'a str, BTreeMap<String, Match>>,
+    tested: Tested,
+}
+
+/// Tests the system that `base` reads. A table that fails is a gap.
+pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
+    let mut tracer = Tracer::default();
+    let mut tester = Tester {
+        query: base,
+        // Without it the agent only reports itself.
+        own_program: std::env::current_exe().unwrap_or_else(|_| "/proc/self/exe".into()),
+        checks: Vec::new(),
+        matches: BTreeMap::new(),
+        tested: Tested::default(),
+    };
+    for (table, source, checks) in reads(checks) {
+        let include = BTreeSet::from_iter(checks.iter().flat_map(|check| check.include()));
+        let query = Query {
+            include: include.into_iter().map(str::to_owned).collect(),
+            paths: source.paths.iter().map(PathBuf::from).collect(),
+            depth: source.depth,
+            equals: source.equals,
+            ..base.clone()
+        };
+        tester.checks = checks;
+        match tracer.read(table, &query, &mut tester) {
+            // A folder that does not exist hides nothing.
+            Ok(gaps) => (tester.tested.gaps.all).extend(
+                gaps.all
+                    .into_iter()
+                    .filter(|gap| (table, gap.code) != ("files", "not_found")),
+            ),
+            Err(error) if error.code == "cancelled" => return Err(error),
+            Err(error) => tester.tested.gaps.add(format!("table {table}"), error.code),
+        }
+    }
+    tester.tested.inventory = Inventory {
+        checks: checks.iter().map(|check| check.name().to_owned()).collect(),
+        packages: tracer.packages().iter().cloned().collect(),
+        matches: tester
+            .matches
+            .into_values()
+            .flat_map(BTreeMap::into_values)
+            .collect(),
+    };
+    Ok(tester.tested)
+}
+
+/// Each table and source with its checks. What is gone soonest comes first.
+fn reads(checks: &[Check]) -> Vec<(&'static str, Source, Vec<&Check>)> {
+    let mut reads: Vec<(&str, Source, Vec<&Check>)> = Vec::new();
+    for check in checks {
+        for source in check.sources() {
+            match reads
+                .iter_mut()
+                .find(|(table, known, _)| (*table, known) == (check.table.name, &source))
+            {
+                Some((_, _, checks)) => checks.push(check),
+                None => reads.push((check.table.name, source, vec![check])),
+            }
+        }
+    }
+    reads.sort_by_key(|(table, ..)| !matches!(*table, "processes" | "sockets"));
+    reads
+}
+
+impl Sink for Tester<'_> {
+    fn take(&mut self, row: &impl Serialize) -> bool {
+        let mut row = json!(row);
+        self.tested.rows += 1;
+        if !self.is_this_agent(&row) {
+            for at in 0..self.checks.len() {
+                let check = self.checks[at];
+                if let Err(code) = self.test(check, &mut row) {
+                    self.tested.gaps.add(format!("check {}", check.name()), code);
+                }
+            }
+        }
+        true
+    }
+}
+
+impl<'a> Tester<'a> {
+    fn test(&mut self, check: &'a Check, row: &mut Value) -> Result<(), Refusal> {
+        if !check.holds(row).map_err(|_| "condition_failed")? {
+            return Ok(());
+        }
+        if self
+            .matches
+            .get(check.name())
+            .is_some_and(|matches| matches.len() == MATCHES_MAX)
+        {
+            return Err("too_many");
+        }
+        if check.table.name == "files" && !self.examine_file(check, row) {
+            return Ok(());
+        }
+        let (found, matches) = (check.describe(row), self.matches.entry(check.name()).or_default());
+        if let Some(same) = matches.get_mut(&found.digest) {
+            checks::merge(same, found);
+        } else {
+            matches.insert(found.digest.clone(), found);
+        }
+        Ok(())
+    }
+
+    /// Tests `contains`, and adds the hash to a file that matches.
+    fn examine_file(&mut self, check: &Check, row: &mut Value) -> bool {
+        if row["type"] != "regular" {
+            return check.contains().is_none();
+        }
+        let path = exact_path(
+            row["path"].as_str().unwrap_or_default(),
+            row["path_base64"].as_str(),
+        );
+        let mut note = |code: Refusal| {
+            if code != "not_found" {
+                self.tested.gaps.add(&path, code);
+            }
+        };
+        if let Some(pattern) = check.contains()
+            && !read_start(self.query, &path)
+                .map_err(&mut note)
+                .is_ok_and(|start| pattern.is_match(&start))
+        {
+            return false;
+        }
+        if row["sha256"].is_null() {
+            row["sha256"] = files::hash_of(self.query, &path)
+                .map_err(note)
+                .ok()
+                .map(|(sha256, _)| sha256)
+                .into();
+        }
+        true
+    }
+
+    /// An agent that was installed without a package would find its own file, processes and units.
+    fn is_this_agent(&self, row: &Value) -> bool {
+        let started = row["command"]
+            .as_str()
+            .filter(|_| row["per_user"] == false)
+            .and_then(|command| command.split(' ').next());
+        let named = started.or(row["exe"].as_str()).or(row["path"].as_str());
+        named.is_some_and(|path| self.own_program.as_os_str() == path)
+            && matches!(row["provenance"].as_str(), Some("unowned" | "unknown"))
+    }
+}
+
+fn read_start(query: &Query<'_>, path: &Path) -> Result<Vec<u8>, Refusal> {
+    let mut start = Vec::new();
+    let read = query
+        .open(path)?
+        .file
+        .take(SEARCHED_BYTES_MAX)
+        .read_to_end(&mut start);
+    read.map(|_| start).map_err(|error| code_of_io(&error))
+}

@@ -1,0 +1,180 @@
+//! `check.judge`: gives the inventories of a step's hosts to [`checks::judge`].
+
+mod alerts;
+
+use std::sync::Arc;
+
+use catalogue::Json;
+use catalogue::coverage::{Coverage, Ending, NO_ANSWER};
+use catalogue::findings::{CHECK, Checked, Judge as Parameters, Judged};
+use checks::judge::Judge;
+use checks::{Baseline, Inventory};
+use connect::{CallError, codes};
+use engine::State;
+use engine::id::{Digest, RunId};
+use futures::TryStreamExt;
+use serde_json::Value;
+use tokio::task::block_in_place;
+
+use self::alerts::Alerts;
+use super::{Context, Task};
+
+/// A host that has answered.
+struct Host {
+    id: String,
+    /// Hosts with the same text are compared.
+    kind: String,
+    output: Arc<str>,
+    inventory: Option<Digest>,
+}
+
+pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, CallError> {
+    let (parameters, run): (Parameters, _) = (task.parse()?, task.assignment.key.task.run);
+    let state = context.control.local(State::clone);
+    let baseline = match state.ruleset(&format!("ruleset://{}", Baseline::NAME)) {
+        Some(sha256) => {
+            let text = read(context, sha256, "the baseline").await?;
+            block_in_place(|| Baseline::read(&text)).map_err(|why| CallError::failed(codes::REFUSED, why))?
+        }
+        None => Baseline::default(),
+    };
+    let mut judge = Judge::new(baseline, parameters.since_baseline);
+    let hosts = block_in_place(|| answers(&state, run, &parameters, &mut judge))?;
+    drop(state);
+    for host in &hosts {
+        let inventory = host
+            .load(context)
+            .await
+            .unwrap_or_else(|_| host.findings_in_answer());
+        block_in_place(|| judge.count(&host.kind, &inventory));
+    }
+    let mut alerts = match parameters.alert {
+        true => Some(Alerts::open(context, run).await?),
+        false => None,
+    };
+    for host in &hosts {
+        let inventory = host.load(context).await.unwrap_or_else(|error| {
+            judge.add_gap(&host.id, &error.message, &error.code);
+            host.findings_in_answer()
+        });
+        if let Some(alerts) = &mut alerts {
+            alerts.raised.forget_gone(&host.id, &inventory);
+        }
+        let findings = block_in_place(|| judge.judge(&host.id, &host.kind, inventory));
+        if let Some(alerts) = &mut alerts {
+            alerts.raise(&findings).await?;
+        }
+    }
+    let raised = match alerts {
+        Some(alerts) => alerts.close().await?,
+        None => 0,
+    };
+    Ok(judge.finish(raised))
+}
+
+/// The hosts that have answered. The others become gaps, and so does what the answers left out.
+fn answers(
+    state: &State,
+    run: RunId,
+    parameters: &Parameters,
+    judge: &mut Judge,
+) -> Result<Vec<Host>, CallError> {
+    let name = &parameters.step;
+    let step = state.run(&run).and_then(|run| {
+        let step = run.manifest().step_number(name)?;
+        (run.kind(step).1 == Some(CHECK) && run.steps[usize::from(step)].status.is_end()).then_some(step)
+    });
+    let step = step.ok_or_else(|| {
+        let message =
+            format!("`step` must name a step with `do: {CHECK}` that has ended: add `needs: [{name}.done]`");
+        CallError::failed(codes::PARAMETERS, message)
+    })?;
+    let mut hosts = Vec::new();
+    for task in state
+        .tasks(&run, step, 0)
+        .filter(|task| task.status() != "skipped")
+    {
+        let Some(id) = task.agent else { continue };
+        let output: Value = task
+            .output()
+            .and_then(|text| serde_json::from_str(text).ok())
+            .unwrap_or_default();
+        let (Some(agent), Some(text), Ok(checked)) =
+            (state.agent(id), &task.task.output, Checked::from_json(&output))
+        else {
+            judge.add_gap(
+                id.as_str(),
+                "",
+                task.error().map_or(NO_ANSWER, |error| &error.code),
+            );
+            continue;
+        };
+        for gap in Coverage::of(CHECK, &output, Ending::Done).gaps() {
+            judge.add_gap(id.as_str(), &gap.place, &gap.code);
+        }
+        let facts: Value = serde_json::from_str(&agent.facts).unwrap_or_default();
+        let label = agent
+            .labels
+            .iter()
+            .find(|(key, _)| key.eq_ignore_ascii_case(&parameters.kind_label));
+        // A host must not name the evidence of another.
+        let is_own = |sha256: &Digest| {
+            state
+                .file(sha256)
+                .is_some_and(|(size_bytes, _)| size_bytes <= Inventory::BYTES_MAX)
+                && state.hosts_of_file(sha256).any(|host| host == id)
+        };
+        hosts.push(Host {
+            id: id.to_string(),
+            kind: format!(
+                "{} {} {}",
+                facts["os_version"],
+                facts["arch"],
+                label.map_or("", |(_, value)| value)
+            )
+            .to_lowercase(),
+            output: text.clone(),
+            inventory: checked
+                .inventory
+                .and_then(|sha256| sha256.parse().ok())
+                .filter(is_own),
+        });
+    }
+    Ok(hosts)
+}
+
+impl Host {
+    async fn load(&self, context: &Context) -> Result<Inventory, CallError> {
+        let sha256 = self
+            .inventory
+            .ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the inventory"))?;
+        let packed = read(context, sha256, "the inventory").await?;
+        block_in_place(|| Inventory::read(&packed))
+            .map_err(|error| CallError::failed(codes::BAD_ANSWER, format!("the inventory: {error}")))
+    }
+
+    /// What is known without the inventory.
+    fn findings_in_answer(&self) -> Inventory {
+        Inventory {
+            matches: serde_json::from_str(&self.output)
+                .map_or(Vec::new(), |checked: Checked| checked.findings),
+            ..Inventory::default()
+        }
+    }
+}
+
+/// Reads evidence whose size has a limit.
+async fn read(context: &Context, sha256: Digest, what: &str) -> Result<Vec<u8>, CallError> {
+    let read = async {
+        context
+            .evidence
+            .read(sha256, 0)
+            .await?
+            .data
+            .map_ok(Vec::from)
+            .try_concat()
+            .await
+    };
+    read.await
+        .map_err(|error| CallError::failed(codes::UNAVAILABLE, format!("cannot read {what}: {error}")))
+}

@@ -1,0 +1,229 @@
+//! `host.check` tests a host's tables with checks. `check.judge` compares the answers of many hosts, and ranks them.
+
+use std::sync::OnceLock;
+
+use serde_json::Value;
+
+use crate::output::{Gap, WholeList, outputs, returns};
+use crate::parameters::{choice, parameters};
+use crate::query::table_name;
+use crate::schema::{
+    boolean, code, filled_text, found_path, host, list, listing, name, path_base64, pid, ruleset, sha256,
+    text, truncated, whole_list,
+};
+use crate::table::TEXT_BYTES_MAX;
+use crate::{Action, Impact, RunsOn};
+
+/// The action on hosts.
+pub const CHECK: &str = "host.check";
+/// The action of the coordinators.
+pub const JUDGE: &str = "check.judge";
+/// The most characters of a text for people.
+pub const TEXT_CHARS_MAX: usize = 400;
+/// The most links, and the most remedies, of one match.
+pub const PARTS_MAX: usize = 32;
+
+pub(crate) const fn check() -> Action {
+    Action {
+        name: CHECK,
+        summary: "Tests the host's tables for signs of an intruder. Runs no program of the host.",
+        success: "Every check saw every row of its table, or `gaps` names what was left out.",
+        impact: Impact::Observe,
+        inverse: None,
+        idempotent: true,
+        urgent: false,
+        runs_on: RunsOn::Agent,
+        opt_in: false,
+        platforms: &["linux"],
+        default_timeout_ms: 1_800_000,
+        parameters: Check::schema,
+        output: returns::<Checked>(),
+        schemas: OnceLock::new(),
+    }
+}
+
+pub(crate) const fn judge() -> Action {
+    Action {
+        name: JUDGE,
+        summary: "Compares the answers to `host.check` with each other and with the baseline, and ranks the findings.",
+        success: "Every host of the step was judged, or `gaps` says why not. With `alert`, the new findings are events.",
+        impact: Impact::Observe,
+        inverse: None,
+        idempotent: true,
+        urgent: false,
+        runs_on: RunsOn::Coordinator,
+        opt_in: false,
+        platforms: &[],
+        default_timeout_ms: 1_800_000,
+        parameters: Judge::schema,
+        output: returns::<Judged>(),
+        schemas: OnceLock::new(),
+    }
+}
+
+choice! {
+    /// How surely a finding means an intruder.
+    #[derive(PartialOrd, Ord)]
+    pub enum Severity { Low = "low", Medium = "medium", High = "high" }
+}
+
+choice! {
+    /// What is known about a match besides its check.
+    pub enum Signal { Provenance = "provenance", Rare = "rare", New = "new", Accepted = "accepted", Related = "related" }
+}
+
+choice! {
+    /// The result of a check of hosts.
+    pub enum Verdict { Found = "found", Incomplete = "incomplete", Clean = "clean" }
+}
+
+choice! {
+    /// The actions that remove findings, in the order of use: a process is ended when nothing can start it again.
+    #[derive(PartialOrd, Ord)]
+    pub enum Removal {
+        RemoveKey = "ssh_key.remove",
+        DisableAccount = "account.disable",
+        DisableService = "service.disable",
+        Quarantine = "file.quarantine",
+        Kill = "process.kill",
+    }
+}
+
+parameters! {
+    /// The parameters of `host.check`.
+    pub struct Check {
+        /// Your own checks, besides those of the library. One with the name of a library's check replaces it.
+        checks: Option<String> = None => ruleset(),
+        /// Only the checks of these tables. Default: all.
+        tables: Vec<String> = Vec::new() => list(table_name(), 64),
+        /// Whether to store the evidence that `check.judge` needs. Default: true.
+        inventory: bool = true => boolean(),
+    }
+
+    /// The parameters of `check.judge`.
+    pub struct Judge {
+        /// The step of this run that did `host.check`.
+        step: String => filled_text(256),
+        /// Hosts are of one kind if they have the same system and the same value of this label. Default: `role`.
+        kind_label: String = "role".to_owned() => filled_text(256),
+        /// Only what the baseline lacks. A host without a baseline is then a gap. Default: false.
+        since_baseline: bool = false => boolean(),
+        /// Raise each finding as a `detection_finding`, unless it was raised before. Default: false.
+        alert: bool = false => boolean(),
+    }
+}
+
+outputs! {
+    /// The output of `host.check`.
+    pub struct Checked {
+        /// The matches that count without a comparison, the gravest first.
+        findings: Vec<Match>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// How many rows were tested.
+        rows: u64,
+        /// The evidence with all matches, also those that count only if they are rare or new.
+        inventory: Option<String> => sha256(),
+        /// What could not be read or tested, and why.
+        gaps: Vec<Gap>,
+        truncated: bool => truncated(),
+    }
+
+    /// A thing on a host for which a check holds.
+    pub struct Match {
+        severity: Severity,
+        check: String => name(),
+        title: String => sentence(),
+        /// The file with its line, the process, the account or the like.
+        place: String => sentence(),
+        /// What stands there.
+        detail: String => sentence(),
+        why: String => sentence(),
+        /// In ATT&CK.
+        technique: String => text(9),
+        table: String => name(),
+        /// Of the row's stable columns. The same thing has the same digest on every host.
+        digest: String => digest(),
+        provenance: Option<String> => code(),
+        /// The package with this content, as `NAME=VERSION`.
+        package: Option<String> => sentence(),
+        /// It is a finding only with one of these signals.
+        only_if: Option<Vec<Signal>>,
+        /// Such as `file:PATH`, `pid:N` or `user:NAME`. Matches that share one are about one implant.
+        links: Vec<String> => list(sentence(), PARTS_MAX as u64),
+        /// The actions that remove it.
+        remedies: Vec<Remedy> => list(<Remedy as crate::output::Schema>::schema(), PARTS_MAX as u64),
+        /// What to do by hand, if no action removes it.
+        advice: Option<String> => sentence(),
+    }
+
+    /// An action with its parameters. A host proposes it, so it can name nothing beyond that host.
+    pub struct Remedy {
+        action: Removal,
+        path: Option<String> => found_path(),
+        path_base64: Option<String> => path_base64(),
+        sha256: Option<String> => sha256(),
+        target: Option<String> => found_path(),
+        unit: Option<String> => text(TEXT_BYTES_MAX as u64),
+        text: Option<String> => text(TEXT_BYTES_MAX as u64),
+        user: Option<String> => text(TEXT_BYTES_MAX as u64),
+        fingerprint: Option<String> => text(64),
+        pid: Option<i32> => pid(),
+        start_ticks: Option<u64>,
+    }
+
+    /// The output of `check.judge`.
+    pub struct Judged {
+        /// The gravest first. Those of one `group` stand together.
+        findings: Vec<Finding>,
+        whole_list: Option<WholeList> => whole_list(),
+        verdict: Verdict,
+        /// How many hosts were judged.
+        checked: u64,
+        /// How many of them have a baseline.
+        with_baseline: u64,
+        /// How many of them had enough hosts of their kind for anything to be rare.
+        with_peers: u64,
+        /// How many matches are not listed because the baseline has them.
+        accepted: u64,
+        /// The first packages whose new version explains a change since the baseline.
+        upgraded: Vec<String> => listing(sentence()),
+        /// How many alerts were raised.
+        raised: u64,
+        /// The first of all that was not checked.
+        gaps: Vec<HostGap>,
+        gaps_total: u64,
+        truncated: bool => truncated(),
+    }
+
+    /// A match, judged.
+    pub struct Finding {
+        host: String => host(),
+        severity: Severity,
+        /// It stays the same while the thing is unchanged.
+        id: String => digest(),
+        /// The `id` of the gravest finding about the same implant.
+        group: String => digest(),
+        signals: Vec<Signal>,
+        /// How many of `peers` have the same.
+        hosts: u64,
+        /// How many hosts of this kind were judged.
+        peers: u64,
+        r#match: Match,
+    }
+
+    /// Something that was not checked on a host.
+    pub struct HostGap {
+        host: String => host(),
+        /// Empty: the host as a whole.
+        place: String => sentence(),
+        code: String => sentence(),
+    }
+}
+
+fn sentence() -> Value {
+    text(TEXT_CHARS_MAX as u64)
+}
+
+fn digest() -> Value {
+    text(32)
+}

@@ -1,0 +1,339 @@
+//! One check: its document, and its test of a row.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::findings::{Match, Severity, Signal, TEXT_CHARS_MAX};
+use catalogue::table::{self, Table};
+use expr::eval::{self, Scope};
+use expr::{Expression, nearest};
+use regex::bytes::{Regex, RegexBuilder};
+use serde::Deserialize;
+use serde_json::{Map, Value, json};
+
+use crate::{digest, remedy, short, subject};
+
+/// The key of an example that stands for the content of its file.
+const CONTENT: &str = "content";
+
+/// Where checks of files look unless they name paths, and how deep. The depths end above the images of containers.
+const FILE_PLACES: [(&[&str], usize); 5] = [
+    (&["/"], 2),
+    (&["/run", "/mnt", "/media"], 3),
+    (&["/var", "/root"], 4),
+    (&["/home", "/srv"], 5),
+    (
+        &[
+            "/boot", "/dev", "/dev/shm", "/etc", "/opt", "/tmp", "/usr", "/var/tmp", "/var/www",
+        ],
+        8,
+    ),
+];
+
+/// A check whose examples have passed.
+#[derive(Debug)]
+pub struct Check {
+    pub table: &'static Table,
+    document: Document,
+    /// The columns that the condition reads.
+    columns: BTreeSet<String>,
+    contains: Option<Regex>,
+}
+
+/// Which rows of a table a check sees, as in `host.query`. Checks with the same source share one read.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(default, deny_unknown_fields)]
+pub struct Source {
+    pub paths: Vec<String>,
+    pub depth: Option<usize>,
+    pub equals: BTreeMap<String, Vec<Value>>,
+}
+
+/// docs/guides/checks.md explains the keys.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Document {
+    check: String,
+    title: String,
+    severity: Severity,
+    technique: String,
+    why: String,
+    table: String,
+    #[serde(default)]
+    with: Source,
+    r#where: Expression,
+    contains: Option<String>,
+    only_if: Option<Vec<Signal>>,
+    #[serde(default)]
+    identity: Vec<String>,
+    #[serde(default)]
+    remove: bool,
+    advice: Option<String>,
+    fires: Map<String, Value>,
+    passes: Map<String, Value>,
+}
+
+impl Check {
+    /// Reads one YAML document, and tests its examples.
+    ///
+    /// # Errors
+    /// What is wrong with it.
+    pub fn parse(text: &str) -> Result<Check, String> {
+        let tree = expr::yaml::read_as(text, "a check")
+            .map_err(|problem| problem.message)?
+            .to_json();
+        let mut document = Document::deserialize(&tree).map_err(|error| error.to_string())?;
+        document.validate()?;
+        let table = table::find(&document.table).ok_or_else(|| {
+            let hint = nearest::hint(&document.table, table::all().iter().map(|table| table.name));
+            format!("there is no table `{}`: {hint}", document.table)
+        })?;
+        if let Some(mut with) = tree["with"].as_object().cloned() {
+            with.insert("table".into(), table.name.into());
+            let query = catalogue::find("host.query").expect("the catalogue declares it");
+            if let Some(problem) = query.check_parameters(&with.into()).first() {
+                return Err(format!("`with`: {problem}"));
+            }
+        }
+        if document.identity.is_empty() {
+            document.identity = subject::stable_columns(table);
+        }
+        let condition =
+            eval::parse(&document.r#where.0).map_err(|error| format!("`where`: {}", error.message))?;
+        let compile = |pattern| {
+            RegexBuilder::new(&eval::from_re2(pattern))
+                .unicode(false)
+                .multi_line(true)
+                .build()
+        };
+        let contains = document.contains.as_deref().map(compile).transpose();
+        let check = Check {
+            table,
+            columns: condition.names,
+            contains: contains.map_err(|error| format!("`contains`: {error}"))?,
+            document,
+        };
+        check.validate_columns()?;
+        check.test_example("fires", &check.document.fires, true)?;
+        check.test_example("passes", &check.document.passes, false)?;
+        Ok(check)
+    }
+
+    pub fn name(&self) -> &str {
+        &self.document.check
+    }
+
+    /// Whether its matches count only in comparison with others.
+    pub fn needs_comparison(&self) -> bool {
+        self.document.only_if.is_some()
+    }
+
+    /// The reads of its table.
+    pub fn sources(&self) -> Vec<Source> {
+        let with = &self.document.with;
+        if self.table.name != "files" || !with.paths.is_empty() {
+            return vec![with.clone()];
+        }
+        let source = |(paths, depth): (&[&str], usize)| Source {
+            paths: paths.iter().map(|path| (*path).to_owned()).collect(),
+            depth: with.depth.or(Some(depth)),
+            equals: with.equals.clone(),
+        };
+        FILE_PLACES.map(source).into()
+    }
+
+    /// The values of `include` that it needs. Files are hashed only after they have matched, unless the test needs that.
+    pub fn include(&self) -> impl Iterator<Item = &'static str> {
+        let identity = (self.document.identity.iter())
+            .filter(|name| (self.table.name, name.as_str()) != ("files", "sha256"));
+        let columns = self
+            .columns
+            .iter()
+            .chain(self.document.with.equals.keys())
+            .chain(identity);
+        let columns = columns.map(String::as_str).chain(["provenance"]);
+        columns.flat_map(|column| self.table.includes_for(column))
+    }
+
+    /// Whether the condition holds for a row. As in a query, one that cannot use an empty cell does not hold.
+    ///
+    /// # Errors
+    /// The condition could not be evaluated.
+    pub fn holds(&self, row: &Value) -> Result<bool, String> {
+        let mut scope = Scope::new();
+        for column in &self.columns {
+            scope.bind(column, &row[column]);
+        }
+        match scope.test(&self.document.r#where) {
+            Err(_) if self.columns.iter().any(|column| row[column].is_null()) => Ok(false),
+            tested => tested.map_err(|error| error.reason),
+        }
+    }
+
+    /// The pattern that the row's file must contain too.
+    pub fn contains(&self) -> Option<&Regex> {
+        self.contains.as_ref()
+    }
+
+    /// Describes a row for which the check holds.
+    pub fn describe(&self, row: &Value) -> Match {
+        let (document, table) = (&self.document, self.table);
+        let identity: BTreeMap<_, _> = document
+            .identity
+            .iter()
+            .map(|column| (column, &row[column]))
+            .collect();
+        let remedies = if document.remove {
+            remedy::of_row(table.name, row)
+        } else {
+            Vec::new()
+        };
+        Match {
+            severity: document.severity,
+            check: document.check.clone(),
+            title: document.title.clone(),
+            place: short(&subject::place(table, row, &document.identity)),
+            detail: short(&subject::detail(table, row, &document.identity)),
+            why: document.why.clone(),
+            technique: document.technique.clone(),
+            table: table.name.to_owned(),
+            digest: digest(&json!([table.name, identity]).to_string()),
+            provenance: row["provenance"].as_str().map(short),
+            package: row["package"]
+                .as_str()
+                .filter(|_| row["provenance"] != "modified")
+                .map(short),
+            only_if: document.only_if.clone(),
+            links: subject::links(table, row, document.remove),
+            advice: remedies.is_empty().then(|| {
+                document
+                    .advice
+                    .clone()
+                    .unwrap_or_else(|| short(&remedy::advice(row)))
+            }),
+            remedies,
+        }
+    }
+
+    fn validate_columns(&self) -> Result<(), String> {
+        let (document, table) = (&self.document, self.table);
+        let of_examples = document
+            .fires
+            .keys()
+            .chain(document.passes.keys())
+            .filter(|key| *key != CONTENT);
+        let mut named = self.columns.iter().chain(&document.identity).chain(of_examples);
+        if let Some(name) = named.find(|name| table.column(name).is_none()) {
+            let hint = nearest::hint(name, table.columns.iter().map(|column| column.name));
+            return Err(format!(
+                "the table `{}` has no column `{name}`: {hint}",
+                table.name
+            ));
+        }
+        if self.include().any(|include| include == "environment") {
+            return Err(
+                "a check cannot read `environment`, which may hold secrets: use `cordon query`".into(),
+            );
+        }
+        if self.contains.is_some() && table.name != "files" {
+            return Err("`contains` needs `table: files`".into());
+        }
+        Ok(())
+    }
+
+    fn test_example(&self, key: &str, example: &Map<String, Value>, expected: bool) -> Result<(), String> {
+        let row = Value::Object(example.clone());
+        let has = |cell: &Value, value: &Value| {
+            cell.as_array()
+                .map_or(cell == value, |items| items.contains(value))
+        };
+        let is_read = (self.document.with.equals.iter())
+            .all(|(column, values)| values.iter().any(|value| has(&row[column], value)));
+        let content = row[CONTENT].as_str().unwrap_or_default().as_bytes();
+        let holds = self
+            .holds(&row)
+            .map_err(|why| format!("`where` fails for the example `{key}`: {why}"))?;
+        match (
+            is_read && holds && self.contains().is_none_or(|pattern| pattern.is_match(content)),
+            expected,
+        ) {
+            (false, true) => Err(format!(
+                "the check must hold for the example `{key}`, and does not"
+            )),
+            (true, false) => Err(format!(
+                "the check must not hold for the example `{key}`, and does"
+            )),
+            _ => Ok(()),
+        }
+    }
+}
+
+impl Document {
+    fn validate(&self) -> Result<(), String> {
+        let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
+        let name = &self.check;
+        if name.len() > 63
+            || !name.starts_with(is_plain)
+            || !name.chars().all(|letter| is_plain(letter) || letter == '-')
+        {
+            return Err("`check` must be a name of 1 to 63 of a-z, 0-9 and -".into());
+        }
+        let shape = self
+            .technique
+            .replace(|letter: char| letter.is_ascii_digit(), "0");
+        if shape != "T0000" && shape != "T0000.000" {
+            return Err("`technique` must be an id of ATT&CK, such as T1053.003".into());
+        }
+        for (key, text) in [
+            ("title", Some(&self.title)),
+            ("why", Some(&self.why)),
+            ("advice", self.advice.as_ref()),
+        ] {
+            if text.is_some_and(|text| !(1..=TEXT_CHARS_MAX).contains(&text.chars().count())) {
+                return Err(format!("`{key}` must have 1 to {TEXT_CHARS_MAX} characters"));
+            }
+        }
+        let is_compared = |signal: &Signal| matches!(signal, Signal::Rare | Signal::New | Signal::Related);
+        match &self.only_if {
+            Some(signals) if signals.is_empty() || !signals.iter().all(is_compared) => {
+                Err("`only_if` takes one or more of `rare`, `new` and `related`".into())
+            }
+            _ => Ok(()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const TEXT: &str = "check: a\ntitle: A\nseverity: low\ntechnique: T1036\nwhy: B\ntable: processes\n\
+                        where: name == 'x'\nfires: {name: x}\npasses: {name: z}\n";
+
+    #[test]
+    fn check_refuses_a_wrong_document_and_says_why() {
+        for (from, to, problem) in [
+            ("check: a", "check: A b", "`check` must be a name"),
+            ("T1036", "T36", "id of ATT&CK"),
+            ("processes", "proceses", "there is no table `proceses`"),
+            ("name ==", "nmae ==", "has no column `nmae`"),
+            ("name == 'x'", "size(environment) > 0", "may hold secrets"),
+            ("{name: x}", "{name: w}", "must hold for the example `fires`"),
+            ("{name: z}", "{name: x}", "must not hold for the example `passes`"),
+            ("why: B", "why: B\nwith: {depth: 1}", "does not take it"),
+            ("why: B", "why: B\ncontains: a", "needs `table: files`"),
+            ("why: B", "why: B\nonly_if: []", "`only_if` takes"),
+            ("why: B", "wy: B", "unknown field `wy`"),
+        ] {
+            let error = Check::parse(&TEXT.replace(from, to)).unwrap_err();
+            assert!(error.contains(problem), "{to}: {error}");
+        }
+    }
+
+    #[test]
+    fn digest_covers_only_stable_columns() {
+        let check = Check::parse(TEXT).unwrap();
+        let digest = |exe, pid| check.describe(&json!({"exe": exe, "pid": pid})).digest;
+        assert_eq!(digest("/a", 7), digest("/a", 8));
+        assert_ne!(digest("/a", 7), digest("/b", 7));
+    }
+}

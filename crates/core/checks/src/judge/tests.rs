@@ -1,0 +1,197 @@
+use std::sync::LazyLock;
+
+use serde_json::Value;
+
+use super::*;
+use crate::alerts::Raised;
+use crate::{Check, library, remedy};
+
+static CHECKS: LazyLock<Vec<Check>> = LazyLock::new(library::all);
+
+/// The inventory of a host with these rows, each for a check of the library.
+fn host(rows: &[(&str, Value)]) -> Inventory {
+    let describe = |(name, row): &(&str, Value)| {
+        CHECKS
+            .iter()
+            .find(|check| check.name() == *name)
+            .unwrap()
+            .describe(row)
+    };
+    let matches = Vec::from_iter(rows.iter().map(describe));
+    Inventory {
+        checks: CHECKS.iter().map(|check| check.name().to_owned()).collect(),
+        packages: matches.iter().filter_map(|found| found.package.clone()).collect(),
+        matches,
+    }
+}
+
+fn with_file(content: &str, package: &str) -> Inventory {
+    host(&[(
+        "other-startup-file",
+        json!({"path": "/etc/a", "sha256": content, "provenance": "packaged", "package": package}),
+    )])
+}
+
+fn with_root(name: &str) -> Inventory {
+    host(&[(
+        "second-root",
+        json!({"kind": "user", "username": name, "path": "/etc/passwd", "line": 2}),
+    )])
+}
+
+/// Judges the hosts `h0`, `h1` and so on.
+fn judge(accepted: &[Inventory], now: &[Inventory], since_baseline: bool) -> Judged {
+    let mut baseline = Baseline::default();
+    for (at, inventory) in accepted.iter().enumerate() {
+        baseline.accept(&format!("h{at}"), inventory);
+    }
+    let mut judge = Judge::new(
+        Baseline::read(baseline.to_text().as_bytes()).unwrap(),
+        since_baseline,
+    );
+    for inventory in now {
+        judge.count("web", inventory);
+    }
+    for (at, inventory) in now.iter().enumerate() {
+        let mut packed = Vec::new();
+        inventory.write(&mut packed).unwrap();
+        judge.judge(&format!("h{at}"), "web", Inventory::read(&packed).unwrap());
+    }
+    let judged = judge.finish(0);
+    assert_eq!(
+        catalogue::find("check.judge")
+            .unwrap()
+            .check_output(&judged.to_json()),
+        [""; 0]
+    );
+    judged
+}
+
+fn lines(judged: &Judged) -> Vec<String> {
+    let line = |one: &Finding| format!("{} {:?} {}/{}", one.host, one.signals, one.hosts, one.peers);
+    judged.findings.iter().map(line).collect()
+}
+
+#[test]
+fn rarity_finds_a_file_that_its_package_vouches_for() {
+    let among_five = |odd| {
+        lines(&judge(
+            &[],
+            &[vec![odd], vec![with_file("a", "p=1"); 5]].concat(),
+            false,
+        ))
+    };
+    assert_eq!(among_five(with_file("b", "p=1")), ["h0 [Rare] 1/6"]);
+    assert_eq!(among_five(with_file("b", "forged=1")), ["h0 [Rare] 1/6"]);
+    assert_eq!(among_five(with_file("b", "p=2")), [""; 0]);
+}
+
+#[test]
+fn rarity_needs_peers_that_agree() {
+    for contents in [&["a", "b", "c", "d", "e"][..], &["a", "a", "a", "b"]] {
+        let fleet = Vec::from_iter(contents.iter().map(|content| with_file(content, "p=1")));
+        assert_eq!(judge(&[], &fleet, false).verdict, Verdict::Clean);
+    }
+}
+
+#[test]
+fn change_is_excused_only_by_an_upgrade_which_is_named() {
+    let after = |now| judge(&[with_file("a", "p=1")], &[now], true);
+    assert_eq!(lines(&after(with_file("b", "p=1"))), ["h0 [New] 1/1"]);
+    assert_eq!(lines(&after(with_file("b", "forged=1"))), ["h0 [New] 1/1"]);
+    let upgraded = after(with_file("b", "p=2"));
+    assert_eq!(
+        (upgraded.verdict, upgraded.upgraded),
+        (Verdict::Clean, vec!["p=2".to_owned()])
+    );
+}
+
+#[test]
+fn change_is_unknown_without_a_baseline() {
+    let judged = judge(&[], &[with_file("a", "p=1")], true);
+    assert_eq!(
+        (judged.verdict, &*judged.gaps[0].code),
+        (Verdict::Incomplete, "no_baseline")
+    );
+}
+
+#[test]
+fn baseline_hides_a_high_finding_only_on_request_and_only_on_its_host() {
+    let fleet = [with_root("toor"), with_root("toor")];
+    assert_eq!(
+        lines(&judge(&fleet[..1], &fleet, false)),
+        ["h0 [Accepted] 2/2", "h1 [] 2/2"]
+    );
+    assert_eq!(lines(&judge(&fleet[..1], &fleet, true)), ["h1 [] 2/2"]);
+}
+
+#[test]
+fn baseline_is_replaced_host_by_host() {
+    let (mut baseline, before) = (Baseline::default(), with_root("toor"));
+    baseline.accept("a", &before);
+    baseline.accept("b", &before);
+    baseline.clear(["a"]);
+    assert_eq!(
+        ["a", "b"].map(|host| baseline.has(host, &before.matches[0].digest)),
+        [false, true]
+    );
+}
+
+#[test]
+fn group_has_the_line_the_file_the_process_and_the_socket() {
+    let process = json!({"exe": "/opt/x", "pid": 7, "start_ticks": 9});
+    let inventory = host(&[
+        ("other-listener", process.clone()),
+        ("other-process", process),
+        (
+            "other-program",
+            json!({"path": "/opt/x", "sha256": "a".repeat(64)}),
+        ),
+        ("other-program", json!({"path": "/opt/unrelated"})),
+        (
+            "cron-job",
+            json!({"kind": "cron", "path": "/etc/crontab", "text": "x", "foreign_program": "/opt/x"}),
+        ),
+    ]);
+    let findings = judge(&[], &[inventory], false).findings;
+    assert_eq!(Vec::from_iter(grouped(&findings).map(<[Finding]>::len)), [4]);
+    assert_eq!(findings[0].r#match.check, "cron-job");
+    let actions = remedy::of_group(&findings)
+        .into_iter()
+        .map(|remedy| remedy.action.as_str());
+    assert_eq!(
+        Vec::from_iter(actions),
+        ["service.disable", "file.quarantine", "process.kill"]
+    );
+}
+
+#[test]
+fn judge_turns_a_malformed_match_into_a_gap_of_its_host() {
+    let mut liar = with_root("a");
+    liar.matches[0].title = "x".repeat(9_999);
+    let judged = judge(&[], &[liar, with_root("b")], false);
+    assert_eq!(lines(&judged), ["h1 [] 1/2"]);
+    assert_eq!(judged.gaps[0].host, "h0");
+}
+
+#[test]
+fn alert_is_raised_again_only_after_its_finding_was_gone() {
+    let mut raised = Raised::default();
+    let days = [
+        with_root("a"),
+        with_root("a"),
+        Inventory::default(),
+        with_root("a"),
+        host(&[]),
+        with_root("a"),
+    ];
+    let counts = days.map(|inventory| {
+        raised.forget_gone("h0", &inventory);
+        judge(&[], &[inventory], false)
+            .findings
+            .iter()
+            .filter(|finding| raised.insert(finding))
+            .count()
+    });
+    assert_eq!(counts, [1, 0, 0, 0, 0, 1]);
+}

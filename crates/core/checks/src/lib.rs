@@ -1,0 +1,41 @@
+//! Checks: conditions over the tables of a host that point to an intruder (docs/design/adr/0160-checks.md).
+//!
+//! | module | noun | used on |
+//! |---|---|---|
+//! | `check`, [`library`] | a [`Check`], and those that ship | hosts |
+//! | `subject` | what a row is about: its place, its stable columns, its links | hosts |
+//! | [`remedy`] | the actions that remove what a row is about, and their commands | hosts, clients |
+//! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
+//! | `baseline` | the inventories that a person accepted: a [`Baseline`] | clients, the leader |
+//! | [`judge`] | rarity, change, groups and rank | the leader |
+//! | [`alerts`] | findings as OCSF events, each raised once | the leader |
+//!
+//! # Invariants
+//! - The crate is pure. The agent reads the tables, and the leader reads the evidence.
+//! - A host may lie. Nothing that it sends changes the findings of another host, except by one count towards rarity.
+
+pub mod alerts;
+mod baseline;
+mod check;
+mod inventory;
+pub mod judge;
+pub mod library;
+pub mod remedy;
+mod subject;
+
+use catalogue::findings::TEXT_CHARS_MAX;
+use sha2::{Digest as _, Sha256};
+
+pub use self::baseline::Baseline;
+pub use self::check::{Check, Source};
+pub use self::inventory::{Inventory, merge};
+
+/// 128 bits of a SHA-256, in hex.
+fn digest(text: &str) -> String {
+    hex::encode(&Sha256::digest(text)[..16])
+}
+
+/// A text within the limit of the outputs.
+fn short(text: &str) -> String {
+    values::first_chars(text, TEXT_CHARS_MAX).to_owned()
+}

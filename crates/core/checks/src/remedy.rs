@@ -1,0 +1,220 @@
+//! The actions that remove what a row is about.
+
+use approval::secrets::covers;
+use catalogue::Json;
+use catalogue::findings::{Finding, Remedy, Removal};
+use catalogue::removal::COMMAND_FILES;
+use serde_json::{Map, Value, json};
+
+/// Files that often belong to no package, and without which a host does not boot or lets nobody in.
+const VITAL: &[&str] = &[
+    "/boot/init*",
+    "/boot/vmlinu*",
+    "/etc/*shadow",
+    "/etc/crypttab",
+    "/etc/default/grub",
+    "/etc/fstab",
+    "/etc/group",
+    "/etc/hosts",
+    "/etc/netplan",
+    "/etc/network/interfaces",
+    "/etc/nsswitch.conf",
+    "/etc/pam.d/*-auth",
+    "/etc/pam.d/common-*",
+    "/etc/passwd",
+    "/etc/profile",
+    "/etc/ssh/sshd_config",
+    "/etc/sudoers",
+    ".ssh/authorized_keys*",
+];
+
+/// The actions for a row. Empty: none is safe, or the row lacks a cell that makes it exact.
+pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
+    let remedy = |action: Removal, fields: &[(&str, &str)]| {
+        let mut remedy = json!({"action": action, "path_base64": row["path_base64"]});
+        for (field, column) in fields {
+            remedy[field] = row.get(column).filter(|cell| !cell.is_null())?.clone();
+        }
+        Remedy::from_json(&remedy).ok()
+    };
+    let path = row["path"].as_str().unwrap_or_default().as_bytes();
+    let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, path));
+    // To take away a file of a package would break the package.
+    let is_owned = matches!(row["provenance"].as_str(), Some("packaged" | "modified"))
+        || row["package_name"].is_string();
+    let is_shared = is_owned || is_among(VITAL) || row["added"].is_boolean();
+    let quarantine = || {
+        let content = if row["target"].is_string() {
+            "target"
+        } else {
+            "sha256"
+        };
+        remedy(Removal::Quarantine, &[("path", "path"), (content, content)]).filter(|_| !is_shared)
+    };
+    let is_one_line = row["text"]
+        .as_str()
+        .is_some_and(|text| !text.trim().contains('\n'));
+    let remedies = match (table, row["kind"].as_str().unwrap_or_default()) {
+        ("accounts", "user") if row["username"] != "root" => {
+            vec![remedy(Removal::DisableAccount, &[("user", "username")])]
+        }
+        ("ssh_keys", "key") => vec![remedy(
+            Removal::RemoveKey,
+            &[("user", "user"), ("fingerprint", "fingerprint")],
+        )],
+        ("processes" | "sockets" | "kernel", _) if row["pid"] != 1 && row["kernel_thread"] != true => {
+            vec![remedy(
+                Removal::Kill,
+                &[("pid", "pid"), ("start_ticks", "start_ticks")],
+            )]
+        }
+        ("startup", kind) if (kind == "cron" || is_shared) && is_one_line && is_among(COMMAND_FILES) => {
+            vec![remedy(
+                Removal::DisableService,
+                &[("path", "path"), ("text", "text")],
+            )]
+        }
+        ("startup", "systemd_unit" | "systemd_timer") if row["per_user"] == false && can_be_stopped(row) => {
+            // systemd deletes the file of a transient unit when it stops.
+            let file = quarantine().filter(|_| !is_among(&["/run/systemd/transient"]));
+            vec![remedy(Removal::DisableService, &[("unit", "name")]), file]
+        }
+        ("startup" | "files", _) => vec![quarantine()],
+        _ => Vec::new(),
+    };
+    remedies.into_iter().flatten().collect()
+}
+
+fn can_be_stopped(unit: &Value) -> bool {
+    let name = unit["name"].as_str().and_then(|name| name.rsplit_once('.'));
+    name.is_some_and(|(stem, suffix)| {
+        !stem.ends_with('@') && matches!(suffix, "service" | "timer" | "socket" | "path")
+    })
+}
+
+/// What to do about a row without a remedy, if its check gives no advice.
+pub(crate) fn advice(row: &Value) -> String {
+    let package = row["package"]
+        .as_str()
+        .filter(|_| row["provenance"] == "modified");
+    match package
+        .or(row["package_name"].as_str())
+        .and_then(|package| package.split('=').next())
+    {
+        Some(name) => format!(
+            "Keep the file with `cordon get`. Then compare it with the package {name}, and restore it from there."
+        ),
+        None => "Find out who made this change, and undo it on the host if nobody did.".to_owned(),
+    }
+}
+
+/// The remedies of findings about one implant, each once, in the order of use.
+pub fn of_group(group: &[Finding]) -> Vec<&Remedy> {
+    let mut all: Vec<&Remedy> = Vec::new();
+    for remedy in group.iter().flat_map(|finding| &finding.r#match.remedies) {
+        if !all.contains(&remedy) {
+            all.push(remedy);
+        }
+    }
+    // A file that loses a line has other lines that should stay, and a new hash.
+    let edited = Vec::from_iter(
+        all.iter()
+            .filter(|remedy| remedy.text.is_some())
+            .map(|remedy| &remedy.path),
+    );
+    all.retain(|remedy| remedy.action != Removal::Quarantine || !edited.contains(&&remedy.path));
+    all.sort_by_key(|remedy| remedy.action);
+    all
+}
+
+/// The parameters of a remedy's action.
+pub fn parameters(remedy: &Remedy) -> Map<String, Value> {
+    let mut with = match remedy.action {
+        Removal::Kill => {
+            json!({"signal": "KILL", "processes": [{"pid": remedy.pid, "start_ticks": remedy.start_ticks}]})
+        }
+        _ => remedy.to_json(),
+    };
+    if let (Some(path), Some(bytes)) = (&remedy.path, &remedy.path_base64) {
+        with["path"] = json!({"path": path, "path_base64": bytes});
+    }
+    let mut with = with.as_object().cloned().unwrap_or_default();
+    with.retain(|key, _| key != "action" && key != "path_base64");
+    with
+}
+
+/// The command that carries out a remedy on a host, quoted for a shell.
+pub fn command(host: &str, remedy: &Remedy) -> String {
+    let pairs = parameters(remedy).into_iter().map(|(key, value)| match value {
+        Value::String(text) => format!("{key}={text}"),
+        other => format!("{key}={other}"),
+    });
+    let words = ["cordon", "do", remedy.action.as_str(), host, "--"].map(str::to_owned);
+    values::escape::shell(words.into_iter().chain(pairs))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(table: &str, mut row: Value, expected: &[&str]) {
+        let sha256 = "a".repeat(64);
+        row["sha256"] = sha256.clone().into();
+        let commands = of_row(table, &row).into_iter().map(|remedy| {
+            let action = catalogue::find(remedy.action.as_str()).unwrap();
+            assert_eq!(action.check_parameters(&parameters(&remedy).into()), [""; 0]);
+            command("h", &remedy)
+                .replace(&sha256, "HASH")
+                .replace("cordon do ", "")
+        });
+        assert_eq!(Vec::from_iter(commands), expected);
+    }
+
+    #[test]
+    fn remedy_fits_its_action_and_quotes_the_text_of_hosts() {
+        let row = json!({"kind": "cron", "path": "/etc/crontab", "text": "@reboot\ta '$(b)'"});
+        check(
+            "startup",
+            row,
+            &[r"service.disable h -- path=/etc/crontab $'text=@reboot\011a \047$(b)\047'"],
+        );
+        let row = json!({"kind": "systemd_unit", "path": "/a;b", "name": "a.service", "per_user": false});
+        check(
+            "startup",
+            row,
+            &[
+                "service.disable h -- unit=a.service",
+                "file.quarantine h -- 'path=/a;b' sha256=HASH",
+            ],
+        );
+        let row = json!({"path": "/\\xff", "path_base64": "L/8=", "target": "/b"});
+        check(
+            "files",
+            row,
+            &[r#"file.quarantine h -- 'path={"path":"/\\xff","path_base64":"L/8="}' target=/b"#],
+        );
+        let row = json!({"pid": 7, "start_ticks": 9});
+        check(
+            "sockets",
+            row,
+            &[r#"process.kill h -- signal=KILL 'processes=[{"pid":7,"start_ticks":9}]'"#],
+        );
+    }
+
+    #[test]
+    fn remedy_leaves_what_the_host_needs() {
+        check(
+            "startup",
+            json!({"kind": "pam", "path": "/etc/pam.d/common-auth", "text": "a"}),
+            &[],
+        );
+        check(
+            "files",
+            json!({"path": "/usr/bin/find", "provenance": "packaged"}),
+            &[],
+        );
+        check("accounts", json!({"kind": "user", "username": "root"}), &[]);
+        check("sockets", json!({"pid": 1, "start_ticks": 9}), &[]);
+    }
+}

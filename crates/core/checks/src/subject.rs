@@ -1,0 +1,150 @@
+//! What a row of each table is about.
+
+use std::collections::BTreeSet;
+
+use catalogue::findings::PARTS_MAX;
+use catalogue::table::Table;
+use serde_json::Value;
+
+use crate::short;
+
+/// The columns that are the same on every host and every day, while the thing is unchanged.
+pub fn stable_columns(table: &Table) -> Vec<String> {
+    let names: &[&str] = match table.name {
+        "accounts" => &[
+            "kind",
+            "username",
+            "groupname",
+            "uid",
+            "shell",
+            "members",
+            "password_status",
+            "header",
+            "rule_details",
+        ],
+        "containers" => &["image"],
+        "files" => &["path", "mode", "target", "sha256"],
+        "kernel" => &["kind", "name"],
+        "package_changes" => &["path", "changes", "sha256"],
+        "processes" => &["exe", "user", "cmdline"],
+        "sockets" => &["protocol", "state", "port", "exe"],
+        "ssh_keys" => &["user", "fingerprint", "options"],
+        "startup" => &["path", "target", "sha256"],
+        _ => &Vec::from_iter(shown_columns(table)),
+    };
+    names.iter().map(|name| (*name).to_owned()).collect()
+}
+
+/// Where a person finds the thing. Matches in one place become one finding.
+pub fn place(table: &Table, row: &Value, identity: &[String]) -> String {
+    let cell = |column| cells(row, [column]);
+    match table.name {
+        "processes" => format!("process {} {}", cell("pid"), cell("exe")),
+        "sockets" => format!(
+            "{} {}:{} of process {}",
+            cell("protocol"),
+            cell("address"),
+            cell("port"),
+            cell("pid")
+        ),
+        "kernel" | "containers" | "packages" => cells(row, ["kind", "name", "pid"]),
+        "network" => cells(row, ["kind", "interface", "address", "hostnames"]),
+        "startup" if !is_line(identity) => cell("path"),
+        _ if row["line"].is_number() => format!("{}:{}", cell("path"), cell("line")),
+        "files" | "mounts" | "package_changes" | "startup" => cell("path"),
+        _ => cells(row, shown_columns(table)),
+    }
+}
+
+/// What stands in that place.
+pub fn detail(table: &Table, row: &Value, identity: &[String]) -> String {
+    let columns: &[&str] = match table.name {
+        "accounts" if row["kind"] == "sudo" => &["header", "rule_details"],
+        "accounts" if row["kind"] == "group" => &["groupname", "members"],
+        "accounts" => &["username", "uid", "shell"],
+        "files" => &["mode", "user", "traits", "target"],
+        "kernel" => &["detail", "exe"],
+        "package_changes" => &["package_name", "changes"],
+        "processes" => &["user", "cmdline", "foreign_libraries"],
+        "sockets" => &["exe", "state", "remote_address"],
+        "ssh_keys" => &["user", "options", "fingerprint", "comment"],
+        "startup" if is_line(identity) => &["text"],
+        "startup" if row["target"].is_string() => &["target"],
+        // The first line of a changed file need not be the changed one.
+        "startup" if row["provenance"] != "unowned" || row["added"] == false => &["package"],
+        "startup" => &["text"],
+        _ => return cells(row, shown_columns(table)),
+    };
+    cells(row, columns.iter().copied())
+}
+
+/// The things that tie the row to others. What a package ships ties nothing: many implants use the same shell.
+///
+/// `is_removed`: the check calls the row's process an implant, and not its victim.
+pub fn links(table: &Table, row: &Value, is_removed: bool) -> Vec<String> {
+    let mut links = BTreeSet::new();
+    let mut link = |kind: &str, column: &str| {
+        let items = row[column]
+            .as_array()
+            .map_or(std::slice::from_ref(&row[column]), Vec::as_slice);
+        let names = items
+            .iter()
+            .map(text)
+            .filter(|name| !matches!(name.as_str(), "" | "root" | "/dev/null"));
+        links.extend(names.map(|name| short(&format!("{kind}:{name}"))));
+    };
+    match table.name {
+        "accounts" => link("user", "username"),
+        "ssh_keys" => link("user", "user"),
+        "files" | "mounts" | "package_changes" | "startup" => link("file", "path"),
+        _ => {}
+    }
+    if row["provenance"] != "packaged" && row["container"].as_str().is_none_or(str::is_empty) {
+        link("file", "exe");
+    }
+    if row["kind"] == "sudo" {
+        link("file", "path");
+    }
+    if row["copy_of"].is_null() {
+        link("file", "real_path");
+    }
+    if is_removed && row["pid"] != 1 {
+        link("pid", "pid");
+    }
+    link("file", "foreign_program");
+    link("file", "foreign_libraries");
+    // A timer, its service and the links to them share a name.
+    let unit = row["name"].as_str().filter(|_| row["per_user"].is_boolean());
+    links.extend(
+        unit.and_then(|name| name.rsplit_once('.'))
+            .map(|(stem, _)| short(&format!("unit:{stem}"))),
+    );
+    links.into_iter().take(PARTS_MAX).collect()
+}
+
+/// Whether a check of `startup` is about single lines, and not about their file.
+fn is_line(identity: &[String]) -> bool {
+    identity.iter().any(|column| column == "text")
+}
+
+fn shown_columns(table: &Table) -> impl Iterator<Item = &'static str> {
+    table
+        .columns
+        .iter()
+        .filter(|column| column.is_default)
+        .map(|column| column.name)
+}
+
+fn cells<'a>(row: &Value, columns: impl IntoIterator<Item = &'a str>) -> String {
+    let cells = columns.into_iter().map(|column| text(&row[column]));
+    Vec::from_iter(cells.filter(|cell| !cell.is_empty())).join(" ")
+}
+
+fn text(cell: &Value) -> String {
+    match cell {
+        Value::Null => String::new(),
+        Value::String(text) => text.clone(),
+        Value::Array(items) => Vec::from_iter(items.iter().map(text)).join(","),
+        other => other.to_string(),
+    }
+}

@@ -1,0 +1,13 @@
+check: at-job
+title: A job waits in the queue of at
+severity: medium
+technique: T1053.002
+why: Few people use at, and a job can queue itself again.
+table: startup
+where: >-
+  kind == "at"
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && !path.endsWith("/.SEQ")
+remove: true
+fires: {kind: at, path: /var/spool/at/a01, provenance: unowned}
+passes: {kind: at, path: /var/spool/at/a01, provenance: packaged}

@@ -1,0 +1,12 @@
+check: covered-system-file
+title: A mount covers a part of the system
+severity: medium
+technique: T1564.013
+why: Programs see other content than the disk has.
+table: mounts
+where: >-
+  path.matches(r'^/(etc/|(usr/)?s?bin|usr/lib/|var/log/|var/spool/cron|root/)') && (root != "/" || device in ["tmpfs", "none"])
+  && !root.endsWith(path) && !path.matches(r'^/etc/(hosts|hostname|resolv\.conf|machine-id)$') && !root.startsWith("/systemd/inaccessible")
+advice: Unmount it with `umount`, and check again.
+fires: {path: /usr/bin/ps, root: /tmp/x}
+passes: {path: /var/log/audit, root: /, device: /dev/sda3}

@@ -1,0 +1,12 @@
+check: fake-daemon
+title: A program poses as a daemon of the system
+severity: medium
+technique: T1036.005
+why: It gives itself the name of a daemon, and is another program.
+table: processes
+where: >-
+  container == "" && cmdline.matches(r'^(\S*/)?(sshd|crond?|atd|r?syslogd|auditd|dbus-daemon|agetty|nginx|apache2|httpd|systemd[\w-]*)(:| |$)')
+  && (provenance == "unowned" && !exe.matches('/(nginx|httpd)$') || !exe.matches('ssh|cron|atd|syslog|audit|dbus|getty|nginx|apache|httpd|systemd|udev|busybox'))
+remove: true
+fires: {container: "", cmdline: /usr/sbin/sshd -D, exe: /usr/bin/sleep}
+passes: {container: "", cmdline: /usr/sbin/sshd -D, exe: /usr/sbin/sshd}

@@ -1,0 +1,14 @@
+check: hidden-system-file
+title: A hidden file or folder lies among those of the system
+severity: low
+technique: T1564.001
+why: Rootkits keep their settings and their loot under such names.
+table: files
+with: {equals: {provenance: [unowned, unknown]}}
+where: >-
+  path.contains("/.") && type == "regular" && size > 0 && provenance == "unowned"
+  && path.matches(r'^/((usr/(local/)?(s?bin|lib\w*|share|include)(/[^/]+)?|etc|boot|opt|dev|dev/shm|tmp|var/(tmp|lib|log|spool))/)?\.[^/]+(/[^/]+)?$')
+  && !path.matches(r'/\.(updated|git\w*|etckeeper|java|X\d+-lock|s\.PGSQL.*|.*\.(hmac|bak)|uuid|package-lock\.json)(/|$)')
+remove: true
+fires: {provenance: unowned, type: regular, size: 9, path: /usr/lib/.x/log}
+passes: {provenance: unowned, type: regular, size: 9, path: /etc/.updated}

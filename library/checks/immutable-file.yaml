@@ -1,0 +1,13 @@
+check: immutable-file
+title: A file cannot be changed, even by root
+severity: medium
+technique: T1222.002
+why: Implants protect their files this way.
+table: files
+with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
+where: >-
+  "immutable" in traits || "append_only" in traits && !path.startsWith("/var/log/")
+identity: [path, traits]
+advice: Clear the flag with `chattr -ia`.
+fires: {traits: [immutable], path: /etc/cron.d/x}
+passes: {traits: [append_only], path: /var/log/a}

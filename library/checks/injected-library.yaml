@@ -1,0 +1,13 @@
+check: injected-library
+title: A system program has loaded a library from no package
+severity: medium
+technique: T1574.006
+why: Code in a trusted process is hidden from lists of processes.
+table: processes
+where: >-
+  provenance == "packaged" && foreign_libraries.exists(path,
+  !path.matches(r'^/(usr/)?lib.*\.so.* \(deleted\)$|^/(dev/zero|SYSV|memfd:.*((?i:jit)|ffi|doublemapper))|/((site|dist)-packages|node_modules|gems)/'))
+identity: [foreign_libraries]
+advice: Remove what loads the library, then restart the processes that have it.
+fires: {provenance: packaged, foreign_libraries: [/tmp/x.so]}
+passes: {provenance: packaged, foreign_libraries: ["/usr/lib/libz.so.1.2 (deleted)"]}

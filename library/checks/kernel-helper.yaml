@@ -1,0 +1,13 @@
+check: kernel-helper
+title: The kernel is set to run an unusual program
+severity: medium
+technique: T1546
+why: Any user can make the kernel run it, such as by a crash.
+table: kernel
+where: >-
+  kind == "helper" && !detail.matches(r'^(/usr)?/s?bin/(modprobe|poweroff|false|python3[\d.]*|jexec|qemu-[\w-]+)$')
+  && !detail.matches(r'^(/usr)?/(lib/systemd/systemd-coredump |share/apport/apport |libexec/(abrt-hook-ccpp |qemu-binfmt/))')
+identity: [name, detail]
+advice: Write the usual value to this file of /proc.
+fires: {kind: helper, detail: /opt/x %p}
+passes: {kind: helper, detail: /sbin/modprobe}

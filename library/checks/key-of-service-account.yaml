@@ -1,0 +1,11 @@
+check: key-of-service-account
+title: A service's account has an SSH key
+severity: medium
+technique: T1098.004
+why: Nobody expects a login as this account.
+table: ssh_keys
+where: >-
+  uid > 0 && (uid < 1000 || uid == 65534) && user != "git"
+remove: true
+fires: {uid: 33, user: www-data}
+passes: {uid: 1000, user: ann}

@@ -1,0 +1,12 @@
+check: odd-account
+title: An account has a hidden home, an odd shell or the group of root
+severity: medium
+technique: T1136.001
+why: Tools for administrators do not make such accounts.
+table: accounts
+where: >-
+  kind == "user" && expire != 1 && (directory.matches(r'^/(tmp|var/tmp|dev/shm)\b|/\.') || username.startsWith(".")
+  || gid == 0 && uid >= 100 || !shell.matches(r'^((/usr(/local)?)?/s?bin/[\w-]+)?$'))
+remove: true
+fires: {kind: user, directory: /dev/shm/x}
+passes: {kind: user, username: ann, directory: /home/ann, uid: 1000, gid: 1000, shell: /bin/sh}

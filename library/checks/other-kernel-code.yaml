@@ -1,0 +1,11 @@
+check: other-kernel-code
+title: The kernel has unusual code
+severity: low
+technique: T1547.006
+why: Few hosts of this kind have it, or the baseline lacks it.
+table: kernel
+where: >-
+  kind == "module" && !name.matches("^(nf|xt_|ip6?t|nls_)|_diag$") || kind == "bpf" && !detail.startsWith("cgroup")
+only_if: [rare, new]
+fires: {kind: module, name: x}
+passes: {kind: module, name: tcp_diag}

@@ -1,0 +1,14 @@
+check: other-startup-file
+title: An unusual file is in a place that starts programs
+severity: medium
+technique: T1546
+why: Few hosts of this kind have it, or the baseline lacks it.
+table: startup
+where: >-
+  entry == 1 && !(kind in ["cron", "ssh_key", "bootloader", "container_restart"]) && !path.matches(r'^/etc/(passwd|group)$|/\.SEQ$')
+  && !path.matches(r'^/run/(user/\d+/systemd/generator|tmpfiles\.d/static-nodes)|\.(scope|slice|mount)(\.d/.*)?$|^/var/lib/dpkg/info/linux-')
+  && !(target == "/dev/null" && path.startsWith("/etc/systemd/system.control/"))
+  && (!path.startsWith("/run/systemd/generator") || command != null && copy_of == null)
+only_if: [rare, new]
+fires: {entry: 1, kind: init, path: /etc/init.d/x}
+passes: {entry: 1, kind: systemd_unit, path: /run/systemd/transient/session-4.scope}

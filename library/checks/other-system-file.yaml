@@ -1,0 +1,16 @@
+check: other-system-file
+title: A file from no package is unusual
+severity: low
+technique: T1565.001
+why: Few hosts of this kind have it, or the baseline lacks it.
+table: files
+with: {equals: {provenance: [unowned, unknown]}}
+where: >-
+  provenance == "unowned" && type in ["regular", "symlink"] && path.matches('^/(etc|usr)/')
+  && !path.matches(r'/(__pycache__|node_modules)/|[.-](cache|lock|bak|old|dpkg-\w+|ucf-\w+|rpmnew|rpmsave)$|-$|/hwdb\.bin$')
+  && !path.matches(r'^/usr/(lib/(modules|locale|sysimage)|share/(mime|info|man)|src|local/(go|include|share))/')
+  && !path.matches(r'^/etc/(ssl/certs|pki/ca-trust/extracted|lvm|cron\.d|systemd/(system|user)[^/]*|rc.\.d)/')
+  && !path.matches(r'^/etc/(passwd|group|g?shadow|sub[ug]id|hosts|resolv\.conf|adjtime|mailcap|ca-certificates\.conf|\.updated)$')
+only_if: [rare, new]
+fires: {provenance: unowned, type: regular, path: /etc/apt/sources.list.d/x.list}
+passes: {provenance: unowned, type: regular, path: /etc/ld.so.cache}

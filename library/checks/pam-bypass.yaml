@@ -1,0 +1,14 @@
+check: pam-bypass
+title: PAM lets anybody in
+severity: high
+technique: T1556.003
+why: With this line, a login succeeds without the right password.
+table: startup
+where: >-
+  provenance != "packaged" && copy_of == null && added != false
+  && kind == "pam" && text.matches(r'^\s*-?auth\s+(sufficient|\[.*success=(done|\d).*\])\s+\S*pam_permit|^\s*auth\s+sufficient\s+pam_succeed_if')
+identity: [path, text]
+remove: true
+advice: Delete the line on the host. Keep a session of root open until a new login has worked.
+fires: {kind: pam, text: auth sufficient pam_permit.so}
+passes: {kind: pam, text: auth required pam_permit.so}

@@ -1,0 +1,14 @@
+check: pam-runs-program
+title: PAM runs a program, or a module from an unusual place
+severity: medium
+technique: T1556.003
+why: It runs as root at each login, and can be given the password.
+table: startup
+where: >-
+  provenance != "packaged" && copy_of == null && added != false
+  && kind == "pam" && command.matches(r'^(pam_(exec|script|python)\.so|/)')
+identity: [path, text]
+remove: true
+advice: Delete the line on the host. Keep a session of root open until a new login has worked.
+fires: {kind: pam, command: pam_exec.so /opt/x}
+passes: {kind: pam, command: pam_unix.so}

@@ -1,0 +1,14 @@
+check: privileged-container
+title: A container has the rights of its host
+severity: medium
+technique: T1611
+why: It is privileged, or has mounted the root folder or the socket of Docker.
+table: files
+with: {paths: [/var/lib/docker/containers], depth: 2}
+where: >-
+  filename == "hostconfig.json"
+contains: >-
+  "Privileged":true|"/:/|docker\.sock:
+advice: Remove the container with `docker rm -f`. Its id is in the path.
+fires: {filename: hostconfig.json, content: '"Privileged":true'}
+passes: {filename: hostconfig.json, content: '"Privileged":false'}

@@ -1,0 +1,15 @@
+check: privileged-tool
+title: A shell or a common tool has privileges
+severity: high
+technique: T1548.001
+why: With it, any user can run commands or write files as another.
+table: files
+with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
+where: >-
+  traits.exists(one, one in ["setuid", "setgid", "capabilities"])
+  && filename.matches(r'^((ba|da|z|k)?sh|busybox|(python|perl|ruby|php|lua)[\d.]*|node|find|env|[gm]?awk|sed|vim?(\..*)?|nano|less|more|cp|mv|dd|tee|cat|tar|chmod|chown|gdb|xargs)$')
+identity: [path, traits]
+remove: true
+advice: Take the privilege away with `chmod ug-s` or `setcap -r`.
+fires: {traits: [setuid], filename: find}
+passes: {traits: [setuid], filename: sudo}

@@ -1,0 +1,13 @@
+check: readable-passwords
+title: The hashes of passwords are open to users
+severity: high
+technique: T1003.008
+why: They can be cracked, or replaced.
+table: files
+with: {paths: [/etc/shadow, /etc/gshadow]}
+where: >-
+  uid != 0 || !mode.endsWith("0")
+identity: [path, mode, uid]
+advice: Give the file to root with the mode 0640, and change the passwords.
+fires: {uid: 0, mode: "0644"}
+passes: {uid: 0, mode: "0640"}

@@ -1,0 +1,11 @@
+check: redirected-name
+title: /etc/hosts redirects a name of updates or of security
+severity: medium
+technique: T1565.001
+why: It can cut the host off from updates, or feed it false ones.
+table: network
+where: >-
+  kind == "host" && hostnames.exists(name,
+  name.matches(r'(debian|ubuntu|redhat|fedoraproject|suse|github|pypi|npmjs|docker|virustotal|clamav|crowdstrike|microsoft|google)\.(com|org|net|io)$'))
+fires: {kind: host, hostnames: [security.debian.org]}
+passes: {kind: host, hostnames: [localhost]}

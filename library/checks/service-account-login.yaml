@@ -1,0 +1,13 @@
+check: service-account-login
+title: A service's account can log in
+severity: medium
+technique: T1078.003
+why: Such accounts have no password and no shell, and nobody watches them.
+table: accounts
+where: >-
+  kind == "user" && expire != 1 && uid > 0 && (uid < 1000 || uid == 65534)
+  && (password_status == "active" || !shell.matches('^(/usr)?/s?bin/(nologin|false|true|sync|halt|shutdown|git-shell)$')
+  && !(username in ["postgres", "git", "jenkins", "gitlab-runner", "nagios"]))
+remove: true
+fires: {kind: user, uid: 33, username: www-data, shell: /bin/sh}
+passes: {kind: user, uid: 33, username: www-data, shell: /usr/sbin/nologin}

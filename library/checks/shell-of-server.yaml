@@ -1,0 +1,12 @@
+check: shell-of-server
+title: A web server runs a shell
+severity: medium
+technique: T1505.003
+why: Web shells run their commands this way.
+table: processes
+where: >-
+  exe.matches('/(ba|da|z|k)?sh$')
+  && (user in ["www-data", "apache", "nginx"] || ancestors.exists(a, a.matches('^(nginx|apache2|httpd|php-fpm|lighttpd)')))
+remove: true
+fires: {exe: /usr/bin/dash, user: ann, ancestors: [nginx]}
+passes: {exe: /usr/bin/dash, user: ann, ancestors: [sshd]}

@@ -1,0 +1,12 @@
+check: shell-on-socket
+title: A shell holds a network connection
+severity: high
+technique: T1059.004
+why: This is what a reverse shell or a bind shell looks like.
+table: sockets
+where: >-
+  protocol in ["tcp", "udp"] && exe.matches('/(ba|da|z|k|a|c|tc)?sh$')
+identity: [exe, remote_address]
+remove: true
+fires: {protocol: tcp, exe: /usr/bin/bash}
+passes: {protocol: unix, exe: /usr/bin/bash}

@@ -1,0 +1,13 @@
+check: unowned-auth-module
+title: A module of PAM or NSS comes from no package
+severity: medium
+technique: T1556.003
+why: It is loaded at logins, sees passwords, and can let anybody in.
+table: startup
+where: >-
+  kind in ["pam_module", "nss"]
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && path != "/etc/nsswitch.conf"
+remove: true
+fires: {kind: pam_module, path: /usr/lib/security/pam_x.so, provenance: unowned}
+passes: {kind: pam_module, path: /usr/lib/security/pam_x.so, provenance: packaged}

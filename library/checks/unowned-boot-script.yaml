@@ -1,0 +1,13 @@
+check: unowned-boot-script
+title: A script from no package runs at boot
+severity: medium
+technique: T1037.004
+why: It runs as root when the host starts, or when its boot files are built.
+table: startup
+where: >-
+  kind in ["rc", "init", "boot"]
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && command != null && command != "exit 0"
+remove: true
+fires: {kind: rc, path: /etc/rc.local, command: sleep 1, provenance: unowned}
+passes: {kind: rc, path: /etc/rc.local, command: sleep 1, provenance: packaged}

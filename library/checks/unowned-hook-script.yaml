@@ -1,0 +1,13 @@
+check: unowned-hook-script
+title: A script from no package is in a folder of hooks
+severity: medium
+technique: T1546
+why: A package manager, Python or the network runs all that is in this folder.
+table: startup
+where: >-
+  kind in ["network_hook", "package_hook", "device_hook", "python", "git"]
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && (command == path || kind == "python" && command != null && !path.endsWith("/distutils-precedence.pth"))
+remove: true
+fires: {kind: network_hook, path: /etc/network/if-up.d/x, command: /etc/network/if-up.d/x, provenance: unowned}
+passes: {kind: network_hook, path: /etc/network/if-up.d/x, command: /etc/network/if-up.d/x, provenance: packaged}

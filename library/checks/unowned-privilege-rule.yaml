@@ -1,0 +1,13 @@
+check: unowned-privilege-rule
+title: A rule of polkit or doas comes from no package
+severity: medium
+technique: T1548
+why: Such a rule can make any user root.
+table: startup
+where: >-
+  kind in ["polkit", "sudo"]
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && !path.startsWith("/etc/sudoers")
+remove: true
+fires: {kind: polkit, path: /etc/polkit-1/rules.d/x.rules, provenance: unowned}
+passes: {kind: polkit, path: /etc/polkit-1/rules.d/x.rules, provenance: packaged}

@@ -1,0 +1,12 @@
+check: unowned-setuid
+title: A program from no package is setuid or setgid
+severity: high
+technique: T1548.001
+why: Whoever runs it gets the rights of its owner.
+table: files
+with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
+where: >-
+  provenance == "unowned" && ("setuid" in traits || "setgid" in traits) && "executable" in traits
+remove: true
+fires: {provenance: unowned, traits: [executable, setuid]}
+passes: {provenance: packaged, traits: [executable, setuid]}

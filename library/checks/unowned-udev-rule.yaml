@@ -1,0 +1,13 @@
+check: unowned-udev-rule
+title: A udev rule from no package runs a program
+severity: medium
+technique: T1546.017
+why: It runs as root when a device appears, and some appear at each boot.
+table: startup
+where: >-
+  kind == "udev"
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && command != null
+remove: true
+fires: {kind: udev, path: /etc/udev/rules.d/9x.rules, command: /bin/true, provenance: unowned}
+passes: {kind: udev, path: /etc/udev/rules.d/9x.rules, command: /bin/true, provenance: packaged}

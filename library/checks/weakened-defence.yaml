@@ -1,0 +1,13 @@
+check: weakened-defence
+title: A setting switches a defence off
+severity: medium
+technique: T1562.001
+why: It discards logs, or installs packages without a signature.
+table: files
+with: {equals: {provenance: [unowned, unknown]}}
+where: >-
+  path.matches(r'^/etc/(audit/rules\.d|rsyslog\.d|systemd/journald\.conf\.d|apt/(sources\.list|apt\.conf)|yum\.repos\.d|selinux/config)')
+contains: >-
+  ^(-e 0|Storage=none|SELINUX=disabled|gpgcheck=0|Trusted: yes|deb .*trusted=yes|\S*AllowUnauthenticated "(true|1)|(\*|auth\S*)\.\*\s+(stop|~|/dev/null))
+fires: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 0"}
+passes: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 2"}

@@ -1,0 +1,13 @@
+check: writable-system-file
+title: Anybody can write to a part of the system
+severity: high
+technique: T1222.002
+why: Any user can become root by changing it.
+table: files
+with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
+where: >-
+  "world_writable" in traits && !mode.startsWith("1") && path.matches(r'^/(etc|boot|usr/(local/)?s?bin|usr/lib|root/\.ssh|var/spool/cron)(/|$)')
+identity: [path, mode]
+advice: Take the right away with `chmod o-w`, and review the content.
+fires: {traits: [world_writable], mode: "0666", path: /etc/passwd}
+passes: {traits: [world_writable], mode: "0666", path: /tmp/a}
