@@ -12,7 +12,7 @@ struct Group {
 const GROUPS: [Group; 8] = [
     Group {
         title: "Look at hosts",
-        commands: "ps ls cat get collect query hunt evidence",
+        commands: "check ps ls cat get collect query hunt evidence",
         examples: &[
             "ps web-2",
             "query sockets --all --group-by port,exe",

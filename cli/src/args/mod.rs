@@ -6,6 +6,7 @@ mod approval;
 mod audit;
 mod ca;
 mod certificate;
+mod check;
 mod cluster;
 mod connection;
 mod event;
@@ -34,9 +35,9 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
-    active::*, agent::*, approval::*, audit::*, ca::*, certificate::*, cluster::*, connection::*, event::*,
-    evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*, integration::*, oneline::*,
-    playbook::*, policy::*, report::*, ruleset::*, run::*, source::*, ui::*, up::*, user::*,
+    active::*, agent::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*, connection::*,
+    event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*, integration::*,
+    oneline::*, playbook::*, policy::*, report::*, ruleset::*, run::*, source::*, ui::*, up::*, user::*,
 };
 use crate::output::Choice;
 
@@ -46,7 +47,7 @@ use crate::output::Choice;
     name = "cordon",
     version = program::version(),
     propagate_version = true,
-    after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 9 a hunt found something, 10 a result is incomplete, 70 internal. See docs/reference/cli.md."
+    after_help = "Exit codes: 0 done, 1 the run or a check failed, 2 usage, 3 not found, 4 no coordinator, 5 denied, 6 refused, 7 invalid input, 8 answer not written, 9 a hunt or `check` found something, 10 a result is incomplete, 70 internal. See docs/reference/cli.md."
 )]
 pub(crate) struct Cli {
     #[command(flatten)]
@@ -149,6 +150,12 @@ pub enum Command {
     /// 10 if an answer is missing or has a gap. See docs/guides/responding.md.
     #[command(after_help = example("cordon results $RUN\ncordon results $RUN --step scan --group-by rule"))]
     Results(Results),
+    /// Check hosts for signs of an intruder, and print the commands that remove them.
+    ///
+    /// The exit code is 0 without findings, 9 with findings, and 10 without findings if not everything was checked.
+    /// See docs/guides/checks.md.
+    #[command(after_help = example("cordon check web-2\ncordon check --all --since-baseline\ncordon check --all --every 6h"))]
+    Check(Check),
     /// Search the fleet for a list of indicators: hashes, addresses, domains, URLs, file names.
     ///
     /// The exit code is 0 if nothing was found, 9 if something was found, and 10 if nothing was found but not

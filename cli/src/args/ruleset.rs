@@ -8,7 +8,7 @@ use super::example;
 
 #[derive(Debug, Subcommand)]
 pub enum Ruleset {
-    /// Check YARA rules, Sigma rules or definitions of artifacts, and make them the newest version of `ruleset://NAME`.
+    /// Check YARA rules, Sigma rules, checks or definitions of artifacts, and make them the newest version of `ruleset://NAME`.
     ///
     /// Sigma rules and definitions that cannot be used are named, and the others are published. See
     /// docs/guides/rule-sets.md.

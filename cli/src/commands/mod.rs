@@ -12,6 +12,7 @@ mod backup;
 mod ca;
 mod cacao;
 mod certificate;
+mod check;
 mod cluster;
 mod completion;
 mod confirm;
@@ -118,6 +119,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Action(command) => action::run(out, &command),
         Command::OneLine(command) => oneline::run(out, global, &command),
         Command::Results(args) => online(global, oneline::results, args),
+        Command::Check(args) => check::run(out, global, &args),
         Command::Hunt(args) => hunt::run(out, global, &args),
         Command::Run(command) => online_with_ids(global, run::run, command),
         Command::Event(command) => online(global, event::run, command),

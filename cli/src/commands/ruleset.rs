@@ -17,7 +17,7 @@ use crate::{
     output::{Output, column, moment, plural},
 };
 
-const KIND: &str = "ruleset";
+pub(super) const KIND: &str = "ruleset";
 
 pub async fn run(out: Output, client: &mut Client, command: Ruleset) -> Result<u8> {
     match command {
@@ -48,17 +48,7 @@ async fn publish(out: Output, client: &mut Client, name: &str, paths: &[PathBuf]
         );
     }
     let extension = if set.kind == Kind::Yara { "yar" } else { "yaml" };
-    let header = SubmitHeader {
-        submission: YaraRules::SUBMISSION.to_owned(),
-        file: format!("{name}.{extension}"),
-        media: "text/plain".to_owned(),
-        size_bytes: set.bytes.len() as u64,
-        request_id: request_id(),
-        keep_only: true,
-        ..SubmitHeader::default()
-    };
-    let stored = client::evidence::submit(client, &header, &set.bytes.into()).await?;
-    let (mut text, document) = documents::send(client, KIND, name, &stored.sha256).await?;
+    let (mut text, document) = send(client, name, extension, set.bytes).await?;
     if let Some(loaded) = set.loaded {
         let loaded = plural(loaded as u32, set.kind.noun());
         text += &format!("It has {loaded}; {} refused.\n", set.refused.len());
@@ -70,6 +60,26 @@ async fn publish(out: Output, client: &mut Client, name: &str, paths: &[PathBuf]
     };
     out.one(&text, &published)?;
     Ok(exit_codes::OK)
+}
+
+/// Stores a text, and publishes it as the next version. Returns what [`documents::send`] does.
+pub(super) async fn send(
+    client: &mut Client,
+    name: &str,
+    extension: &str,
+    bytes: Vec<u8>,
+) -> Result<(String, view::PublishedDocument)> {
+    let header = SubmitHeader {
+        submission: YaraRules::SUBMISSION.to_owned(),
+        file: format!("{name}.{extension}"),
+        media: "text/plain".to_owned(),
+        size_bytes: bytes.len() as u64,
+        request_id: request_id(),
+        keep_only: true,
+        ..SubmitHeader::default()
+    };
+    let stored = client::evidence::submit(client, &header, &bytes.into()).await?;
+    documents::send(client, KIND, name, &stored.sha256).await
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {

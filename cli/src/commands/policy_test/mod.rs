@@ -145,7 +145,9 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
     Ok(match line.name.as_str() {
         "stop" if line.one("lift") == Some(true) => Some("LiftStop"),
         "hunt" if line.one("dry_run") == Some(true) => None,
-        "hunt" if line.text("run").is_some() => Some("GetRun"),
+        "check" if line.text("accept").is_some() => Some("PublishDocument"),
+        "check" if line.one::<u64>("every").is_some() => Some("PublishPlaybook"),
+        "check" | "hunt" if line.text("run").is_some() => Some("GetRun"),
         "kill" => Some("StartRun"),
         name if line.one("dry_run") == Some(true) && RPCS.contains(&(name, Some("StartRun"))) => {
             Some("PlanRun")

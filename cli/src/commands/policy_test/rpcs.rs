@@ -116,6 +116,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("ruleset publish", Some("PublishDocument")),
     ("ruleset list", Some("ListDocuments")),
     ("ruleset remove", Some("RemoveDocument")),
+    ("check", Some("StartRun")),
     ("cluster status", Some("ClusterStatus")),
     ("cluster add", Some("AddMember")),
     ("cluster remove", Some("RemoveMember")),

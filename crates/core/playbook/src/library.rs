@@ -10,6 +10,7 @@ macro_rules! library {
 }
 
 library![
+    "check",
     "cryptominer",
     "failed-logins",
     "hunt",

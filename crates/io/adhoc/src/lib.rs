@@ -17,6 +17,7 @@
 //! | [`words`] | a result for people: its cells, its problems and its summary |
 //! | [`inputs`], [`lists`] | the inputs of a run, and lists of indicators |
 //! | [`hunt`] | the result of a hunt |
+//! | [`check`] | the findings of a check, its baseline, and the regular check |
 //! | [`export`] | evidence as a signed archive |
 //!
 //! # Invariants
@@ -26,6 +27,7 @@
 //!
 //! Like `client`, the crate prints nothing and knows no flags. Whoever shows a result must escape its text.
 
+pub mod check;
 pub mod columns;
 pub mod compat;
 pub mod export;

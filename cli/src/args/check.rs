@@ -1,0 +1,49 @@
+//! The arguments of `check`.
+
+use clap::Args;
+
+use super::HostFlags;
+
+/// The flags that say how hosts are checked.
+const HOW: [&str; 6] = [
+    "since_baseline",
+    "checks",
+    "kind_label",
+    "alert",
+    "until",
+    "every",
+];
+
+#[derive(Debug, Args)]
+pub(crate) struct Check {
+    #[arg(value_name = "HOST")]
+    pub hosts: Vec<String>,
+    #[command(flatten)]
+    pub chosen: HostFlags,
+    /// Show only what the baseline lacks. A host without a baseline is a gap.
+    #[arg(long)]
+    pub since_baseline: bool,
+    /// Also use your own checks, which `cordon ruleset publish` has given this name.
+    #[arg(long, value_name = "RULESET")]
+    pub checks: Option<String>,
+    /// Compare hosts that have the same system and the same value of this label.
+    #[arg(long, value_name = "KEY", default_value = "role")]
+    pub kind_label: String,
+    /// Raise the findings as alerts, unless they were raised before.
+    #[arg(long)]
+    pub alert: bool,
+    /// Wait this long for hosts that are offline [default: 1m]
+    #[arg(long, value_name = "DURATION", value_parser = super::oneline::wait_ms)]
+    pub until: Option<u64>,
+    /// Do not check now, but arm a regular check that raises alerts, such as every `6h`. It replaces the one before.
+    #[arg(long, value_name = "DURATION", value_parser = super::oneline::wait_ms)]
+    pub every: Option<u64>,
+    #[command(flatten)]
+    pub incident: super::InIncident,
+    /// Show the findings of a check that was started earlier.
+    #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with_all = super::HOST_FLAGS, conflicts_with = "hosts")]
+    pub run: Option<String>,
+    /// Make what this run saw the baseline of its hosts, or of the chosen ones among them.
+    #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with = "run")]
+    pub accept: Option<String>,
+}

@@ -1,0 +1,166 @@
+//! `check`: runs the library's playbook `check`, arms it, or accepts its result as the baseline.
+
+mod show;
+
+use std::ops::ControlFlow;
+
+use adhoc::{
+    check::{self, PLAYBOOK, baseline, regular},
+    job::Job,
+};
+use catalogue::findings::JUDGE;
+use checks::Baseline;
+use client::{Api, Client, request_id, view, words::named};
+use proto::v1::{ListPlaybooksRequest, PublishPlaybookRequest};
+
+use super::{
+    documents, hosts, ids, inputs::Inputs, plan, playbook, published, ruleset, run as runs, warn, watch,
+    with_client,
+};
+use crate::{
+    args::{Check, Global, HostFlags},
+    error::Result,
+    exit_codes,
+    output::{Output, clean, plural, print_stderr},
+};
+
+client::view! {
+    struct Accepted(accepted: &baseline::Accepted, version: u64) {
+        hosts: Vec<String>, left_out: Vec<String>, version: u64 = version,
+    }
+}
+
+pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
+    let chosen = args.chosen.with(args.hosts.iter().cloned());
+    if let Some(id) = args.run.as_ref().or(args.accept.as_ref()) {
+        return with_client(global, async |client| {
+            let mut id = id.clone();
+            ids::run(client, &mut id).await?;
+            match args.accept {
+                Some(_) => accept(out, client, id, &chosen).await,
+                None => follow(out, client, id).await,
+            }
+        });
+    }
+    let (choice, schedule) = (
+        hosts::require(&chosen)?,
+        args.every.map(regular::schedule).transpose()?,
+    );
+    with_client(global, async |client| {
+        let job = job(client, args).await?;
+        if let Some(schedule) = &schedule {
+            return arm(out, client, job, choice, schedule).await;
+        }
+        let id = start(client, job, choice, args).await?;
+        follow(out, client, id).await
+    })
+}
+
+async fn job(client: &mut Client, args: &Check) -> Result<Job> {
+    let mut job = Job::library(PLAYBOOK)?;
+    job.set_input("since_baseline", args.since_baseline.into());
+    job.set_input("kind_label", args.kind_label.as_str().into());
+    job.set_input("alert", args.alert.into());
+    if let Some(name) = args
+        .checks
+        .as_deref()
+        .map(|name| name.trim_start_matches("ruleset://"))
+    {
+        // Otherwise each host would report a mistyped name.
+        documents::fetch(client, ruleset::KIND, name.split('@').next().unwrap_or(name)).await?;
+        job.set_parameter(check::STEP, "checks", format!("ruleset://{name}").into());
+    }
+    if let Some(ms) = args.until {
+        job.wait_for_hosts(ms);
+    }
+    Ok(job)
+}
+
+/// Starts the run and returns its id.
+async fn start(client: &mut Client, mut job: Job, choice: hosts::Choice, args: &Check) -> Result<String> {
+    job.set_hosts(choice.resolve(client).await?);
+    let yaml = job.yaml();
+    let checked = playbook::check(PLAYBOOK, &yaml)?;
+    let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
+    request.incident_id = super::incident::for_run(client, &args.incident).await?;
+    let plan = plan::fetch(client, &request)
+        .await
+        .map_err(hosts::explain_targets)?;
+    warn(&plan.warnings);
+    let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
+    let hosts = plural(plan.hosts_total as u32, "host");
+    print_stderr(clean(&format!(
+        "Checking {hosts}. To see the result later: cordon check --run {id}"
+    )));
+    Ok(id)
+}
+
+async fn follow(out: Output, client: &mut Client, id: String) -> Result<u8> {
+    let mut run = runs::get(client, id.clone()).await?;
+    if check::step_of(&run, JUDGE)?.ended_at_ms == 0 && !run.status.is_end() {
+        run = watch::wait(out, client, &id, async |_, _, _| Ok(ControlFlow::Continue(()))).await?;
+    }
+    show::show(out, &run, &check::load(client, &run).await?)
+}
+
+async fn accept(out: Output, client: &mut Client, id: String, chosen: &HostFlags) -> Result<u8> {
+    let (run, chosen) = (runs::get(client, id).await?, hosts::filter(client, chosen).await?);
+    let mut accepted = baseline::accept(client, &run, chosen).await?;
+    let bytes = std::mem::take(&mut accepted.text).into_bytes();
+    let (_, document) = ruleset::send(client, Baseline::NAME, "json", bytes).await?;
+    let mut text = clean(&format!(
+        "What run {} saw is now the baseline of {}.",
+        run.id,
+        named(&accepted.hosts)
+    )) + "\n";
+    let is_whole = accepted.left_out.is_empty();
+    if !is_whole {
+        text += &(clean(&format!(
+            "Left out, because the run has no answer: {}.",
+            named(&accepted.left_out)
+        )) + "\n");
+    }
+    out.one(&text, &Accepted::new(&accepted, document.version))?;
+    Ok(if is_whole {
+        exit_codes::OK
+    } else {
+        exit_codes::INCOMPLETE
+    })
+}
+
+async fn arm(
+    out: Output,
+    client: &mut Client,
+    job: Job,
+    mut choice: hosts::Choice,
+    schedule: &str,
+) -> Result<u8> {
+    choice.expand_names(client).await?;
+    let all = client
+        .call(Api::list_playbooks, &ListPlaybooksRequest::default())
+        .await?
+        .playbooks;
+    let before = all.iter().find(|one| one.name == regular::PLAYBOOK);
+    let request = PublishPlaybookRequest {
+        playbook_yaml: regular::playbook(
+            job,
+            &choice.selection,
+            schedule,
+            before.map_or(1, |one| one.version + 1),
+        ),
+        note: "cordon check --every".to_owned(),
+        request_id: request_id(),
+    };
+    let armed = client.call(Api::publish_playbook, &request).await?;
+    warn(&armed.warnings);
+    let name = regular::PLAYBOOK;
+    let mut text = format!(
+        "{name} is published with the schedule `{schedule}` (UTC). New findings become alerts.\n\
+         `cordon trigger list` shows its trigger, and `cordon trigger disable` stops it.\n"
+    );
+    if !armed.lacks.is_empty() {
+        text += &published::unready(name, armed.version, &armed.lacks);
+    }
+    out.one(&text, &view::Playbook::new(&armed))?;
+    Ok(exit_codes::OK)
+}
