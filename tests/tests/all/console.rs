@@ -1,5 +1,6 @@
 //! What the console's forms do to a real cluster, over plain HTTP. `tests/servers/console` drives it in a browser.
 
+mod findings;
 mod pages;
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};

@@ -1,6 +1,8 @@
-//! Ask the fleet: reads a table of chosen hosts, or hunts for indicators on them.
+//! Ask the fleet: reads a table of chosen hosts, checks them, or hunts for indicators on them.
 
+mod check;
 mod hunt;
+mod remove;
 mod rows;
 
 pub use rows::LastAnswers;
@@ -15,6 +17,7 @@ use axum::{
     extract::{Path, State},
     routing::{get, post},
 };
+use catalogue::findings::JUDGE;
 use client::{Api, Client, view::Run};
 use maud::{Markup, html};
 use proto::v1::{GetAgentRequest, GetRunRequest, ListRunsRequest};
@@ -40,31 +43,38 @@ const NAMES_CHECKED: usize = 20;
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/ask", get(forms).post(ask))
+        .route("/ask/check", post(check::start))
+        .route("/ask/remove", post(remove::plan))
         .route("/ask/hunt", post(hunt::start))
         .route("/ask/{run}", get(answer))
 }
 
 async fn forms(State(console): State<Console>, query: Params) -> Result<Page> {
     let client = &mut *console.client();
-    let is_hunt = query.text("view") == "hunt";
+    let shown = query.text("view");
+    let tab = |words, view| (words, query.link("ask", "view", view), shown == view);
     let hosts = html! {
         (form::text("Hosts", "hosts", query.text("hosts"), "Their names, with commas between them."))
         (form::text("With labels", "select", query.text("select"), "Such as `role=web,site!=berlin`."))
         (form::checkbox("All hosts", "all", query.has("all")))
         (incidents::choice(client, query.text("incident")).await?)
     };
-    let (question, command) = match is_hunt {
-        true => (
+    let (question, command) = match shown {
+        "check" => (
+            ui::card("Check for signs of an intruder", check::form(&hosts)),
+            "cordon check --all",
+        ),
+        "hunt" => (
             ui::card("Hunt for indicators", hunt::form(&query, &hosts)),
             "cordon hunt FILE --all",
         ),
-        false => (
+        _ => (
             ui::card("Read a table", table_form(&query, &hosts)),
             "cordon query processes --all --group-by exe",
         ),
     };
     let body = html! {
-        (ui::tabs(&[("Table", query.link("ask", "view", ""), !is_hunt), ("Hunt", query.link("ask", "view", "hunt"), is_hunt)]))
+        (ui::tabs(&[tab("Table", ""), tab("Check", "check"), tab("Hunt", "hunt")]))
         div.columns { (question) (ui::card("Earlier questions", earlier(client).await?)) }
     };
     Ok(Page::new(Section::Ask, "Ask the fleet", command, body))
@@ -99,6 +109,7 @@ async fn earlier(client: &mut Client) -> Result<Markup> {
     let mut runs = client.call(Api::list_runs, &request).await?.runs;
     runs.retain(|run| {
         run.playbook == adhoc::hunt::PLAYBOOK
+            || run.steps.iter().any(|step| step.action == JUDGE)
             || matches!(&run.steps[..], [step] if step.action == "host.query")
     });
     if runs.is_empty() {
@@ -218,6 +229,7 @@ async fn answer(State(console): State<Console>, Path(id): Path<String>, query: P
     let (is_live, address) = (run.ended_at_ms == 0, link::run(&run.id));
     let mut page = match adhoc::hunt::search_step(&run) {
         Ok(_) => hunt::show(client, &run, &query).await?,
+        Err(_) if adhoc::check::step_of(&run, JUDGE).is_ok() => check::show(client, &run, &query).await?,
         Err(_) => rows::show(&console, run, &query).await?,
     };
     page.is_live = is_live;

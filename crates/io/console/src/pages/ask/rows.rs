@@ -89,7 +89,10 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
             let only = groups
                 .get(query.number::<usize>("group")?)
                 .filter(|_| query.has("group"));
-            row_table(step, only, &path, query)?
+            // The paths and accounts of a container's table are not those of its host.
+            let inputs = results.run.inputs.value();
+            let table = inputs["table"].as_str().filter(|_| inputs["container"].is_null());
+            row_table(step, table.unwrap_or_default(), only, &path, query)?
         }
     };
     let unanswered = format!("Not answered in full ({})", missing.len());
@@ -196,7 +199,13 @@ fn group_table(
     Ok(html! { (ui::table(&Vec::from_iter(names), rows)) (links) })
 }
 
-fn row_table(step: &StepResult, only: Option<&Group>, path: &str, query: &Params) -> Result<Markup> {
+fn row_table(
+    step: &StepResult,
+    table: &str,
+    only: Option<&Group>,
+    path: &str,
+    query: &Params,
+) -> Result<Markup> {
     let is_in = |row: &Row, group: &Group| {
         group
             .values
@@ -211,10 +220,26 @@ fn row_table(step: &StepResult, only: Option<&Group>, path: &str, query: &Params
     let (shown, links) = ui::window(&rows, path, query)?;
     let mut columns = step.columns.shown(&step.rows, false);
     columns.truncate(COLUMNS_SHOWN);
-    let names = Vec::from_iter(columns.iter().map(|name| ui::short(name, 40)));
+    let remedies = Vec::from_iter(
+        shown
+            .iter()
+            .map(|row| checks::remedy::of_row(table, &(*row).clone().into())),
+    );
+    let has_actions = remedies.iter().any(|of_row| !of_row.is_empty());
+    let mut names = Vec::from_iter(columns.iter().map(|name| ui::short(name, 40)));
+    names.extend(has_actions.then(|| "Action".to_owned()));
+    let rows = html! {
+        @for (row, remedies) in shown.iter().zip(&remedies) {
+            @let host = words::cell(AGENT, row.get(AGENT));
+            tr {
+                (cells(row, &columns))
+                @if has_actions { td.nowrap { @for remedy in remedies { (super::remove::button(&host, remedy)) } } }
+            }
+        }
+    };
     Ok(html! {
         @if only.is_some() { p.muted { "These are the rows of one group." } }
-        (ui::table(&Vec::from_iter(names.iter().map(String::as_str)), html! { @for row in shown { tr { (cells(row, &columns)) } } }))
+        (ui::table(&Vec::from_iter(names.iter().map(String::as_str)), rows))
         (links)
     })
 }

@@ -39,6 +39,7 @@ pub(super) fn forms(agent: &Agent, incidents: &Markup) -> Markup {
         }
     };
     let ttl = form::text("For how long", "ttl", "24h", "Such as `30m`, `4h` or `7d`.");
+    let check = link::with("ask", &[("view", "check"), ("hosts", &agent.id)]);
     let triage = link::with(
         &link::playbook("linux-triage"),
         &[("view", "start"), ("input.hosts", &agent.id)],
@@ -57,7 +58,7 @@ pub(super) fn forms(agent: &Agent, incidents: &Markup) -> Markup {
             (action("disable", "Disable an account", form::required("Account", "user", "")))
             (action("collect", "Keep a file as evidence", form::required("Path", "path", "")))
         }
-        p.muted { "Nothing happens before you have seen its plan. For a first look, run " a href=(triage) { "linux-triage" } "." }
+        p.muted { "Nothing happens before you have seen its plan. For a first look, " a href=(check) { "check it" } " or run " a href=(triage) { "linux-triage" } "." }
     }
 }
 

@@ -1,0 +1,82 @@
+//! A finding from its check to its alert, its button and the baseline.
+
+use serde_json::{Value, json};
+
+use super::Console;
+use crate::signed::as_json;
+use crate::up::{Computer, until};
+
+/// A cluster whose host sees only the folder `disk`, and has the check `odd` for the files in it.
+fn cluster_with_check() -> Computer {
+    let mut computer = Computer::new();
+    let (text, home) = (computer.up("--approvers 0"), computer.home.path().to_owned());
+    std::fs::create_dir(home.join("disk")).unwrap();
+    let disk = json!([home.join("disk")]);
+    let config = format!("state_dir = 'agent'\n[isolation]\nmode = 'check'\n[policy]\nroots = {disk}");
+    std::fs::write(home.join("agent.toml"), config).unwrap();
+    let enroll = text
+        .lines()
+        .find(|line| line.contains("--token"))
+        .unwrap()
+        .replace("cordon-agent", "__agent");
+    computer.ok(&format!("{enroll} --config agent.toml --hostname web-1"));
+    computer.start("__agent run --config agent.toml");
+    until("the host is online", || {
+        computer.ok("agent list --online").contains("web-1")
+    });
+    let check = format!(
+        "check: odd\ntitle: An odd file\nseverity: high\ntechnique: T1036\nwhy: It is odd.\ntable: files\n\
+         with: {{paths: {disk}}}\nwhere: size > 0\ncontains: odd\nremove: true\n\
+         fires: {{size: 3, content: odd}}\npasses: {{size: 4, content: even}}\n"
+    );
+    std::fs::write(home.join("odd.yaml"), check).unwrap();
+    computer.ok("ruleset publish ours odd.yaml");
+    computer
+}
+
+/// The run, and the files that `odd` found. Other checks see the processes of this computer.
+fn check(computer: &Computer, flags: &str) -> (String, Vec<String>) {
+    let output = computer.run(&format!("check web-1 --checks ours --alert -o json {flags}"));
+    assert_eq!(output.status.code(), Some(9), "{output:?}");
+    let answer: Value = serde_json::from_slice(&output.stdout).unwrap();
+    let matches = answer["findings"]
+        .as_array()
+        .unwrap()
+        .iter()
+        .map(|finding| &finding["match"]);
+    let places = matches
+        .filter(|found| found["check"] == "odd")
+        .map(|found| found["place"].as_str().unwrap());
+    let names = places.map(|place| place.rsplit('/').next().unwrap().to_owned());
+    (answer["run_id"].as_str().unwrap().to_owned(), names.collect())
+}
+
+#[test]
+fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
+    let computer = cluster_with_check();
+    let write = |name, text| std::fs::write(computer.home.path().join("disk").join(name), text).unwrap();
+    write("<a>", "odd");
+    write("b", "even");
+    assert_eq!(check(&computer, "").1, ["<a>"]);
+    let (run, again) = check(&computer, "");
+    assert_eq!(again, ["<a>"]);
+
+    let console = Console::start(&computer, "");
+    let page = console.get(&format!("ask/{run}"));
+    page.has("An odd file").has("Quarantine &lt;a&gt;");
+    let remedy = page
+        .field("remedy")
+        .replace("&quot;", "\"")
+        .replace("&lt;", "<")
+        .replace("&gt;", ">");
+    let plan = console.post("ask/remove", &format!("host=web-1&remedy={remedy}"));
+    console.get(&plan).has("cordon do ");
+    assert_eq!(as_json(&computer, "run list").as_array().unwrap().len(), 2);
+
+    computer.ok(&format!("check --accept {run}"));
+    write("c", "odd");
+    assert_eq!(check(&computer, "--since-baseline").1, ["c"]);
+    let events =
+        computer.ok("event search detection_finding --where event.finding_info.analytic.name=='odd' -o json");
+    assert_eq!(events.matches("\"An odd file\"").count(), 2, "{events}");
+}
