@@ -1,7 +1,7 @@
 # Finds miners by what they run and by their files, keeps them and what starts them again, ends them when people agree, and looks two
 # minutes later whether they came back. Where they did, the host is isolated if so asked, and stays so.
 playbook: cryptominer
-version: 6
+version: 7
 info: {attack: [T1496, T1053.003, T1543.002], category: impact, impact: 50, owner: soc, description: Find miners and end them and what brings them back}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 100, distinct: true}
@@ -228,6 +228,15 @@ steps:
     retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
     timeout: {queue: 10m, attempt: 90s, total: 15m}
     on_failure: continue
+  check:                                    # what lets the intruder come back; no containment waits for it
+    needs: [verdict]
+    targets: all
+    when: target.id in steps.verdict.output.hosts
+    do: host.check
+    with: {tables: [accounts, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 100, fail_when: failed + unknown == total}
+    timeout: {queue: 10m, attempt: 15m}
+    on_failure: continue
   summary:
     needs: [verdict, coverage, respawned_hosts, isolate.done]
     decide:
@@ -256,3 +265,6 @@ outputs:
     ${((steps.scan.ok + steps.find_persistence.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
     .exists(paths, size(paths.take(500, 125000)) < size(paths)))
     + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}
+  findings: >-
+    ${steps.check.ok.map(i, i.output.findings.map(f, {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place})).flatten().take(1000, 30000)}
+  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

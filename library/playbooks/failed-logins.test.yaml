@@ -3,6 +3,7 @@ playbook: failed-logins
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3], ip: 203.0.113.9}
 fakes:
+  check: {output: {findings: [{severity: high, check: second-root, place: "/etc/passwd:2"}]}}
   scan:
     - host: [a1, b2]
       output: {matches: [{path: /var/log/auth.log, rule: some_failed, sha256: &log "2222222222222222222222222222222222222222222222222222222222222222"}, {path: /var/log/auth.log, rule: succeeded, sha256: *log}, &read {path: /var/log/auth.log, rule: has_logins, sha256: *log}]}
@@ -88,3 +89,7 @@ cases:
     people: {isolate: []}
     fakes: {scan: {output: {matches: [*read], scanned: 1, skipped: [{path: /srv/lgo, code: not_found}]}}}
     expect: {run: succeeded, outputs: {verdict: incomplete, nowhere: [/srv/lgo]}}
+
+  hosts that could not be checked are named:
+    fakes: {check: {error: unsupported}}
+    expect: {run: succeeded, steps: {check: failed}, outputs: {findings: [], not_checked: [a1, b2]}}

@@ -1,7 +1,7 @@
 # What hosts themselves know of logins from one address: how many failed, whether one succeeded, and since when. Keeps the logs and, where
 # so asked, isolates hosts that were entered. It reads the logs of sshd and PAM as text.
 playbook: failed-logins
-version: 5
+version: 6
 info: {attack: [T1110, T1110.003, T1078], category: credential_access, impact: 40, owner: soc, description: Failed and successful logins from one address}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 5000, distinct: true}
@@ -117,6 +117,15 @@ steps:
     strategy: {fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 1m}
     on_failure: continue
+  check:                                    # what lets the intruder come back; no containment waits for it
+    needs: [classify_hosts]
+    targets: all
+    when: target.id in steps.classify_hosts.output.entered
+    do: host.check
+    with: {tables: [accounts, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 100, fail_when: failed + unknown == total}
+    timeout: {queue: 10m, attempt: 15m}
+    on_failure: continue
   summary:
     needs: [verdict, classify_hosts, isolate.done, logs.done, sessions.done]
     decide:
@@ -132,3 +141,6 @@ outputs:
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   not_looked_at: "${steps.classify_hosts.output.unread}"
   nowhere: "${steps.classify_hosts.output.nowhere}"
+  findings: >-
+    ${steps.check.ok.map(i, i.output.findings.map(f, {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place})).flatten().take(1000, 30000)}
+  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

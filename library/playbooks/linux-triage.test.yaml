@@ -3,6 +3,7 @@ playbook: linux-triage
 fleet: {a1: , b2: }
 inputs: {hosts: [a1, b2]}
 fakes:
+  check: {output: {findings: []}}
   host: {output: {hostname: a, os: debian, kernel: "6.1", uptime_s: 60}}
   processes: {output: {processes: [{pid: 1, name: systemd, exe: /usr/lib/systemd/systemd}]}}
   sockets: {output: {table: sockets, complete: true, rows: []}}
@@ -150,3 +151,16 @@ cases:
       logins: {host: a1, output: {table: logins, rows: [], gaps: [{path: /var/log/wtmp, code: not_found}]}}
       package_changes: {host: b2, error: broken}
     expect: {run: succeeded, outputs: {verdict: incomplete, incomplete: [a1, b2]}}
+
+  a finding of high severity is striking:
+    fakes:
+      check:
+        - {host: a1, output: {findings: [{severity: high, check: second-root}]}}
+        - {host: b2, output: {findings: [{severity: low, check: key-of-root}]}}
+    expect:
+      run: succeeded
+      outputs: {verdict: look_closer, look_closer_at: [a1], findings: [{host: a1, check: second-root}, {host: b2, check: key-of-root}]}
+
+  hosts that were not checked are not quiet:
+    fakes: {check: {error: unsupported}}
+    expect: {run: succeeded, steps: {check: failed}, outputs: {verdict: incomplete, incomplete: [a1, b2]}}

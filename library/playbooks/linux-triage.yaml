@@ -1,7 +1,7 @@
 # First look at Linux hosts: what they are, what runs, what changed lately in places where attackers stay, and copies of logs and of
 # the files that it names. Changes nothing on any host.
 playbook: linux-triage
-version: 6
+version: 7
 info: {attack: [T1053, T1098, T1543], category: triage, impact: 10, owner: soc, description: First look at Linux hosts with evidence}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 300, distinct: true}
@@ -26,6 +26,14 @@ steps:
     with: {exe: "/**", with_hash: true}
     strategy: {max_parallel: 100, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 5m}
+    on_failure: continue
+  check:                                    # all but the checks of `files`, which walk the disks
+    needs: [processes.done]
+    targets: all
+    do: host.check
+    with: {tables: [accounts, kernel, mounts, network, package_changes, processes, sockets, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 100, fail_when: failed + unknown == total}
+    timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
   sockets:                                  # for `cordon results`, as are the logins
     needs: [processes.done]
@@ -160,7 +168,7 @@ steps:
     on_failure: continue
   coverage:                                 # hosts that a step failed on, or of which a part was not looked at
     needs: [host.done, processes.done, temp_files.done, startup.done, find_temp_files.done, persistence.done,
-            sockets.done, logins.done, package_changes.done,
+            check.done, sockets.done, logins.done, package_changes.done,
             keep_programs.done, keep_persistence.done, keep_dropped.done, keep_changed.done, keep_logs.done]
     decide:
       - else:
@@ -169,19 +177,21 @@ steps:
             + steps.keep_programs.items + steps.keep_persistence.items + steps.keep_dropped.items + steps.keep_changed.items).filter(i, !(i.status in ["succeeded", "skipped"]))
             + steps.processes.items.filter(i, i.status != "succeeded")
             + (steps.processes.ok + steps.temp_files.ok + steps.startup.ok + steps.find_temp_files.ok + steps.persistence.ok
-            + steps.sockets.items + steps.logins.items + steps.package_changes.items)
+            + steps.check.items + steps.sockets.items + steps.logins.items + steps.package_changes.items)
             .filter(i, !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))
             + steps.persistence.ok.filter(i, i.output.visited == 0)).map(i, i.target.id).distinct()}
   verdict:                                  # what deserves a second look, not what is bad
-    needs: [processes.done, coverage]
+    needs: [processes.done, check.done, coverage]
     decide:
       - when: >-                            # also a program that was never in any folder
           steps.processes.ok.exists(i, i.output.processes.exists(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)")))
+          || steps.check.ok.exists(i, i.output.findings.exists(f, f.severity == "high"))
         set:
           verdict: look_closer
           severity: high
           hosts: >-
-            ${steps.processes.ok.filter(i, i.output.processes.exists(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)"))).map(i, i.target.id)}
+            ${(steps.processes.ok.filter(i, i.output.processes.exists(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)"))).map(i, i.target.id)
+            + steps.check.ok.filter(i, i.output.findings.exists(f, f.severity == "high")).map(i, i.target.id)).distinct()}
       - when: size(steps.coverage.output.not) > 0
         set: {verdict: incomplete, severity: medium, hosts: []}
       - else: {verdict: nothing_striking, severity: low, hosts: []}
@@ -194,6 +204,8 @@ steps:
 outputs:
   verdict: "${steps.verdict.output.verdict}"
   look_closer_at: "${steps.verdict.output.hosts}"
+  findings: >-
+    ${steps.check.ok.map(i, i.output.findings.map(f, {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place})).flatten().take(1000, 30000)}
   systems: "${steps.host.ok.map(i, {'host': i.target.id, 'os': i.output.os, 'kernel': i.output.kernel, 'uptime_s': i.output.uptime_s})}"
   strange_processes: >-
     ${steps.processes.ok.map(i, i.output.processes.filter(p, p.exe.matches("^/(tmp/|var/tmp/|dev/shm/|memfd:)")).map(p, {'host': i.target.id, 'pid': p.pid, 'exe': p.exe})).flatten().take(10000, 150000)}

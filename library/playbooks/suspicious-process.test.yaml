@@ -3,6 +3,7 @@ playbook: suspicious-process
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3], exe: "/tmp/**"}
 fakes:
+  check: {output: {findings: [{severity: high, check: second-root, place: "/etc/passwd:2"}]}}
   list_processes:
     - host: [a1, b2]
       output: {processes: &seen [{pid: 42, ppid: 1, name: x, exe: /tmp/x, exe_sha256: &bad "1111111111111111111111111111111111111111111111111111111111111111", start_ticks: 7}]}
@@ -26,7 +27,8 @@ cases:
         - {step: evidence, host: a1, with: {processes: [{pid: 42, start_ticks: 7}]}}
         - {step: kill, host: a1, with: {signal: KILL, processes: [{pid: 42, start_ticks: 7, exe: /tmp/x}]}}
       notified: [{to: "log:soc", severity: high, text: found on 2 of 3}]
-      outputs_exact: {verdict: found, found_on: [a1, b2], executables: [*bad], not_kept: [], killed: [a1, b2], came_back: [], isolated: [], not_looked_at: []}
+      outputs_exact: {verdict: found, found_on: [a1, b2], executables: [*bad], not_kept: [], killed: [a1, b2], came_back: [], isolated: [], not_looked_at: [],
+        not_checked: [], findings: [{host: a1, severity: high, check: second-root, place: "/etc/passwd:2"}, {host: b2, severity: high, check: second-root, place: "/etc/passwd:2"}]}
       took: {at_least: 1m}
 
   where it comes back the host is isolated, a critical one when two agree:
@@ -135,3 +137,7 @@ cases:
     people: {isolate: [], kill: []}
     fakes: *gap
     expect: {run: succeeded, outputs: {verdict: not_found}}
+
+  hosts that could not be checked are named:
+    fakes: {check: {error: unsupported}}
+    expect: {run: succeeded, steps: {check: failed}, outputs: {findings: [], not_checked: [a1, b2]}}

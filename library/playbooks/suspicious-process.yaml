@@ -1,7 +1,7 @@
 # Finds a process by its executable, name or hash, keeps its executable as evidence, ends it when people agree, and looks a minute later
 # whether it came back. What fails on one host stops nothing on the others. A host on which it did is isolated, if so asked, and stays so: letting it back is `un-isolate`.
 playbook: suspicious-process
-version: 4
+version: 5
 info: {attack: [T1059, T1543], category: execution, impact: 60, owner: soc, description: Find a process and keep its executable and end it}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 10000, distinct: true}
@@ -98,6 +98,15 @@ steps:
     timeout: {queue: 10m, attempt: 90s, total: 15m}
     strategy: {fail_when: failed + unknown == total}
     on_failure: continue
+  check:                                    # what lets the intruder come back; no containment waits for it
+    needs: [verdict]
+    targets: all
+    when: target.id in steps.verdict.output.hosts
+    do: host.check
+    with: {tables: [accounts, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 100, fail_when: failed + unknown == total}
+    timeout: {queue: 10m, attempt: 15m}
+    on_failure: continue
   summary:
     needs: [verdict, isolate.done]
     decide:
@@ -120,3 +129,6 @@ outputs:
   not_looked_at: >-
     ${(steps.list_processes.items + steps.recheck.items).filter(i, i.status != 'skipped' && (i.status != 'succeeded' || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)
     || (size(inputs.sha256) > 0 && i.output.processes.exists(p, !has(p.exe_sha256))))).map(i, i.target.id).distinct()}
+  findings: >-
+    ${steps.check.ok.map(i, i.output.findings.map(f, {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place})).flatten().take(1000, 30000)}
+  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

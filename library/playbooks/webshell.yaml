@@ -1,7 +1,7 @@
 # Finds web shells in the folders of web servers, and shells that a web server started; keeps both as evidence, ends the shells when
 # people agree, and isolates where so asked. Isolation outlives the run: somebody else still knows the way in.
 playbook: webshell
-version: 6
+version: 7
 info: {attack: [T1505.003, T1190, T1059], category: persistence, impact: 70, owner: soc, description: Find web shells and what they started}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 250, distinct: true}
@@ -215,6 +215,15 @@ steps:
             'servers': i.output.processes.filter(p, inputs.servers.exists(s, p.name.startsWith(s))).map(p, p.pid)})
             .filter(h, h.shells.exists(p, p.ppid in h.servers)).map(h, h.host)}
           unseen: "${steps.recheck.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id)}"
+  check:                                    # what lets the intruder come back; no containment waits for it
+    needs: [verdict]
+    targets: all
+    when: target.id in steps.verdict.output.hosts
+    do: host.check
+    with: {tables: [accounts, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 100, fail_when: failed + unknown == total}
+    timeout: {queue: 10m, attempt: 15m}
+    on_failure: continue
   summary:
     needs: [verdict, coverage, isolate.done, kill.done, logs.done, respawned_hosts]
     decide:
@@ -236,3 +245,6 @@ outputs:
     ${(steps.scan.ok.filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
     .exists(paths, size(paths.take(1000, 250000)) < size(paths)))
     + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}
+  findings: >-
+    ${steps.check.ok.map(i, i.output.findings.map(f, {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place})).flatten().take(1000, 30000)}
+  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"
