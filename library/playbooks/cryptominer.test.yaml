@@ -3,7 +3,7 @@ playbook: cryptominer
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3], accept_gaps: [link_outside]}
 fakes:
-  check: {output: {findings: [{severity: high, check: second-root, place: "/etc/passwd:2"}]}}
+  check: {output: {findings: [{severity: high, check: second-root, table: accounts, place: "/etc/passwd:2"}]}}
   list_by_name:
     - host: a1
       output: {processes: &byname [{pid: 42, ppid: 1, name: xmrig, exe: /tmp/xmrig, exe_sha256: &rig "2222222222222222222222222222222222222222222222222222222222222222", start_ticks: 7, cmdline: [./xmrig]}]}

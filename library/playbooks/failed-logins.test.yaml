@@ -3,7 +3,7 @@ playbook: failed-logins
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3], ip: 203.0.113.9}
 fakes:
-  check: {output: {findings: [{severity: high, check: second-root, place: "/etc/passwd:2"}]}}
+  check: {output: {findings: [{severity: high, check: second-root, table: accounts, place: "/etc/passwd:2"}]}}
   scan:
     - host: [a1, b2]
       output: {matches: [{path: /var/log/auth.log, rule: some_failed, sha256: &log "2222222222222222222222222222222222222222222222222222222222222222"}, {path: /var/log/auth.log, rule: succeeded, sha256: *log}, &read {path: /var/log/auth.log, rule: has_logins, sha256: *log}]}

@@ -155,8 +155,8 @@ cases:
   a finding of high severity is striking:
     fakes:
       check:
-        - {host: a1, output: {findings: [{severity: high, check: second-root}]}}
-        - {host: b2, output: {findings: [{severity: low, check: key-of-root}]}}
+        - {host: a1, output: {findings: [{severity: high, check: second-root, table: accounts}]}}
+        - {host: b2, output: {findings: [{severity: low, check: key-of-root, table: ssh_keys}]}}
     expect:
       run: succeeded
       outputs: {verdict: look_closer, look_closer_at: [a1], findings: [{host: a1, check: second-root}, {host: b2, check: key-of-root}]}

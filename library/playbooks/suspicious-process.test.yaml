@@ -3,7 +3,7 @@ playbook: suspicious-process
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3], exe: "/tmp/**"}
 fakes:
-  check: {output: {findings: [{severity: high, check: second-root, place: "/etc/passwd:2"}]}}
+  check: {output: {findings: [{severity: high, check: second-root, table: accounts, place: "/etc/passwd:2"}]}}
   list_processes:
     - host: [a1, b2]
       output: {processes: &seen [{pid: 42, ppid: 1, name: x, exe: /tmp/x, exe_sha256: &bad "1111111111111111111111111111111111111111111111111111111111111111", start_ticks: 7}]}

@@ -3,7 +3,7 @@ playbook: webshell
 fleet: {a1: , b2: {labels: {criticality: critical}}, c3: }
 inputs: {hosts: [a1, b2, c3]}
 fakes:
-  check: {output: {findings: [{severity: high, check: second-root, place: "/etc/passwd:2"}]}}
+  check: {output: {findings: [{severity: high, check: second-root, table: accounts, place: "/etc/passwd:2"}]}}
   scan:
     - {host: [a1, b2], output: {matches: &file [{path: /var/www/x.php, rule: php_request_into_code, sha256: &bad "1111111111111111111111111111111111111111111111111111111111111111"}], scanned: 9}}
     - {output: &nothing {matches: [], scanned: 9, skipped: [{path: /srv/http, code: not_found}]}}
