@@ -6,7 +6,7 @@ why: Few people use at, and a job can queue itself again.
 table: startup
 where: >-
   kind == "at"
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && !path.endsWith("/.SEQ")
 remove: true
 fires: {kind: at, path: /var/spool/at/a01, provenance: unowned}

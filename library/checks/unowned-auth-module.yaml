@@ -6,7 +6,7 @@ why: It is loaded at logins, sees passwords, and can let anybody in.
 table: startup
 where: >-
   kind in ["pam_module", "nss"]
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && path != "/etc/nsswitch.conf"
 remove: true
 fires: {kind: pam_module, path: /usr/lib/security/pam_x.so, provenance: unowned}

@@ -6,7 +6,7 @@ why: It runs when a session begins, or when a program asks for its name.
 table: startup
 where: >-
   kind in ["autostart", "desktop", "dbus"]
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
 remove: true
 fires: {kind: autostart, path: /etc/xdg/autostart/x.desktop, provenance: unowned}
 passes: {kind: autostart, path: /etc/xdg/autostart/x.desktop, provenance: packaged}

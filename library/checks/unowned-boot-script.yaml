@@ -6,7 +6,7 @@ why: It runs as root when the host starts, or when its boot files are built.
 table: startup
 where: >-
   kind in ["rc", "init", "boot"]
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && command != null && command != "exit 0"
 remove: true
 fires: {kind: rc, path: /etc/rc.local, command: sleep 1, provenance: unowned}

@@ -6,7 +6,7 @@ why: Cron runs all that is in this folder as root.
 table: startup
 where: >-
   kind in ["cron_script", "incron"]
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
 remove: true
 fires: {kind: cron_script, path: /etc/cron.daily/x, provenance: unowned}
 passes: {kind: cron_script, path: /etc/cron.daily/x, provenance: packaged}

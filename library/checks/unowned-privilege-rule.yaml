@@ -6,7 +6,7 @@ why: Such a rule can make any user root.
 table: startup
 where: >-
   kind in ["polkit", "sudo"]
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && !path.startsWith("/etc/sudoers")
 remove: true
 fires: {kind: polkit, path: /etc/polkit-1/rules.d/x.rules, provenance: unowned}

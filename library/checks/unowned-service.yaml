@@ -6,7 +6,7 @@ why: systemd starts it at boot or on demand, and can restart it.
 table: startup
 where: >-
   kind in ["systemd_unit", "systemd_link", "systemd_dropin"]
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && (command != null || text != null)
   && !path.matches(r'^/run/(user/\d+/)?systemd/generator|\.(scope|slice|mount)(\.d/.*)?$') && !coalesce(command, "").startsWith("/usr/bin/snap run ")
 remove: true

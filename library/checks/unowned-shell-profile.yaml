@@ -6,7 +6,7 @@ why: It runs whenever a shell starts or ends.
 table: startup
 where: >-
   kind == "shell"
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && added == null && command != null
 remove: true
 fires: {kind: shell, path: /etc/profile.d/x.sh, command: sleep 1, provenance: unowned}

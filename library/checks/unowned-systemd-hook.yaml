@@ -6,7 +6,7 @@ why: It runs as root at boot or shutdown, and no list of services shows it.
 table: startup
 where: >-
   kind in ["systemd_generator", "systemd_hook"]
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
 remove: true
 fires: {kind: systemd_generator, path: /etc/systemd/system-generators/x, provenance: unowned}
 passes: {kind: systemd_generator, path: /etc/systemd/system-generators/x, provenance: packaged}

@@ -6,7 +6,7 @@ why: It runs as root when a device appears, and some appear at each boot.
 table: startup
 where: >-
   kind == "udev"
-  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so'))
+  && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && command != null
 remove: true
 fires: {kind: udev, path: /etc/udev/rules.d/9x.rules, command: /bin/true, provenance: unowned}

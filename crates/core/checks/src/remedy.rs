@@ -6,6 +6,9 @@ use catalogue::findings::{Finding, Remedy, Removal};
 use catalogue::removal::COMMAND_FILES;
 use serde_json::{Map, Value, json};
 
+/// The advice if nothing better is known.
+pub(crate) const GENERAL_ADVICE: &str = "Unless an administrator made this change, undo it on the host.";
+
 /// Files that often belong to no package, and without which a host does not boot or lets nobody in.
 const VITAL: &[&str] = &[
     "/boot/init*",
@@ -104,7 +107,7 @@ pub(crate) fn advice(row: &Value) -> String {
         Some(name) => format!(
             "Keep the file with `cordon get`. Then compare it with the package {name}, and restore it from there."
         ),
-        None => "Find out who made this change, and undo it on the host if nobody did.".to_owned(),
+        None => GENERAL_ADVICE.to_owned(),
     }
 }
 

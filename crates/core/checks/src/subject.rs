@@ -112,7 +112,10 @@ pub fn links(table: &Table, row: &Value, is_removed: bool) -> Vec<String> {
         link("pid", "pid");
     }
     link("file", "foreign_program");
-    link("file", "foreign_libraries");
+    // A preloaded library is in every process, and would tie all implants together.
+    if !is_removed {
+        link("file", "foreign_libraries");
+    }
     // A timer, its service and the links to them share a name.
     let unit = row["name"].as_str().filter(|_| row["per_user"].is_boolean());
     links.extend(

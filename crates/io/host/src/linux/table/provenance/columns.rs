@@ -105,7 +105,7 @@ impl Traced for Startup {
         }
         if let Some(real) = &self.real_path {
             let origin = origins.of_entry(real.as_ref(), true);
-            if origin.provenance == PACKAGED {
+            if matches!(origin.provenance, PACKAGED | MODIFIED) {
                 (self.copy_of, self.package) = (Some(real.clone()), origin.package);
             }
         } else if matches!(self.provenance, Some(UNOWNED | MODIFIED))
