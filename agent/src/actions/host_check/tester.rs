@@ -57,11 +57,11 @@ pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
         };
         tester.checks = checks;
         match tracer.read(table, &query, &mut tester) {
-            // A folder that does not exist hides nothing.
+            // A folder or a list of accounts that does not exist hides nothing.
             Ok(gaps) => (tester.tested.gaps.all).extend(
                 gaps.all
                     .into_iter()
-                    .filter(|gap| (table, gap.code) != ("files", "not_found")),
+                    .filter(|gap| !matches!((table, gap.code), ("accounts" | "files", "not_found"))),
             ),
             Err(error) if error.code == "cancelled" => return Err(error),
             Err(error) => tester.tested.gaps.add(format!("table {table}"), error.code),
