@@ -165,5 +165,6 @@ cases:
     expect: {run: succeeded, outputs: {verdict: not_found}}
 
   hosts that could not be checked are named:
+    inputs: {hosts: [a1, b2]}
     fakes: {check: {error: unsupported}}
     expect: {run: succeeded, steps: {check: failed}, outputs: {findings: [], not_checked: [a1, b2]}}
