@@ -36,6 +36,7 @@ pub mod stix;
 pub mod text;
 mod timestamp;
 mod url;
+pub mod version;
 
 use std::borrow::Cow;
 

@@ -345,7 +345,7 @@ fn fields_read(node: &IdedExpr) -> BTreeSet<Vec<String>> {
     paths
 }
 
-fn push_children<'a>(node: &'a IdedExpr, nodes: &mut Vec<&'a IdedExpr>) {
+pub(super) fn push_children<'a>(node: &'a IdedExpr, nodes: &mut Vec<&'a IdedExpr>) {
     match &node.expr {
         Expr::Call(call) => nodes.extend(call.target.as_deref().into_iter().chain(&call.args)),
         Expr::Comprehension(each) => nodes.extend([

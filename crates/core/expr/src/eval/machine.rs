@@ -1,6 +1,7 @@
 //! The evaluator: a walk over the syntax tree that meters every node and every byte.
 
 mod spellings;
+mod versions;
 
 use std::cmp::Ordering;
 use std::collections::BTreeMap;
@@ -203,6 +204,9 @@ impl<'p> Machine<'p, '_> {
                 arguments.push(self.eval(argument, frame)?);
             }
             return self.function(id, call, arguments);
+        }
+        if let Some(holds) = self.compare_versions(call, frame)? {
+            return Ok(Cel::Bool(holds));
         }
         match (call.func_name.as_str(), call.args.as_slice()) {
             (operators::CONDITIONAL, [condition, yes, no]) => match self.eval(condition, frame)? {

@@ -63,7 +63,7 @@ pub use here::PREFIX as HERE_PREFIX;
 pub use here::{as_written, here_variables};
 pub use pattern::from_re2;
 pub use program::{ParseError, Parsed, Program, parse};
-pub use required::required_values;
+pub use required::{compared_values, required_values};
 pub use shape::Shape;
 pub use syntax_hints::{Braced, braced, type_as_value};
 use value::Cel;
@@ -78,6 +78,8 @@ pub const NODES_MAX: usize = 1_500;
 pub const DEPTH_MAX: usize = 64;
 /// Steps of one evaluation.
 pub const STEPS_MAX: u64 = 5_000_000;
+/// Begins the error about two versions whose comparison could mislead.
+pub const VERSION_IN_DOUBT: &str = "cannot compare the version";
 /// Bytes of new values that one evaluation makes.
 pub(crate) const ALLOCATED_BYTES_MAX: u64 = 64 << 20;
 /// The size of a result as JSON.

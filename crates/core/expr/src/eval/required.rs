@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use cel::common::ast::{Expr, IdedExpr, LiteralValue, operators};
 use serde_json::Value;
 
+use super::condition::push_children;
 use super::program::Parsed;
 
 /// The names of which each must have one of its values for the condition to hold. It may require more than this.
@@ -29,7 +30,30 @@ pub fn required_values(parsed: &Parsed) -> BTreeMap<String, Vec<Value>> {
             _ => {}
         }
     }
+    // A package's version equals other spellings too.
+    required.remove("version");
     required
+}
+
+/// The values that a condition seeks in each of its names, with `==`, `!=` or `in`.
+pub fn compared_values(parsed: &Parsed) -> Vec<(String, Vec<Value>)> {
+    let (mut compared, mut nodes) = (Vec::new(), vec![parsed.program.expression()]);
+    while let Some(node) = nodes.pop() {
+        if let Expr::Call(call) = &node.expr
+            && let (operators::EQUALS | operators::NOT_EQUALS | operators::IN, [left, right]) =
+                (call.func_name.as_str(), call.args.as_slice())
+        {
+            for (name, other) in [(left, right), (right, left)] {
+                compared.extend(match &other.expr {
+                    Expr::List(list) => one_of(name, &list.elements),
+                    _ => one_of(name, std::slice::from_ref(other)),
+                });
+            }
+        }
+        push_children(node, &mut nodes);
+    }
+    compared.retain(|(name, _)| parsed.names.contains(name));
+    compared
 }
 
 fn one_of(name: &IdedExpr, values: &[IdedExpr]) -> Option<(String, Vec<Value>)> {

@@ -370,3 +370,42 @@ fn templates_keep_types_and_render_text() {
     ]);
     assert_eq!(scope.render(&text), Ok(json!("n=3[\"a\",\"b\"]")));
 }
+
+#[test]
+fn versions_of_packages_compare_as_their_manager_compares_them() {
+    for (kind, version, test, expected) in [
+        (
+            "deb",
+            "3.0.9-1",
+            "row.version < '3.0.14' && '3.0.14' > row.version",
+            Some(true),
+        ),
+        (
+            "deb",
+            "3.0.14-1",
+            "row.version < '3.0.9' || row.version == null",
+            Some(false),
+        ),
+        (
+            "rpm",
+            "5.6.1-1.fc40",
+            "row.version in ['5.6.0', '5.6.1']",
+            Some(true),
+        ),
+        ("deb", "1:9.2p1-2", "row.version < '1:9.8'", Some(true)),
+        ("deb", "1:9.2p1-2", "row.version < '9.8'", None),
+        ("deb", "5.6.1-1", "row.version == '5.6.1'", None),
+        ("npm", "latest", "row.version < '2'", None),
+        (
+            "npm",
+            "latest",
+            "row.version != '2' && row.version == 'latest'",
+            Some(true),
+        ),
+        ("other", "9", "row.version < '14'", Some(false)),
+    ] {
+        let mut scope = Scope::new();
+        scope.bind("row", &json!({"kind": kind, "version": version}));
+        assert_eq!(scope.test(&expression(test)).ok(), expected, "{version}: {test}");
+    }
+}

@@ -1,0 +1,91 @@
+//! Compares a package's `version` by the rules of the package manager that the `kind` beside it names.
+
+use std::cmp::Ordering;
+
+use cel::common::ast::{CallExpr, Expr, IdedExpr, operators};
+use values::version::Scheme;
+
+use super::{Frame, Machine};
+use crate::eval::VERSION_IN_DOUBT;
+use crate::eval::meter::Fault;
+use crate::eval::value::Cel;
+
+impl<'p> Machine<'p, '_> {
+    /// Evaluates a comparison or an `in`. None: the call has no package's version on one side and text on the other.
+    pub(super) fn compare_versions(
+        &mut self,
+        call: &'p CallExpr,
+        frame: Option<&Frame<'_>>,
+    ) -> Result<Option<bool>, Fault> {
+        let holds: fn(Ordering) -> bool = match call.func_name.as_str() {
+            operators::LESS => Ordering::is_lt,
+            operators::LESS_EQUALS => Ordering::is_le,
+            operators::GREATER => Ordering::is_gt,
+            operators::GREATER_EQUALS => Ordering::is_ge,
+            operators::EQUALS | operators::IN => Ordering::is_eq,
+            operators::NOT_EQUALS => Ordering::is_ne,
+            _ => return Ok(None),
+        };
+        let [left, right] = call.args.as_slice() else {
+            return Ok(None);
+        };
+        let (package, other, is_reversed) = match self.package(left, frame) {
+            None => (self.package(right, frame), left, true),
+            package => (package, right, false),
+        };
+        let Some((scheme, Cel::Text(own))) = package else {
+            return Ok(None);
+        };
+        let other = self.eval(other, frame)?;
+        let others = match (&other, call.func_name == operators::IN) {
+            (Cel::List(items), true) if !is_reversed => &items[..],
+            (Cel::Text(_), false) => std::slice::from_ref(&other),
+            _ => return Ok(None),
+        };
+        let mut doubt = None;
+        for other in others {
+            let Cel::Text(other) = other else { continue };
+            self.meter.steps(1 + (own.len() + other.len()) as u64 / 8)?;
+            let test = |own| {
+                scheme
+                    .compare(own, other)
+                    .map(|order| holds(if is_reversed { order.reverse() } else { order }))
+            };
+            // What is not a version has no order, but can be equal as text.
+            let as_text = (holds(Ordering::Less) == holds(Ordering::Greater)).then(|| holds(own.cmp(other)));
+            let why = match test(&own).or(as_text) {
+                Some(true) => return Ok(Some(true)),
+                None => "one of them is not a valid version for this kind of package",
+                // For dpkg, 1:9.2 is not before 9.8. Who asks so must not read the answer as "not affected".
+                Some(false) if test(scheme.shorten_like(&own, other)) == Some(true) => {
+                    "the epoch or the revision decides, so write it too"
+                }
+                Some(false) => continue,
+            };
+            let (own, other) = (values::first_chars(&own, 64), values::first_chars(other, 64));
+            doubt = Some(format!("{VERSION_IN_DOUBT} `{own}` with `{other}`: {why}"));
+        }
+        doubt.map_or(Ok(Some(false)), |doubt| Err(Fault::error(doubt)))
+    }
+
+    /// The scheme and the value, if the node is `version` or `ROW.version` of a package.
+    fn package(&mut self, node: &'p IdedExpr, frame: Option<&Frame<'_>>) -> Option<(Scheme, Cel)> {
+        // The ordinary comparison reports what fails here.
+        let cells = match &node.expr {
+            Expr::Ident(name) if name == "version" => {
+                ["kind", "version"].map(|name| self.variable(name, frame).ok())
+            }
+            Expr::Select(select) if select.field == "version" && !select.test => {
+                match self.eval(&select.operand, frame) {
+                    Ok(Cel::Map(row)) => ["kind", "version"].map(|name| row.get(name).cloned()),
+                    _ => return None,
+                }
+            }
+            _ => return None,
+        };
+        let [Some(Cel::Text(kind)), Some(version)] = cells else {
+            return None;
+        };
+        Some((Scheme::of(&kind)?, version))
+    }
+}
