@@ -81,7 +81,7 @@ pub(crate) const fn scan() -> Action {
     Action {
         name: "host.scan",
         summary: "Searches for signs of an intrusion: files with YARA rules, processes and logs with Sigma rules.",
-        success: "Everything that was named was searched, except what `skipped` names and `truncated` left out. Sigma rules that had nothing to test are in `sigma.not_evaluated`.",
+        success: "Everything that was named was searched, except what `skipped` names and `truncated` left out. Sigma rules that could not be judged are in `sigma.not_evaluated`.",
         impact: Impact::Observe,
         inverse: None,
         idempotent: true,
@@ -396,18 +396,18 @@ outputs! {
 
     /// Which Sigma rules had something to test.
     pub struct SigmaRules {
-        /// The rules that had something to test.
+        /// The rules that matched, or that had records to test and could judge them all.
         evaluated: u64,
         not_evaluated: Vec<NotEvaluated>,
         whole_list: Option<WholeList> => whole_list(),
     }
 
-    /// A Sigma rule that had nothing to test.
+    /// A Sigma rule that could not be judged.
     pub struct NotEvaluated {
         rule: String => text(256),
         /// Its category or service.
         source: Option<String> => text(256),
-        /// Why it had nothing to test.
+        /// Why it could not be judged.
         code: Untested,
     }
 

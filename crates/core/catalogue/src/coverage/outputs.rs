@@ -67,8 +67,10 @@ pub(super) fn derive(output: &Output, ending: Ending) -> Coverage {
         Output::HostRun(exited) => Coverage::new(1).cut(exited.truncated),
         Output::HostScan(scan) => {
             let rules = scan.sigma.as_ref().and_then(|sigma| sigma.whole_list.as_ref());
+            let unjudged = scan.sigma.iter().flat_map(|sigma| &sigma.not_evaluated);
             Coverage::new(scan.scanned.saturating_add(scan.records.unwrap_or(0)))
                 .paths(&scan.skipped)
+                .with(unjudged.map(|one| Gap::at(format!("rule {}", one.rule), "not_evaluated")))
                 .lists(scan.truncated, &[scan.whole_list.as_ref(), rules])
         }
         Output::HttpCall(response) => Coverage::new(1).cut(response.truncated == Some(true)),

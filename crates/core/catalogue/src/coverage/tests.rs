@@ -135,3 +135,9 @@ fn coverage_needs_an_output_only_from_actions_that_read() {
     assert!(!Coverage::of("scan.yara", &Value::Null, Ending::Done).is_complete());
     assert!(Coverage::of("host.isolate", &Value::Null, Ending::Done).is_complete());
 }
+
+#[test]
+fn coverage_has_a_gap_for_a_rule_that_was_not_evaluated() {
+    let fields = json!({"sigma": {"evaluated": 1, "not_evaluated": [{"rule": "A", "code": "no_log"}]}});
+    assert_eq!(codes("host.scan", &fields, Ending::Done), "not_evaluated");
+}
