@@ -1,6 +1,7 @@
 //! Prints a result: the rows on standard output, and on standard error what is missing and the verdict.
 
 pub(super) use adhoc::words::cell;
+use adhoc::words::time_unit_ms;
 use adhoc::{
     Row,
     columns::{AGENT, Columns},
@@ -156,9 +157,15 @@ fn rows_text(out: Output, step: &StepResult) -> String {
 }
 
 fn table(out: Output, columns: &[String], rows: &[Row]) -> String {
-    let cells = |row: &Row| columns.iter().map(|name| cell(name, row.get(name))).collect();
+    let cells = |row: &Row| columns.iter().map(|name| printed(out, name, row)).collect();
     let names: Vec<Column<'_>> = columns.iter().map(|name| heading(name)).collect();
     out.table(&names, &rows.iter().map(cells).collect::<Vec<Vec<String>>>())
+}
+
+/// Programs read the seconds and days in CSV as numbers.
+fn printed(out: Output, name: &str, row: &Row) -> String {
+    let stays_number = out.format == Format::Csv && time_unit_ms(name) > Some(1);
+    cell(if stays_number { "" } else { name }, row.get(name))
 }
 
 /// What people type into the next command or a condition is never cut.
@@ -166,7 +173,7 @@ fn heading(name: &str) -> Column<'_> {
     match name {
         AGENT | "pid" | "port" | "address" | "remote_address" | "state" => column::name(name),
         _ if name.ends_with("sha256") => column::hash(name),
-        _ if name.ends_with("_ms") => column::time(name),
+        _ if time_unit_ms(name).is_some() => column::time(name),
         _ => column::text(name),
     }
 }
@@ -177,7 +184,7 @@ fn group_table(out: Output, groups: &[Group], by: &[String]) -> String {
     let names = names.chain([column::text("on")]);
     let cells = |group: &Group| {
         let counts = [group.agents.len(), group.rows].map(|count| count.to_string());
-        let values = by.iter().map(|name| cell(name, group.values.get(name)));
+        let values = by.iter().map(|name| printed(out, name, &group.values));
         let hosts = Vec::from_iter(group.agents.iter().map(String::as_str));
         let hosts = match out.format == Format::Csv || out.wide {
             true => hosts.join(", "),

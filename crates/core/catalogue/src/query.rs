@@ -142,9 +142,21 @@ pub(crate) fn check(parameters: &Value) -> Vec<String> {
         }
     }
     for (given, values) in parameters["equals"].as_object().into_iter().flatten() {
-        let mut values = values.as_array().into_iter().flatten();
+        let values = values.as_array().into_iter().flatten();
         match table.column(given) {
-            Some(column) if values.all(|value| column.kind.takes(value)) => {}
+            Some(column) if values.clone().all(|value| column.kind.takes(value)) => {
+                // One value that can match is enough: the others may be for agents of a later version.
+                let wrong: Option<Vec<_>> = values
+                    .map(|value| column.check_value(value.as_str()?).err())
+                    .collect();
+                findings.extend(
+                    wrong
+                        .iter()
+                        .flatten()
+                        .take(1)
+                        .map(|why| format!("`equals`: {why}")),
+                );
+            }
             Some(column) => findings.push(format!(
                 "`equals.{given}`: the column has the type {}",
                 column.kind.as_str()

@@ -59,6 +59,7 @@ impl Job {
     pub fn query(name: &str, table: &str, mut given: Map<String, Value>, view: &View) -> Result<Job> {
         let table = columns::table(table)?;
         let filter = Filter::new(view, &Columns::of_table(table, &[]))?;
+        filter.check_values(table)?;
         let asked = given.get("include").and_then(Value::as_array);
         let mut include = asked.cloned().unwrap_or_default();
         for needed in filter.columns().flat_map(|name| table.includes_for(name)) {

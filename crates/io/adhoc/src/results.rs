@@ -356,6 +356,15 @@ fn columns_and_filter(
         }
     };
     let filter = Filter::new(view, &columns)?;
+    if let Some(table) = table {
+        // A run stays readable, whatever condition an earlier version has saved with it.
+        let saved = narrowed(&inputs[VIEW_INPUT], &View::default());
+        let mut asked = view.clone();
+        asked
+            .conditions
+            .retain(|condition| !saved.conditions.contains(condition));
+        Filter::new(&asked, &columns)?.check_values(table)?;
+    }
     // Only the inputs of a job tell what the hosts were asked for.
     if let Some(table) = table.filter(|table| inputs["table"] == table.name) {
         for column in filter.columns() {

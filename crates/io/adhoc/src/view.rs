@@ -5,6 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
+use catalogue::table::Table;
 use client::Result;
 use expr::{
     Expression,
@@ -37,6 +38,7 @@ pub struct Filter {
     conditions: Vec<(Expression, BTreeSet<String>)>,
     named: BTreeSet<String>,
     required: BTreeMap<String, Vec<Value>>,
+    compared: Vec<(String, Vec<Value>)>,
 }
 
 /// The rows that have the same values in some columns.
@@ -57,11 +59,13 @@ impl Filter {
             conditions: Vec::new(),
             named: view.group_by.iter().chain(&view.columns).cloned().collect(),
             required: BTreeMap::new(),
+            compared: Vec::new(),
         };
         filter.named.iter().try_for_each(|name| columns.check(name))?;
         for source in &view.conditions {
             let parsed = check(source, columns)?;
             filter.required.extend(eval::required_values(&parsed));
+            filter.compared.extend(eval::compared_values(&parsed));
             filter.named.extend(parsed.names.iter().cloned());
             filter.conditions.push((Expression(source.clone()), parsed.names));
         }
@@ -71,6 +75,24 @@ impl Filter {
     /// Every column that the view names.
     pub fn columns(&self) -> impl Iterator<Item = &str> {
         self.named.iter().map(String::as_str)
+    }
+
+    /// Refuses a condition that seeks a value which the table's column never has.
+    ///
+    /// # Errors
+    /// The message lists the right values.
+    pub fn check_values(&self, table: &Table) -> Result<()> {
+        for (name, values) in &self.compared {
+            let Some(column) = table.column(name) else {
+                continue;
+            };
+            for text in values.iter().filter_map(Value::as_str) {
+                column
+                    .check_value(text)
+                    .map_err(|why| invalid(why, "write one of these in the condition"))?;
+            }
+        }
+        Ok(())
     }
 
     /// Columns with the values of which a fitting row must have one.
@@ -86,11 +108,16 @@ impl Filter {
         for (condition, names) in &self.conditions {
             let cell = |name: &String| row.get(name).unwrap_or(&Value::Null);
             let mut scope = Scope::new();
+            // It says how `version` is compared.
+            scope.bind("kind", row.get("kind").unwrap_or(&Value::Null));
             for name in names {
                 scope.bind(name, cell(name));
             }
             match scope.test(condition) {
                 Ok(true) => {}
+                Err(error) if error.to_string().contains(eval::VERSION_IN_DOUBT) => {
+                    return Err(error.to_string());
+                }
                 Err(error) if !names.iter().any(|name| cell(name).is_null()) => return Err(error.to_string()),
                 _ => return Ok(false),
             }
@@ -236,6 +263,42 @@ mod tests {
                 "{condition}"
             );
         }
+    }
+
+    fn of_table(name: &str, condition: &str) -> Result<Filter> {
+        let table = crate::columns::table(name)?;
+        let view = View {
+            conditions: vec![condition.to_owned()],
+            ..View::default()
+        };
+        let filter = Filter::new(&view, &Columns::of_table(table, &[]))?;
+        filter.check_values(table).map(|()| filter)
+    }
+
+    #[test]
+    fn filter_lists_the_values_of_a_column_for_one_that_it_never_has() {
+        for (table, condition, listed) in [
+            ("sockets", "port == 1 || state == 'LISTEN'", "\"listen\""),
+            ("startup", "kind in ['cron', 'service']", "systemd_unit"),
+            ("package_changes", "!('md5' in changes)", "content"),
+        ] {
+            let error = of_table(table, condition).unwrap_err();
+            assert!(error.message.contains(listed), "{error}");
+        }
+    }
+
+    #[test]
+    fn filter_compares_versions_itself_by_the_kind_of_package() {
+        let filter = of_table("packages", "version < '3.0.14' && version == '3.0.9'").unwrap();
+        assert_eq!(
+            filter.holds(&row(json!({"kind": "rpm", "version": "3.0.9-1"}))),
+            Ok(true)
+        );
+        assert!(filter.required_values().is_empty());
+        let filter = of_table("packages", "source == null && version < '9.8'").unwrap();
+        filter
+            .holds(&row(json!({"kind": "deb", "version": "1:9.2"})))
+            .unwrap_err();
     }
 
     #[test]

@@ -101,15 +101,26 @@ pub fn summary(results: &Results) -> String {
     }
 }
 
+/// For a column of times since 1970: the milliseconds of its unit.
+pub fn time_unit_ms(name: &str) -> Option<u64> {
+    match name {
+        "time" | "start_time" | "atime" | "mtime" | "ctime" | "btime" => Some(1000),
+        "last_change" | "expire" => Some(86_400_000),
+        _ => name.ends_with("_ms").then_some(1),
+    }
+}
+
 /// A value of the named column.
 pub fn cell(name: &str, value: Option<&Value>) -> String {
     match value {
         None | Some(Value::Null) => String::new(),
         Some(Value::String(text)) => text.clone(),
         Some(Value::Array(items)) => Vec::from_iter(items.iter().map(|item| cell("", Some(item)))).join(" "),
-        Some(value) => match value.as_u64() {
-            Some(at_ms) if name.ends_with("_ms") => moment(at_ms),
-            Some(mode) if name == "mode" => format!("{:04o}", mode & 0o7777),
+        Some(value) => match (value.as_u64(), time_unit_ms(name)) {
+            (Some(at_ms), Some(1)) => moment(at_ms),
+            // An event's `time` is in milliseconds, and far beyond this.
+            (Some(count @ 1..=99_999_999_999), Some(unit_ms)) => moment(count.saturating_mul(unit_ms)),
+            (Some(mode), _) if name == "mode" => format!("{:04o}", mode & 0o7777),
             _ => value.to_string(),
         },
     }
@@ -129,6 +140,15 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+
+    #[test]
+    fn cell_shows_times_of_each_unit() {
+        for (name, count) in [("changed_ms", 86_400_000), ("mtime", 86_400), ("expire", 1)] {
+            assert_eq!(cell(name, Some(&json!(count))), "1970-01-02T00:00:00Z");
+        }
+        assert_eq!(cell("user_time", Some(&json!(5))), "5");
+        assert_eq!(cell("last_change", Some(&json!(0))), "0");
+    }
 
     #[test]
     fn cell_shows_a_mode_in_octal() {

@@ -4,7 +4,7 @@ super::table! {
     /// Local users, groups and sudo rules. It never has the hash of a password.
     pub struct Account in "accounts" takes ["container", "provenance"] {
         /// `user`, `group` or `sudo`.
-        kind: &'static str = shown,
+        kind: &'static str = shown => ["user", "group", "sudo"],
         /// The user, also the one that a sudo rule names.
         username: Option<String> = shown,
         /// The group, a user's primary group, or the group that a sudo rule names.
@@ -21,10 +21,10 @@ super::table! {
         shell: Option<String> = shown,
         /// The groups that list the user as a member.
         groups: Option<Vec<String>>,
-        /// The users that the group lists.
+        /// The users that the group lists. For a group's sudo rule: all its local users.
         members: Option<Vec<String>>,
         /// `active`, `locked`, `not_set`, or `empty` if no password is needed.
-        password_status: Option<&'static str>,
+        password_status: Option<&'static str> => ["active", "locked", "not_set", "empty"],
         /// The day of the password's last change, counted from 1970.
         last_change: Option<i64>,
         /// The day on which the account expires, counted from 1970.
@@ -38,7 +38,7 @@ super::table! {
         /// The number of its line, from 1.
         line: u32,
         /// With `provenance`, of a sudo rule's file: `packaged`, `modified`, `unowned` or `unknown`.
-        provenance: Option<&'static str>,
+        provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
     }

@@ -10,7 +10,7 @@ super::table! {
         /// The image, as it was named at the start.
         image: String = shown,
         /// `docker`, `containerd`, `podman`, `cri-o` or `lxc`. Empty if it is not known.
-        runtime: &'static str = shown,
+        runtime: &'static str = shown => ["docker", "containerd", "podman", "cri-o", "lxc", ""],
         /// Its id.
         id: String,
         /// The image's digest, if the runtime's files have it.

@@ -12,7 +12,9 @@ super::table! {
         /// The later of mtime and ctime.
         changed_ms: i64 = shown,
         /// `regular`, `directory`, `symlink`, `fifo`, `socket`, `character` or `block`.
-        r#type: String = shown,
+        r#type: String = shown => [
+            "regular", "directory", "symlink", "fifo", "socket", "character", "block", "unknown",
+        ],
         /// The whole path, with the links among its folders resolved.
         path: String = shown,
         /// The bytes of `path`, if they are not UTF-8.
@@ -44,7 +46,7 @@ super::table! {
         /// With `include: [hash]`: whether collecting the file needs signed approvals on this host.
         secret: Option<bool>,
         /// With `provenance`, of the entry: `packaged`, `modified`, `unowned` or `unknown`.
-        provenance: Option<&'static str>,
+        provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
         /// With `traits`: `executable`, `setuid`, `setgid`, `capabilities`, `world_writable`, `immutable`, `append_only`.

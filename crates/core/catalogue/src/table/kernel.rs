@@ -6,7 +6,9 @@ super::table! {
         /// `kernel`, `taint`, `module`, `hidden_module` (in `/sys/module`, but not in `/proc/modules`), `bpf`,
         /// `helper` (a setting that makes the kernel start a program) or
         /// `hidden_process` (it answers, but `/proc` does not show it).
-        kind: &'static str = shown,
+        kind: &'static str = shown => [
+            "kernel", "taint", "module", "hidden_module", "bpf", "helper", "hidden_process",
+        ],
         /// The kernel's release, the taint's letter, or the name of the module, BPF program, setting or process.
         name: String = shown,
         /// The kernel's arguments, the taint's meaning, the module's state and taints, the BPF program's type, the
@@ -31,7 +33,7 @@ super::table! {
         /// Of a hidden process: its program, if that can be read.
         exe: Option<String>,
         /// With `provenance`, of a module, by its name: `packaged`, `modified`, `unowned` or `unknown`.
-        provenance: Option<&'static str>,
+        provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
     }

@@ -66,6 +66,8 @@ pub struct Column {
     pub is_default: bool,
     /// Whether a row may lack it.
     pub is_optional: bool,
+    /// All texts that its cells can have. Empty: any.
+    pub values: &'static [&'static str],
 }
 
 /// A row of one table. `table!` implements it.
@@ -111,6 +113,23 @@ impl Table {
     }
 }
 
+impl Column {
+    /// Checks that a cell can have this text.
+    ///
+    /// # Errors
+    /// A sentence that lists the right values.
+    pub fn check_value(&self, text: &str) -> Result<(), String> {
+        if self.values.is_empty() || self.values.contains(&text) {
+            return Ok(());
+        }
+        let (name, text) = (self.name, values::first_chars(text, 64));
+        Err(format!(
+            "`{name}` is never {text:?}; its values are \"{}\"",
+            self.values.join("\", \"")
+        ))
+    }
+}
+
 /// The schema of a row that may have these columns.
 pub(crate) fn row_schema(columns: impl IntoIterator<Item = &'static Column>) -> Value {
     let columns = columns
@@ -119,14 +138,15 @@ pub(crate) fn row_schema(columns: impl IntoIterator<Item = &'static Column>) -> 
     crate::schema::object(columns.collect(), &[])
 }
 
-/// Declares a table: see `mounts.rs`. A field is `NAME: TYPE`, with `= shown` if a narrow list shows it.
+/// Declares a table: see `mounts.rs`. A field is `NAME: TYPE`, with `= shown` if a narrow list shows it, and then
+/// `=> ["a", "b"]` if it has only these values.
 ///
 /// Doc comments are the texts that users see. A type is a [`Cell`]. A row leaves out the cells that are `None`.
 macro_rules! table {
     (
         $(#[doc = $summary:literal])+
         pub struct $row:ident in $name:literal takes [$($takes:literal),*] {
-            $($(#[doc = $about:literal])+ $field:ident: $type:ty $(= $shown:ident)?,)+
+            $($(#[doc = $about:literal])+ $field:ident: $type:ty $(= $shown:ident)? $(=> [$($value:literal),+ $(,)?])?,)+
         }
     ) => {
         $(#[doc = $summary])+
@@ -149,6 +169,7 @@ macro_rules! table {
                     kind: <$type as $crate::table::Cell>::KIND,
                     about: concat!($($about),+).trim_ascii(),
                     is_default: matches!(stringify!($($shown)?).as_bytes(), b"shown"),
+                    values: &[$($($value),+)?],
                     is_optional: <$type as $crate::table::Cell>::IS_OPTIONAL,
                 }),+],
             };

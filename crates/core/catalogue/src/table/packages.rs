@@ -4,7 +4,7 @@ super::table! {
     /// Installed software. npm and Python packages are looked for on all local disks, or beneath `paths`.
     pub struct Package in "packages" takes ["paths", "depth", "container"] {
         /// `deb`, `rpm`, `npm` or `python`.
-        kind: &'static str = shown,
+        kind: &'static str = shown => ["deb", "rpm", "npm", "python"],
         /// The package's name.
         name: String = shown,
         /// Its whole version. For rpm that is `EPOCH:VERSION-RELEASE`, without the epoch if there is none.

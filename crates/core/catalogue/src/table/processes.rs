@@ -24,7 +24,7 @@ super::table! {
         /// With `hash`: of the program as it was started, even if it was deleted.
         sha256: Option<String>,
         /// `R` runs, `S` sleeps, `D` waits for a device, `T` is stopped, `Z` has ended.
-        state: String,
+        state: String => ["R", "S", "D", "T", "t", "Z", "X", "x", "I", "P", "K", "W"],
         /// Its working folder.
         cwd: String,
         /// The real user id.
@@ -64,7 +64,7 @@ super::table! {
         /// With `libraries`: the other files whose code it has mapped.
         libraries: Option<Vec<String>>,
         /// With `provenance`, of the file at `exe`: `packaged`, `modified`, `unowned`, `missing` or `unknown`.
-        provenance: Option<&'static str>,
+        provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
         /// With `provenance`: the packaged file of which the program is a copy.

@@ -7,7 +7,10 @@ super::table! {
         protocol: String = shown,
         /// `listen` for all that wait for packets from anybody, `established`, another state of TCP such as `time_wait`,
         /// or `unconnected`. `unlisted`: a process holds it, and none of the tables of these six protocols has it.
-        state: &'static str = shown,
+        state: &'static str = shown => [
+            "listen", "established", "syn_sent", "syn_recv", "fin_wait1", "fin_wait2", "time_wait", "close",
+            "close_wait", "last_ack", "closing", "unconnected", "unlisted", "unknown",
+        ],
         /// The local IP address, or the path of a Unix socket. An abstract name begins with `@`.
         address: String = shown,
         /// The local port, or 0.
@@ -39,7 +42,7 @@ super::table! {
         /// The inode of its network namespace.
         net_namespace: Option<u64>,
         /// With `provenance`, of the file at `exe`: `packaged`, `modified`, `unowned`, `missing` or `unknown`.
-        provenance: Option<&'static str>,
+        provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
     }

@@ -4,7 +4,7 @@ super::table! {
     /// The keys that let people log in over SSH, of every account.
     pub struct SshKey in "ssh_keys" takes ["changed_since", "container"] {
         /// `key` for an authorised key, `authority` for one of sshd's `TrustedUserCAKeys`.
-        kind: &'static str,
+        kind: &'static str => ["key", "authority"],
         /// The account that it opens. An authority has none.
         user: Option<String> = shown,
         /// The account's number.

@@ -4,7 +4,15 @@ super::table! {
     /// All that starts programs or lets people in: a row for each command, and one for a file that has none.
     pub struct Startup in "startup" takes ["changed_since", "container", "provenance"] {
         /// What starts it, such as `cron`, `systemd_unit` or `shell`.
-        kind: &'static str = shown,
+        kind: &'static str = shown => [
+            "account", "anacron", "at", "autostart", "boot", "bootloader", "container", "container_restart",
+            "cron", "cron_script", "dbus", "desktop", "device_hook", "editor", "environment", "git", "incron",
+            "inetd", "init", "kernel_helper", "kernel_module", "library_path", "log_hook", "mail", "modprobe",
+            "motd", "network_hook", "nss", "package_hook", "package_script", "pam", "pam_module", "polkit",
+            "preload", "python", "rc", "server_module", "shell", "ssh_client", "ssh_key", "sshd", "sshrc",
+            "sudo", "systemd_config", "systemd_dropin", "systemd_generator", "systemd_hook", "systemd_link",
+            "systemd_timer", "systemd_unit", "tool_config", "udev",
+        ],
         /// The name of the unit, or else of the file.
         name: String,
         /// The file or link.
@@ -40,7 +48,7 @@ super::table! {
         /// The deb or rpm package that installed the file, if the file is unchanged.
         package_name: Option<String>,
         /// With `provenance`, of the file or link: `packaged`, `modified`, `unowned` or `unknown`.
-        provenance: Option<&'static str>,
+        provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
         /// With `provenance`: the packaged file that it links to, or of which it is a copy. `package` is then that file's.

@@ -179,6 +179,10 @@ fn tables_refuse_parameters_that_they_do_not_have() {
             "`equals.port`: the column has the type int",
         ),
         (
+            json!({"table": "ssh_keys", "equals": {"kind": ["rsa"]}}),
+            r#"`equals`: `kind` is never "rsa"; its values are "key", "authority""#,
+        ),
+        (
             json!({"table": "mounts", "equals": {"port": [22]}}),
             "`equals`: the table `mounts` has no column `port`; it has path, type, device, flags, root, remote",
         ),

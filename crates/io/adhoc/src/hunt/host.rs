@@ -178,7 +178,7 @@ fn explain<'a>(code: &'a str, paths: &[&str]) -> &'a str {
         "symlink" | "link_outside" | "not_regular" => {
             "a link or a special file; name its target with --root or --log"
         }
-        "compressed" => "compressed, and not with gzip",
+        "compressed" => "compressed, and damaged or not with gzip, xz or zstd",
         "utf16" => "a log in UTF-16",
         other => other,
     }

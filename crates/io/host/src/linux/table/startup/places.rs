@@ -225,7 +225,11 @@ mod tests {
 
     #[test]
     fn places_are_well_formed() {
-        for (_, _, pattern) in OF_THE_SYSTEM.iter().chain(OF_A_HOME).chain(OF_A_SESSION) {
+        for (kind, _, pattern) in OF_THE_SYSTEM.iter().chain(OF_A_HOME).chain(OF_A_SESSION) {
+            if ![SYSTEM_UNITS, USER_UNITS].contains(kind) {
+                let table = catalogue::table::find("startup").unwrap();
+                table.column("kind").unwrap().check_value(kind).unwrap();
+            }
             assert_eq!(
                 pattern.matches('{').count(),
                 pattern.matches('}').count(),
