@@ -135,12 +135,16 @@ fn is_for_linux(node: &Node) -> bool {
 fn read_source(node: &Node) -> Result<Vec<Source>, String> {
     let kind = node.get("type").text().ok_or("a source has no `type`")?;
     let attributes = node.get("attributes");
+    let separator = attributes
+        .get("separator")
+        .text()
+        .filter(|text| !text.is_empty())
+        .unwrap_or("/");
     let each = |key: &str, source: fn(String) -> Source| {
         let sources: Vec<_> = attributes
             .get(key)
             .texts()
-            .map(str::to_owned)
-            .map(source)
+            .map(|text| source(text.replace(separator, "/")))
             .collect();
         match sources.is_empty() {
             true => Err(format!("a source of the type {kind} has no `{key}`")),

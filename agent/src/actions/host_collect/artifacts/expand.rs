@@ -9,10 +9,11 @@ use std::fs::{self, Metadata};
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use globset::{Glob, GlobMatcher};
+use globset::{GlobBuilder, GlobMatcher};
 use host::Refusal;
 use host::confined::{Fence, code_of_io};
 use host::symlinks::target_of;
+use host::table::{Gaps, Query, other_homes};
 use tokio_util::sync::CancellationToken;
 
 const HOME: &str = "%%users.homedir%%";
@@ -24,6 +25,8 @@ const VISITED_MAX: usize = 200_000;
 pub(super) struct Expander<'a> {
     fence: &'a Fence,
     homes: BTreeSet<PathBuf>,
+    /// Why there may be more homes.
+    home_problems: BTreeSet<Refusal>,
     cancel: &'a CancellationToken,
 }
 
@@ -48,15 +51,31 @@ enum Step<'a> {
 type Entries = Vec<(PathBuf, Metadata)>;
 
 impl<'a> Expander<'a> {
-    pub fn new(fence: &'a Fence, homes: BTreeSet<PathBuf>, cancel: &'a CancellationToken) -> Expander<'a> {
-        Expander { fence, homes, cancel }
+    pub fn new(
+        fence: &'a Fence,
+        mut homes: BTreeSet<PathBuf>,
+        cancel: &'a CancellationToken,
+    ) -> Expander<'a> {
+        let mut gaps = Gaps::default();
+        let others = other_homes(&Query::new(fence.clone()), homes.clone(), &mut gaps);
+        homes.extend(others.into_iter().filter_map(|home| home.folder));
+        let home_problems = gaps.all.iter().map(|gap| gap.code).collect();
+        Expander {
+            fence,
+            homes,
+            home_problems,
+            cancel,
+        }
     }
 
     /// The regular files that fit, or with `only_files` false, everything that fits.
     pub fn expand(&self, pattern: &str, only_files: bool) -> Expanded {
         let mut found = Expanded::default();
         let (starts, rest) = match pattern.strip_prefix(HOME) {
-            Some(rest) => (self.home_steps(), rest),
+            Some(rest) => {
+                found.problems.clone_from(&self.home_problems);
+                (self.home_steps(), rest)
+            }
             None => (vec![Vec::new()], pattern),
         };
         let is_usable = !rest.contains("%%") && (rest.is_empty() || rest.starts_with('/'));
@@ -86,7 +105,7 @@ impl<'a> Expander<'a> {
         found
     }
 
-    /// `/home/*` has the homes of accounts that a directory service holds, or that were deleted.
+    /// `/home/*` also finds a home if the policy allows only that one.
     fn home_steps(&self) -> Vec<Vec<Step<'_>>> {
         let elsewhere = self
             .homes
@@ -211,12 +230,59 @@ impl Expanded {
 
 /// None: a glob is wrong.
 fn parse(pattern: &str) -> Option<Vec<Step<'_>>> {
-    let names = pattern.split('/').filter(|name| !name.is_empty());
-    let steps = names.map(|name| match name.strip_prefix("**").map(str::parse::<u8>) {
-        _ if name == "**" => Some(Step::Descend(DEFAULT_LEVELS)),
-        Some(Ok(levels)) => Some(Step::Descend(levels.into())),
-        _ if name.contains(['*', '?', '[']) => Some(Step::Glob(Glob::new(name).ok()?.compile_matcher())),
-        _ => Some(Step::Name(OsStr::new(name))),
-    });
-    steps.collect()
+    let glob = |name: &str| {
+        // As in Python's fnmatch, a backslash is a plain character.
+        let glob = GlobBuilder::new(name)
+            .backslash_escape(false)
+            .empty_alternates(true)
+            .build();
+        Some(Step::Glob(glob.ok()?.compile_matcher()))
+    };
+    let mut steps = Vec::new();
+    for name in pattern.split('/').filter(|name| !name.is_empty()) {
+        let Some((before, rest)) = name.split_once("**") else {
+            let is_glob = name.contains(['*', '?', '[']) || (name.contains('{') && name.contains(','));
+            steps.push(if is_glob {
+                glob(name)?
+            } else {
+                Step::Name(OsStr::new(name))
+            });
+            continue;
+        };
+        let after = rest.trim_start_matches(|letter: char| letter.is_ascii_digit());
+        let levels = match &rest[..rest.len() - after.len()] {
+            "" => DEFAULT_LEVELS,
+            digits => digits.parse::<u8>().ok()?.into(),
+        };
+        match (before, after) {
+            ("", "") => steps.push(Step::Descend(levels)),
+            // `**.log` is `*.log` on each of the levels.
+            _ => steps.extend([
+                Step::Descend(levels.saturating_sub(1)),
+                glob(&format!("{before}*{after}"))?,
+            ]),
+        }
+    }
+    Some(steps)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn expand_knows_alternatives_and_recursion_within_a_name() {
+        let folder = tempfile::tempdir().unwrap();
+        let root = folder.path();
+        fs::create_dir_all(root.join("x/y")).unwrap();
+        for name in ["a.log", "a", r"a\x2d", "x/b.log", "x/y/c.log"] {
+            fs::write(root.join(name), "").unwrap();
+        }
+        let (fence, cancel) = (Fence::new(&[root.to_owned()]), CancellationToken::new());
+        let expander = Expander::new(&fence, BTreeSet::new(), &cancel);
+        for (pattern, count) in [("**.log", 3), ("**2.log", 2), ("a{,.log}", 2), (r"a\x*", 1)] {
+            let found = expander.expand(&format!("{}/{pattern}", root.display()), true);
+            assert_eq!((found.paths.len(), found.problems.len()), (count, 0), "{pattern}");
+        }
+    }
 }
