@@ -2,56 +2,42 @@
 
 use std::collections::BTreeMap;
 
+use super::syscalls;
 use crate::sigma::{ANY_LOG, AUDITD, Event};
 
 /// The fields that are written in hex if they hold a space, a quote or a control character.
-const ENCODED: [&str; 9] = [
+const ENCODED: [&str; 14] = [
     "acct",
     "cmd",
     "comm",
     "cwd",
     "data",
+    "dir",
     "exe",
+    "grp",
     "key",
     "name",
+    "ocomm",
+    "path",
     "proctitle",
+    "watch",
 ];
 
-const X86_64: &str = "c000003e";
-const AARCH64: &str = "c00000b7";
-
-/// The system calls that rules ask for, with their numbers on x86-64 and on AArch64. A log in the format `ENRICHED`
-/// names all calls by itself.
-const SYSCALLS: [(&str, u16, Option<u16>); 25] = [
-    ("accept", 43, Some(202)),
-    ("accept4", 288, Some(242)),
-    ("bind", 49, Some(200)),
-    ("bpf", 321, Some(280)),
-    ("connect", 42, Some(203)),
-    ("delete_module", 176, Some(106)),
-    ("execve", 59, Some(221)),
-    ("execveat", 322, Some(281)),
-    ("finit_module", 313, Some(273)),
-    ("init_module", 175, Some(105)),
-    ("kill", 62, Some(129)),
-    ("memfd_create", 319, Some(279)),
-    ("mknod", 133, None),
-    ("mknodat", 259, Some(33)),
-    ("mount", 165, Some(40)),
-    ("open", 2, None),
-    ("openat", 257, Some(56)),
-    ("personality", 135, Some(92)),
-    ("ptrace", 101, Some(117)),
-    ("setuid", 105, Some(146)),
-    ("socket", 41, Some(198)),
-    ("splice", 275, Some(76)),
-    ("sysinfo", 99, Some(179)),
-    ("syslog", 103, Some(116)),
-    ("unshare", 272, Some(97)),
+/// Without auditd, the kernel writes records to its own log, with their kinds as numbers.
+const KINDS: [(&str, &str); 7] = [
+    ("1300", "SYSCALL"),
+    ("1302", "PATH"),
+    ("1306", "SOCKADDR"),
+    ("1307", "CWD"),
+    ("1309", "EXECVE"),
+    ("1320", "EOE"),
+    ("1327", "PROCTITLE"),
 ];
 
 pub(super) struct Record {
     pub kind: String,
+    /// The record names its host, which may be another one.
+    pub has_node: bool,
     pub at_ms: u64,
     /// With the time, it names the event that the record is a part of.
     pub serial: u64,
@@ -62,15 +48,22 @@ pub(super) struct Record {
 impl Record {
     /// None: the text is not such a record.
     pub fn parse(text: &str) -> Option<Record> {
-        let text = match text.starts_with("node=") {
+        let has_node = text.starts_with("node=");
+        let text = match has_node {
             true => text.split_once(' ')?.1,
             false => text,
         };
-        let (kind, rest) = text.strip_prefix("type=")?.split_once(" msg=audit(")?;
+        let (kind, rest) = text.strip_prefix("type=")?.split_once(' ')?;
+        let rest = rest.strip_prefix("msg=").unwrap_or(rest).strip_prefix("audit(")?;
+        let kind = KINDS
+            .iter()
+            .find(|(number, _)| *number == kind)
+            .map_or(kind, |(_, name)| name);
         let (stamp, rest) = rest.split_once("):")?;
         let (time, serial) = stamp.split_once(':')?;
         let mut record = Record {
             kind: kind.to_owned(),
+            has_node,
             at_ms: time.replace('.', "").parse().ok()?,
             serial: serial.parse().ok()?,
             fields: Vec::new(),
@@ -83,6 +76,11 @@ impl Record {
     pub fn get(&self, name: &str) -> Option<&str> {
         let found = self.fields.iter().find(|(own, _)| own == name);
         found.map(|(_, value)| value.as_str())
+    }
+
+    /// What the call did with the file of a `PATH` record. Older kernels name the field `objtype`.
+    pub fn name_type(&self) -> Option<&str> {
+        self.get("nametype").or_else(|| self.get("objtype"))
     }
 
     /// The record for rules of the service `auditd`. Keywords see the decoded values.
@@ -100,6 +98,16 @@ impl Record {
         self.fields
             .iter()
             .for_each(|(name, value)| event.add(name, value));
+        // An audit rule may have several keys.
+        for key in self.get("key").into_iter().flat_map(|keys| keys.split('\x01')) {
+            event.add_alias("key", key);
+        }
+        // Many rules are written for the output of `ausearch -i`.
+        match self.get("SYSCALL") {
+            Some(name) => event.add_alias("syscall", name),
+            None if self.get("syscall").is_some() => event.mark_unknown("SYSCALL"),
+            None => {}
+        }
         event
     }
 
@@ -143,15 +151,12 @@ impl Record {
 
     fn name_syscall(&mut self) {
         let number = self.get("syscall").and_then(|number| number.parse().ok());
-        let known = SYSCALLS
-            .iter()
-            .find(|(_, x86_64, aarch64)| match self.get("arch") {
-                Some(X86_64) => number == Some(*x86_64),
-                Some(AARCH64) => number.is_some() && number == *aarch64,
-                _ => false,
-            });
-        if let Some((name, ..)) = known.filter(|_| self.get("SYSCALL").is_none()) {
-            self.fields.push(("SYSCALL".to_owned(), (*name).to_owned()));
+        let known = self
+            .get("arch")
+            .zip(number)
+            .and_then(|(arch, number)| syscalls::name(arch, number));
+        if let Some(name) = known.filter(|_| self.get("SYSCALL").is_none()) {
+            self.fields.push(("SYSCALL".to_owned(), name.to_owned()));
         }
     }
 }

@@ -4,13 +4,15 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 
 use super::audit::{Record, is_argument};
-use crate::sigma::{Event, FILE_EVENT, NETWORK_CONNECTION, PROCESS_CREATION};
+use super::{Host, Program, audit_paths};
+use crate::sigma::{Event, FILE_EVENT, NETWORK_CONNECTION, PROCESS_CREATION, UNKNOWN_FOLDER};
 
 /// Calls that are gathered at once. The records of calls on several processors are mixed.
 const OPEN_MAX: usize = 64;
 /// The records of one call. The longest command line needs about 600.
 const RECORDS_MAX: usize = 1024;
 /// Programs that are remembered as possible parents, and the bytes kept of each one's command line.
+/// A parent beyond these limits is unknown.
 const PARENTS_MAX: usize = 16_384;
 const PARENT_LINE_BYTES_MAX: usize = 1024;
 
@@ -23,8 +25,9 @@ pub(super) struct AuditEvents<'a> {
     users: &'a BTreeMap<u32, String>,
     /// By time and serial number.
     open: BTreeMap<(u64, u64), Vec<Record>>,
-    /// The program and the command line that each process id started last.
-    started: BTreeMap<String, (String, String)>,
+    /// The program that each process id was last seen with.
+    started: BTreeMap<i32, Program>,
+    pub host: Option<&'a dyn Host>,
 }
 
 impl<'a> AuditEvents<'a> {
@@ -33,6 +36,7 @@ impl<'a> AuditEvents<'a> {
             users,
             open: BTreeMap::new(),
             started: BTreeMap::new(),
+            host: None,
         }
     }
 
@@ -49,7 +53,10 @@ impl<'a> AuditEvents<'a> {
                 let oldest = is_full.then(|| self.open.pop_first()).flatten();
                 oldest.map(|(_, records)| records)
             }
-            "PROCTITLE" | "EOE" => self.open.remove(&key),
+            "PROCTITLE" | "EOE" => self.open.remove(&key).map(|mut records| {
+                records.push(record);
+                records
+            }),
             "SYSTEM_BOOT" => return self.finish(),
             _ => None,
         };
@@ -80,51 +87,124 @@ impl<'a> AuditEvents<'a> {
         .filter_map(|(name, value)| Some((name, value?.to_owned())))
         .collect();
 
-        let mut found = Vec::new();
-        if let Some(line) = command_line(of_kind("EXECVE")) {
-            found.push((PROCESS_CREATION, self.start_process(call, line, folder)));
-        }
-        for path in of_kind("PATH").filter(|path| path.get("nametype") == Some("CREATE")) {
-            let name = path.get("name").map(|name| match folder {
-                Some(folder) if !name.starts_with('/') => {
-                    format!(
-                        "{}/{}",
-                        folder.trim_end_matches('/'),
-                        name.trim_start_matches("./")
-                    )
-                }
-                _ => name.to_owned(),
-            });
-            found.extend(name.map(|name| (FILE_EVENT, vec![("TargetFilename", name)])));
-        }
-        if call.get("SYSCALL") == Some("connect") {
-            let peer = of_kind("SOCKADDR").find_map(|record| destination(record.get("saddr")?));
-            found.extend(peer.map(|fields| (NETWORK_CONNECTION, fields)));
-        }
-        let event = |(source, own): (&str, Fields<'static>)| {
-            Event::of_fields(source, Some(call.at_ms), &[own, common.clone()].concat())
+        let event_of = |source: &str, own: Fields<'static>| {
+            let identity = format!("{source}:{}:{}", call.serial, own[0].1);
+            let mut event = Event::of_fields(source, Some(call.at_ms), &[own, common.clone()].concat());
+            event.identity = identity;
+            event
         };
-        found.into_iter().map(event).collect()
+        let host = self.host.filter(|_| !call.has_node);
+        let resolve = |path: &Record| {
+            let name = || format!("{UNKNOWN_FOLDER}/{}", path.get("name").unwrap_or_default());
+            audit_paths::resolve(call, path, records, host).ok_or_else(name)
+        };
+
+        let mut events = Vec::new();
+        let line = command_line(of_kind("EXECVE"));
+        // The first path of an `execve` is the link or script that was asked for.
+        let asked = of_kind("PATH").find(|path| line.is_some() && path.get("item") == Some("0"));
+        let called = self.remember(
+            call,
+            line.as_deref(),
+            asked.map(|path| resolve(path).unwrap_or_else(|name| name)),
+        );
+        if let Some(line) = line {
+            let parent = self.parent(call, host);
+            let fields = [
+                ("CommandLine", Some(&*line)),
+                ("CurrentDirectory", folder),
+                ("ParentProcessId", call.get("ppid")),
+                ("ParentImage", parent.as_ref().map(|parent| &*parent.image)),
+                (
+                    "ParentCommandLine",
+                    parent.as_ref().and_then(|parent| parent.line.as_deref()),
+                ),
+            ];
+            let known = fields
+                .into_iter()
+                .filter_map(|(name, value)| Some((name, value?.to_owned())));
+            let mut event = event_of(PROCESS_CREATION, known.collect());
+            if let Some(parent) = parent {
+                self.describe_parent(&mut event, &parent);
+            }
+            events.push(event);
+        }
+        let has_failed = call.get("success") == Some("no");
+        for path in of_kind("PATH").filter(|path| path.name_type() == Some("CREATE") && !has_failed) {
+            let resolved = resolve(path);
+            let (Ok(name) | Err(name)) = &resolved;
+            let mut event = event_of(FILE_EVENT, vec![("TargetFilename", name.clone())]);
+            if resolved.is_err() {
+                event.mark_unknown("TargetFilename");
+            }
+            events.push(event);
+        }
+        // 32-bit programs may connect through `socketcall`.
+        if let (Some("connect"), _) | (Some("socketcall"), Some("3")) = (call.get("SYSCALL"), call.get("a0"))
+        {
+            let peer = of_kind("SOCKADDR").find_map(|record| destination(record.get("saddr")?));
+            events.extend(peer.map(|fields| event_of(NETWORK_CONNECTION, fields)));
+        }
+        for event in &mut events {
+            called.iter().for_each(|called| event.add_alias("Image", called));
+            event.mark_absent_unknown();
+        }
+        events
     }
 
-    /// The parent's fields are known only if the same log has its start.
-    fn start_process(&mut self, call: &Record, line: String, folder: Option<&str>) -> Fields<'static> {
-        let kept_line = values::first_bytes(&line, PARENT_LINE_BYTES_MAX).to_owned();
-        let mut fields = vec![("CommandLine", line)];
-        fields.extend(folder.map(|folder| ("CurrentDirectory", folder.to_owned())));
-        if let Some(parent) = call.get("ppid") {
-            fields.push(("ParentProcessId", parent.to_owned()));
-            if let Some((image, line)) = self.started.get(parent).cloned() {
-                fields.extend([("ParentImage", image), ("ParentCommandLine", line)]);
-            }
+    /// Notes the caller's program. A forked worker has no `execve`, but its other calls name its program too.
+    /// Returns the name by which the program was started.
+    fn remember(&mut self, call: &Record, line: Option<&str>, called: Option<String>) -> Option<String> {
+        let (pid, image) = (call.get("pid")?.parse().ok()?, call.get("exe")?);
+        if let Some(known) = self
+            .started
+            .get(&pid)
+            .filter(|known| line.is_none() && known.image == image)
+        {
+            return known.called.clone();
         }
-        if let (Some(pid), Some(image)) = (call.get("pid"), call.get("exe")) {
-            if self.started.len() == PARENTS_MAX {
-                self.started.clear();
-            }
-            self.started.insert(pid.to_owned(), (image.to_owned(), kept_line));
+        if self.started.len() == PARENTS_MAX {
+            self.started.clear();
         }
-        fields
+        let program = Program {
+            since_ms: call.at_ms,
+            image: image.to_owned(),
+            called: called.clone(),
+            line: line.map(|line| line[..line.ceil_char_boundary(PARENT_LINE_BYTES_MAX)].to_owned()),
+            uid: call.get("euid").and_then(|uid| uid.parse().ok()),
+        };
+        self.started.insert(pid, program);
+        called
+    }
+
+    /// Ids are used again, so the parent is the last process that had the id before the call.
+    fn parent(&self, call: &Record, host: Option<&dyn Host>) -> Option<Program> {
+        let pid = call.get("ppid")?.parse().ok()?;
+        let known = [
+            host.and_then(|host| host.program(pid)),
+            self.started.get(&pid).cloned(),
+        ];
+        let earlier = known
+            .into_iter()
+            .flatten()
+            .filter(|program| program.since_ms <= call.at_ms);
+        earlier.max_by_key(|program| program.since_ms)
+    }
+
+    fn describe_parent(&self, event: &mut Event, parent: &Program) {
+        if let Some(called) = &parent.called {
+            event.add_alias("ParentImage", called);
+        }
+        if let Some(uid) = parent.uid {
+            event.add("ParentUser", self.users.get(&uid).unwrap_or(&uid.to_string()));
+        }
+        if parent
+            .line
+            .as_ref()
+            .is_some_and(|line| line.len() >= PARENT_LINE_BYTES_MAX)
+        {
+            event.mark_unknown("ParentCommandLine");
+        }
     }
 }
 

@@ -11,19 +11,25 @@ const MONTHS: [&str; 12] = [
 const AHEAD_MAX: SignedDuration = SignedDuration::from_hours(48);
 
 /// A line of any other form is all message.
-pub(super) struct Line<'a> {
+pub struct Line<'a> {
     pub at_ms: Option<u64>,
     pub program: Option<&'a str>,
+    pub pid: Option<i32>,
     pub message: &'a str,
 }
 
 impl<'a> Line<'a> {
+    /// `written` is as for [`super::Reader::new`].
     pub fn parse(text: &'a str, written: &ZonedDateTime) -> Line<'a> {
         if let Some(line) = rfc5424(text) {
             return line;
         }
         let time = rfc3339_time(text).or_else(|| rfc3164_time(text, written));
         let tagged = time.and_then(|(_, rest)| {
+            // sudo's own log file has neither host nor tag.
+            if let Some(message) = rest.strip_prefix(" : ") {
+                return Some(("sudo", None, message));
+            }
             let (_host, rest) = rest.trim_start().split_once(' ')?;
             let (tag, message) = rest.split_once(": ")?;
             // BusyBox writes `auth.info` before the tag.
@@ -31,12 +37,14 @@ impl<'a> Line<'a> {
             let tag = after_level.map_or(tag, |(_, tag)| tag);
             // A tag may be a path: `/usr/sbin/cron[42]`.
             let program = tag.split('[').next()?.rsplit('/').next()?;
-            (!tag.contains(' ')).then_some((program, message))
+            let pid = tag.split(['[', ']']).nth(1).and_then(|pid| pid.parse().ok());
+            (!tag.contains(' ')).then_some((program, pid, message))
         });
         Line {
             at_ms: time.and_then(|(at, _)| u64::try_from(at.as_millisecond()).ok()),
-            program: tagged.map(|(program, _)| program),
-            message: tagged.map_or(text, |(_, message)| message),
+            program: tagged.map(|(program, ..)| program),
+            pid: tagged.and_then(|(_, pid, _)| pid),
+            message: tagged.map_or(text, |(.., message)| message),
         }
     }
 }
@@ -52,10 +60,11 @@ fn rfc5424(text: &str) -> Option<Line<'_>> {
     let (_priority, rest) = text.strip_prefix('<')?.split_once(">1 ")?;
     let (at, rest) = rfc3339_time(rest)?;
     let mut parts = rest.splitn(5, ' ');
-    let (program, message) = (parts.nth(1)?, parts.nth(2)?);
+    let (program, pid, message) = (parts.nth(1)?, parts.next()?, parts.nth(1)?);
     Some(Line {
         at_ms: u64::try_from(at.as_millisecond()).ok(),
         program: Some(program),
+        pid: pid.parse().ok(),
         message: message.strip_prefix("- ").unwrap_or(message).trim_start(),
     })
 }

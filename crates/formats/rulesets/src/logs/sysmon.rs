@@ -31,5 +31,7 @@ pub(super) fn event(message: &str, at_ms: Option<u64>) -> Option<Event> {
     }
     // Sysmon writes `-` for a value that it does not know.
     fields.retain(|(_, value)| value != "-");
-    Some(Event::of_fields(source, at_ms, &fields))
+    let mut event = Event::of_fields(source, at_ms, &fields);
+    event.mark_absent_unknown();
+    Some(event)
 }

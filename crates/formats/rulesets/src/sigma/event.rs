@@ -1,5 +1,10 @@
 //! What a rule is tested with.
 
+use super::{FILE_EVENT, NETWORK_CONNECTION, PROCESS_CREATION};
+
+/// Stands for the folder of a file whose name alone is known.
+pub const UNKNOWN_FOLDER: &str = "...";
+
 /// A process, or a record of a log.
 #[derive(Clone, Debug)]
 pub struct Event {
@@ -11,6 +16,8 @@ pub struct Event {
     pub identity: String,
     pub(super) text: Value,
     fields: Vec<(String, Value)>,
+    pub(super) aliases: Vec<(String, Value)>,
+    pub(super) unknown: Vec<&'static str>,
 }
 
 /// A text, folded once for all the comparisons that ignore case.
@@ -29,6 +36,8 @@ impl Event {
             identity: text.to_owned(),
             text: Value::new(text),
             fields: Vec::new(),
+            aliases: Vec::new(),
+            unknown: Vec::new(),
         }
     }
 
@@ -46,6 +55,53 @@ impl Event {
     /// Adds a field. Of two fields with one name, the first counts.
     pub fn add(&mut self, name: &str, value: &str) {
         self.fields.push((name.to_owned(), Value::new(value)));
+    }
+
+    /// Adds another value of a field, such as the link by which a program was started.
+    pub fn add_alias(&mut self, name: &str, value: &str) {
+        if self.get(name).is_some_and(|own| own != value) {
+            self.aliases.push((name.to_owned(), Value::new(value)));
+        }
+    }
+
+    /// Notes that the field's true value is not known, or only in part.
+    pub fn mark_unknown(&mut self, name: &'static str) {
+        self.unknown.push(name);
+    }
+
+    /// Marks the fields that every event of its category has in truth, as far as the log did not give them.
+    pub(crate) fn mark_absent_unknown(&mut self) {
+        let own: &[&'static str] = match self.sources[0].as_str() {
+            PROCESS_CREATION => &[
+                "CommandLine",
+                "CurrentDirectory",
+                "LogonId",
+                "ParentImage",
+                "ParentCommandLine",
+                "ParentUser",
+            ],
+            FILE_EVENT => &["TargetFilename"],
+            NETWORK_CONNECTION => &[
+                "DestinationIp",
+                "DestinationPort",
+                "DestinationHostname",
+                "DestinationIsIpv6",
+                "SourceIp",
+                "SourcePort",
+                "Protocol",
+            ],
+            _ => return,
+        };
+        for name in own.iter().chain(&["Image", "User"]) {
+            if self.field(name).is_none() {
+                self.mark_unknown(name);
+            }
+        }
+    }
+
+    pub(crate) fn extend_text(&mut self, more: &str) {
+        self.text.exact.push_str(more);
+        self.text.folded.push_str(&fold(more));
     }
 
     /// The event as text.

@@ -2,11 +2,12 @@
 
 mod condition;
 mod event;
+mod pcre;
 mod selection;
 mod wildcard;
 
 use self::condition::Condition;
-pub use self::event::Event;
+pub use self::event::{Event, UNKNOWN_FOLDER};
 use self::selection::{Selection, Test};
 use crate::yaml::Node;
 use crate::{Refused, short_name};
@@ -78,7 +79,26 @@ impl Set {
 impl Rule {
     /// Whether the rule matches an event. The caller compares [`Rule::source`] with the event's sources.
     pub fn matches(&self, event: &Event) -> bool {
-        self.evaluate(&|test| Some(test.holds(event))) == Some(true)
+        self.judge(event) == Some(true)
+    }
+
+    /// As [`Rule::matches`]. None: it does not match, but might if the event's unknown fields were known.
+    ///
+    /// Aliases only add matches: a program must not escape a rule by the name that it gives itself.
+    pub fn judge(&self, event: &Event) -> Option<bool> {
+        let readings: &[bool] = if event.aliases.is_empty() {
+            &[false]
+        } else {
+            &[false, true]
+        };
+        any(readings.iter().map(|&with_aliases| {
+            let certain =
+                self.evaluate(&|test| test.is_known(event).then(|| test.holds(event, with_aliases)));
+            certain.or_else(|| {
+                self.evaluate(&|test| Some(test.holds(event, with_aliases)))
+                    .filter(|holds| *holds)
+            })
+        }))
     }
 
     /// Whether the rule could match an event of this kind: one with these fields, whatever their values are.

@@ -10,7 +10,7 @@ use regex::{Regex, RegexBuilder};
 
 use super::event::{Event, Value, fold};
 use super::wildcard::Wildcard;
-use super::{REGEXES_MAX, all, any};
+use super::{REGEXES_MAX, all, any, pcre};
 use crate::yaml::Node;
 
 /// The size of one compiled regular expression, and of its cache.
@@ -101,12 +101,28 @@ impl Selection {
 }
 
 impl Test {
-    pub fn holds(&self, event: &Event) -> bool {
+    /// Whether the event has the true values of the fields that the test reads.
+    pub fn is_known(&self, event: &Event) -> bool {
+        let is_unknown = |name: &String| event.unknown.contains(&name.as_str());
+        let refers_to_unknown =
+            |matcher: &Matcher| matches!(matcher, Matcher::Field(name, _) if is_unknown(name));
+        event.unknown.is_empty()
+            || !(self.field.iter().any(is_unknown) || self.values.iter().any(refers_to_unknown))
+    }
+
+    pub fn holds(&self, event: &Event, with_aliases: bool) -> bool {
         let value = match &self.field {
             Some(name) => event.field(name),
             None => Some(&event.text),
         };
-        let matches = |matcher: &Matcher| self.matches(matcher, value, event);
+        let matches = |matcher: &Matcher| {
+            let mut aliases = event
+                .aliases
+                .iter()
+                .filter(|(name, _)| with_aliases && Some(name) == self.field.as_ref());
+            self.matches(matcher, value, event)
+                || aliases.any(|(_, alias)| self.matches(matcher, Some(alias), event))
+        };
         let holds = match self.needs_all {
             true => self.values.iter().all(matches),
             false => self.values.iter().any(matches),
@@ -117,7 +133,7 @@ impl Test {
     /// The result for all events of this kind. None: it depends on their values.
     pub fn holds_for_kind(&self, event: &Event) -> Option<bool> {
         let name = self.field.as_deref()?;
-        (KIND_FIELDS.contains(&name) || event.field(name).is_none()).then(|| self.holds(event))
+        (KIND_FIELDS.contains(&name) || event.field(name).is_none()).then(|| self.holds(event, false))
     }
 
     fn matches(&self, matcher: &Matcher, value: Option<&Value>, event: &Event) -> bool {
@@ -249,7 +265,9 @@ impl<'a> Modifiers<'a> {
     }
 
     fn regex(&self, text: &str) -> Result<Matcher, String> {
-        let built = RegexBuilder::new(text)
+        let pattern =
+            pcre::translate(text).map_err(|why| format!("cannot use the regular expression: {why}"))?;
+        let built = RegexBuilder::new(&pattern)
             .case_insensitive(self.has("i"))
             .multi_line(self.has("m"))
             .dot_matches_new_line(self.has("s"))

@@ -2,8 +2,8 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use jiff::tz::{self, TimeZone};
-use rulesets::logs::Reader;
-use rulesets::sigma::Event;
+use rulesets::logs::{FileId, Host, Program, Reader};
+use rulesets::sigma::{Event, Set};
 use serde_json::json;
 
 /// Reads a log that was last written on 2 January 2026, one hour east of UTC. Without a path it is the journal.
@@ -157,4 +157,131 @@ fn journal_records_give_the_events_that_files_give() {
         texts(&journal, "process_creation"),
         ["CommandLine=sh -i >& x &lt;"]
     );
+}
+
+/// Runs a web server as process 70 since second 5. `/etc/cron.d` has the inode 12.
+struct WebServer;
+
+impl Host for WebServer {
+    fn program(&self, pid: i32) -> Option<Program> {
+        (pid == 70).then(|| Program {
+            since_ms: 5_000,
+            image: "/webd".into(),
+            ..Program::default()
+        })
+    }
+
+    fn file_id(&self, path: &str) -> Option<FileId> {
+        Some(FileId {
+            major: 254,
+            minor: 1,
+            inode: if path == "/etc/cron.d" { 12 } else { 13 },
+        })
+    }
+}
+
+/// The verdict of a selection on the last event of a log of [`WebServer`].
+fn judge(selection: &str, log: &str) -> Option<bool> {
+    let users = BTreeMap::new();
+    let mut reader = Reader::new(
+        "/log",
+        Timestamp::UNIX_EPOCH.to_zoned_datetime(TimeZone::UTC),
+        &users,
+    );
+    reader.set_host(&WebServer);
+    let mut events = Vec::from_iter(log.lines().flat_map(|line| reader.read_line(line)));
+    events.extend(reader.finish());
+    let set = Set::load(&format!(
+        "title: A\nlogsource: {{product: linux}}\ndetection: {{a: {{{selection}}}, condition: a}}"
+    ));
+    set.rules[0].judge(events.last().unwrap())
+}
+
+#[test]
+fn audit_parents_are_those_that_ran_at_the_time() {
+    for (second, parent, verdict) in [
+        (9, 70, Some(true)),
+        (4, 70, None),
+        (9, 71, None),
+        (9, 72, Some(true)),
+    ] {
+        let at = format!("msg=audit({second}.000:2):");
+        let log = format!(
+            "type=SYSCALL msg=audit(1.000:1): pid=72 exe=\"/webd\"\n\
+             type=SYSCALL {at} ppid={parent} pid=80 exe=\"/bin/dash\"\n\
+             type=EXECVE {at} a0=\"sh\"\ntype=PATH {at} item=0 name=\"/bin/sh\""
+        );
+        assert_eq!(
+            judge("ParentImage: /webd, Image: /bin/sh", &log),
+            verdict,
+            "{log}"
+        );
+    }
+}
+
+#[test]
+fn audit_paths_are_proven_or_unknown() {
+    for (call, name, line, verdict) in [
+        (
+            "257 a0=ffffffffffffff9c",
+            "../etc//cron.d/./job",
+            "vi",
+            Some(true),
+        ),
+        ("257 a0=ffffff9c", "job", "vi", Some(false)),
+        ("257 a0=3", "job", "cp job ../etc/cron.d/", Some(true)),
+        ("316 a0=ffffff9c a2=3", "job", "tool /tmp", None),
+    ] {
+        let at = "msg=audit(9.000:1):";
+        let log = format!(
+            "type=SYSCALL {at} arch=c000003e syscall={call}\ntype=CWD {at} cwd=\"/root\"\n\
+             type=PATH {at} name=\"/root\" inode=12 dev=fe:01 nametype=PARENT\n\
+             type=PATH {at} name=\"{name}\" objtype=CREATE\ntype=PROCTITLE {at} proctitle={}",
+            hex::encode(line.replace(' ', "\0"))
+        );
+        assert_eq!(judge("TargetFilename: /etc/cron.d/job", &log), verdict, "{log}");
+    }
+}
+
+#[test]
+fn audit_records_have_each_key_and_the_name_of_their_call() {
+    for call in [
+        "c000003e syscall=263",
+        "c00000b7 syscall=35",
+        "40000003 syscall=301",
+    ] {
+        for start in [
+            "type=SYSCALL msg=",
+            "Jan  1 00:00:01 web kernel: [1.5] audit: type=1300 ",
+        ] {
+            let log = format!("{start}audit(1.000:1): arch={call} key=610162");
+            assert_eq!(
+                judge("type: SYSCALL, syscall: unlinkat, key: b", &log),
+                Some(true),
+                "{log}"
+            );
+        }
+    }
+}
+
+#[test]
+fn sudo_commands_are_joined_and_unescaped() {
+    let (syslog, own) = ("Jan  1 00:00:01 web sudo:    ann :", "Jan  1 00:00:01 : ann :");
+    for (log, verdict) in [
+        (
+            format!("{syslog} PWD=/COMMAND= ; USER=root ; COMMAND=/a#040b -c 'd e'"),
+            Some(true),
+        ),
+        (
+            format!("{syslog} USER=root ; COMMAND=/a b\n{syslog} (command continued) -c d e"),
+            Some(true),
+        ),
+        (
+            format!("{own} USER=root ;\n    COMMAND=/a b -c\n    d e"),
+            Some(true),
+        ),
+        (format!("{syslog} (command continued) -c d e"), None),
+    ] {
+        assert_eq!(judge("USER: root, COMMAND: /a b -c d e", &log), verdict, "{log}");
+    }
 }

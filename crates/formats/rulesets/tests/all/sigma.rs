@@ -75,6 +75,7 @@ fn load_refuses_a_rule_by_name_and_keeps_the_others() {
         (rule("a: {F|re|contains: x}, condition: a"), "exclude each other"),
         (rule("a: {F|re: '(?=x)'}, condition: a"), "look-around"),
         (rule("a: {F|re: '(x{999}){999}'}, condition: a"), "size limit"),
+        (rule("a: {F|re: 'x++'}, condition: a"), "possessive"),
         (rule("a: {F|cidr: x}, condition: a"), "not a network"),
         (rule("a: {F: {G: x}}, condition: a"), "must be text"),
         (rule(&deep), "nested deeper"),
@@ -128,5 +129,41 @@ fn kind_is_told_from_the_content() {
         ("# x\n---\nname: X\nsources:\n", Kind::Artifacts),
     ] {
         assert_eq!(Kind::of(text), kind, "{text}");
+    }
+}
+
+#[test]
+fn regular_expressions_mean_what_they_mean_in_pcre() {
+    for (pattern, fitting, other) in [
+        (r"a \>\> \<", "a >> <", "a b"),
+        (r"[;&&|]id", "&id", "id"),
+        (r"^[a~~[]$", "~", "b"),
+        (r"^[+--]$", ",", "a"),
+        (r"^[]\w-.[:space:]]+$", "]a-. ", ","),
+        (r"^[^a-c-e]$", "d", "-"),
+        (r"\${IFS}x{2}\x{41}", "${IFS}xxA", "${IFS}xA"),
+        (r"^a{,1}\++$", "++\n", "aa+"),
+    ] {
+        let set = Set::load(&rule(&format!("a: {{F|re: '{pattern}'}}, condition: a")));
+        assert_eq!(set.refused, []);
+        let verdicts = [fitting, other].map(|text| set.rules[0].matches(&event(&[("F", text)])));
+        assert_eq!(verdicts, [true, false], "{pattern}");
+    }
+}
+
+#[test]
+fn judge_doubts_only_where_an_unknown_field_decides_and_aliases_hide_nothing() {
+    let mut event = event(&[("Image", "/bin/nc.openbsd")]);
+    event.add_alias("Image", "/bin/nc");
+    event.mark_unknown("ParentImage");
+    for (condition, verdict) in [
+        ("link and parent", None),
+        ("other and parent", Some(false)),
+        ("link and not parent", Some(true)),
+        ("not link", Some(true)),
+    ] {
+        let selections = "link: {Image: /bin/nc}, other: {Image: /bin/id}, parent: {ParentImage: /x}";
+        let set = Set::load(&rule(&format!("{selections}, condition: {condition}")));
+        assert_eq!(set.rules[0].judge(&event), verdict, "{condition}");
     }
 }
