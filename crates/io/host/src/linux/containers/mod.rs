@@ -166,12 +166,15 @@ fn paths(cgroups: &str) -> impl Iterator<Item = (&str, &str)> {
 /// The id and the runtime of the innermost container.
 fn identify(cgroups: &str) -> Option<(&str, &'static str)> {
     paths(cgroups).find_map(|(_, path)| {
-        // `ctr` takes any name as the id.
+        // `ctr` takes any name as the id. LXC before 4.0 and Proxmox name groups in the same way.
         let named = || {
-            path.strip_prefix("/default/")?
-                .split('/')
-                .next()
-                .map(|id| (id, "containerd"))
+            let mut groups = path.split('/').skip(1);
+            let runtime = match groups.next()? {
+                "default" | "k8s.io" | "moby" => "containerd",
+                "lxc" | "lxc.payload" => "lxc",
+                _ => return None,
+            };
+            Some((groups.next()?, runtime))
         };
         path.rsplit('/').find_map(identify_group).or_else(named)
     })
@@ -241,6 +244,9 @@ mod tests {
             "a-long-name-of-a-guest"
         );
         assert_eq!(short_id("0::/default/redis"), "redis");
+        assert_eq!(identify("0::/lxc/101/ns/init.scope"), Some(("101", "lxc")));
+        assert_eq!(identify("1:cpu:/lxc.payload/web"), Some(("web", "lxc")));
+        assert_eq!(identify("0::/lxc.monitor/web"), None);
         assert_eq!(short_id(&format!("0::/{}", "é".repeat(40))), "");
         assert_eq!(cgroup_path("1:name=systemd:/a.service\n0::/\n"), "/a.service");
         assert_eq!(
