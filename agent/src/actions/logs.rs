@@ -2,36 +2,28 @@
 
 use std::io::{BufRead, BufReader, Read};
 
-use flate2::bufread::MultiGzDecoder;
 use host::Refusal;
 use host::confined::{RegularFile, code_of_io};
+use host::formats::packed::{Packing, unpack};
 use host::walk::Entry;
 
 const BUFFER_BYTES: usize = 64 << 10;
-const GZIP: &[u8] = b"\x1f\x8b";
-/// The first bytes of xz, zstd, bzip2, lz4 and zip.
-const OTHER_COMPRESSIONS: &[&[u8]] = &[
-    b"\xfd7zXZ",
-    b"\x28\xb5\x2f\xfd",
-    b"BZh",
-    b"\x04\x22\x4d\x18",
-    b"PK\x03\x04",
-];
+const COMPRESSED: Refusal = "compressed";
 
-/// The content of a log up to its size when it was opened, without gzip's compression.
+/// The content of a log up to its size when it was opened, unpacked.
 ///
 /// # Errors
-/// `compressed` in another way, `utf16`, or the code of a failed read.
-pub(super) fn content(opened: RegularFile) -> Result<Box<dyn BufRead>, Refusal> {
+/// `compressed` if it cannot be unpacked, `utf16`, or the code of a failed read.
+pub(super) fn content(opened: RegularFile) -> Result<Box<dyn BufRead + Send>, Refusal> {
     let size_bytes = u64::try_from(opened.stat.st_size).unwrap_or(0);
     let mut file = BufReader::with_capacity(BUFFER_BYTES, opened.file.take(size_bytes));
-    let mut reader: Box<dyn BufRead> = match start_of(&mut file)?.starts_with(GZIP) {
-        true => Box::new(BufReader::new(MultiGzDecoder::new(file))),
-        false => Box::new(file),
+    let mut reader: Box<dyn BufRead + Send> = match Packing::of(start_of(&mut file)?) {
+        Some(_) => Box::new(BufReader::new(unpack(file).map_err(|_| COMPRESSED)?)),
+        None => Box::new(file),
     };
-    let start = start_of(&mut reader)?;
-    if start.starts_with(GZIP) || OTHER_COMPRESSIONS.iter().any(|magic| start.starts_with(magic)) {
-        Err("compressed")
+    let start = reader.fill_buf().map_err(|_| COMPRESSED)?;
+    if Packing::of(start).is_some() {
+        Err(COMPRESSED)
     } else if is_utf16(start) {
         Err("utf16")
     } else {

@@ -1,5 +1,6 @@
 //! The Sigma part of `host.scan`: tests the running processes, the text logs and the journal with the rules.
 
+mod live;
 mod logs;
 mod processes;
 mod verdicts;
@@ -51,6 +52,8 @@ pub(super) struct Searched {
     pub skipped: Vec<Gap>,
     /// Matches or gaps were left out.
     pub is_cut: bool,
+    /// Some rule had something to test.
+    pub has_tested: bool,
     pub rules: SigmaRules,
 }
 
@@ -60,8 +63,6 @@ struct Search {
     skipped: Listing<Gap>,
     owners: Owners,
     since_ms: u64,
-    /// A folder of logs has files of journald.
-    has_journal: bool,
     pace: Pace,
     cancel: CancellationToken,
 }
@@ -82,13 +83,12 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
     let fence = Fence::new(&context.environment.roots);
     let (wants_journal, may_read) = (order.logs.is_none(), journal::is_within(&fence));
     let (environment, cancel) = (context.environment.clone(), context.cancel.clone());
-    let mut search = blocking(move || {
+    let (search, problem) = blocking(move || {
         let mut search = Search {
             verdicts: Verdicts::new(set, order.matches_max),
             skipped: Listing::new(200, SKIPPED_BYTES_MAX),
             owners: Owners::read(),
             since_ms: program::now_ms().saturating_sub(order.within.as_millis() as u64),
-            has_journal: false,
             pace: Pace::new(order.cpu_percent),
             cancel,
         };
@@ -99,29 +99,23 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
         let roots = order
             .logs
             .unwrap_or_else(|| default_logs(&fence, order.containers));
-        logs::search_files(&mut search, &fence, &secrets, &roots)?;
-        Ok(search)
+        let problem = match (wants_journal, may_read) {
+            (true, true) => {
+                Secrets::cover_journal(environment.secret_paths.as_deref(), None).then_some("secret")
+            }
+            (true, false) => Some("outside_policy"),
+            (false, _) => None,
+        };
+        logs::search(
+            &mut search,
+            &fence,
+            &secrets,
+            &roots,
+            wants_journal && problem.is_none(),
+        )?;
+        Ok((search, problem))
     })
     .await?;
-    let problem;
-    (search, problem) = match (wants_journal, may_read) {
-        (true, true) => {
-            let environment = context.environment.clone();
-            blocking(move || {
-                if Secrets::cover_journal(environment.secret_paths.as_deref(), None) {
-                    return Ok((search, Some("secret")));
-                }
-                let problem = logs::search_journal(&mut search)?;
-                Ok((search, problem))
-            })
-            .await?
-        }
-        (true, false) => (search, Some("outside_policy")),
-        (false, _) => {
-            let problem = search.has_journal.then_some("unsupported");
-            (search, problem)
-        }
-    };
     if context.cancel.is_cancelled() {
         return Err(ActionError::cancelled());
     }
@@ -175,6 +169,7 @@ impl Search {
         Ok(Searched {
             matches: judged.matches,
             records: judged.records,
+            has_tested: judged.has_tested,
             is_cut: is_cut || skipped.truncated() || rules.is_incomplete(),
             skipped: skipped.into_items(),
             rules: SigmaRules {

@@ -169,7 +169,7 @@ impl Finder {
         let opened = self.fence.open_file(&found.path);
         match opened.and_then(|opened| secrets.check(found.path.as_os_str().as_bytes(), opened)) {
             Ok(opened) if self.id(&opened.file.metadata()?) == found.id => {
-                Ok(LogFile::new(opened.file, found.compression() == Some("gz")))
+                Ok(LogFile::new(opened.file, found.compression().is_some()))
             }
             Ok(_) | Err("not_found" | "symlink") => Err(ErrorKind::Interrupted.into()),
             Err("secret") => Err(io::Error::other(

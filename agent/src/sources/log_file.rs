@@ -1,10 +1,10 @@
 //! One open file of a log, plain or compressed.
 
 use std::fs::File;
-use std::io::{self, Read, Seek};
+use std::io::{self, BufReader, Read, Seek};
 use std::os::unix::fs::{FileExt, MetadataExt};
 
-use flate2::read::MultiGzDecoder;
+use host::formats::packed::unpack;
 
 /// The bytes at a file's beginning that can identify it.
 pub(super) const START_BYTES: usize = 4 << 10;
@@ -21,7 +21,7 @@ pub(super) struct LogFile {
 
 /// The last decompressed range of a file. Reading on from there does not start over.
 struct Window {
-    decoder: MultiGzDecoder<File>,
+    decoder: Box<dyn Read + Send>,
     start: u64,
     bytes: Vec<u8>,
 }
@@ -86,8 +86,15 @@ impl LogFile {
             Some(window) => window,
             None => {
                 self.file.rewind()?;
+                let decoder = match unpack(BufReader::new(self.file.try_clone()?)) {
+                    Err(error) if error.kind() == io::ErrorKind::Unsupported => {
+                        self.is_damaged = true;
+                        return Ok(Vec::new());
+                    }
+                    decoder => decoder?,
+                };
                 Window {
-                    decoder: MultiGzDecoder::new(self.file.try_clone()?),
+                    decoder,
                     start: 0,
                     bytes: Vec::new(),
                 }

@@ -141,3 +141,37 @@ async fn sigma_keeps_a_rare_match_beside_a_noisy_rule() {
     assert_eq!(output["whole_list"]["truncated"], true);
     assert_eq!(output["sigma"]["whole_list"]["entries"], 400);
 }
+
+#[tokio::test]
+async fn sigma_finds_a_parent_across_a_rotation_or_does_not_count_the_rule() {
+    let folder = tempfile::tempdir().unwrap();
+    let (folder, now) = (folder.path(), jiff::Timestamp::now().as_second());
+    let write = |name: &str, pid: u32, program: &str| {
+        let (at, parent) = (format!("msg=audit({now}.000:{pid}):"), pid - 1);
+        let log = format!(
+            "type=SYSCALL {at} ppid={parent} pid={pid} exe=\"{program}\"\ntype=EXECVE {at} a0=\"x\"\n"
+        );
+        fs::write(folder.join(name), log).unwrap();
+    };
+    write("audit.log.1", 7, "/webd");
+    write("audit.log", 8, "/child");
+    let rules = rule(
+        "Shell",
+        "category: process_creation",
+        "{ParentImage: /webd, Image: /child}",
+    );
+    let output = scan(folder, &rules, json!({})).await.unwrap();
+    assert_eq!(
+        pairs(&output["matches"], ["rule", "path"], folder),
+        ["Shell audit.log"]
+    );
+
+    fs::remove_file(folder.join("audit.log.1")).unwrap();
+    let output = scan(folder, &rules, json!({})).await.unwrap();
+    assert_eq!(output["sigma"]["evaluated"], 0);
+    assert_eq!(output["sigma"]["not_evaluated"][0]["rule"], "Shell");
+    assert_eq!(
+        output["skipped"][0],
+        json!({"path": "sigma:process_creation", "code": "missing_fields"})
+    );
+}

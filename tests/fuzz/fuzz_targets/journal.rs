@@ -2,15 +2,24 @@
 
 #![no_main]
 
+mod common;
+
 use std::io::{self, Read};
 
+use host::formats::journal::{self, Selection};
 use libfuzzer_sys::fuzz_target;
 
 fuzz_target!(|bytes: &[u8]| {
     // The agent, too, limits what it reads after decompression.
     let mut room = 1 << 20;
-    let _ = host::formats::journal::read(&mut &*bytes, |field| {
+    let _ = journal::read(&mut &*bytes, |field| {
         room -= io::copy(&mut field.take(room), &mut io::sink()).map_err(|_| "io")?;
         if room == 0 { Err("too_large") } else { Ok(()) }
     });
+    let wanted = Selection {
+        fields: &["MESSAGE"],
+        any_of: &[],
+        since_ms: 0,
+    };
+    let _ = journal::entries(&common::file(bytes), &wanted, |_| Ok(()));
 });

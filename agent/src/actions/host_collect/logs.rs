@@ -130,13 +130,16 @@ impl Logs {
         let (file, cancel) = (memory_file()?, context.cancel.clone());
         let exported = blocking(move || {
             let since = format!("--since=@{since_s}");
-            let copied = match Journal::open(&[&[&since, "--reverse"], matches].concat(), &cancel) {
+            let (all, damage) = journal::select_all(since_s as i64 * 1000);
+            let copied = match Journal::open(&[&[&since, "--reverse"], all, matches].concat(), &cancel) {
                 Ok(journal) => copy_records(journal, &file, bytes_max.min(JOURNAL_BYTES_MAX)),
                 Err(error) if error.kind() == ErrorKind::NotFound => Ok((0, Some("not_found"))),
                 Err(error) => Err(error),
             };
-            let copied = copied.map_err(|error| ActionError::io("exporting the journal", &error))?;
-            Ok((file, copied))
+            let (records, problem) =
+                copied.map_err(|error| ActionError::io("exporting the journal", &error))?;
+            let problem = problem.filter(|code| *code != "not_found").or(damage).or(problem);
+            Ok((file, (records, problem)))
         });
         let (file, (records, problem)) = exported.await?;
         if context.cancel.is_cancelled() {

@@ -1,21 +1,28 @@
 //! Reads the lines of text logs and of the journal.
 
-use std::io::{BufRead, BufReader, ErrorKind, Read};
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::io::{BufRead, Read};
 use std::ops::ControlFlow;
 use std::os::unix::ffi::OsStrExt;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use host::confined::{Fence, RegularFile, code_of_io};
-use host::journal::Journal;
+use host::formats::journal::{self, entries};
+use host::journal::{is_file as is_journal, is_remote};
 use host::patterns::Patterns;
+use host::table::{Gaps, Query, journal_files};
+use host::times::changed_ms;
 use host::walk::{Selection, Step, walk};
 use host::{ActionError, Refusal};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
-use rulesets::logs::Reader;
+use rulesets::logs::{JOURNAL_FIELDS, Reader, log_name};
 use rulesets::sigma::Event;
+use rustix::fs::Stat;
 
 use super::Search;
+use super::live::Live;
 use super::verdicts::Place;
 use crate::actions::logs;
 use crate::guard::Secrets;
@@ -28,17 +35,120 @@ const LOG_BYTES_MAX: u64 = 4 << 30;
 /// The tables of logins, which are not text.
 const BINARY_LOGS: [&str; 6] = ["btmp*", "faillog*", "lastlog*", "tallylog*", "utmp*", "wtmp*"];
 
-/// Searches each root, which is a log or a folder of logs.
-pub(super) fn search_files(
+/// The most files of one search.
+const FILES_MAX: usize = 100_000;
+/// Text logs elsewhere may be copies from other hosts, about which this host's processes say nothing.
+const OWN_FOLDERS: [&str; 2] = ["/var/log", "/var/log/audit"];
+
+/// A file of a log. Files sort in the order of their search: text before the journal, and each log from its oldest file on.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+struct LogFile {
+    is_in_journal: bool,
+    /// The path that it shares with its rotated copies.
+    log: PathBuf,
+    modified_s: i64,
+    /// Within one second, `audit.log.1` is older than `audit.log`.
+    path: std::cmp::Reverse<PathBuf>,
+}
+
+impl LogFile {
+    fn new(path: &Path, modified_s: i64, is_in_journal: bool) -> LogFile {
+        LogFile {
+            is_in_journal,
+            log: path.with_file_name(log_name(&path.file_name().unwrap_or_default().to_string_lossy())),
+            modified_s,
+            path: std::cmp::Reverse(path.to_owned()),
+        }
+    }
+}
+
+/// Searches each root, which is a log or a folder of logs, and then the host's journal if that is wanted.
+pub(super) fn search(
     search: &mut Search,
     fence: &Fence,
     secrets: &Secrets,
     roots: &[PathBuf],
+    with_journal: bool,
 ) -> Result<(), ActionError> {
+    let mut files = find_files(search, fence, roots)?;
+    // The policy allows the journal as a whole, in whichever folder journald keeps it.
+    let anywhere = Query::new(Fence::new(&[]));
+    if with_journal {
+        let mut gaps = Gaps::default();
+        for (path, changed_ms) in journal_files(&anywhere, &mut gaps) {
+            if changed_ms >= search.since_ms as i64 {
+                files.insert(path.clone(), LogFile::new(&path, changed_ms / 1000, true));
+            }
+        }
+        gaps.all
+            .iter()
+            .for_each(|gap| search.skip(gap.path.as_os_str().as_bytes(), gap.code));
+    }
+    let mut files = Vec::from_iter(files.into_values());
+    files.sort();
+    let (users, live) = (search.owners.names(), Live::new(fence));
+    for rotations in files.chunk_by(|one, next| one.log == next.log) {
+        let first = &rotations[0].path.0;
+        let is_own_journal = rotations[0].is_in_journal && !is_remote(first);
+        let name = if is_journal(first) {
+            "".into()
+        } else {
+            first.to_string_lossy()
+        };
+        let mut reader = Reader::new(&name, ZonedDateTime::now(), &users);
+        if is_own_journal
+            || OWN_FOLDERS
+                .iter()
+                .any(|folder| first.parent() == Some(Path::new(folder)))
+        {
+            reader.set_host(&live);
+        }
+        let mut place = Place::Journal;
+        for file in rotations {
+            search.rest().map_err(|_| ActionError::cancelled())?;
+            let (path, bytes) = (&file.path.0, file.path.0.as_os_str().as_bytes());
+            place = if is_own_journal {
+                Place::Journal
+            } else {
+                Place::File(bytes)
+            };
+            let opened = match file.is_in_journal {
+                true => anywhere.open(path),
+                false => fence.open_file(path),
+            };
+            let opened = opened.and_then(|opened| secrets.check(bytes, opened));
+            let read = if is_journal(path) {
+                search_journal
+            } else {
+                search_lines
+            };
+            // Matches before an error count too.
+            if let Err(code) = opened.and_then(|opened| read(search, &mut reader, place, opened)) {
+                search.skip(bytes, code);
+            }
+            test(search, reader.end_file(), place);
+        }
+        test(search, reader.finish(), place);
+    }
+    Ok(())
+}
+
+fn find_files(
+    search: &mut Search,
+    fence: &Fence,
+    roots: &[PathBuf],
+) -> Result<BTreeMap<PathBuf, LogFile>, ActionError> {
+    let mut files = BTreeMap::new();
+    let mut add = |search: &mut Search, path: &Path, stat: &Stat| match files.len() {
+        // An old date can be forged, but not the time of the forging.
+        _ if changed_ms(stat) < search.since_ms as i64 => {}
+        FILES_MAX => search.skip(path.as_os_str().as_bytes(), "too_many"),
+        _ => files.extend([(path.to_owned(), LogFile::new(path, stat.st_mtime, false))]),
+    };
     let mut folders = Vec::new();
     for root in roots {
         match fence.open_file(root) {
-            Ok(opened) => search_file(search, secrets, root.as_os_str().as_bytes(), Ok(opened)),
+            Ok(opened) => add(search, root, &opened.stat),
             // The walk says what is wrong with a root that is no folder either.
             Err(_) => folders.push(root.clone()),
         }
@@ -61,93 +171,55 @@ pub(super) fn search_files(
     };
     walk(fence, &folders, selection, &search.cancel.clone(), |step| {
         match step {
-            Step::File(entry) if is_journal(entry.absolute) => search.has_journal = true,
-            Step::File(entry) => search_file(search, secrets, entry.absolute, entry.open()),
+            Step::File(entry) => add(search, Path::new(OsStr::from_bytes(entry.absolute)), entry.stat),
             Step::Problem(path, "other_mount") if is_root(path) => {}
             Step::Problem(path, code) => search.skip(path, code),
         }
         ControlFlow::Continue(())
     })?;
-    Ok(())
+    Ok(files)
 }
 
-/// Searches the journal. Returns why records are missing, if they are.
-pub(super) fn search_journal(search: &mut Search) -> Result<Option<Refusal>, ActionError> {
-    let since = format!("--since=@{}", search.since_ms / 1000);
-    let mut journal = match Journal::open(&[&since], &search.cancel) {
-        Ok(journal) => BufReader::new(journal),
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            return Ok(search.has_journal.then_some("unsupported"));
-        }
-        Err(error) => return Err(ActionError::io("starting journalctl", &error)),
+fn test(search: &mut Search, mut events: Vec<Event>, place: Place<'_>) {
+    events.retain(|event| event.at_ms.is_none_or(|at_ms| at_ms >= search.since_ms));
+    search.verdicts.test(&events, place);
+}
+
+fn search_journal(
+    search: &mut Search,
+    reader: &mut Reader<'_>,
+    place: Place<'_>,
+    opened: RegularFile,
+) -> Result<(), Refusal> {
+    let wanted = journal::Selection {
+        fields: JOURNAL_FIELDS,
+        any_of: &[],
+        since_ms: search.since_ms,
     };
-    let mut is_damaged = false;
-    let read = |reader: &mut Reader<'_>, line: &str| {
-        let events = reader.read_journal_record(line);
-        is_damaged |= events.is_none();
-        events.unwrap_or_default()
-    };
-    let searched = search_lines(search, Place::Journal, ZonedDateTime::now(), &mut journal, read);
-    // To other users journalctl shows only a part, and does not fail.
-    let denial = (!rustix::process::geteuid().is_root()).then_some("denied");
-    Ok(searched
-        .err()
-        .or(is_damaged.then_some("journal_damaged"))
-        .or(denial))
-}
-
-fn is_journal(path: &[u8]) -> bool {
-    path.ends_with(b".journal") || path.ends_with(b".journal~")
-}
-
-fn search_file(search: &mut Search, secrets: &Secrets, path: &[u8], opened: Result<RegularFile, Refusal>) {
-    let searched = opened.and_then(|opened| {
-        // An old date can be forged, but not the time of the forging.
-        let changed_s = opened.stat.st_mtime.max(opened.stat.st_ctime);
-        if i128::from(changed_s) < i128::from(search.since_ms / 1000) {
-            return Ok(());
-        } else if is_journal(path) {
-            return Err("unsupported");
-        }
-        let written = Timestamp::from_second(changed_s).unwrap_or_else(|_| Timestamp::now());
-        let mut content = logs::content(secrets.check(path, opened)?)?;
-        let written = written.to_zoned_datetime(TimeZone::system());
-        search_lines(
+    entries(&opened.file, &wanted, |entry| {
+        test(
             search,
-            Place::File(path),
-            written,
-            &mut content,
-            |reader, line| reader.read_line(line),
-        )
-    });
-    if let Err(code) = searched {
-        search.skip(path, code);
-    }
+            reader.read_journal_entry(entry.at_ms, &|name| entry.get(name)),
+            place,
+        );
+        search.rest()
+    })
 }
 
-/// Matches before an error count too.
 fn search_lines(
     search: &mut Search,
+    reader: &mut Reader<'_>,
     place: Place<'_>,
-    written: ZonedDateTime,
-    content: &mut dyn BufRead,
-    mut read: impl FnMut(&mut Reader<'_>, &str) -> Vec<Event>,
+    opened: RegularFile,
 ) -> Result<(), Refusal> {
-    let name = match place {
-        Place::File(path) => String::from_utf8_lossy(path),
-        _ => "".into(),
-    };
-    let users = search.owners.names();
-    let mut reader = Reader::new(&name, written, &users);
-    let test = |search: &mut Search, mut events: Vec<Event>| {
-        events.retain(|event| event.at_ms.is_none_or(|at_ms| at_ms >= search.since_ms));
-        search.verdicts.test(&events, place);
-    };
+    let written = Timestamp::from_millisecond(changed_ms(&opened.stat)).unwrap_or_else(|_| Timestamp::now());
+    reader.begin_file(written.to_zoned_datetime(TimeZone::system()));
+    let mut content = logs::content(opened)?;
     let (mut bytes, mut total_bytes, mut has_long_line) = (Vec::new(), 0, false);
-    let outcome = loop {
+    loop {
         search.rest()?;
         bytes.clear();
-        let count = match (&mut *content).take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes) {
+        let count = match (&mut content).take(LINE_BYTES_MAX).read_until(b'\n', &mut bytes) {
             Ok(0) => break if has_long_line { Err("long_line") } else { Ok(()) },
             Ok(count) => count as u64,
             Err(error) => break Err(code_of_io(&error)),
@@ -157,13 +229,11 @@ fn search_lines(
         let line = line.trim_matches(['\0', '\n', '\r']);
         if !line.is_empty() {
             has_long_line |= count == LINE_BYTES_MAX && !bytes.ends_with(b"\n");
-            test(search, read(&mut reader, line));
+            test(search, reader.read_line(line), place);
         }
         total_bytes += count;
         if total_bytes > LOG_BYTES_MAX {
             break Err("too_large");
         }
-    };
-    test(search, reader.finish());
-    outcome
+    }
 }

@@ -4,7 +4,7 @@ use std::os::unix::ffi::OsStrExt;
 
 use host::process::{self, Process};
 use host::{ActionError, ExactPath, Refusal};
-use rulesets::sigma::{Event, PROCESS_CREATION};
+use rulesets::sigma::{Event, PROCESS_CREATION, UNKNOWN_FOLDER};
 
 use super::Search;
 use super::verdicts::Place;
@@ -32,6 +32,8 @@ fn test(search: &mut Search, process: &Process, boot_ms: Option<u64>) -> Result<
     let folder = std::fs::read_link(format!("/proc/{pid}/cwd")).ok();
     let at_ms = boot_ms.map(|boot_ms| boot_ms + process::ticks_to_ms(process.start_ticks));
     let mut event = Event::new(PROCESS_CREATION, at_ms, &line);
+    let parent = process::read(ppid);
+    let has_parent = ppid != 0 && !parent.as_ref().is_some_and(|parent| parent.kernel_thread);
     for (name, value) in [
         ("Image", program.as_ref().map(|program| text(&program.path))),
         ("CommandLine", Some(line)),
@@ -52,16 +54,45 @@ fn test(search: &mut Search, process: &Process, boot_ms: Option<u64>) -> Result<
             process::uid(ppid).map(|uid| search.owners.name(uid)),
         ),
     ] {
-        if let Some(value) = value {
-            event.add(name, &value);
+        match value {
+            Some(value) => event.add(name, &value),
+            None if (has_parent || !name.starts_with("Parent")) && is_running(process) => {
+                event.mark_unknown(name);
+            }
+            None => {}
         }
+    }
+    for (name, alias) in [
+        ("Image", called(process)),
+        ("ParentImage", parent.as_ref().and_then(called)),
+    ] {
+        alias.iter().for_each(|alias| event.add_alias(name, alias));
     }
     let path = program.as_ref().map_or(&[][..], |program| &program.path);
     search.verdicts.test(&[event], Place::Process(process, path));
     program.map(drop).ok_or("denied")
 }
 
-fn command_line(pid: i32) -> Result<String, Refusal> {
+/// The link or script by which a process was started. The kernel keeps the first 15 bytes of its name.
+pub(super) fn called(process: &Process) -> Option<String> {
+    // An interpreter and its option stand before a script.
+    process::arguments(process.pid)
+        .into_iter()
+        .take(3)
+        .find_map(|path| {
+            let name = path
+                .rsplit('/')
+                .next()
+                .filter(|name| values::first_bytes(name, 15) == process.name)?;
+            Some(if path.starts_with('/') {
+                path.clone()
+            } else {
+                format!("{UNKNOWN_FOLDER}/{name}")
+            })
+        })
+}
+
+pub(super) fn command_line(pid: i32) -> Result<String, Refusal> {
     let line = process::command_line(pid)?;
     let line = String::from_utf8_lossy(&line);
     Ok(line.trim_end_matches('\0').replace('\0', " "))

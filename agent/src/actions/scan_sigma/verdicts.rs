@@ -8,7 +8,7 @@ use catalogue::host::{Match, NotEvaluated, Scanner, Untested};
 use host::ExactPath;
 use host::process::Process;
 use rulesets::Refused;
-use rulesets::sigma::{Event, PROCESS_CREATION, Rule, Set};
+use rulesets::sigma::{ANY_LOG, Event, PROCESS_CREATION, Rule, Set};
 
 /// The most of a record that a match shows.
 const RECORD_BYTES_MAX: usize = 2048;
@@ -45,6 +45,8 @@ struct Tested {
     rule: Rule,
     /// It has seen an event that it could have matched.
     is_evaluated: bool,
+    /// An event lacked a field that would have decided.
+    is_in_doubt: bool,
     matches: Vec<Kept>,
 }
 
@@ -53,6 +55,8 @@ pub(super) struct Judged {
     pub matches: Vec<Match>,
     pub records: u64,
     pub is_cut: bool,
+    /// Some rule had something to test.
+    pub has_tested: bool,
     pub evaluated: usize,
     pub not_evaluated: Vec<NotEvaluated>,
     /// One for each source that the host lacks in whole or in part.
@@ -66,6 +70,7 @@ impl Verdicts {
             sources.entry(rule.source.clone()).or_default().push(Tested {
                 rule,
                 is_evaluated: false,
+                is_in_doubt: false,
                 matches: Vec::new(),
             });
         }
@@ -84,10 +89,13 @@ impl Verdicts {
         self.sources.contains_key(source)
     }
 
-    /// Tests the events of one record or process.
+    /// Tests events of one place.
     pub fn test(&mut self, events: &[Event], place: Place<'_>) {
-        self.records += u64::from(!events.is_empty());
         for event in events {
+            // The events of categories are made of records that are counted already.
+            let is_record =
+                matches!(place, Place::Process(..)) || event.sources.iter().any(|source| source == ANY_LOG);
+            self.records += u64::from(is_record);
             for source in &event.sources {
                 self.test_rules_of(source, event, place);
             }
@@ -104,7 +112,9 @@ impl Verdicts {
         let mut added = 0;
         for tested in rules {
             tested.is_evaluated = tested.is_evaluated || tested.rule.fits(event);
-            if tested.is_evaluated && tested.rule.matches(event) {
+            let verdict = tested.rule.judge(event);
+            tested.is_in_doubt |= verdict.is_none();
+            if verdict == Some(true) {
                 let fingerprint = self
                     .hasher
                     .hash_one((event.at_ms.map(|at| at / 1000), &event.identity));
@@ -133,6 +143,7 @@ impl Verdicts {
             matches: Vec::new(),
             records: self.records,
             is_cut: self.is_cut,
+            has_tested: self.sources.values().flatten().any(|tested| tested.is_evaluated),
             evaluated: 0,
             not_evaluated: Vec::new(),
             gaps: Vec::new(),
@@ -151,9 +162,18 @@ impl Verdicts {
             judged
                 .gaps
                 .extend((has_processes && !is_logged).then(|| gap("only_running")));
+            judged.gaps.extend(
+                ran.iter()
+                    .any(|tested| tested.is_in_doubt)
+                    .then(|| gap("missing_fields")),
+            );
+            // Older coordinators know no code of its own for these rules.
+            let (unjudged, ran): (Vec<_>, Vec<_>) = ran
+                .into_iter()
+                .partition(|tested| tested.is_in_doubt && tested.matches.is_empty());
             judged
                 .not_evaluated
-                .extend(idle.into_iter().map(|tested| NotEvaluated {
+                .extend(idle.into_iter().chain(unjudged).map(|tested| NotEvaluated {
                     rule: tested.rule.title,
                     source: Some(source.clone()),
                     code,

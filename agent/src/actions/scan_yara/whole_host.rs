@@ -64,6 +64,7 @@ pub async fn run(mut context: Context) -> Result<Scanned, ActionError> {
         (results, _) = super::search(&context, scan, Some(cpu_percent), results).await?;
     }
 
+    let has_tested = sigma.as_ref().is_some_and(|sigma| sigma.has_tested);
     let (mut records, mut rules) = (None, None);
     if let Some(sigma) = sigma {
         for found in sigma.matches {
@@ -93,12 +94,12 @@ pub async fn run(mut context: Context) -> Result<Scanned, ActionError> {
     roots.correct(&mut scan.skipped);
     scan.skipped.splice(..0, skipped);
 
-    let problem = match &scan.sigma {
-        _ if has_yara => {
+    let problem = match has_yara {
+        true => {
             (scan.scanned == 0).then_some("no file was scanned: the folders are empty, or `skipped` says why")
         }
-        Some(sigma) if sigma.evaluated > 0 => None,
-        _ => Some("no Sigma rule had anything to test: `sigma.not_evaluated` names their log sources"),
+        false if has_tested => None,
+        false => Some("no Sigma rule had anything to test: `sigma.not_evaluated` names their log sources"),
     };
     match problem {
         Some(message) => Err(ActionError::new("incomplete", message).with_output(scan.to_json())),

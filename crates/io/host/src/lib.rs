@@ -7,7 +7,7 @@
 //! | [`process`], [`running`], [`descendants`], [`owners`] | one process, all of them, their children, their users |
 //! | [`sockets`], [`containers`] | the sockets of all namespaces with their processes; the containers that run |
 //! | [`table`] | the tables of `host.query` |
-//! | [`formats`], [`journal`] | parses the files of rpm, SQLite and journald; asks `journalctl` for records |
+//! | [`formats`], [`journal`] | parses the files of rpm, SQLite and journald, and unpacks logs; asks `journalctl` for records |
 //! | [`place`], [`attributes`], [`systemd`] | removes files and puts them back as they were; masks units |
 //! | [`memory`], [`core_file`] | reads the memory of a process, and writes it as a core file |
 //! | [`firewall`] | nft, the network's links, and live connections |

@@ -3,6 +3,7 @@
 pub(crate) mod authorized_keys;
 pub mod journal;
 pub(crate) mod lines;
+pub mod packed;
 pub mod rpm;
 pub mod sqlite;
 pub(crate) mod startup;

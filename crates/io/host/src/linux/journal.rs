@@ -10,7 +10,10 @@ use std::time::Duration;
 use tokio_util::sync::CancellationToken;
 
 use super::confined::Fence;
+use super::table::{Gaps, Query, journal_files};
 use super::tool;
+use crate::Refusal;
+use crate::formats::journal::check_length;
 
 /// Where journald keeps its files.
 pub const FOLDERS: [&str; 2] = ["/var/log/journal", "/run/log/journal"];
@@ -29,6 +32,40 @@ pub struct Journal {
 /// Whether the policy's roots include the journal.
 pub fn is_within(fence: &Fence) -> bool {
     FOLDERS.iter().any(|folder| fence.holds(Path::new(folder)))
+}
+
+/// Whether journald would give a file this name.
+pub fn is_file(path: &Path) -> bool {
+    path.extension()
+        .is_some_and(|end| end == "journal" || end == "journal~")
+}
+
+/// Whether systemd-journal-remote keeps the records of another host in this file.
+pub fn is_remote(path: &Path) -> bool {
+    path.parent().is_some_and(|folder| folder.ends_with("remote"))
+}
+
+/// The arguments with which `journalctl` reads every journal, and why it will lack records since then, if it will.
+pub fn select_all(since_ms: i64) -> (&'static [&'static str], Option<Refusal>) {
+    let (query, mut gaps) = (Query::new(Fence::new(&[])), Gaps::default());
+    let mut files = journal_files(&query, &mut gaps);
+    files.retain(|(_, changed_ms)| *changed_ms >= since_ms);
+    let damage = files.iter().find_map(|(path, _)| {
+        query
+            .open(path)
+            .and_then(|opened| check_length(&opened.file))
+            .err()
+    });
+    // A journalctl that is too old for namespaces refuses the argument.
+    let has_namespace = files
+        .iter()
+        .any(|(path, _)| path.parent().and_then(Path::extension).is_some());
+    let arguments: &[&str] = if has_namespace {
+        &["--merge", "--namespace=*"]
+    } else {
+        &["--merge"]
+    };
+    (arguments, damage.or(gaps.all.first().map(|gap| gap.code)))
 }
 
 /// Checks that the records which these arguments of `journalctl` select can all be read.

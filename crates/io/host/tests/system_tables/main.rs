@@ -2,6 +2,7 @@
 
 mod accounts;
 mod files;
+mod logins;
 mod packages;
 mod provenance;
 mod startup;

@@ -1,16 +1,20 @@
 //! The table `logins`. Failed logins come last, because there may be more of them than a table holds.
 
+mod logged;
+
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::{Read, Seek, SeekFrom};
+use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::ops::ControlFlow;
 use std::path::{Path, PathBuf};
 
 use catalogue::table::logins::Login;
 
+use self::logged::Logged;
 use super::system::disk::{self, DATABASE_BYTES_MAX, TEXT_BYTES_MAX, is_recent, present, required, shown};
 use super::{Gaps, Query, Rows, Stop, text};
 use crate::Refusal;
 use crate::confined::{RegularFile, code_of_io};
+use crate::formats::packed::{Packing, unpack};
 use crate::formats::sqlite::{Database, Value};
 use crate::formats::{MALFORMED, array};
 
@@ -54,7 +58,20 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Login>) -> Result<(), Stop> {
             push(rows, row)?;
         }
     }
-    if query.wants("kind", "login") || query.wants("kind", "boot") {
+    let (wants_logins, wants_failures) = (query.wants("kind", "login"), query.wants("kind", "failed"));
+    let logged = (wants_logins || wants_failures)
+        .then(|| Logged::read(query, rows.gaps()))
+        .flatten();
+    let has_logs = logged.is_some();
+    let mut logged = logged.unwrap_or_default();
+    if wants_logins && !has_logs && query.open_unshown(Path::new("/etc/ssh/sshd_config")).is_ok() {
+        rows.gap("/var/log/auth.log", "not_found");
+    }
+    if wants_logins || query.wants("kind", "boot") {
+        let mut push_recorded = |rows: &mut Rows<'_, Login>, row: Login| {
+            logged.mark_twin(&row);
+            push(rows, row)
+        };
         let mut endings = Endings::default();
         let files = histories(query, &["var/log/wtmp*", "var/lib/wtmpdb/wtmp*"], rows.gaps());
         if files.is_empty() {
@@ -62,28 +79,39 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Login>) -> Result<(), Stop> {
         }
         for (path, opened) in files {
             if shown(&path).contains(".db") {
-                wtmpdb(query, rows, &path, &opened, push)?;
+                wtmpdb(query, rows, &path, &opened, &mut push_recorded)?;
                 continue;
             }
             for (kind, row) in records(&path, &opened, true, rows.gaps()).into_iter().rev() {
                 if let Some(row) = endings.apply(kind, row) {
-                    push(rows, row)?;
+                    push_recorded(rows, row)?;
                 }
             }
         }
+        logged
+            .take("login")
+            .into_iter()
+            .try_for_each(|row| push(rows, row))?;
     }
-    if query.wants("kind", "failed") {
-        for (path, opened) in histories(query, &["var/log/btmp*"], rows.gaps()) {
+    if wants_failures {
+        let files = histories(query, &["var/log/btmp*"], rows.gaps());
+        if files.is_empty() && !has_logs && query.equals.contains_key("kind") {
+            rows.gap("/var/log/btmp", "not_found");
+        }
+        for (path, opened) in files {
             for (_, row) in records(&path, &opened, true, rows.gaps()).into_iter().rev() {
-                push(
-                    rows,
-                    Login {
-                        kind: "failed",
-                        ..row
-                    },
-                )?;
+                let row = Login {
+                    kind: "failed",
+                    ..row
+                };
+                logged.mark_twin(&row);
+                push(rows, row)?;
             }
         }
+        logged
+            .take("failed")
+            .into_iter()
+            .try_for_each(|row| push(rows, row))?;
     }
     Ok(())
 }
@@ -175,28 +203,62 @@ fn records(path: &Path, opened: &RegularFile, is_history: bool, gaps: &mut Gaps)
     let mut bytes = Vec::new();
     required(load(path, opened, &mut bytes), path, gaps);
     let mut records = Vec::new();
-    for record in bytes.chunks(RECORD_BYTES) {
-        match required(parse(record, path), path, gaps) {
-            Some((EMPTY, row)) if row.time == 0 && is_history => gaps.add(path, "erased_records"),
-            record => records.extend(record),
+    let mut rest = &bytes[..];
+    while !rest.is_empty() {
+        // A full disk cuts a record short, and the next one follows at once.
+        let mut starts = std::iter::once(RECORD_BYTES).chain(1..rest.len());
+        let next = starts.find(|at| rest.get(*at..).is_some_and(is_sound));
+        let stretch;
+        (stretch, rest) = rest.split_at(next.unwrap_or(rest.len()));
+        let is_aligned = stretch.len().is_multiple_of(RECORD_BYTES);
+        for record in stretch.chunks(RECORD_BYTES) {
+            match required(parse(record, path), path, gaps) {
+                Some((EMPTY, row)) if row.time == 0 && is_history => gaps.add(path, "erased_records"),
+                parsed => records.extend(parsed.filter(|_| is_aligned || is_sound(record))),
+            }
         }
     }
     records
 }
 
+/// Whether the bytes begin with a record as programs usually write it. Shifted bytes do not pass for one.
+fn is_sound(bytes: &[u8]) -> bool {
+    const PID_MAX: u32 = 1 << 22;
+    let Some(record) = bytes.get(..RECORD_BYTES) else {
+        return false;
+    };
+    let is_zero = |field: &[u8]| field.iter().all(|byte| *byte == 0);
+    let is_text = |field: &[u8]| field.iter().skip_while(|byte| **byte != 0).all(|byte| *byte == 0);
+    array(record, 0).is_ok_and(|kind| (RUN_LEVEL..=ACCOUNTING).contains(&i16::from_ne_bytes(kind)))
+        && is_zero(&record[2..4])
+        && array(record, 4).is_ok_and(|pid| u32::from_ne_bytes(pid) <= PID_MAX)
+        && [8..40, 44..76, 76..332]
+            .into_iter()
+            .all(|field| is_text(&record[field]))
+        && record[8].is_ascii_graphic()
+        && !is_zero(&record[340..352])
+        && is_zero(&record[RECORD_BYTES - 20..])
+}
+
 /// Reads the newest records of a file, or the oldest of a packed one. After an error, `bytes` has what was read.
 fn load(path: &Path, opened: &RegularFile, bytes: &mut Vec<u8>) -> Result<(), Refusal> {
     let limit = DATABASE_BYTES_MAX / RECORD_BYTES as u64 * RECORD_BYTES as u64;
-    let mut file = &opened.file;
-    let is_whole = match path.extension().and_then(|extension| extension.to_str()) {
-        Some("gz") => {
-            let unpacked = flate2::read::MultiGzDecoder::new(file)
+    let mut file = BufReader::new(&opened.file);
+    let is_named_packed = path.extension().is_some_and(|end| {
+        ["gz", "xz", "zst", "bz2", "lz4"]
+            .iter()
+            .any(|known| end == *known)
+    });
+    let is_packed = Packing::of(file.fill_buf().map_err(|error| code_of_io(&error))?).is_some();
+    let is_whole = match is_packed || is_named_packed {
+        true => {
+            let unpacked = unpack(file)
+                .map_err(|_| "unsupported")?
                 .take(limit)
                 .read_to_end(bytes);
             (unpacked.map_err(|_| MALFORMED)? as u64) < limit
         }
-        Some("xz" | "zst" | "bz2" | "lz4") => return Err("unsupported"),
-        _ => {
+        false => {
             let skipped = opened.stat.st_size.unsigned_abs().saturating_sub(limit);
             let start = SeekFrom::Start(skipped.next_multiple_of(RECORD_BYTES as u64));
             let read = file.seek(start).and_then(|_| file.take(limit).read_to_end(bytes));
@@ -280,7 +342,7 @@ fn wtmpdb(
     rows: &mut Rows<'_, Login>,
     path: &Path,
     opened: &RegularFile,
-    push: impl Fn(&mut Rows<'_, Login>, Login) -> Result<(), Stop>,
+    mut push: impl FnMut(&mut Rows<'_, Login>, Login) -> Result<(), Stop>,
 ) -> Result<(), Stop> {
     const BOOT: i64 = 1;
     const LOGIN: i64 = 3;

@@ -31,6 +31,7 @@ use serde::Serialize;
 pub use provenance::Tracer;
 pub use query::{Query, SecretCheck};
 pub use rows::{Gap, Gaps, Rows, Stop};
+pub use system::journals::journal_files;
 pub use system::users::{Home, other_homes};
 
 use crate::{ActionError, ExactPath};

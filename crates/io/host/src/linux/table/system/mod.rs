@@ -5,6 +5,7 @@ pub(super) mod disk;
 mod dpkg;
 pub(super) mod helpers;
 pub(super) mod installed;
+pub(super) mod journals;
 pub(super) mod owners;
 mod rpm;
 pub(super) mod sshd;
