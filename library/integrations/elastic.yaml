@@ -37,6 +37,7 @@ actions:
       comparable:
         when: size(steps.unmapped) > 0
         fail: {code: unsupported, message: "events have no `${steps.unmapped[0]}`; compare another field, or extend the integration"}
+      compared: {result: "${with.filter.map(f, f.field)}"}
       is_login: {result: '${with.class == "authentication"}'}
       ecs:
         result:
@@ -91,6 +92,11 @@ actions:
             : event.merge({"unmapped": null, "status_id": coalesce(event.status_id, 0)}))
           .merge({"metadata": event.metadata.merge({"uid": hit._id}),
             "user": coalesce(coalesce(event.evidences, []).filter(e, has(e.user))[0].user),
+            "all_values": size(coalesce(event.evidences, [])) < 2 ? null : {
+              "user.name": "user.name" in steps.compared ? event.evidences.map(e, coalesce(e.user.name)) : null,
+              "src_endpoint.ip": event.evidences.map(e, coalesce(e.src_endpoint.ip)),
+              "dst_endpoint.ip": event.evidences.map(e, coalesce(e.dst_endpoint.ip)),
+              "device.hostname": "device.hostname" in steps.compared ? event.evidences.map(e, coalesce(e.device.hostname)) : null},
             "src_endpoint": coalesce(coalesce(event.evidences, []).filter(e, has(e.src_endpoint))[0].src_endpoint),
             "dst_endpoint": coalesce(coalesce(event.evidences, []).filter(e, has(e.dst_endpoint))[0].dst_endpoint)})}
       events:  # A document that arrives during the search moves another one to the next page too.
@@ -152,7 +158,7 @@ examples:
                   _source: {kibana.alert.severity: high, host: {name: [web-1, web-2]}, user: {name: alice}}
                   fields: {"@timestamp": ["2026-01-01T00:00:00Z"], rule.name: [Miner]}
     output:
-      events: [{severity_id: 4, finding_info: {uid: *id, title: Miner}, device: null, user: {name: alice}}]
+      events: [{severity_id: 4, finding_info: {uid: *id, title: Miner}, device: null, user: {name: alice}, all_values: {user.name: null}}]
       truncated: false
   a failed shard is not an empty result:
     action: events.search

@@ -80,12 +80,18 @@ actions:
           class_uid: ${with.class_uid}
           time: ${int(double(row.ms))}
           activity_id: 1
-          status_id: ${coalesce(steps.cim.actions[row.action], 0)}
-          severity_id: ${coalesce(steps.cim.severities[row.severity], 1)}
+          status_id: ${coalesce(steps.cim.actions[coalesce(row.action[0], row.action, "").lowerAscii()], 0)}
+          severity_id: ${[coalesce(row.severity, "")].flatten().map(word, coalesce(steps.cim.severities[word.lowerAscii()], 1)).max()}
           user: {name: "${coalesce(row.user[0], row.user)}"}
           src_endpoint: {ip: '${canonical("ip", coalesce(row.src_ip[0], row.src_ip, row.src[0], row.src))}'}
           device: {hostname: '${canonical("host", coalesce(row.dest[0], row.dest))}'}
           finding_info: '${with.class == "detection_finding" ? {"title": coalesce(row.signature[0], row.signature)} : null}'
+          all_values: >-
+            ${!toJson(row).contains("[") && !(has(row.src) && has(row.src_ip) && row.src != row.src_ip) ? {"user.name": []} : {
+              "user.name": [coalesce(row.user)].flatten(), "finding_info.title": [coalesce(row.signature)].flatten(),
+              "src_endpoint.ip": [coalesce(row.src_ip), coalesce(row.src)].flatten().map(ip, canonical("ip", ip)),
+              "device.hostname": [coalesce(row.dest)].flatten().map(name, canonical("host", name)),
+              "status_id": [coalesce(row.action, [])].flatten().map(word, coalesce(steps.cim.actions[word.lowerAscii()]))}}
     output: {events: "${steps.events}", truncated: "${steps.state.resultCount > size(steps.events)}"}
 
 examples:
@@ -110,7 +116,7 @@ examples:
         response: {json: {entry: [{content: {isDone: true, isFailed: false, isFinalized: false, messages: [], resultCount: 1}}]}}
       - request: {method: GET, path: /services/search/v2/jobs/1767225600.48213/results}
         response: {json: {results: [{ms: "1767225599500", action: failure, user: [alice, root], src: 192.0.2.66}]}}
-    output: {events: [{time: 1767225599500, status_id: 2, user: {name: alice}, src_endpoint: {ip: 192.0.2.66}}], truncated: false}
+    output: {events: [{time: 1767225599500, status_id: 2, user: {name: alice}, src_endpoint: {ip: 192.0.2.66}, all_values: {user.name: [alice, root]}}], truncated: false}
   a missing indexer is not an empty result:
     action: events.search
     with: *search

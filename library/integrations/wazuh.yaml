@@ -26,6 +26,7 @@ actions:
       comparable:
         when: size(steps.unmapped) > 0
         fail: {code: unsupported, message: "events have no `${steps.unmapped[0]}`; compare another field, or extend the integration"}
+      compared: {result: "${with.filter.map(f, f.field)}"}
       is_login: {result: '${with.class == "authentication"}'}
       # An event raises only its most specific rule. Those for the most alarming logins lack `authentication_success`.
       success:
@@ -41,10 +42,11 @@ actions:
       fields:  # Wherever the mapping may find a value.
         result:
           src_endpoint.ip: [data.srcip, data.flow.src_ip, data.src_ip, data.win.eventdata.ipAddress, data.win.eventdata.sourceIp, data.aws.sourceIPAddress,
-                            data.office365.ClientIP, data.github.actor_ip, data.gcp.protoPayload.requestMetadata.callerIp]
+                            data.office365.ClientIP, data.github.actor_ip, data.gcp.protoPayload.requestMetadata.callerIp, data.dest_ip, data.ms-graph.evidence.ipAddress]
           user.name: [data.dstuser, data.srcuser, data.win.eventdata.targetUserName, data.win.eventdata.user, data.win.eventdata.subjectUserName,
                       data.audit.acct, syscheck.audit.login_user.name, data.aws.userIdentity.userName, data.office365.UserId, data.github.actor,
-                      data.gcp.protoPayload.authenticationInfo.principalEmail, data.osquery.columns.username]
+                      data.gcp.protoPayload.authenticationInfo.principalEmail, data.osquery.columns.username, data.smb.ntlmssp.user, data.krb5.cname,
+                      data.output_fields.user.name, data.ms-graph.evidence.userAccount.userPrincipalName, data.ms-graph.evidence.userAccount.accountName]
       wanted: {result: "${[with.limit, 5000].min()}"}  # One more is read, to see whether there are more.
       conditions:
         result:
@@ -84,6 +86,10 @@ actions:
             : event.merge({"unmapped": null, "status_id": coalesce(event.status_id, 0)}))
           .merge({"metadata": event.metadata.merge({"uid": coalesce(alert.id)}),
             "user": coalesce(coalesce(event.evidences, []).filter(e, has(e.user))[has(alert.data.srcuser) && has(alert.data.dstuser) ? 1 : 0].user),
+            "all_values": size(coalesce(event.evidences, [])) < 2 ? null : {
+              "user.name": "user.name" in steps.compared ? event.evidences.map(e, coalesce(e.user.name)) : null,
+              "src_endpoint.ip": event.evidences.map(e, coalesce(e.src_endpoint.ip)),
+              "dst_endpoint.ip": event.evidences.map(e, coalesce(e.dst_endpoint.ip))},
             "src_endpoint": coalesce(coalesce(event.evidences, []).filter(e, has(e.src_endpoint))[0].src_endpoint),
             "dst_endpoint": coalesce(coalesce(event.evidences, []).filter(e, has(e.dst_endpoint))[0].dst_endpoint)})}
       events:  # A document that arrives during the search moves another one to the next page too.
@@ -102,7 +108,7 @@ examples:
       - request:
           method: POST
           path: /wazuh-alerts-%2A/_search
-          json: {query: {bool: {filter: [{}, {}, {bool: {should: [{terms: {data.srcip: [192.0.2.66, "::ffff:192.0.2.66"]}}, {}, {}, {}, {}, {}, {}, {}, {}]}}]}}}
+          json: {query: {bool: {filter: [{}, {}, {bool: {should: [{terms: {data.srcip: [192.0.2.66, "::ffff:192.0.2.66"]}}, {}, {}, {}, {}, {}, {}, {}, {}, {}, {}]}}]}}}
         response: &one
           json:
             timed_out: false

@@ -9,6 +9,7 @@ mod remote;
 mod search;
 #[cfg(test)]
 mod tests;
+mod variants;
 
 use std::sync::Arc;
 

@@ -14,6 +14,7 @@ use serde_json::{Value, json};
 
 use super::search::{Criteria, FOUND_BYTES_MAX, FOUND_EVENTS_MAX, Findings, unavailable};
 use super::time_ms;
+use super::variants::{self, VARIANTS_MAX};
 
 /// A comparison with more values is not passed on.
 const FILTER_VALUES_MAX: usize = 100;
@@ -25,8 +26,8 @@ const CLOCK_SKEW_MS: u64 = 300_000;
 /// The field equals one of the values.
 #[derive(Serialize)]
 pub(super) struct Comparison {
-    field: String,
-    values: Vec<Value>,
+    pub field: String,
+    pub values: Vec<Value>,
 }
 
 /// Searches all connections at once. It fails if any of them does.
@@ -117,16 +118,30 @@ fn check(answer: Value, criteria: &Criteria) -> Result<Findings, &'static str> {
         incomplete: incomplete.map(|why| values::first_chars(&why, 1_000).to_owned()),
         ..Findings::default()
     };
+    let filter = comparisons(criteria.condition.requirement());
     for mut event in events {
         ocsf::normalize(&mut event);
-        ocsf::canonicalize(&mut event);
         let (class, time_ms) = event["class_uid"]
             .as_u64()
             .zip(time_ms(&event))
             .ok_or("an event lacks `class_uid` or `time`")?;
-        if class == criteria.class && time_ms >= criteria.since.0 && criteria.matches(&event) {
-            findings.events.push(event);
+        if class != criteria.class || time_ms < criteria.since.0 {
+            continue;
         }
+        let variants = variants::of(event, &filter);
+        let is_cut = variants.len() > VARIANTS_MAX;
+        let found = variants.take(VARIANTS_MAX).find_map(|mut variant| {
+            ocsf::canonicalize(&mut variant);
+            criteria.matches(&variant).then_some(variant)
+        });
+        if is_cut && found.is_none() {
+            findings.incomplete.get_or_insert_with(|| {
+                format!(
+                    "a row has more than {VARIANTS_MAX} combinations of values, and only these were checked"
+                )
+            });
+        }
+        findings.events.extend(found);
     }
     Ok(findings)
 }
