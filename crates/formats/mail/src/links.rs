@@ -29,6 +29,11 @@ const INERT_SCHEMES: [&str; 9] = [
     "about",
     "x-apple-data-detectors",
 ];
+/// The common top-level domains that are not a country's, and the extensions of files that look like a country's.
+const GENERIC_DOMAINS: [&str; 10] = [
+    "app", "biz", "cloud", "com", "edu", "example", "gov", "info", "net", "org",
+];
+const SHORT_EXTENSIONS: [&str; 8] = ["go", "gz", "js", "md", "py", "rs", "sh", "xz"];
 
 const TOO_MANY: &str = "the mail has too many links, or too long ones: some are left out or cut";
 const UNREADABLE: &str = "a link is malformed, or is a script or data instead of an address, and is left out";
@@ -153,7 +158,9 @@ impl Links {
             self.seen.insert(text.to_owned());
             self.found.push((rank, text.to_owned()));
         }
-        if shown_host(label).is_some_and(|shown| host != shown && !host.ends_with(&format!(".{shown}"))) {
+        // In `https://bank.example@evil.example`, the user's name poses as the site.
+        let mut shown = shown_hosts(label).chain(shown_hosts(url.username()));
+        if shown.any(|shown| host != shown && !host.ends_with(&format!(".{shown}"))) {
             self.deceptive.insert(text.to_owned());
         }
     }
@@ -202,12 +209,30 @@ fn is_host_and_path(text: &str) -> bool {
     })
 }
 
-/// The host that a label promises, if the label looks like a link.
-fn shown_host(label: &str) -> Option<String> {
-    let label = label.trim();
-    let scheme = if label.starts_with("www.") { "http://" } else { "" };
-    let url = wrapped::target(Url::parse(&format!("{scheme}{label}")).ok()?);
-    Some(url.host_str()?.trim_start_matches("www.").to_owned())
+/// The hosts that a label promises: the links among its words, or the whole label if it is the name of a site.
+fn shown_hosts(label: &str) -> impl Iterator<Item = String> {
+    label.split_whitespace().filter_map(move |word| {
+        let is_whole = word == label.trim();
+        let word = word
+            .trim_matches(|c: char| !c.is_alphanumeric() && c != '/')
+            .to_owned();
+        let link = match word.contains("://") {
+            true => word,
+            false => reads_as_site(&word, is_whole).then(|| format!("http://{word}"))?,
+        };
+        let url = wrapped::target(Url::parse(&link).ok()?);
+        Some(url.host_str()?.trim_start_matches("www.").to_owned())
+    })
+}
+
+/// Whether a word without a scheme reads as a site, and not as the name of a file or a person.
+fn reads_as_site(word: &str, is_whole_label: bool) -> bool {
+    let word = word.to_ascii_lowercase();
+    let top = word.rsplit('.').next().unwrap_or_default();
+    let has_known_top = GENERIC_DOMAINS.contains(&top) || top.len() == 2 && !SHORT_EXTENSIONS.contains(&top);
+    word.starts_with("www.")
+        || is_whole_label
+            && (is_host_and_path(&word) || has_known_top && is_host_and_path(&format!("{word}/")))
 }
 
 /// Joins links that are broken over lines within angle brackets (RFC 3986, appendix C).

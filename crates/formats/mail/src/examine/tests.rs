@@ -114,6 +114,28 @@ fn a_link_is_found_however_it_is_written() {
 }
 
 #[test]
+fn deceptive_links_read_as_another_site_in_any_spelling() {
+    for (site, label, is_deceptive) in [
+        ("evil.example", "sso.bank.example/login", true),
+        ("evil.example", "Bank.com", true),
+        ("evil.example", "WWW.bank.test", true),
+        ("evil.example", "Sign in at (https://bank.example).", true),
+        ("bank.example@evil.example", "open", true),
+        ("www.bank.example", "bank.example", false),
+        ("files.example", "invoice.pdf", false),
+        ("files.example", "ann@corp.example", false),
+        ("news.example", "Bank.com buys a rival", false),
+    ] {
+        let mail = format!("{HEAD}Content-Type: text/html\r\n\r\n<a href='https://{site}/'>{label}</a>");
+        assert_eq!(
+            !read(&mail, false).deceptive_urls.is_empty(),
+            is_deceptive,
+            "{label}"
+        );
+    }
+}
+
+#[test]
 fn filler_does_not_hide_a_link() {
     let filler: String = (0..2000).map(|n| format!("https://good.example/{n} ")).collect();
     let mail = read(
