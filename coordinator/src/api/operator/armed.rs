@@ -65,6 +65,7 @@ impl Operators {
         publisher: &str,
         reader: &str,
     ) -> Result<Vec<String>, ApiError> {
+        let mut all = self.why_silent(&manifest.playbook, reader).await;
         let armed = self.control.local(|state| Armed::of(state, manifest, publisher));
         let connections = self.actions.connections_for(publisher);
         let find = move || {
@@ -77,7 +78,7 @@ impl Operators {
             Ok((calls, armed.lacks()))
         };
         let (calls, lacks) = permit.run(find).await?;
-        let mut all = lacks.settings;
+        all.extend(lacks.settings);
         // Several steps often lack the same connection. The first one stands for all.
         let mut seen = BTreeSet::new();
         let is_new = |call: &&String| seen.insert(call.split_once(": ").map(|(_, why)| why.to_owned()));

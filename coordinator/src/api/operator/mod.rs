@@ -45,6 +45,7 @@ mod runs;
 mod scope;
 mod service;
 mod signatures;
+mod silent;
 mod sources;
 mod stop;
 mod submissions;

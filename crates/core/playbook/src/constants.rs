@@ -18,6 +18,7 @@ pub fn missing_constants(step: &Step, config: &Value) -> BTreeSet<String> {
 pub fn missing_constants_at_start(manifest: &Manifest, config: &Value) -> BTreeSet<String> {
     let mut all = Vec::new();
     for trigger in &manifest.triggers {
+        all.extend(trigger.dedupe.iter().flat_map(|dedupe| dedupe.key.expressions()));
         match &trigger.on {
             TriggerOn::Event { when, .. } => all.extend(when),
             TriggerOn::Threshold { when, by, .. } => all.extend(when.iter().chain([by])),

@@ -107,6 +107,12 @@ struct Output {
 }
 
 impl Mapping {
+    /// Whether one of its rules makes events of this OCSF class.
+    pub fn makes(&self, class_uid: u64) -> bool {
+        let mut outputs = self.rules.iter().filter_map(|rule| rule.output.as_ref());
+        outputs.any(|output| output.class_uid == class_uid)
+    }
+
     /// How its records are delimited.
     pub fn framing(&self) -> records::Framing {
         match self.format {
