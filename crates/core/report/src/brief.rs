@@ -1,15 +1,17 @@
 //! The first page: what happened, what was done by whom, and what is still open, in sentences.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::measure::Kind;
 use engine::command::incidents::IncidentVerdict;
-use serde_json::Value;
 
 use crate::markup::Markup;
 use crate::story::actor;
 use crate::text::{Names, Text, count, list, list_of, name, quote, quote_if_any, say, say_if_any, words};
 use crate::{BRIEF_LINES_MAX, Report, Section, time};
+
+/// The end of a measure that lasts until it is lifted.
+const ENDLESS: u64 = u64::MAX;
 
 impl Report {
     pub(crate) fn brief(&self, markup: Markup) -> String {
@@ -94,6 +96,11 @@ impl Report {
             .totals
             .contained_at
             .map(|at| time::duration(self.after_detection(at.0)));
+        let by = if self.totals.is_contained_by_others {
+            ", by a run that is not attached"
+        } else {
+            ""
+        };
         let mut facts = vec![
             ("Status", words(status)),
             (
@@ -103,7 +110,7 @@ impl Report {
             ("Category", name(&incident.category.replace('_', " "))),
             (
                 "First containment",
-                words(contained.map_or("none recorded".to_owned(), |after| format!("after {after}"))),
+                words(contained.map_or("none recorded".to_owned(), |after| format!("after {after}{by}"))),
             ),
         ];
         facts.extend(incident.owner.as_ref().map(|owner| ("Owner", name(owner))));
@@ -115,7 +122,7 @@ impl Report {
         let (incident, story) = (&self.incident, &self.story);
         let detected_ms = self.detected_at_ms();
         let mut text = words(format!(
-            "It began on {} at {} UTC.",
+            "The response began on {} at {} UTC.",
             time::date(detected_ms),
             time::clock(detected_ms)
         ));
@@ -126,10 +133,15 @@ impl Report {
             } + alert.clone();
         }
         if let more @ 1.. = story.alerts.len().saturating_sub(1) {
-            text += say(" {} followed.", [count(more, "more alert", "more alerts")]);
+            text += say(" Triggers started {}.", [count(more, "more run", "more runs")]);
         }
         if !story.conclusion.is_empty() {
-            text += words(" ") + story.conclusion.clone();
+            let subject = match (&story.concluded_by, &story.alerts[..]) {
+                // The sentence before has just named it.
+                ((_, true), [_]) => words("It"),
+                ((playbook, _), _) => say("The playbook {}", [name(playbook)]),
+            };
+            text += say(" {} {}", [subject, story.conclusion.clone()]);
         }
         if let Some(opening) = incident.timeline.first() {
             text += say(
@@ -198,7 +210,7 @@ impl Report {
         };
         let after = words(time::duration(self.after_detection(at_ms)));
         say(
-            "The incident was closed at {}, {} after it began. ",
+            "The incident was closed at {}, {} after the response began. ",
             [self.when(at_ms), after],
         ) + say("{} gave the verdict: {}.", [self.author(by), words(meaning)])
             + quote_if_any(
@@ -225,8 +237,11 @@ impl Report {
         }
         if story.messages > 0 {
             text += say(
-                "The playbooks sent {} to people. ",
-                [count(story.messages, "message", "messages")],
+                "The playbooks sent {} to people, at {}. ",
+                [
+                    count(story.messages, "message", "messages"),
+                    list(&story.recipients),
+                ],
             );
         }
         let finished = self
@@ -264,6 +279,12 @@ impl Report {
                 .iter()
                 .map(|why| say("The ticket is not up to date: {}.", [quote(why)])),
         );
+        if let lost @ 1.. = self.totals.lost_runs {
+            lines.push(say(
+                "This report lacks {} that the cluster no longer has.",
+                [count(lost, "run", "runs")],
+            ));
+        }
         lines.extend(self.story.problems.values().map(|problem| {
             let targets = say_if_any(" on {}", &problem.targets);
             say(
@@ -279,26 +300,35 @@ impl Report {
 
     /// The report knows only its own runs, and has no clock. So it cannot say that a measure is still in force.
     fn in_force(&self) -> Vec<Text> {
-        let mut measures = BTreeMap::<(Kind, bool), (Names, Names, u64)>::new();
+        // The end of each measure on each of its hosts.
+        let mut ends = BTreeMap::<(Kind, String), BTreeMap<Option<&str>, u64>>::new();
         let changes = &self.tables[Section::Changes as usize];
         for row in changes.rows.iter().filter(|row| row["restored_by"].is_null()) {
             let Some((kind, true)) = row["action"].as_str().and_then(Kind::of_action) else {
                 continue;
             };
-            let end_ms = row["ends_at_ms"].as_u64();
-            let (subjects, hosts, last_end_ms) = measures.entry((kind, end_ms.is_some())).or_default();
-            subjects.extend(
-                kind.subjects(&row["object"])
-                    .into_iter()
-                    .filter(|subject| !subject.is_empty()),
-            );
-            let places = if kind == Kind::Isolation { subjects } else { hosts };
-            places.extend(Value::as_str(&row["host"]).map(str::to_owned));
-            *last_end_ms = end_ms.unwrap_or(0).max(*last_end_ms);
+            let host = row["host"].as_str();
+            let (subjects, host) = match (kind, host) {
+                (Kind::Isolation, Some(host)) => (vec![host.to_owned()], None),
+                _ => (Vec::from_iter(kind.subjects(&row["object"])), host),
+            };
+            for subject in subjects {
+                let end_ms = ends.entry((kind, subject)).or_default().entry(host).or_default();
+                *end_ms = row["ends_at_ms"].as_u64().unwrap_or(ENDLESS).max(*end_ms);
+            }
+        }
+        // Measures share a sentence only if they share their hosts.
+        let mut measures = BTreeMap::<(Kind, bool, Names), (Names, BTreeSet<u64>)>::new();
+        for ((kind, subject), ends) in ends {
+            let hosts = ends.keys().flatten().map(|host| (*host).to_owned()).collect();
+            let has_end = ends.values().all(|end_ms| *end_ms != ENDLESS);
+            let (subjects, ends_ms) = measures.entry((kind, has_end, hosts)).or_default();
+            subjects.insert(subject);
+            ends_ms.extend(ends.into_values().filter(|_| has_end));
         }
         let lines = measures
             .into_iter()
-            .map(|((kind, ends), (subjects, hosts, end_ms))| {
+            .map(|((kind, _, hosts), (subjects, ends_ms))| {
                 let measure = match kind {
                     Kind::Isolation => "the isolation of {}",
                     Kind::Account => "the lock on the account {}",
@@ -309,7 +339,10 @@ impl Report {
                     Kind::Block => "the block of {}",
                 };
                 let measure = say(measure, [list(&subjects)]) + say_if_any(" on {}", &hosts);
-                let end = ends.then(|| say(" It ends by itself at {}.", [self.when(end_ms)]));
+                let which = words(if ends_ms.len() > 1 { "The last one" } else { "It" });
+                let end = ends_ms
+                    .last()
+                    .map(|end_ms| say(" {} ends by itself at {}.", [which, self.when(*end_ms)]));
                 say("No run of this incident has lifted {}.", [measure]) + end.unwrap_or_default()
             });
         let omitted = (changes.omitted > 0).then(|| {

@@ -7,14 +7,15 @@ use engine::id::{AgentId, Digest, RunId};
 use engine::state::incidents::Incident;
 use engine::state::{Run, TaskStatus};
 use engine::{State, Timestamp};
+use playbook::manifest::TargetSource;
 use serde_json::{Value, json};
 
-use crate::changes::{self, Change, is_containment};
+use crate::changes::{self, Change, has_effect, is_containment};
 use crate::record::FileRecord;
 use crate::rows::{RunRows, keep_earliest, parsed};
 use crate::section::{Section, Table};
 use crate::story::Story;
-use crate::{Overview, RunRecord, SUMMARY_NAMES_MAX};
+use crate::{Overview, RunRecord, SUMMARY_NAMES_MAX, time};
 
 /// The report of an incident. Call [`Report::add_run`] for each of [`Report::runs`], and then [`Report::finish`].
 #[derive(Debug)]
@@ -35,10 +36,15 @@ pub(crate) struct Totals {
     pub runs: usize,
     pub detected_at: Option<Timestamp>,
     pub contained_at: Option<Timestamp>,
+    /// `contained_at` is that of a run outside the incident.
+    pub is_contained_by_others: bool,
     /// When the offered runs contained one of the incident's hosts.
     pub contained_by_others_at: BTreeSet<Timestamp>,
     pub changes: Vec<Change>,
-    pub approval_wait_ms: u64,
+    /// The start and the end of each wait for people.
+    pub waits: Vec<(Timestamp, Timestamp)>,
+    /// The incident's runs that the cluster no longer has.
+    pub lost_runs: usize,
     pub tasks: u64,
     pub tasks_succeeded: u64,
     /// The number of tasks that succeeded, by action.
@@ -83,7 +89,8 @@ impl Report {
                 );
             }
         }
-        for run in incident.runs.iter().filter(|run| state.run(run).is_none()) {
+        let lost_runs = Vec::from_iter(incident.runs.iter().filter(|run| state.run(run).is_none()));
+        for run in &lost_runs {
             let line = format!("run {run} is not in this report: it was deleted, or lost from the archive");
             push(Section::OpenItems, open_item(None, None, Value::Null, &line));
         }
@@ -137,6 +144,7 @@ impl Report {
             totals: Totals {
                 detected_at: Some(incident.opened_at),
                 contained_by_others_at: containments_by_others(state, incident, reader),
+                lost_runs: lost_runs.len(),
                 ..Totals::default()
             },
         }
@@ -221,7 +229,9 @@ impl Report {
         // What other runs did before the detection was a response to something else.
         let mut by_others = totals.contained_by_others_at.iter().copied();
         let by_others = by_others.find(|at| Some(*at) >= totals.detected_at);
+        let own = totals.contained_at;
         keep_earliest(&mut totals.contained_at, by_others);
+        totals.is_contained_by_others = totals.contained_at != own;
         for row in changes::rows(std::mem::take(&mut totals.changes)) {
             self.push(Section::Changes, row);
         }
@@ -266,21 +276,41 @@ impl Report {
             "time_to_open_ms": since_detection(Some(self.incident.opened_at_ms)),
             "time_to_first_containment_ms": since_detection(totals.contained_at.map(|at| at.0)),
             "time_to_close_ms": since_detection(self.incident.closed_at_ms),
-            "waited_for_people_ms": totals.approval_wait_ms,
+            "waited_for_people_ms": time::covered_ms(&totals.waits),
             "tasks": totals.tasks, "tasks_succeeded": totals.tasks_succeeded,
         })
     }
 }
 
+/// The hosts that the incident is about. A question to many hosts, or a block on a gateway, adds none.
+fn subjects<'a>(state: &'a State, incident: &'a Incident) -> BTreeSet<&'a AgentId> {
+    if !incident.named_hosts().is_empty() {
+        return incident.named_hosts().iter().collect();
+    }
+    let runs = state.with_descendants(&incident.runs).into_iter();
+    let sets = runs.flat_map(|run| {
+        run.targets.iter().filter(|(name, hosts)| {
+            let set = run.manifest().targets.get(*name);
+            hosts.len() == 1 && set.is_some_and(|set| matches!(set.source, TargetSource::Hosts(_)))
+        })
+    });
+    sets.flat_map(|(_, hosts)| hosts).collect()
+}
+
+/// When people contained one of the incident's subjects without attaching the run. A triggered run has its own cause.
 fn containments_by_others(state: &State, incident: &Incident, reader: Option<&str>) -> BTreeSet<Timestamp> {
-    let hosts = state.hosts_of_incident(incident);
+    let hosts = subjects(state, incident);
     let mut times = BTreeSet::new();
     for run in state.runs_related_to(incident, reader) {
+        if run.trigger.is_some() || state.incidents().of_run(run.id).next().is_some() {
+            continue;
+        }
         let steps = (0..run.steps.len() as u16).filter(|step| run.undoes(*step).is_none());
         let tasks = steps.flat_map(|step| run.tasks(step, 0)).filter(|view| {
             view.task.status == TaskStatus::Succeeded
                 && view.agent.is_some_and(|host| hosts.contains(host))
                 && is_containment(view.action, view.impact)
+                && has_effect(view.action, &parsed(&view.task.output))
         });
         times.extend(tasks.filter_map(|view| view.task.ended_at));
     }

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::{Action, Impact, Reach};
+use catalogue::{Action, Impact, Output, Reach};
 use engine::Timestamp;
 use engine::id::AgentId;
 use serde_json::{Map, Value, json};
@@ -25,13 +25,42 @@ pub(crate) struct Change {
     pub object: Map<String, Value>,
     /// When it ends by itself.
     pub until_ms: Option<u64>,
+    /// It is an inverse, and another run keeps the measure in force.
+    pub is_held: bool,
 }
 
-/// Whether a task holds an attacker back. A release, a restore, or a mark on Cordon's own evidence does not.
+/// Whether a task holds an attacker back. A release, a restore, or a mark on Cordon's own evidence does not. Nobody
+/// knows what a program does, and a child run has tasks of its own.
 pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
     let is_other =
         |known: &Action| known.undoes_another() || matches!(known.reach(), Some(Reach::Evidence(_)));
-    impact >= Impact::Contain && action != "backup.restore" && !catalogue::find(action).is_some_and(is_other)
+    impact >= Impact::Contain
+        && !matches!(action, "backup.restore" | "host.run")
+        && !catalogue::find(action).is_none_or(is_other)
+}
+
+/// False if the output of a task that succeeded says that nothing changed.
+pub(crate) fn has_effect(action: &str, output: &Value) -> bool {
+    match Output::read(action, output) {
+        Ok(Output::HostIsolate(isolation)) => isolation.isolated,
+        Ok(Output::NetBlock(block)) => block.blocked,
+        Ok(Output::ProcessKill(kill)) => !kill.killed.is_empty(),
+        Ok(Output::MailMove(moved)) => moved.purged != Some(0),
+        _ => true,
+    }
+}
+
+/// Whether the output of an inverse says that another run keeps the measure in force.
+pub(crate) fn is_held(output: &Output) -> bool {
+    let any = |runs: &Option<Vec<String>>| runs.as_ref().is_some_and(|runs| !runs.is_empty());
+    match output {
+        Output::AccountEnable(output) => any(&output.disabled_by),
+        Output::HostRelease(output) => any(&output.isolated_by),
+        Output::NetUnblock(output) => any(&output.blocked_by),
+        Output::Restore(output) => !output.held_by.is_empty(),
+        Output::MailMove(output) => output.purged_by_other_runs > Some(0),
+        _ => false,
+    }
 }
 
 /// The parameters that name what an action changes.
@@ -83,6 +112,7 @@ fn restores(inverse: &Change, change: &Change) -> bool {
         .iter()
         .filter(|(name, _)| change.object.contains_key(*name));
     connection(inverse) == connection(change)
+        && (!inverse.is_held || inverse.run == change.run)
         && (change.object.is_empty() || shared.clone().next().is_some())
         && shared
             .into_iter()
@@ -102,6 +132,7 @@ mod tests {
             action,
             object: object_of(action, parameters),
             until_ms: None,
+            is_held: false,
         }
     }
 
@@ -130,6 +161,18 @@ mod tests {
     }
 
     #[test]
+    fn an_inverse_leaves_the_measure_of_another_run_that_holds_it() {
+        let [own, mut other] = [1, 2].map(|at_ms| change(at_ms, "a", "host.isolate", json!({})));
+        let mut release = change(3, "a", "host.release", json!({}));
+        (other.run, release.is_held) = (2, true);
+        let rows = rows(vec![own, other, release]);
+        assert_eq!(
+            json!([rows[0]["restored_at_ms"], rows[1]["restored_at_ms"]]),
+            json!([3, null])
+        );
+    }
+
+    #[test]
     fn containment_is_no_release_and_no_restore() {
         for (action, expected) in [
             ("host.isolate", true),
@@ -138,6 +181,7 @@ mod tests {
             ("backup.restore", false),
             ("artifact.quarantine", false),
             ("host.info", false),
+            ("host.run", false),
         ] {
             let impact = catalogue::find(action).unwrap().impact;
             assert_eq!(is_containment(action, impact), expected, "{action}");

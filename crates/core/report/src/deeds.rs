@@ -4,6 +4,7 @@ use catalogue::{Impact, Output, Reach};
 use engine::Timestamp;
 use serde_json::Value;
 
+use crate::changes::is_held;
 use crate::record::{LEFT_OUT, Role, StepRecord, TaskRecord};
 use crate::rows::parsed;
 use crate::text::{Names, Text, count, list, name, quote_if_any, say, say_if_any, words};
@@ -61,6 +62,11 @@ pub(crate) fn is_change(step: &StepRecord) -> bool {
         && catalogue::find(&step.action).is_some_and(is_outside)
 }
 
+/// Whether a task only checked that it could make its change.
+pub(crate) fn is_dry_run(step: &StepRecord, task: &TaskRecord) -> bool {
+    parsed(&task.parameters.clone().or_else(|| step.parameters.clone()))["dry_run"] == true
+}
+
 impl Deed {
     /// A step whose tasks are not known.
     pub fn of_step(by: Text, step: &StepRecord) -> Deed {
@@ -101,7 +107,7 @@ impl Deed {
                 // Only the playbook knows what a request means.
                 "http.call" => say(" Its step is called {}.", [name(&step.name)]),
                 _ => match &output {
-                    Some(output) => caveat(output),
+                    Some(output) => held(is_held(output)) + caveat(output),
                     None if task.output.as_deref().is_none_or(|text| text == LEFT_OUT) => Text::default(),
                     None => words(" Its result cannot be read."),
                 },
@@ -128,6 +134,8 @@ impl Deed {
         (&self.by, &self.action, &self.reason) == (&other.by, &other.action, &other.reason)
             && (&self.approvers, &self.caveat) == (&other.approvers, &other.caveat)
             && self.objects.is_empty() == other.objects.is_empty()
+            // Otherwise the sentence would put each object on each host.
+            && (self.objects == other.objects || self.hosts == other.hosts)
             && other.at.0.saturating_sub(self.until.0) <= MERGED_GAP_MS_MAX
     }
 }
@@ -187,20 +195,14 @@ fn objects(parameters: &Value, output: Option<&Output>) -> Names {
 
 /// A task can succeed and leave something as it was.
 fn caveat(output: &Output) -> Text {
-    let held_by = |runs: &Option<Vec<String>>| held(runs.as_ref().is_some_and(|runs| !runs.is_empty()));
     let processes = |refused, gone| {
         counted(" {} could not be changed.", refused, "process", "processes")
             + counted(" {} had ended before.", gone, "process", "processes")
     };
     match output {
-        Output::AccountEnable(output) => held_by(&output.disabled_by),
-        Output::HostRelease(output) => held_by(&output.isolated_by),
-        Output::NetUnblock(output) => held_by(&output.blocked_by),
-        Output::Restore(output) => held(!output.held_by.is_empty()),
         Output::MailMove(output) => {
             let failed = output.failed_count.unwrap_or(output.failed.len() as u64);
-            held(output.purged_by_other_runs > Some(0))
-                + counted(" {} could not be moved.", failed, "message", "messages")
+            counted(" {} could not be moved.", failed, "message", "messages")
         }
         Output::ProcessKill(output) => match &output.counts {
             Some(counts) => processes(counts.refused, counts.gone),

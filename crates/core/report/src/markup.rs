@@ -7,6 +7,8 @@ use crate::{escape, time};
 
 /// The path to a nested value is repeated on each of its lines.
 const PATH_BYTES_MAX: usize = 200;
+/// More milliseconds than these three years are a time, whatever their field is called.
+const TIME_MS_MIN: u64 = 100_000_000_000;
 
 /// Only `text`, `line`, `list`, `facts` and `cell` escape. The other methods take their results, or fixed words.
 #[derive(Clone, Copy)]
@@ -58,8 +60,8 @@ impl Markup {
     /// JSON has the lines beyond `lines_max`.
     pub fn cell(self, column: &str, value: &Value, lines_max: usize) -> String {
         let mut lines = Vec::new();
-        match value.as_u64().and_then(|ms| time_in(column, ms)) {
-            Some(time) => lines.push(time),
+        match value.as_u64().and_then(|number| number_in(column, number)) {
+            Some(text) => lines.push(text),
             None if is_blank(value) => {}
             None => flatten("", value, &mut lines),
         }
@@ -131,13 +133,20 @@ pub(crate) fn is_blank(value: &Value) -> bool {
     }
 }
 
-/// A field that ends in `at_ms` or `until_ms` is a time, and another `_ms` a duration.
-fn time_in(field: &str, ms: u64) -> Option<String> {
-    let field = field.strip_suffix("_ms")?;
-    Some(match field.ends_with("at") || field.ends_with("until") {
-        true => time::moment(ms),
-        false => time::duration(ms),
-    })
+/// A time, a duration or a file's mode as people read it. None for any other number.
+fn number_in(field: &str, number: u64) -> Option<String> {
+    let last_word = field.trim_end_matches("_ms").rsplit('_').next()?;
+    let is_time = number >= TIME_MS_MIN;
+    match (last_word, field.ends_with("_ms")) {
+        _ if field == "mode" => Some(format!("{:04o}", number & 0o7777)),
+        ("until", true) if number == 0 => Some("none".to_owned()),
+        ("at" | "until" | "changed" | "date" | "ended" | "installed" | "loaded" | "seen", true) => {
+            Some(time::moment(number))
+        }
+        ("time", _) | (_, true) if is_time => Some(time::moment(number)),
+        (_, true) => Some(time::duration(number)),
+        (_, false) => None,
+    }
 }
 
 /// Writes a value as lines of `path: value`. Each item of a list takes one line.
@@ -150,10 +159,10 @@ fn flatten(path: &str, value: &Value, lines: &mut Vec<String>) {
     match value {
         Value::Object(fields) if !fields.is_empty() => {
             for (name, field) in fields {
-                match field.as_u64().and_then(|ms| time_in(name, ms)) {
-                    Some(time) => lines.push(after_path(
+                match field.as_u64().and_then(|number| number_in(name, number)) {
+                    Some(text) => lines.push(after_path(
                         ".",
-                        &format!("{}: {time}", name.trim_end_matches("_ms")),
+                        &format!("{}: {text}", name.trim_end_matches("_ms")),
                     )),
                     None => flatten(&after_path(".", name), field, lines),
                 }

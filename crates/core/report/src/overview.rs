@@ -92,7 +92,7 @@ impl Overview {
         let hosts = state.hosts_of_incident(incident);
         let related = state.runs_related_to(incident, reader);
         let offered = related.iter().take(OFFERED_MAX).map(|run| {
-            let targets = run.targets.values().flatten();
+            let targets = run.involved_hosts().into_iter();
             let shared: BTreeSet<_> = targets.filter(|host| hosts.contains(host)).collect();
             OfferedRun {
                 id: run.id,

@@ -141,6 +141,12 @@ impl RunRecord {
         of_group.chain(Some(&*self.event).filter(|event| self.group.is_null() && !event.is_null()))
     }
 
+    /// Whether the step waited for an event that never came, and the run went on. That leaves nothing open.
+    pub(crate) fn waited_in_vain(&self, step: &StepRecord) -> bool {
+        let has_failed_run = self.reason.starts_with(&format!("step {}:", step.name));
+        step.action == "wait_event" && step.reason.starts_with("expired") && !has_failed_run
+    }
+
     /// The record of a run as the state has it now.
     fn of(state: &State, run: &Run) -> RunRecord {
         let mut recorder = Recorder {

@@ -13,10 +13,11 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 
 use crate::build::{open_item, timeline_entry};
-use crate::changes::{Change, is_containment, object_of};
+use crate::changes::{Change, has_effect, is_containment, is_held, object_of};
+use crate::deeds::is_dry_run;
 use crate::record::{LEFT_OUT, Role, StepRecord, TaskRecord};
 use crate::story::{Problem, reason_of};
-use crate::text::{Names, Text, list, name, quote, quote_if_any, say, words};
+use crate::text::{Names, Text, name, quote, quote_if_any, say, words};
 use crate::{Report, RunRecord, Section};
 
 /// The code of an error whose message is an expression.
@@ -170,12 +171,12 @@ impl RunRows<'_> {
         });
         self.report.push(Section::Approvals, row);
         match approval.ended_at {
-            Some(at) => self.report.totals.approval_wait_ms += at.0.saturating_sub(approval.created_at.0),
+            Some(at) => self.report.totals.waits.push((approval.created_at, at)),
             None => self.problem(
                 Some(&step.name),
                 None,
                 &format!("approval {id} waits for {roles}"),
-                say("waits for an answer from {}", [list(&approval.roles)]),
+                say("waits for an answer from {}", [name(&roles)]),
             ),
         }
     }
@@ -194,7 +195,8 @@ impl RunRows<'_> {
             entry["skipped"] = json!(step.status == StepStatus::Skipped);
             self.report.push(Section::Timeline, entry);
         }
-        let is_fine = matches!(step.status, StepStatus::Succeeded | StepStatus::Skipped);
+        let is_fine = matches!(step.status, StepStatus::Succeeded | StepStatus::Skipped)
+            || self.run.waited_in_vain(step);
         if !is_fine && step.tasks.iter().all(|task| task.status == TaskStatus::Succeeded) {
             self.problem(
                 Some(&step.name),
@@ -269,7 +271,10 @@ impl RunRows<'_> {
                     error => in_words(status, error.as_ref().map_or("", |error| &error.message)),
                 },
             );
-        } else if step.role == Role::Action && is_containment(&step.action, step.impact) {
+        } else if step.role == Role::Action
+            && is_containment(&step.action, step.impact)
+            && has_effect(&step.action, &output)
+        {
             keep_earliest(&mut totals.contained_at, task.ended_at);
         }
         // The record has an open item of its own for outputs that it left out.
@@ -303,6 +308,7 @@ impl RunRows<'_> {
         };
         if task.status == TaskStatus::Succeeded
             && step.impact >= Impact::Contain
+            && !is_dry_run(step, task)
             && let Some(action) = catalogue::find(&step.action)
         {
             self.report.totals.changes.push(Change {
@@ -311,6 +317,7 @@ impl RunRows<'_> {
                 host: task.host.clone(),
                 action,
                 object: object_of(action, parsed(parameters)),
+                is_held: Output::read(action.name, &output).is_ok_and(|output| is_held(&output)),
                 until_ms: match Output::read(action.name, &output) {
                     Ok(Output::NetBlock(block)) => block.until_ms,
                     Ok(Output::HostIsolate(isolation)) => Some(isolation.lease_until_ms),

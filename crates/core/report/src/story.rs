@@ -7,7 +7,7 @@ use engine::Timestamp;
 use engine::state::{Approval, ApprovalStatus, AuditRecord, StepStatus, TaskStatus};
 use serde_json::Value;
 
-use crate::deeds::{self, Deed, is_change};
+use crate::deeds::{self, Deed, is_change, is_dry_run};
 use crate::record::{Role, StepRecord};
 use crate::rows::parsed;
 use crate::text::{Names, Text, count, list, list_of, name, quote, quote_if_any, say, words};
@@ -18,8 +18,10 @@ use crate::{NAMED_MAX, RunRecord};
 pub(crate) struct Story {
     /// The runs that triggers started, each with its time and its cause.
     pub alerts: Vec<(Timestamp, Text)>,
-    /// What the first run that came to a conclusion concluded.
+    /// What the first run that came to a conclusion concluded, without the subject of the sentence.
     pub conclusion: Text,
+    /// Its playbook, and whether a trigger started it.
+    pub concluded_by: (String, bool),
     pub deeds: Vec<Deed>,
     pub milestones: Vec<Milestone>,
     /// The hosts and accounts in the events that started runs.
@@ -30,6 +32,8 @@ pub(crate) struct Story {
     /// Tasks that may have changed something: they are under way, or their outcome is unknown.
     pub uncertain_changes: usize,
     pub messages: usize,
+    /// Where those messages went.
+    pub recipients: Names,
     pub files: usize,
     /// What failed or has not ended, by playbook, step and kind of problem.
     pub problems: BTreeMap<[String; 3], Problem>,
@@ -53,10 +57,12 @@ impl Story {
                 self.add_deeds(run, number, step);
                 let counts = step.counts;
                 self.uncertain_changes += (counts.unknown + counts.assigned + counts.running) as usize;
-            } else if step.action == engine::NOTIFY && !only_logs(step) {
-                self.messages += step.counts.succeeded as usize;
+            } else if step.action == engine::NOTIFY {
+                self.add_messages(step);
             }
-            if let (StepStatus::Failed | StepStatus::Unknown, Some(at)) = (step.status, step.ended_at) {
+            if let (StepStatus::Failed | StepStatus::Unknown, Some(at)) = (step.status, step.ended_at)
+                && !run.waited_in_vain(step)
+            {
                 let text = say(
                     "The step {} of {} did not succeed.",
                     [name(&step.name), name(&run.playbook)],
@@ -74,10 +80,8 @@ impl Story {
         self.milestones
             .extend(interventions.map(|record| intervention(run, record)));
         if self.conclusion.is_empty() {
-            // The sentence about the first alert has just named the playbook.
-            let is_first = self.alerts.len() == 1 && run.started_by.starts_with("trigger/");
-            let playbook = say("The playbook {}", [name(&run.playbook)]);
-            self.conclusion = conclusion(run, if is_first { words("It") } else { playbook });
+            self.concluded_by = (run.playbook.clone(), run.started_by.starts_with("trigger/"));
+            self.conclusion = conclusion(run);
         }
     }
 
@@ -88,14 +92,17 @@ impl Story {
 
     /// Notes the hosts and accounts that an event names.
     pub fn add_event(&mut self, event: &Value) {
-        let first = |paths: [&str; 2]| {
-            let mut texts = paths.into_iter().filter_map(|path| event.pointer(path)?.as_str());
-            texts.find(|text| !text.is_empty()).map(str::to_owned)
-        };
-        self.alerted_hosts
-            .extend(first(["/device/hostname", "/device/uid"]));
-        self.alerted_accounts
-            .extend(first(["/user/name", "/actor/user/name"]));
+        let evidences = event["evidences"].as_array().into_iter().flatten();
+        for part in evidences.chain([event]) {
+            let first = |paths: [&str; 2]| {
+                let mut texts = paths.into_iter().filter_map(|path| part.pointer(path)?.as_str());
+                texts.find(|text| !text.is_empty()).map(str::to_owned)
+            };
+            self.alerted_hosts
+                .extend(first(["/device/hostname", "/device/uid"]));
+            self.alerted_accounts
+                .extend(first(["/user/name", "/actor/user/name"]));
+        }
     }
 
     /// Puts the deeds in the order of their times, and merges those that follow each other.
@@ -105,6 +112,24 @@ impl Story {
         all.into_iter()
             .for_each(|deed| deeds::push(&mut self.deeds, deed));
         self.alerts.sort_by_key(|(at, _)| *at);
+    }
+
+    /// A line in a log tells nobody.
+    fn add_messages(&mut self, step: &StepRecord) {
+        for task in step
+            .tasks
+            .iter()
+            .filter(|task| task.status == TaskStatus::Succeeded)
+        {
+            let parameters = parsed(&task.parameters.clone().or_else(|| step.parameters.clone()));
+            if let Some(to) = parameters["to"]
+                .as_str()
+                .filter(|to| to.split(':').next() != Some("log"))
+            {
+                self.messages += 1;
+                self.recipients.insert(to.to_owned());
+            }
+        }
     }
 
     fn add_start(&mut self, run: &RunRecord, has_deeds: bool) {
@@ -151,6 +176,10 @@ impl Story {
             .iter()
             .filter(|task| task.status == TaskStatus::Succeeded)
         {
+            known += 1;
+            if is_dry_run(step, task) {
+                continue;
+            }
             let mut deed = Deed::of_task(by.clone(), step, task);
             let own = approvals
                 .iter()
@@ -172,7 +201,6 @@ impl Story {
                 self.changed_accounts.extend(deed.objects.iter().cloned());
             }
             deeds.push(deed);
-            known += 1;
         }
         if let unknown @ 1.. = (step.counts.succeeded as usize).saturating_sub(known) {
             let mut deed = Deed::of_step(by, step);
@@ -277,7 +305,7 @@ fn cause(run: &RunRecord) -> Text {
 }
 
 /// The last verdict or reason among a run's decisions, and the notes of the rules that raised its score.
-fn conclusion(run: &RunRecord, playbook: Text) -> Text {
+fn conclusion(run: &RunRecord) -> Text {
     let decisions = run
         .steps
         .iter()
@@ -299,12 +327,11 @@ fn conclusion(run: &RunRecord, playbook: Text) -> Text {
     let has_reasons = !reasons.is_empty();
     let reasons = list_of(reasons.len(), reasons.iter().map(|reason| quote(reason)));
     match verdict.map(|verdict| name(&verdict.replace('_', " "))) {
-        Some(verdict) if has_reasons => say(
-            "{} gave the verdict {}, and these reasons: {}.",
-            [playbook, verdict, reasons],
-        ),
-        Some(verdict) => say("{} gave the verdict {}.", [playbook, verdict]),
-        None if has_reasons => say("{} found: {}.", [playbook, reasons]),
+        Some(verdict) if has_reasons => {
+            say("gave the verdict {}, and these reasons: {}.", [verdict, reasons])
+        }
+        Some(verdict) => say("gave the verdict {}.", [verdict]),
+        None if has_reasons => say("found: {}.", [reasons]),
         None => Text::default(),
     }
 }
@@ -325,16 +352,6 @@ fn intervention(run: &RunRecord, record: &AuditRecord) -> Milestone {
         Kind::People,
         text + quote_if_any(" Reason: {}.", &reason_in(record)),
     )
-}
-
-/// Whether a message went to logs alone, so that nobody was told.
-fn only_logs(step: &StepRecord) -> bool {
-    let own = step.tasks.first().and_then(|task| task.parameters.clone());
-    let parameters = parsed(&own.or_else(|| step.parameters.clone()));
-    let is_log = |to: &Value| to.as_str().is_some_and(|to| to.starts_with("log:"));
-    parameters["to"]
-        .as_array()
-        .is_some_and(|to| to.iter().all(is_log))
 }
 
 fn reason_in(record: &AuditRecord) -> String {

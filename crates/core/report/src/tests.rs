@@ -249,7 +249,7 @@ fn report_names_gaps_and_counts_no_log_line_as_a_message() {
     let gap = json!({"matches": [], "scanned": 1, "truncated": false, "skipped": [{"path": "/a", "code": "link_outside"}]});
     let notify = |to: &str| {
         let tasks = [task("web-1", "Succeeded", &json!({}))];
-        step("notify", &json!("action"), &json!({"to": [to]}), &tasks)
+        step("notify", &json!("action"), &json!({"to": to}), &tasks)
     };
     let scans = [task("web-1", "Succeeded", &gap)];
     let scan = step("host.scan", &json!("action"), &json!({}), &scans);
@@ -258,5 +258,81 @@ fn report_names_gaps_and_counts_no_log_line_as_a_message() {
         &[scan, notify("log:soc"), notify("webhook:pager")],
     ));
     assert!(page.contains("has only a partial result"), "{page}");
-    assert!(page.contains("sent 1 message to people"), "{page}");
+    assert!(
+        page.contains("sent 1 message to people, at webhook:pager"),
+        "{page}"
+    );
+}
+
+#[test]
+fn report_counts_no_containment_that_changed_nothing() {
+    let done = |action, parameters: Value, output: Value| {
+        step(
+            action,
+            &json!("action"),
+            &parameters,
+            &[task("a", "Succeeded", &output)],
+        )
+    };
+    let mut child = done("playbook other", json!({}), json!({}));
+    child["impact"] = json!(catalogue::Impact::Contain);
+    let mut watch = step("wait_event", &json!("finding"), &Value::Null, &[]);
+    (watch["status"], watch["reason"]) = (json!("failed"), json!("expired: no event came in time"));
+    let steps = [
+        done(
+            "host.isolate",
+            json!({"dry_run": true}),
+            json!(catalogue::host::Isolated::default()),
+        ),
+        done(
+            "process.kill",
+            json!({}),
+            json!({"killed": [], "gone": [], "refused": []}),
+        ),
+        child,
+        watch,
+    ];
+    let page = first_page(&report("text", &steps));
+    assert!(page.contains("containment:** none recorded"), "{page}");
+    assert!(!page.contains("isolat") && !page.contains("wait_event"), "{page}");
+}
+
+#[test]
+fn report_puts_each_measure_on_its_own_host() {
+    let steps = [("a", "192.0.2.1"), ("b", "192.0.2.2")].map(|(host, address)| {
+        let tasks = [task(
+            host,
+            "Succeeded",
+            &json!({"address": address, "blocked": true}),
+        )];
+        step(
+            "net.block",
+            &json!("action"),
+            &json!({"address": address}),
+            &tasks,
+        )
+    });
+    let page = first_page(&report("text", &steps));
+    assert!(
+        page.contains("blocked 192.0.2.1 on a.") && page.contains("the block of 192.0.2.2 on b."),
+        "{page}"
+    );
+}
+
+#[test]
+fn report_names_the_accounts_among_the_evidences_of_an_alert() {
+    let mut report = report("text", &[]);
+    report
+        .story
+        .add_event(&json!({"evidences": [{"user": {"name": "zoe"}}]}));
+    assert!(first_page(&report).contains("root and zoe"));
+}
+
+#[test]
+fn report_writes_times_durations_and_modes_as_people_read_them() {
+    let row = json!({"changed_ms": START_MS, "time": START_MS, "took_ms": 2_000, "lease_until_ms": 0, "mode": 0o104_755});
+    assert_eq!(
+        crate::markup::Markup::Html.cell("output", &row, 9),
+        "changed: 2026-03-01 14:30:00<br>time: 2026-03-01 14:30:00<br>took: 2 seconds<br>lease_until: none<br>mode: 4755"
+    );
 }

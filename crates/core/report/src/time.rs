@@ -1,5 +1,7 @@
 //! Times and durations for people. All times are in UTC.
 
+use engine::Timestamp;
+
 const UNITS: [(u64, &str, &str); 4] = [
     (86_400_000, "d", "day"),
     (3_600_000, "h", "hour"),
@@ -26,6 +28,18 @@ pub(crate) fn duration(ms: u64) -> String {
     let parts = largest_units(ms)
         .map(|(count, _, unit)| format!("{count} {unit}{}", if count == 1 { "" } else { "s" }));
     Vec::from_iter(parts).join(" ")
+}
+
+/// The time that these spans cover. Where they overlap, it counts once.
+pub(crate) fn covered_ms(spans: &[(Timestamp, Timestamp)]) -> u64 {
+    let mut spans = spans.to_vec();
+    spans.sort_unstable();
+    let (mut total_ms, mut reached_ms) = (0, 0);
+    for (from, until) in spans {
+        total_ms += until.0.saturating_sub(from.0.max(reached_ms));
+        reached_ms = until.0.max(reached_ms);
+    }
+    total_ms
 }
 
 /// `2026-03-01 14:30:05`.
@@ -62,6 +76,13 @@ fn largest_units(mut ms: u64) -> impl Iterator<Item = (u64, &'static str, &'stat
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn covered_time_counts_overlaps_once() {
+        let spans =
+            [(20, 25), (0, 10), (2, 4), (8, 12)].map(|(from, until)| (Timestamp(from), Timestamp(until)));
+        assert_eq!(covered_ms(&spans), 17);
+    }
 
     #[test]
     fn times_have_no_milliseconds() {

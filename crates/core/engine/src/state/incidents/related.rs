@@ -3,13 +3,53 @@
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use playbook::manifest::{FanOut, TargetSource};
+
 use super::Incident;
 use crate::id::AgentId;
 use crate::limits::INCIDENT_LOOKBACK_HOURS;
-use crate::state::{Run, State};
+use crate::plan_hash::set_of;
+use crate::state::{Run, State, TaskStatus};
 use crate::time::Timestamp;
 
+impl Run {
+    /// Its targets, perhaps more than once. A selected set from which all steps pick their hosts only limits where the
+    /// run may go, so only the picked hosts count.
+    pub fn involved_hosts(&self) -> Vec<&AgentId> {
+        let (manifest, mut involved) = (self.manifest(), Vec::new());
+        for (name, hosts) in self.targets.iter() {
+            let steps =
+                (0..manifest.step_count()).filter(|step| set_of(self.declared(*step)) == Some(name.as_str()));
+            let picks = |step| {
+                let step = self.declared(step);
+                step.when_per_task || matches!(step.over, FanOut::ForEach { .. })
+            };
+            let is_selected = manifest
+                .targets
+                .get(name)
+                .is_some_and(|set| matches!(set.source, TargetSource::Select(_)));
+            // A trimmed run no longer knows its tasks.
+            if is_selected && !self.trimmed && steps.clone().all(picks) {
+                let tasks = steps.flat_map(|step| self.tasks(step, 0));
+                involved.extend(
+                    tasks
+                        .filter(|view| view.task.status != TaskStatus::Skipped)
+                        .filter_map(|view| view.agent),
+                );
+            } else {
+                involved.extend(hosts);
+            }
+        }
+        involved
+    }
+}
+
 impl Incident {
+    /// The hosts that it is about, whatever its runs touched.
+    pub fn named_hosts(&self) -> &BTreeSet<AgentId> {
+        &self.hosts
+    }
+
     /// When a run must have started to be related to this incident.
     pub fn period_of_related_runs(&self) -> RangeInclusive<Timestamp> {
         let from_ms = self
@@ -25,10 +65,10 @@ impl Incident {
 }
 
 impl State {
-    /// The hosts that the incident names, and the targets of its runs.
+    /// The hosts that the incident names, and those that its runs involve.
     pub fn hosts_of_incident<'a>(&'a self, incident: &'a Incident) -> BTreeSet<&'a AgentId> {
         let runs = self.with_descendants(&incident.runs).into_iter();
-        let targets = runs.flat_map(|run| run.targets.values().flatten());
+        let targets = runs.flat_map(Run::involved_hosts);
         targets.chain(&incident.hosts).collect()
     }
 
@@ -41,7 +81,7 @@ impl State {
         self.runs_newest_first()
             .filter(|run| period.contains(&run.created_at))
             .filter(|run| !members.contains(&run.id))
-            .filter(|run| run.targets.values().flatten().any(|host| hosts.contains(host)))
+            .filter(|run| run.involved_hosts().iter().any(|host| hosts.contains(host)))
             .filter(|run| reader.is_none_or(|reader| self.view_of(reader).has_run(run)))
             .collect()
     }

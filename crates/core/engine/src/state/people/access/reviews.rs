@@ -36,9 +36,14 @@ impl State {
         if self.reviews().next().is_none() {
             return Vec::new();
         }
-        let targets = self.hosts_of_incident(incident).into_iter();
+        let mut targets = self.hosts_of_incident(incident);
+        // Archiving depends on the answer, and older coordinators count every target.
+        if self.feature_level() < 3 {
+            let runs = self.with_descendants(&incident.runs).into_iter();
+            targets.extend(runs.flat_map(|run| run.targets.values().flatten()));
+        }
         let observed = incident.observables.iter().map(|seen| seen.value.as_str());
-        let hosts: BTreeSet<&str> = targets.map(|host| host.as_str()).chain(observed).collect();
+        let hosts: BTreeSet<&str> = targets.iter().map(|host| host.as_str()).chain(observed).collect();
         let line = |review: &Approval| {
             let request = review.change.as_ref()?;
             let run = self.runs.get(&request.run()?)?;
