@@ -44,8 +44,13 @@ pub async fn run(out: Output, client: &mut Client, command: Report) -> Result<u8
                 "" => String::new(),
                 name => format!(" of {}", clean(name)),
             };
+            let but = if of.is_empty() {
+                ", apart from any one-line commands"
+            } else {
+                ""
+            };
             out.one(
-                &format!("No run{of} has started since {}.\n", moment(since)),
+                &format!("No run{of} has started since {}{but}.\n", moment(since)),
                 &report,
             )?;
         }
@@ -114,9 +119,14 @@ fn runs_table<'a>(
         column::text("p95"),
         column::text("to contain"),
         column::text("agreed"),
+        column::text("host time"),
+        column::text("host tasks"),
+        column::text("host changes").extra(),
     ];
     out.rows(&Vec::from_iter(rows), columns, |(name, runs)| {
         let time = |ms: Option<u64>| ms.map_or("-".to_owned(), short_duration);
+        let count = |count: Option<u64>| count.map_or("-".to_owned(), |count| count.to_string());
+        let cost = runs.host_cost.as_ref();
         let compared = runs.agreed + runs.disagreed;
         [
             name.clone(),
@@ -129,6 +139,9 @@ fn runs_table<'a>(
             time(runs.time_to_contain.as_ref().map(|times| times.median_ms)),
             runs.agreement
                 .map_or("-".to_owned(), |_| format!("{} of {compared}", runs.agreed)),
+            time(cost.filter(|cost| cost.tasks > 0).map(|cost| cost.time_ms)),
+            count(cost.map(|cost| cost.tasks)),
+            count(cost.map(|cost| cost.changes)),
         ]
     })
 }

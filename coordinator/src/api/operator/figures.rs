@@ -28,6 +28,7 @@ impl Operators {
             let wanted = page.runs().filter(|run| {
                 run.created_at >= since
                     && is_named(&run.manifest().playbook)
+                    && !(asked.playbook.is_empty() && report::is_one_line(&page.state, run))
                     && page.state.view_of(&operator).has_run(run)
             });
             let ids = Vec::from_iter(wanted.map(|run| run.id));
@@ -60,12 +61,16 @@ impl Operators {
                     figures.estimated
                 )
             });
+            let unknown: u64 = figures.playbooks.values().map(|one| one.total.cost.unknown_runs).sum();
+            let unknown = (unknown > 0).then(|| {
+                format!("the tasks of {unknown} runs were dropped to make room, so their cost to hosts is missing")
+            });
             let has_details = !asked.playbook.is_empty();
             let playbooks = figures.playbooks.iter();
             Ok(v1::GetPlaybookFiguresReply {
                 playbooks: playbooks.map(|(name, figures)| playbook(name, figures, has_details)).collect(),
                 until_ms,
-                left_out: Vec::from_iter(estimated),
+                left_out: estimated.into_iter().chain(unknown).collect(),
             })
         })
         .await
@@ -132,6 +137,11 @@ fn runs(figures: &RunFigures) -> v1::RunFigures {
         time_to_contain: figures.time_to_contain.percentiles().map(durations),
         agreed: figures.agreed,
         disagreed: figures.disagreed,
+        host_cost: Some(v1::HostCost {
+            tasks: figures.cost.tasks,
+            time_ms: figures.cost.time_ms,
+            changes: figures.cost.changes,
+        }),
     }
 }
 

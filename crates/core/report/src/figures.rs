@@ -8,7 +8,7 @@ use engine::command::incidents::IncidentVerdict;
 use engine::id::RunId;
 use engine::state::RunStatus;
 
-use crate::{LISTED_FIGURES_MAX, RunSummary};
+use crate::{HostCost, LISTED_FIGURES_MAX, RunSummary};
 
 const DAY_MS: u64 = 86_400_000;
 
@@ -53,6 +53,7 @@ pub struct RunFigures {
     pub time_to_contain: Durations,
     pub agreed: u64,
     pub disagreed: u64,
+    pub cost: HostCost,
 }
 
 /// Measured durations, in milliseconds.
@@ -153,6 +154,7 @@ impl PlaybookFigures {
 impl RunFigures {
     fn add(&mut self, run: &RunSummary) {
         self.runs += 1;
+        self.cost.add(run.cost);
         match run.status {
             RunStatus::Succeeded => self.succeeded += 1,
             RunStatus::Failed => self.failed += 1,

@@ -38,7 +38,7 @@ pub use build::Report;
 pub use overview::{OfferedRun, Overview};
 pub use record::RunRecord;
 pub use render::Format;
-pub use run_summary::{RunSummary, StepSummary};
+pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line};
 pub use section::Section;
 pub use time::short_duration;
 

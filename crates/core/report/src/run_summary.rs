@@ -1,13 +1,16 @@
 //! What the figures of playbooks need of one run.
 
+use catalogue::Impact;
 use engine::command::incidents::IncidentVerdict;
 use engine::id::RunId;
 use engine::state::{Run, RunStatus, StepStatus, TaskStatus};
 use engine::{State, Timestamp};
+use playbook::manifest::FanOut;
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
-use crate::changes::is_containment;
+use crate::changes::{has_effect, is_containment};
+use crate::rows::parsed;
 
 const VERDICT_CHARS_MAX: usize = 64;
 const REASON_CHARS_MAX: usize = 200;
@@ -33,6 +36,60 @@ pub struct RunSummary {
     pub closed_as: Option<IncidentVerdict>,
     /// The steps that ran to their end.
     pub steps: Vec<StepSummary>,
+    #[serde(default)]
+    pub cost: HostCost,
+}
+
+/// What runs cost the hosts, with their rollbacks.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct HostCost {
+    /// The tasks that hosts began.
+    pub tasks: u64,
+    /// The time of the last attempt of those that have ended.
+    pub time_ms: u64,
+    /// Those above `collect` that succeeded.
+    pub changes: u64,
+    /// The runs that are missing from these numbers, because their tasks were dropped.
+    pub unknown_runs: u64,
+}
+
+impl HostCost {
+    fn of(run: &Run) -> HostCost {
+        let mut cost = HostCost {
+            unknown_runs: run.trimmed.into(),
+            ..HostCost::default()
+        };
+        let tasks = (0..run.steps.len() as u16).flat_map(|step| run.tasks(step, 0));
+        for view in tasks.filter(|view| view.agent.is_some()) {
+            let task = view.task;
+            let times = task.started_at.zip(task.ended_at);
+            cost.tasks += u64::from(task.started_at.is_some() || task.reported);
+            cost.time_ms += times.map_or(0, |(start, end)| end.0.saturating_sub(start.0));
+            cost.changes += u64::from(task.status == TaskStatus::Succeeded && view.impact >= Impact::Contain);
+        }
+        cost
+    }
+
+    pub(crate) fn add(&mut self, other: HostCost) {
+        self.tasks += other.tasks;
+        self.time_ms += other.time_ms;
+        self.changes += other.changes;
+        self.unknown_runs += other.unknown_runs;
+    }
+}
+
+/// Whether a client made the run's playbook for a one-line command. Released clients do not mark such runs, so the
+/// form tells: one step that is named after its action, and nothing else.
+pub fn is_one_line(state: &State, run: &Run) -> bool {
+    let manifest = run.manifest();
+    let ([step], 1) = (&manifest.steps[..], manifest.step_count()) else {
+        return false;
+    };
+    matches!(run.kind(0), ("do", Some(action)) if step.name == action.replace('.', "_"))
+        && !matches!(step.over, FanOut::ForEach { .. })
+        && manifest.version == 1
+        && manifest.outputs.is_empty()
+        && state.playbooks().get(&manifest.playbook, None).is_none()
 }
 
 /// A step of a [`RunSummary`].
@@ -92,6 +149,7 @@ impl RunSummary {
             verdict: verdict.map(|verdict| first_chars(verdict, VERDICT_CHARS_MAX).to_owned()),
             closed_as: incident.and_then(|incident| Some(incident.closure.as_ref()?.verdict)),
             steps: steps.collect(),
+            cost: HostCost::of(run),
         }
     }
 }
@@ -108,8 +166,10 @@ fn first_containment(run: &Run) -> Option<Timestamp> {
         let done = step
             .tasks
             .iter()
-            .filter(|task| task.status == TaskStatus::Succeeded);
-        done.filter_map(|task| task.ended_at).min().or(step.ended_at)
+            .filter(|task| task.status == TaskStatus::Succeeded && has_effect(action, &parsed(&task.output)));
+        done.filter_map(|task| task.ended_at)
+            .min()
+            .or(step.ended_at.filter(|_| run.trimmed))
     });
     times.min()
 }

@@ -120,6 +120,15 @@ fn incident_by_hand_reports_what_was_found_removed_and_restored() {
         first.ok("run rollback last --reason mistaken --confirm");
         first.ok("run watch last");
 
+        assert_eq!(first.json("report playbooks")["playbooks"], json!([]));
+        let figures = first.json("report playbooks do-file-quarantine");
+        let cost = &figures["playbooks"][0]["total"]["host_cost"];
+        assert_eq!(
+            json!([cost["tasks"], cost["changes"]]),
+            json!([4, 4]),
+            "with the rollback"
+        );
+
         let report = first.json("incident report 1");
         assert_eq!(report["metrics"]["time_to_first_containment_ms"], contained_ms);
         assert!(report["findings"][0]["output"].to_string().contains("dropper"));

@@ -28,10 +28,12 @@ crate::view! {
 
     pub struct RunFigures(row: &v1::RunFigures) {
         runs: u64, active: u64, succeeded: u64, failed: u64, cancelled: u64, duration: Option<Durations>,
-        time_to_contain: Option<Durations>, agreed: u64, disagreed: u64,
+        time_to_contain: Option<Durations>, agreed: u64, disagreed: u64, host_cost: Option<HostCost>,
         /// The share of `agreed` among the verdicts that could be compared.
         agreement: Option<f64> = present(&(row.agreed + row.disagreed)).map(|all| row.agreed as f64 / all as f64),
     }
+
+    pub struct HostCost(cost: &v1::HostCost) { tasks: u64, time_ms: u64, changes: u64 }
 
     pub struct Durations(times: &v1::Durations) { count: u64, median_ms: u64, p95_ms: u64, max_ms: u64 }
 
