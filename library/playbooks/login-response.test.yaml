@@ -3,6 +3,7 @@ playbook: login-response
 fleet:
   gw: {labels: {role: gateway}}
   bastion: {labels: {role: ssh-server}}
+  quiet: {labels: {role: ssh-server}}
 inputs: {ip: 203.0.113.9, users: [ann, bob]}
 config: {intel_providers: [abuseipdb, misp], partner_addresses: [198.51.100.80, "2001:db8::/32", 192.0.2.80/30]}
 fakes:
@@ -15,6 +16,8 @@ fakes:
   verify_block: {output: {events: []}}
   incident: {output: {id: INC-1}}
   early_incident: {output: {id: INC-1}}
+  contained: {output: {id: INC-1}}
+  servers: {output: {}}
   early_report: {output: {reports: []}}
   end_sessions: {output: {user: ann}}
   report: {output: {reports: []}}
@@ -199,3 +202,54 @@ cases:
     expect:
       run: succeeded
       steps: {undo-block: {hosts: {gw: {status: succeeded, attempts: 2}}}}
+
+  persistent guessing is blocked whatever the reputation is:
+    group: &fifty {key: 198.51.100.7, count: 50, events: [*failed]}
+    expect: {run: succeeded, outputs: {action: block, why: persistent guessing}}
+
+  persistent guessing from the allow list is escalated:
+    group: *fifty
+    fakes: {intel: {output: {type: ip, value: 203.0.113.9, sha256: *hash, verdict: benign, score: 0, allowed: true}}}
+    expect: {run: succeeded, steps: {block: skipped, early_page: succeeded}}
+
+  failures that come as alerts are watched, and a login among the alerts is noticed:
+    group:
+      key: 203.0.113.9
+      count: 10
+      events: &alerts [{class_uid: 2004, finding_info: {types: [authentication_failed]}, evidences: &ann [{src_endpoint: {ip: 203.0.113.9}, user: {name: ann}}]}]
+    events: [{at: 2m, event: &reported {class_uid: 2004, time: 1767603600000, device: {hostname: Bastion.corp.example}, finding_info: {types: [authentication_success]}, evidences: *ann}}]
+    fakes: {logins: {output: {events: [*reported]}}}
+    people: *agree
+    expect:
+      run: succeeded
+      asked: [{step: logins, with: {class: detection_finding}}, {step: end_sessions, host: bastion, with: {user: ann}}]
+      notified: [{text: got in as ann on, times: 1}]
+
+  fifty such alerts are persistent guessing:
+    group: {key: 203.0.113.9, count: 50, events: *alerts}
+    expect: {run: succeeded, outputs: {action: block, why: persistent guessing}}
+
+  so is one alert about brute force:
+    event: {class_uid: 2004, severity_id: 3, finding_info: &brute {attacks: [{technique: {uid: T1110}}]}, evidences: *ann}
+    expect: {run: succeeded, asked: [{step: block, with: {address: 203.0.113.9}}]}
+
+  people decide about an alert with several addresses:
+    event: {class_uid: 2004, severity_id: 3, finding_info: *brute, evidences: [{src_endpoint: {ip: 203.0.113.9}}, {src_endpoint: {ip: 192.0.2.1}}]}
+    expect: {run: succeeded, steps: {block: skipped, early_page: succeeded, watch_alerts: failed}}
+
+  sessions end although the gateway and the pager are down:
+    fakes: {intel: *bad, block: {error: not_permitted}, tell_block_failed: {error: unavailable}, logins: *found}
+    people: *agree
+    expect: {run: failed, steps: {end_sessions: succeeded}, notified: [{text: is NOT blocked on gw}]}
+
+  an address is blocked although no event can be searched:
+    fakes: {intel: *bad, earlier_logins: &lost {error: incomplete}, verify_block: *lost, logins: *lost, tell_unverified: {error: unavailable}}
+    expect: {run: failed, steps: {block: succeeded}, notified: [{text: logins failed, times: 1}]}
+
+  a login on a host without an agent does not keep other sessions open:
+    fakes:
+      logins: {output: {events: [*login, {class_uid: 3002, time: 1767603600000, user: {name: bob}, device: {hostname: nas}}]}}
+      servers: {error: not_permitted}
+      tell_not_ended: {error: unavailable}
+    people: *agree
+    expect: {run: failed, asked: [{step: end_sessions, host: bastion, times: 1}], notified: [{text: NOT all sessions are ended}]}

@@ -21,6 +21,7 @@ fakes:
   campaign: {output: {messages: [{id: m1, mailbox: bob@example.org}, {id: m2, mailbox: cat@example.org}]}}
   purge: {output: {purged: 2}}
   follow_up: {output: {id: INC-7, status: open}}
+  hand_over: {output: {id: INC-7, status: open}}
   block: {output: {status: 201}}
   report: {output: {reports: []}}
 
@@ -155,3 +156,50 @@ cases:
       urls: {output: {type: url, value: "https://good.example/", sha256: *good, verdict: benign, score: 0}}
       files: {output: {artifact: *file, matches: [], unanswered: [virustotal]}}
     expect: {run: succeeded, outputs: {verdict: unknown}}
+
+  a link that no provider knows is never called benign:
+    fakes: {urls: &unlisted {output: {type: url, value: "https://bad.example/a", sha256: *bad, verdict: unknown, score: 0}}}
+    expect: {run: succeeded, outputs: {verdict: unknown}}
+
+  nor is a suspicious one:
+    fakes: {urls: {output: {type: url, value: "https://bad.example/a", sha256: *bad, verdict: suspicious, score: 50}}}
+    expect: {run: succeeded, outputs: {verdict: suspicious}}
+
+  nor is a sender that could not be confirmed:
+    fakes:
+      urls: &allowed {output: {type: url, value: "https://bad.example/a", sha256: *bad, verdict: benign, score: 0, allowed: true}}
+      sender: {output: {spf: temperror, dkim: none, dmarc: temperror, domain_age_days: 4000}}
+    expect: {run: succeeded, outputs: {verdict: unknown}}
+
+  a disguised link counts, but purges nothing while the rest is in doubt:
+    fakes:
+      parse: &disguised
+        output: {subject: Hi, sender: eve@example.net, urls: &link ["https://bad.example/a"], deceptive_urls: *link, attachments: [], observables: [], campaign_hash: *campaign}
+      urls: *unlisted
+      sender: {error: unreachable}
+    expect: {run: succeeded, outputs: {verdict: suspicious, score: 65}}
+
+  a disguised link from a forged sender is malicious:
+    fakes: {parse: *disguised, urls: *unlisted, sender: *stranger}
+    expect: {run: succeeded, steps: {purge: succeeded}}
+
+  the allow list excuses a disguised link:
+    fakes: {parse: *disguised, urls: *allowed}
+    expect: {run: succeeded, outputs: {verdict: benign}}
+
+  copies are purged while all other systems are down:
+    fakes: {sender: &down {error: unreachable}, quarantine: *down, block: *down}
+    expect: {run: succeeded, steps: {purge: succeeded, hand_over: succeeded}, notified: [{text: a link is NOT blocked, times: 1}]}
+
+  a link is blocked while the mail server is down:
+    fakes: {sender: *stranger, campaign: *down}
+    expect: {run: failed, steps: {block: succeeded}, notified: [{text: no copy is purged, times: 1}]}
+
+  copies are purged although the second search fails:
+    fakes: {sender: *stranger, campaign: *many_copies, incident: {output: {id: INC-7, joined: true}}, recheck: *down}
+    people: {purge: {by: lea, role: approver, approve: everybody got it}}
+    expect: {run: succeeded, steps: {purge: succeeded}}
+
+  the team hears of a report that cannot be read:
+    fakes: {parse: {error: too_large}}
+    expect: {run: failed, notified: [{to: "webhook:slack", text: parse failed, times: 1}]}

@@ -8,6 +8,8 @@ fleet:
   n1: {facts: {peers: [a1]}}
   n2: {facts: {peers: [a2, other]}}
   far: {facts: {peers: [n1]}}
+  new: {facts: {addresses: [10.0.0.7]}}
+  gone: {facts: {addresses: [10.0.0.8]}}
 inputs: {hosts: [a1, a2, a3]}
 config: {backup_server: "10.0.0.5:8000", data_paths: [/home, /srv], switch: core-switch}
 fakes:
@@ -15,6 +17,8 @@ fakes:
   isolate: {output: {isolated: true, ruleset_sha256: &hash "1111111111111111111111111111111111111111111111111111111111111111"}}
   block_upstream: {output: {status: 200}}
   scan: {output: {matches: []}}
+  sockets: {output: {table: sockets, rows: [], complete: true}}
+  isolated: {output: {id: INC-9, status: open}}
   collect: {output: {}}
   backups: {output: {host: a1, snapshots: &snapshots [{id: 5f2c9a01, time: "2026-01-03T03:00:00Z", age: 1d}], skipped: []}}
   restore: {output: {host: a1, restored_from: "2026-01-04T00:00:00Z"}}
@@ -174,3 +178,35 @@ cases:
     expect:
       run: succeeded
       steps: {spread: succeeded, undo-isolate: succeeded, undo-spread: succeeded}
+
+  the connections of this moment, and those that were cut, are scanned too:
+    inputs: {hosts: [a1]}
+    fakes:
+      sockets: &open {output: {table: sockets, complete: true, rows: [&new {address: 10.0.0.1, remote_address: 10.0.0.7}]}}
+      isolate: &cut {output: {isolated: true, ruleset_sha256: *hash, cut: {connections: [*new, {remote_address: 10.0.0.8}], truncated: false}}}
+      scan_peers: &note {output: {matches: [{path: /srv/README.txt, rule: ransom, by: yara}]}}
+      scan_cut: *note
+      spread: {error: too_deep}
+      spread_cut: {error: too_deep}
+    expect:
+      run: succeeded
+      steps: {scan_peers: {hosts: {new: succeeded, gone: skipped, far: skipped}}, scan_cut: {hosts: {new: skipped, gone: succeeded}}}
+      asked: [{step: spread, with: {hosts: [new]}}, {step: spread_cut, with: {hosts: [gone]}}]
+      notified: [{to: "webhook:pagerduty", text: no run began for the infected gone, times: 1}]
+
+  people hear of hosts that were not scanned:
+    fleet: {n1: {offline: {from: 1ms}, facts: {peers: [a1]}}}
+    fakes: {sockets: *open, isolate: *cut, scan_peers: {error: io}, scan_cut: {error: io}}
+    expect:
+      run: succeeded
+      steps: {scan: {hosts: {n2: succeeded}}}
+      notified: [{to: "webhook:slack", text: n1 is not fully scanned; new is not fully scanned; gone is not, times: 1}]
+
+  the only host is away, and all other containment goes on:
+    inputs: {hosts: [a1]}
+    fleet: {a1: {online: false}}
+    fakes: {scan: *note, spread: {output: {}}, tell_not_isolated: {error: unavailable}, tell_gaps: {error: unavailable}}
+    expect:
+      run: failed
+      steps: {block_upstream: {status: succeeded, tasks: 1}, spread: succeeded, restore: skipped}
+      notified: [{text: "NOT isolated: a1. The switch has cut off 1"}, {text: the connections of a1 are not all known}]

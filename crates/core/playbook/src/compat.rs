@@ -45,9 +45,12 @@ pub fn without_coverage(text: &str) -> Option<String> {
     crate::library::all()
         .iter()
         .find(|(_, known)| *known == text && !text.contains(JUDGE))?;
-    let changed = TESTS
-        .iter()
-        .fold(without_checks(text), |text, test| text.replace(test, "false"));
+    // With `false`, every address that is only watched would page somebody.
+    let older = without_checks(text).replace(
+        "steps.intel.coverage.complete",
+        "has(steps.intel.output.complete) && steps.intel.output.complete",
+    );
+    let changed = TESTS.iter().fold(older, |text, test| text.replace(test, "false"));
     (changed != text).then_some(changed)
 }
 

@@ -23,6 +23,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
             "identity-admin",
             "`gateways` has no host",
             "servers has no host",
+            "nothing sends events of the class authentication",
         ];
         let published = first.ok("playbook publish library:login-response");
         for said in [published, first.ok("status")] {
@@ -36,9 +37,29 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
                 .check("status", 0, "not shown to people with a scope")
                 .contains("gateways")
         );
-        first.ok("trigger disable login-response/1 --reason later");
+        for number in 1..=5 {
+            first.ok(&format!("trigger disable login-response/{number} --reason later"));
+        }
         assert_eq!(first.json("status")["unready_playbooks"], json!([]));
         first.ok("trigger enable login-response/1");
+
+        let said = first.ok("playbook publish library:phishing-response");
+        let lacks = [
+            "mailboxes",
+            "ruleset://maldoc",
+            "email.authenticate",
+            "smtp",
+            "slack",
+            "soc-lead",
+            "nothing sends the submission phishing-report",
+        ];
+        assert!(lacks.iter().all(|lack| said.contains(lack)), "{said}");
+        first.ok("trigger disable phishing-response/1 --reason later");
+        std::fs::write(
+            first.folder().join("login.json"),
+            r#"{"class_uid": 3002, "activity_id": 1, "status_id": 1}"#,
+        )?;
+        first.ok("event send login.json");
 
         first.ok(r#"constant set intel_providers ["bad","misspelt"]"#);
         first.check("status", 0, "misspelt");
@@ -61,16 +82,6 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
             assert_eq!(first.json("status")["unready_playbooks"], json!([]));
         }
 
-        let said = first.ok("playbook publish library:phishing-response");
-        let lacks = [
-            "mailboxes",
-            "ruleset://maldoc",
-            "email.authenticate",
-            "smtp",
-            "slack",
-            "soc-lead",
-        ];
-        assert!(lacks.iter().all(|lack| said.contains(lack)), "{said}");
         let said = first.ok("playbook publish library:ransomware-response");
         assert!(
             said.contains("data_paths") && said.contains("backup-admin"),
@@ -80,6 +91,37 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
             !said.contains("switch") && !said.contains("incident-commander"),
             "{said}"
         );
+        Ok(())
+    });
+}
+
+#[test]
+fn armed_playbook_names_why_it_cannot_fire() {
+    on_loopback(async |mut world| {
+        let (_cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
+        let write = |name: &str, value: serde_json::Value| {
+            std::fs::write(desk.folder().join(name), value.to_string())
+        };
+        let when = "config.mode == 'on' && has(event.user) && coalesce(event.status_id, 0) == 2";
+        let playbook = json!({
+            "playbook": "p", "version": 1, "triggers": [{"event": "authentication", "when": when}],
+            "inputs": {"ip": {"type": "ip", "from": "${event.user.name}"}},
+            "steps": {"note": {"decide": [{"else": {"ip": "${inputs.ip}"}}]}},
+        });
+        write("p.yaml", playbook)?;
+        desk.ok("constant set mode paused");
+        desk.check("playbook publish p.yaml", 0, "is false for every event");
+        desk.ok("constant set mode on");
+        let source = json!({"source": "ssh", "hosts": "all", "file": "/var/log/auth.log", "mapping": "sshd"});
+        write("ssh.yaml", source)?;
+        desk.ok("source publish ssh.yaml");
+        desk.check("status", 0, "the log source ssh has no host");
+        write(
+            "login.json",
+            json!({"class_uid": 3002, "status_id": 2, "user": {"name": "ann"}}),
+        )?;
+        desk.check("event send login.json", 6, "ann");
+        desk.check("status", 0, "trigger p/1 has never started a run");
         Ok(())
     });
 }

@@ -91,7 +91,7 @@ fn is_open(pointer: &str) -> bool {
         || ["set", "else", "json"].contains(&last)
         || pointer.contains("/json/")
         // A sub-playbook's inputs.
-        || ["/steps/spread/with", "/steps/other/with"].contains(&pointer)
+        || ["/steps/spread/with", "/steps/spread_cut/with", "/steps/other/with"].contains(&pointer)
 }
 
 #[test]
@@ -104,17 +104,13 @@ fn slips_are_refused() {
         (RANSOMWARE, "mode: network,", "connection: edr,"),
         (RANSOMWARE, "ttl: 24h", "ttl: a day"),
         (RANSOMWARE, "max_cpu: 30%", "max_cpu: 300%"),
-        (RANSOMWARE, "canary: 2", "canary: 0"),
+        (RANSOMWARE, "max_parallel: 50", "canary: 0"),
         (RANSOMWARE, "quorum: 2", "quorum: two"),
         (RANSOMWARE, "type: list<host>", "type: list<hosts>"),
         (RANSOMWARE, "on_failure: continue", "on_failure: ignore"),
         (RANSOMWARE, "needs: [isolate.done]", "needs: [isolate.ended]"),
-        (
-            RANSOMWARE,
-            "notify: {to: [",
-            "notify: {to: [\"smoke:#incidents\", ",
-        ),
-        (RANSOMWARE, "version: 6\n", ""),
+        (RANSOMWARE, "&everybody [", "&everybody [\"smoke:#incidents\", "),
+        (RANSOMWARE, "version: 7\n", ""),
         (RANSOMWARE, "on_conflict: drop_item", "on_conflict: drop"),
         (
             RANSOMWARE,
