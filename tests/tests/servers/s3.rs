@@ -101,6 +101,15 @@ fn s3_takes_evidence_from_the_disks_and_shows_what_it_refuses() {
             )
         };
         python(&server, &hold("ON")).await?;
+        // A delete marker hides the older versions.
+        python(
+            &server,
+            &format!(
+                "s3.delete_object({0}); s3.put_object({0}, Body=b'a note')",
+                key_of(&note)
+            ),
+        )
+        .await?;
         let approvers = ["ann", "ben"].map(|name| admin.appoint(name, "approver"));
         for sha256 in [&note, &locked] {
             admin.approved_by(

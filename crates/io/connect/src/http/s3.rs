@@ -12,15 +12,14 @@ use std::time::Duration;
 use async_trait::async_trait;
 use bytes::Bytes;
 use futures::{Stream, TryStreamExt};
+use http::{Method, Response, StatusCode};
 use object_store::aws::{AmazonS3, AmazonS3Builder, AwsAuthorizer, AwsCredential, Checksum};
 use object_store::client::{
     HttpClient, HttpConnector, HttpError, HttpErrorKind, HttpRequest, HttpRequestBody, HttpResponse,
     HttpResponseBody, HttpService,
 };
 use object_store::path::Path as Key;
-use object_store::{
-    ClientOptions, CredentialProvider, MultipartUpload, ObjectMeta, ObjectStoreExt, RetryConfig,
-};
+use object_store::{ClientOptions, CredentialProvider, MultipartUpload, ObjectStoreExt, RetryConfig};
 use url::Url;
 use values::first_chars;
 
@@ -168,7 +167,11 @@ impl Bucket {
 
     /// The size of an object. None: there is none.
     pub async fn size(&self, name: &str) -> Result<Option<u64>, BucketError> {
-        Ok(self.head(name).await?.map(|object| object.size))
+        match self.0.store.head(&self.key(name)).await {
+            Ok(object) => Ok(Some(object.size)),
+            Err(object_store::Error::NotFound { .. }) => Ok(None),
+            Err(error) => Err(error.into()),
+        }
     }
 
     /// A part of an object, of at most [`PART_BYTES`].
@@ -206,50 +209,70 @@ impl Bucket {
     /// Deletes all versions of an object. A plain deletion would only hide it in a bucket with versions, and succeed in
     /// spite of an object lock.
     pub async fn delete(&self, name: &str) -> Result<(), BucketError> {
+        let key = self.key(name);
         for _ in 0..VERSIONS_MAX {
-            let Some(object) = self.head(name).await? else {
+            let Some(version) = self.any_version(&key).await? else {
                 return Ok(());
             };
-            self.delete_version(&object).await?;
+            let query = version.as_deref().map(|version| ("versionId", version));
+            successful(self.send(Method::DELETE, Some(&key), query.as_slice()).await?)?;
         }
         Err(BucketError(format!(
             "{name} is still there after {VERSIONS_MAX} deletions"
         )))
     }
 
-    /// `object_store` cannot name a version, so this request is made here.
-    async fn delete_version(&self, object: &ObjectMeta) -> Result<(), BucketError> {
+    /// A version of an object or a delete marker, with its id if the bucket has versions. None: nothing is left.
+    async fn any_version(&self, key: &Key) -> Result<Option<Option<String>>, BucketError> {
+        let head = self.send(Method::HEAD, Some(key), &[]).await?;
+        let header = |name| head.headers().get(name).and_then(|value| value.to_str().ok());
+        let version = header("x-amz-version-id").map(str::to_owned);
+        if head.status() != StatusCode::NOT_FOUND {
+            return successful(head).map(|_| Some(version));
+        }
+        let is_marker = header("x-amz-delete-marker") == Some("true");
+        if is_marker && version.is_some() {
+            return Ok(Some(version));
+        }
+        // Not every service names its markers, and a missing bucket answers 404 too.
+        let list = self
+            .send(Method::GET, None, &[("versions", ""), ("prefix", key.as_ref())])
+            .await?;
+        if !is_marker && matches!(list.status(), StatusCode::FORBIDDEN | StatusCode::NOT_IMPLEMENTED) {
+            return Ok(None);
+        }
+        Ok(first_version(&successful(list)?, key.as_ref()).map(|version| Some(version.to_owned())))
+    }
+
+    /// `object_store` knows no delete markers and cannot name a version, so these requests are made here.
+    async fn send(
+        &self,
+        method: Method,
+        key: Option<&Key>,
+        query: &[(&str, &str)],
+    ) -> Result<Response<String>, BucketError> {
         let inner = &self.0;
         let mut url = inner.base.clone();
-        url.set_path(&format!("{}/{}", inner.config.bucket, object.location));
-        if let Some(version) = &object.version {
-            url.query_pairs_mut().append_pair("versionId", version);
+        if let Some(key) = key {
+            url.set_path(&format!("{}/{key}", inner.config.bucket));
+        }
+        for (name, value) in query {
+            url.query_pairs_mut().append_pair(name, value);
         }
         let failed = |error: &dyn fmt::Display| BucketError(describe(&error.to_string()));
-        let request = http::Request::delete(url.as_str()).body(HttpRequestBody::empty());
-        let mut request = request.map_err(|error| failed(&error))?;
+        let request = http::Request::builder().method(method).uri(url.as_str());
+        let mut request = request
+            .body(HttpRequestBody::empty())
+            .map_err(|error| failed(&error))?;
         let keys = inner.keys.get_credential().await?;
         AwsAuthorizer::new(&keys, "s3", &inner.config.region).try_authorize(&mut request, None)?;
         let response = inner.sender.call(request).await.map_err(|error| failed(&error))?;
-        let status = response.status();
-        if status.is_success() {
-            return Ok(());
-        }
-        let body = response
-            .into_body()
-            .bytes()
-            .await
-            .map_err(|error| failed(&error))?;
-        let answer = describe(&String::from_utf8_lossy(&body));
-        Err(BucketError(format!("the answer was {status}: {answer}")))
-    }
-
-    async fn head(&self, name: &str) -> Result<Option<ObjectMeta>, BucketError> {
-        match self.0.store.head(&self.key(name)).await {
-            Ok(object) => Ok(Some(object)),
-            Err(object_store::Error::NotFound { .. }) => Ok(None),
-            Err(error) => Err(error.into()),
-        }
+        let (head, body) = response.into_parts();
+        let body = body.bytes().await.map_err(|error| failed(&error))?;
+        Ok(Response::from_parts(
+            head,
+            String::from_utf8_lossy(&body).into_owned(),
+        ))
     }
 
     fn key(&self, name: &str) -> Key {
@@ -291,13 +314,39 @@ async fn write_parts<E: From<BucketError>>(
     Ok(())
 }
 
+/// The body of a good answer.
+fn successful(response: Response<String>) -> Result<String, BucketError> {
+    let (status, body) = (response.status(), response.into_body());
+    match status.is_success() {
+        true => Ok(body),
+        false if body.is_empty() => Err(BucketError(format!("the answer was {status}"))),
+        false => Err(BucketError(format!(
+            "the answer was {status}: {}",
+            describe(&body)
+        ))),
+    }
+}
+
+/// The id of the first version or delete marker of exactly this key, in a list of versions.
+fn first_version<'a>(list: &'a str, key: &str) -> Option<&'a str> {
+    let mut entries = list
+        .split("<Version>")
+        .flat_map(|part| part.split("<DeleteMarker>"));
+    element(
+        entries.find(|entry| element(entry, "Key") == Some(key))?,
+        "VersionId",
+    )
+}
+
+/// The text of the first XML element with this name.
+fn element<'a>(text: &'a str, name: &str) -> Option<&'a str> {
+    let (_, rest) = text.split_once(&format!("<{name}>"))?;
+    Some(rest.split_once('<')?.0)
+}
+
 /// The code and the message of a service's error, if the text has them. The rest of its XML repeats the request.
 fn describe(text: &str) -> String {
-    let element = |name| {
-        let (_, rest) = text.split_once(&format!("<{name}>"))?;
-        Some(rest.split_once('<')?.0)
-    };
-    let words = match (element("Code"), element("Message")) {
+    let words = match (element(text, "Code"), element(text, "Message")) {
         (Some(code), Some(message)) => format!("{code} ({message})"),
         // The answer to a HEAD has no body.
         _ => match text.split_once("status code: ") {
