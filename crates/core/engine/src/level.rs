@@ -4,7 +4,7 @@
 //! |---|---|
 //! | 1 | all that came before there were levels |
 //! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
-//! | 3 | playbooks that read `coverage` |
+//! | 3 | playbooks that read `coverage`; the pause of retention |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -19,6 +19,8 @@ pub const FIRST_LEVEL: u32 = 1;
 /// From this level on, all who chose what a run does are its requesters, a broken glass only tightens, more files are
 /// secret, and a host that demands fewer signatures raises an alarm.
 pub(crate) const GUARDS_LEVEL: u32 = 3;
+/// From this level on, retention pauses, holds follow the files of their runs, and backups are recorded.
+pub const SAFEKEEPING_LEVEL: u32 = 3;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -26,7 +28,8 @@ impl Command {
     pub fn feature_level(&self) -> u32 {
         match self {
             Command::RaiseLevel { to } => *to,
-            Command::Archive(_) | Command::Retention(_) | Command::Rotation(_) => 2,
+            Command::Retention(command) => command.feature_level(),
+            Command::Archive(_) | Command::Rotation(_) => 2,
             Command::Access(command) if sets_retention(command) => 2,
             Command::StartRun(start) if start.manifest.reads_coverage() => coverage::LEVEL,
             Command::StartChild(child) if child.start.manifest.reads_coverage() => coverage::LEVEL,

@@ -24,7 +24,7 @@ use crate::state::events::hooks::Hooks;
 use crate::state::events::triggers::{Triggers, TriggersSnapshot, TriggersSnapshotRef};
 use crate::state::evidence::holds::Holds;
 use crate::state::evidence::quarantine::Quarantine;
-use crate::state::evidence::{Archived, Removals};
+use crate::state::evidence::{Archived, Removals, RetentionPause};
 use crate::state::fleet::agents::Agent;
 use crate::state::fleet::tokens::Token;
 use crate::state::history::archive::ArchiveHead;
@@ -107,6 +107,8 @@ struct BodyRef<'a> {
     quarantine: &'a Quarantine,
     #[serde(skip_serializing_if = "Holds::is_empty")]
     holds: &'a Holds,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    retention_pause: Option<&'a RetentionPause>,
     #[serde(skip_serializing_if = "Removals::is_unused")]
     removals: &'a Removals,
     #[serde(skip_serializing_if = "Archived::is_unused")]
@@ -165,6 +167,8 @@ struct Body {
     quarantine: Quarantine,
     #[serde(default)]
     holds: Holds,
+    #[serde(default)]
+    retention_pause: Option<RetentionPause>,
     #[serde(default)]
     removals: Removals,
     #[serde(default)]
@@ -276,6 +280,7 @@ impl State {
             handed_in: self.evidence.handed_in().collect(),
             quarantine: &self.evidence.quarantine,
             holds: &self.holds,
+            retention_pause: self.retention_pause.as_ref(),
             removals: &self.evidence.removals,
             archived_custody: &self.evidence.archived,
             playbooks: self.playbooks.iter().collect(),
@@ -305,6 +310,7 @@ impl State {
             allowlist: body.allowlist.indexed(),
             documents: body.documents,
             holds: body.holds,
+            retention_pause: body.retention_pause,
             triggers: Triggers::read(body.triggers),
             event_log: body.event_log,
             archive: body.archive,

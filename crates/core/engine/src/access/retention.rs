@@ -54,6 +54,11 @@ impl Retention {
         *self == Retention::default()
     }
 
+    /// Whether anything is deleted for its age.
+    pub fn deletes(&self) -> bool {
+        self.evidence_ms.is_some() || self.archive_ms.is_some()
+    }
+
     pub(crate) fn with(self, change: RetentionChange) -> Retention {
         let changed = |new: Option<u64>, old| new.map_or(old, |ms| (ms > 0).then_some(ms));
         Retention {

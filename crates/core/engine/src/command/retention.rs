@@ -36,6 +36,17 @@ pub enum RetentionCommand {
         /// Why, for approvers and the audit.
         reason: String,
     },
+    /// A person ends the pause of retention, and so accepts the cluster's time.
+    Resume {
+        /// The index of the pause that the person has seen.
+        pause_index: u64,
+        /// Why, for the audit.
+        reason: String,
+    },
+    /// The leader witnesses that time passes. Unlike a tick, it fires no deadline.
+    Heartbeat,
+    /// A coordinator has sent a whole backup, with the state of this time.
+    BackedUp(Timestamp),
     /// The leader deletes records whose retention time has passed. Those that are needed again stay.
     Expire(Vec<RecordKey>),
     /// Custody records come back from the archive, to be deleted.
@@ -134,8 +145,20 @@ impl RetentionCommand {
             RetentionCommand::Expire(_) | RetentionCommand::Return(_) | RetentionCommand::Removed { .. } => {
                 ("evidence.delete", String::new())
             }
+            RetentionCommand::Resume { .. } => ("retention.resume", String::new()),
+            RetentionCommand::Heartbeat => ("cluster.tick", String::new()),
+            RetentionCommand::BackedUp(_) => ("cluster.backup", String::new()),
             RetentionCommand::Moved { .. } => ("evidence.move", String::new()),
             RetentionCommand::Copied { sha256, .. } => ("evidence.copy", sha256.to_string()),
+        }
+    }
+
+    pub(crate) fn feature_level(&self) -> u32 {
+        match self {
+            RetentionCommand::Resume { .. } | RetentionCommand::Heartbeat | RetentionCommand::BackedUp(_) => {
+                crate::level::SAFEKEEPING_LEVEL
+            }
+            _ => 2,
         }
     }
 
@@ -146,6 +169,7 @@ impl RetentionCommand {
             RetentionCommand::AddHold { .. }
                 | RetentionCommand::RemoveHold { .. }
                 | RetentionCommand::Delete { .. }
+                | RetentionCommand::Resume { .. }
         )
     }
 }

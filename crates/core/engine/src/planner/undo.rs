@@ -401,8 +401,9 @@ impl RunPlanner<'_> {
     fn name(&self, what: &str, of: u16) -> String {
         let name = format!("{what}-{}", self.run.declared(of).name);
         let free = |name: &String| self.run.step_number(name).is_none();
-        let mut others = (2..).map(|n| format!("{name}-{n}"));
-        match free(&name) {
+        let first = self.state.first_undo_number(self.run);
+        let mut others = (first.unwrap_or(2)..).map(|n| format!("{name}-{n}"));
+        match first.is_none() && free(&name) {
             true => name,
             false => others.find(free).unwrap_or(name),
         }

@@ -82,6 +82,7 @@ pub struct State {
     pub(crate) approvals: people::approvals::Approvals,
     pub(crate) evidence: evidence::Evidence,
     pub(crate) holds: evidence::holds::Holds,
+    pub(crate) retention_pause: Option<evidence::RetentionPause>,
     pub(crate) playbooks: published::playbooks::Playbooks,
     pub(crate) triggers: events::triggers::Triggers,
     pub(crate) hooks: events::hooks::Hooks,
@@ -114,7 +115,7 @@ impl State {
     /// If an invariant of the state is broken: the node must stop.
     pub fn apply(&mut self, index: u64, at: Timestamp, envelope: &Envelope) -> Applied {
         self.applied_index = index;
-        self.now = self.now.max(at);
+        self.advance_time(at);
         let mut ctx = ApplyContext {
             actor: &envelope.actor,
             request: envelope.request,

@@ -295,3 +295,41 @@ fn restore_sends_nothing_to_tickets_again() {
     world.line(r#"incident-change 1 {"note":"new"}"#);
     assert_eq!(behind(&world.state), 1);
 }
+
+#[test]
+fn restore_pauses_retention_also_for_a_backup_of_an_older_level() {
+    for level in ["level 2", "level 3"] {
+        let mut lost = fleet();
+        lost.line(level);
+        let (mut world, _) = restore(&lost);
+        play(&mut world, &["level 3", "lift-stop"]);
+        says(&mut world, "expire", "the legal holds since the backup are lost");
+    }
+}
+
+#[test]
+fn rollback_after_each_restore_has_steps_that_no_host_has_seen() {
+    let mut lost = fleet();
+    let step = "step cut action=host.isolate | with mode \"network\" | with ttl \"1h\"";
+    play(
+        &mut lost,
+        &[
+            "level 3",
+            "playbook p",
+            step,
+            "run r p",
+            "ended r/cut/0 succeeded",
+            "ended r/cut/1 succeeded",
+        ],
+    );
+    let (first, _) = restore(&lost);
+    lost.now += 1_000;
+    let (second, _) = restore(&lost);
+    let names = [lost, first, second].map(|mut world| {
+        play(&mut world, &["lift-stop", "rollback r"]);
+        let run = world.state.runs_newest_first().next().unwrap();
+        run.undo.steps[0].declared.name.clone()
+    });
+    assert_eq!(names[0], "undo-cut");
+    assert_eq!(std::collections::BTreeSet::from(names).len(), 3);
+}

@@ -5,7 +5,7 @@ use serde_json::json;
 use crate::command::Actor;
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::level::FIRST_LEVEL;
+use crate::level::{FIRST_LEVEL, SAFEKEEPING_LEVEL};
 use crate::state::{ApplyContext, State};
 
 impl State {
@@ -29,6 +29,10 @@ impl State {
             self.raised_level = Some(to);
             let detail = json!({"from": from, "to": to});
             self.record(ctx, "cluster.level", String::new(), &detail);
+            // A backup of an older level could not take the pause when it was restored.
+            if from < SAFEKEEPING_LEVEL && self.is_stopped_since_restore() {
+                self.pause_retention_after_restore();
+            }
         }
         Ok(Reply::Done)
     }

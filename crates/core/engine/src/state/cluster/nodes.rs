@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::restore::Restored;
 use crate::command::NodeInfo;
 use crate::id::NodeId;
+use crate::time::Timestamp;
 
 /// The cluster's identity.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -30,4 +31,7 @@ pub struct Nodes {
     /// Set if the members were founded from a backup.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub restored: Option<Restored>,
+    /// The time of the state in the newest backup.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub backed_up_at: Option<Timestamp>,
 }

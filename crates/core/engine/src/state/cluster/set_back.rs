@@ -36,6 +36,7 @@ impl State {
         (ctx.out.triggers, ctx.out.approvals) = (true, true);
         let detail = json!({"before": before.to_string(), "by_ms": correction.by_ms});
         self.record(ctx, "cluster.time", String::new(), &detail);
+        self.note_time_set_back(before, correction.by_ms);
         Ok(Reply::Done)
     }
 }

@@ -25,6 +25,15 @@ impl State {
     /// Up to `limit` records that retention should delete, the oldest first. It reads all recent runs and all old
     /// records, so call it on a clone.
     pub fn expired_evidence(&self, now: Timestamp, limit: usize) -> Vec<RecordKey> {
+        let key = |record| match record {
+            CustodyRecord::Collected(custody) => RecordKey::Collected(custody.task, custody.sha256),
+            CustodyRecord::Submitted(file) => RecordKey::Submitted(file.sha256),
+        };
+        self.expired_records(now).take(limit).map(key).collect()
+    }
+
+    /// Like [`State::expired_evidence`], with the whole records.
+    pub fn expired_records(&self, now: Timestamp) -> impl Iterator<Item = CustodyRecord> {
         let attached = self.attached_to_open_incidents();
         let in_use = self.files_in_use(self.runs.iter().filter(|run| self.needs_evidence_of(run.id, now)));
         let reports = self
@@ -32,15 +41,9 @@ impl State {
             .iter()
             .filter_map(|run| self.incidents.record_of(run.id));
         let reports = BTreeSet::from_iter(reports.map(|report| report.sha256));
-        let is_free = |sha256: &Digest| !in_use.contains_key(sha256) && !reports.contains(sha256);
+        let is_free = move |sha256: &Digest| !in_use.contains_key(sha256) && !reports.contains(sha256);
         let old = self.old_numbers(now).map(|number| self.evidence.record(number));
-        let expired =
-            old.filter(|record| is_free(&record.sha256()) && self.may_expire(record, now, &attached));
-        let key = |record| match record {
-            CustodyRecord::Collected(custody) => RecordKey::Collected(custody.task, custody.sha256),
-            CustodyRecord::Submitted(file) => RecordKey::Submitted(file.sha256),
-        };
-        expired.take(limit).map(key).collect()
+        old.filter(move |record| is_free(&record.sha256()) && self.may_expire(record, now, &attached))
     }
 
     /// Deletes those of the records that may still expire.
@@ -49,6 +52,7 @@ impl State {
         keys: &[RecordKey],
         ctx: &ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
+        self.check_retention_runs()?;
         self.check_removals_owed()?;
         let retention = format_duration(self.retention().evidence_ms.unwrap_or_default());
         let reason = format!("the retention time of {retention} has passed");
@@ -105,21 +109,11 @@ impl State {
             }
         }
         for run in runs {
-            let user = || format!("run {}", run.id);
-            for value in [&run.inputs, &run.event, &run.group] {
-                note(&value.to_string(), "", &user);
-            }
-            for step in &run.steps {
-                let shared = step.shared.iter().filter_map(|shared| shared.parameters.as_ref());
-                let own = step.tasks.iter().filter_map(|task| task.parameters.as_ref());
-                // Calls store files too, such as the attachments of a mail. A host's files have the run in their records.
-                let calls = step.tasks.iter().filter(|_| step.is_call());
-                for text in shared
-                    .chain(own)
-                    .chain(calls.filter_map(|task| task.output.as_ref()))
-                {
-                    note(text, "", &user);
-                }
+            for sha256 in hashes_named_by(run)
+                .into_iter()
+                .filter(|sha256| self.file(sha256).is_some())
+            {
+                in_use.entry(sha256).or_insert_with(|| format!("run {}", run.id));
             }
         }
         in_use
@@ -188,6 +182,25 @@ impl State {
             .copied()
             .collect()
     }
+}
+
+/// Each SHA-256 in a run's inputs and parameters, and in the outputs of its calls.
+pub(super) fn hashes_named_by(run: &Run) -> BTreeSet<Digest> {
+    let mut hashes = BTreeSet::new();
+    for value in [&run.inputs, &run.event, &run.group] {
+        hashes.extend(hashes_in(&value.to_string(), ""));
+    }
+    for step in &run.steps {
+        let shared = step.shared.iter().filter_map(|shared| shared.parameters.as_ref());
+        let own = step.tasks.iter().filter_map(|task| task.parameters.as_ref());
+        // Calls store files too, such as the attachments of a mail. A host's files have the run in their records.
+        let calls = step.tasks.iter().filter(|_| step.is_call());
+        let texts = shared
+            .chain(own)
+            .chain(calls.filter_map(|task| task.output.as_ref()));
+        hashes.extend(texts.flat_map(|text| hashes_in(text, "")));
+    }
+    hashes
 }
 
 /// Each SHA-256 in hexadecimal that follows the prefix.

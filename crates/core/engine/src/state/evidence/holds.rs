@@ -6,15 +6,17 @@ use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use super::expiry::hashes_named_by;
 use crate::command::Kept;
 use crate::command::incidents::IncidentId;
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::id::RunId;
+use crate::id::{Digest, RunId};
+use crate::level::SAFEKEEPING_LEVEL;
 use crate::limits::HOLDS_MAX;
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::people::access::{Change, acting_person, check_reason};
-use crate::state::{ApplyContext, State};
+use crate::state::{ApplyContext, Run, State};
 use crate::time::Timestamp;
 
 /// A legal hold.
@@ -60,6 +62,10 @@ impl Holds {
         self.by_subject.is_empty()
     }
 
+    pub(in crate::state) fn covers(&self, kept: Kept) -> bool {
+        self.covering.contains_key(&kept)
+    }
+
     fn insert(&mut self, hold: Hold) {
         for kept in &hold.covers {
             self.covering.entry(*kept).or_default().insert(hold.on);
@@ -79,14 +85,16 @@ impl Holds {
         Some(hold)
     }
 
-    /// Lets each hold that covers `whole` also cover `part`.
-    pub(in crate::state) fn extend(&mut self, whole: Kept, part: Kept) {
+    /// Lets each hold that covers `whole` also cover `part`. Returns whether that is new for any.
+    pub(in crate::state) fn extend(&mut self, whole: Kept, part: Kept) -> bool {
+        let mut is_new = false;
         for on in self.covering.get(&whole).cloned().unwrap_or_default() {
-            self.covering.entry(part).or_default().insert(on);
+            is_new |= self.covering.entry(part).or_default().insert(on);
             if let Some(hold) = self.by_subject.get_mut(&on) {
                 hold.covers.insert(part);
             }
         }
+        is_new
     }
 }
 
@@ -119,6 +127,14 @@ impl State {
     /// One of the holds that cover this.
     pub fn hold_over(&self, kept: Kept) -> Option<&Hold> {
         self.hold_on(*self.holds.covering.get(&kept)?.first()?)
+    }
+
+    /// The files that belong to a run besides those that it collected: its stored record, and those that it names.
+    pub fn files_of_run(&self, run: &Run) -> BTreeSet<Digest> {
+        let mut files = hashes_named_by(run);
+        files.extend(self.incidents.record_of(run.id).map(|record| record.sha256));
+        files.retain(|sha256| self.file(sha256).is_some());
+        files
     }
 
     pub(super) fn add_hold(
@@ -217,13 +233,28 @@ impl State {
         }
     }
 
+    /// Lets the holds of a run cover its files. Once the run has left the state, nothing else links them.
+    pub(in crate::state) fn cover_files_of(&mut self, id: RunId) {
+        if self.feature_level() >= SAFEKEEPING_LEVEL
+            && self.is_run_held(&id)
+            && let Some(run) = self.run(&id)
+        {
+            for sha256 in self.files_of_run(run) {
+                self.holds.extend(Kept::Run(id), Kept::File(sha256));
+            }
+        }
+    }
+
     fn cover_runs(&mut self, whole: Kept, runs: &[RunId]) {
         for run in self
             .ids_with_descendants(runs)
             .into_iter()
             .chain(runs.iter().copied())
         {
-            self.holds.extend(whole, Kept::Run(run));
+            // Reading a large run takes time, so it is not repeated for each change of its incident.
+            if self.holds.extend(whole, Kept::Run(run)) || whole == Kept::Run(run) {
+                self.cover_files_of(run);
+            }
             if let Some(record) = self.incidents.record_of(run) {
                 self.holds.extend(whole, Kept::File(record.sha256));
             }

@@ -2,10 +2,11 @@
 //!
 //! `files` sums the records up by content, `deletion` removes records, `expiry` decides which are due, and `removals`
 //! tracks the copies that must still leave the disks. `bucket` records the move to S3, and `archived` that of records to
-//! the archive.
+//! the archive. `clock` says which time retention trusts.
 
 mod archived;
 mod bucket;
+mod clock;
 mod deletion;
 mod expiry;
 mod files;
@@ -26,6 +27,7 @@ use crate::time::Timestamp;
 
 pub(crate) use archived::Archived;
 pub use archived::CustodyPart;
+pub use clock::RetentionPause;
 pub use deletion::Deletion;
 pub use files::FileGroup;
 pub use removals::Deleted;

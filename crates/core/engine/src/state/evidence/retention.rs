@@ -25,10 +25,15 @@ impl State {
             RetentionCommand::AddHold { on, covers, reason } => self.add_hold(*on, covers, reason, ctx),
             RetentionCommand::RemoveHold { on, reason } => self.ask_to_remove_hold(*on, reason, ctx),
             RetentionCommand::Delete { of, reason } => self.ask_to_delete(*of, reason, ctx),
-            RetentionCommand::Expire(keys) => match self.emergency_stop() {
-                Some(stop) => Err(stop.refusal()),
-                None => self.expire_evidence(keys, ctx),
-            },
+            RetentionCommand::Resume { pause_index, reason } => {
+                self.resume_retention(*pause_index, reason, ctx)
+            }
+            RetentionCommand::Heartbeat => Ok(Reply::Done),
+            RetentionCommand::BackedUp(at) => {
+                self.nodes.backed_up_at = self.nodes.backed_up_at.max(Some(*at));
+                Ok(Reply::Done)
+            }
+            RetentionCommand::Expire(keys) => self.expire_evidence(keys, ctx),
             RetentionCommand::Return(returned) => self.return_custody(returned),
             RetentionCommand::Moved { files, stored_by } => Ok(self.moved_to_bucket(files, *stored_by, ctx)),
             RetentionCommand::Copied { sha256, nodes } => Ok(self.copies_made(*sha256, nodes, ctx)),

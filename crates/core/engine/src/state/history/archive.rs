@@ -167,9 +167,7 @@ impl State {
         match command {
             ArchiveCommand::Move(selection) => ctx.out.archived = Some(self.take_batch(selection)?),
             ArchiveCommand::Expire(until) => {
-                if let Some(stop) = self.emergency_stop() {
-                    return Err(stop.refusal());
-                }
+                self.check_retention_runs()?;
                 let is_new = (self.archive.expired + 1..=self.archive.last).contains(until);
                 let retention_ms = self
                     .retention()
@@ -197,6 +195,8 @@ impl State {
             .filter(|_| selection.incidents.iter().all(is_settled))
             .ok_or(Refusal::Stale)?;
 
+        // A hold from an older level does not cover these files yet.
+        trees.values().flatten().for_each(|run| self.cover_files_of(*run));
         let mut items = self.take_trees(trees);
         if self.may_archive_custody(self.now) {
             let mut runs = selection.custody.clone();
@@ -218,7 +218,7 @@ impl State {
         self.archive.last += 1;
         Ok(Batch {
             number: self.archive.last,
-            at: self.now,
+            at: self.time_of_storing(),
             items,
         })
     }

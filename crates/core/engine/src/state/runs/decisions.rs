@@ -60,7 +60,11 @@ impl State {
     }
 
     pub(in crate::state) fn run_ended(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) {
-        self.runs.finish(id);
+        self.cover_files_of(id);
+        let spares_held = self.feature_level() >= crate::level::SAFEKEEPING_LEVEL;
+        self.runs.finish(id, |run| {
+            spares_held && self.holds.covers(crate::command::Kept::Run(run))
+        });
         let Some(run) = self.runs.get(&id) else { return };
         let mut detail = json!({"status": run.status.as_str(), "reason": run.reason});
         let rollback = run.rollback_status();

@@ -482,8 +482,9 @@ impl Runs {
         taken
     }
 
-    /// Marks a run as finished. Drops the tasks of the runs that finished first while the memory limit is exceeded.
-    pub(crate) fn finish(&mut self, id: RunId) {
+    /// Marks a run as finished. Drops the tasks of the runs that finished first while the memory limit is exceeded,
+    /// unless they are held.
+    pub(crate) fn finish(&mut self, id: RunId, is_held: impl Fn(RunId) -> bool) {
         if let Some(run) = self.by_id.get(&id) {
             self.active.remove(run);
         }
@@ -498,10 +499,11 @@ impl Runs {
         }
         self.finished.push_back(id);
         self.finished_bytes += self.get(&id).map_or(0, Run::task_bytes);
-        while self.finished_bytes > FINISHED_TASK_BYTES_MAX && self.finished.len() > 1 {
-            let Some(oldest) = self.finished.pop_front() else {
+        while self.finished_bytes > FINISHED_TASK_BYTES_MAX {
+            let Some(at) = self.finished.iter().position(|run| *run != id && !is_held(*run)) else {
                 break;
             };
+            let oldest = self.finished.remove(at);
             if let Some(run) = self.by_id.get_mut(&oldest).map(Arc::make_mut) {
                 self.finished_bytes -= run.task_bytes();
                 run.trimmed = true;

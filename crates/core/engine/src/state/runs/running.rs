@@ -288,7 +288,7 @@ impl State {
 
     /// The time for a new custody record. A member of feature level 1 would not record it.
     fn stored_at(&self) -> Option<crate::Timestamp> {
-        (self.feature_level() >= 2).then_some(self.now)
+        (self.feature_level() >= 2).then(|| self.time_of_storing())
     }
 
     pub(in crate::state) fn take_custody(

@@ -70,8 +70,14 @@ impl World {
                 files: vec![digest(plain[0])],
                 seen_index: self.state.applied_index() - words.number("behind", 0),
             },
+            // resume-retention [behind=ENTRIES]
+            "resume-retention" => RetentionCommand::Resume {
+                pause_index: self.state.retention_pause().expect("a pause").index - words.number("behind", 0),
+                reason,
+            },
             "level" => {
-                self.ask(Actor::Leader, Command::RaiseLevel { to: 2 });
+                let to = plain.first().map_or(2, |to| to.parse().expect("a level"));
+                self.ask(Actor::Leader, Command::RaiseLevel { to });
                 return true;
             }
             // files NAME...: prints how many records each has, or that it was deleted, and who must remove a copy

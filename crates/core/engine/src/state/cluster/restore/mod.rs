@@ -12,6 +12,7 @@ use super::nodes::Cluster;
 use crate::command::{Actor, NodeInfo};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, NodeId, RunId};
+use crate::level::SAFEKEEPING_LEVEL;
 use crate::state::history::audit::TaskEvents;
 use crate::state::outbox::{Outbox, RunContext};
 use crate::state::runs::steps::StepStatus;
@@ -75,6 +76,13 @@ impl State {
         self.nodes.restored
     }
 
+    /// The time of the state in the newest backup that is known.
+    pub fn backed_up_at(&self) -> Option<Timestamp> {
+        self.nodes
+            .backed_up_at
+            .max(self.restored().map(|restored| restored.backup_at))
+    }
+
     /// The highest raft id that a member ever had.
     pub fn highest_node(&self) -> NodeId {
         let all = self.nodes.by_id.keys().chain(&self.nodes.removed);
@@ -91,8 +99,9 @@ impl State {
             return Err(Refusal::Invalid("a cluster has at least one member".into()));
         };
         let (backup_at, backup_index) = (self.now, self.applied_index);
-        self.now = restore.at.max(backup_at.plus_ms(1));
-        self.applied_index = self.now.0.saturating_mul(INDEXES_PER_MS).max(backup_index + 1);
+        let now = restore.at.max(backup_at.plus_ms(1));
+        self.applied_index = now.0.saturating_mul(INDEXES_PER_MS).max(backup_index + 1);
+        self.advance_time(now);
         self.nodes.restored = Some(Restored {
             backup_at,
             at: self.now,
@@ -124,12 +133,27 @@ impl State {
         self.cancel_changes(|_| true, &mut ctx);
         self.replace_members(restore, &mut ctx)?;
         self.stop_after_restore(backup_at, &ctx);
+        self.pause_retention_after_restore();
 
         self.note_unrecorded(&ctx.out.runs);
         let (stamp, names_hosts) = ((self.applied_index, self.now), self.access.rules().audits_hosts);
         ctx.events
             .flush(&mut self.audit, stamp, &actor, &self.runs, names_hosts);
         Ok(interrupted)
+    }
+
+    pub(super) fn is_stopped_since_restore(&self) -> bool {
+        let both = self.restored().zip(self.emergency_stop());
+        both.is_some_and(|(restored, stop)| stop.at == restored.at)
+    }
+
+    /// For a run of the lost cluster, the first number in the names of its new undo steps.
+    ///
+    /// Hosts know a task by its step's name, and never take one twice. The lost cluster may have used the usual names,
+    /// and so may another restore of the same backup. Eight digits are all that the longest name has room for.
+    pub(crate) fn first_undo_number(&self, run: &Run) -> Option<u64> {
+        let restored = self.restored().filter(|restored| run.created_at < restored.at)?;
+        (self.feature_level() >= SAFEKEEPING_LEVEL).then_some(10_000_000 + restored.at.0 % 80_000_000)
     }
 
     /// Refuses to retry a run of the lost cluster, which may have retried it already. A rollback that this cluster began
