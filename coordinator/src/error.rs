@@ -135,6 +135,9 @@ pub enum ApiError {
     /// This node has yet to fetch parts of the archive, so its answer could lack something.
     #[error("this coordinator lacks {0} batches of the archive, and has not got them from the others yet")]
     ArchiveIncomplete(usize),
+    /// This node cannot use its archive. Another one may.
+    #[error(transparent)]
+    Archive(#[from] archive::Error),
     /// An evidence operation failed.
     #[error(transparent)]
     Evidence(#[from] EvidenceError),
@@ -293,6 +296,11 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::Query(QueryError::NoLeader) => NO_LEADER,
         ApiError::Query(QueryError::DiskHangs) => DISK_HANGS,
         ApiError::Query(QueryError::Halted) => HALTED,
+        ApiError::Archive(_) => (
+            Code::Unavailable,
+            "archive_unavailable",
+            "ask another node; `cordon status` says what is wrong with this one",
+        ),
         ApiError::ArchiveIncomplete(_) => (
             Code::Unavailable,
             "archive_incomplete",

@@ -22,6 +22,7 @@ mod oneline;
 mod playbook;
 mod policy;
 mod report;
+mod retention;
 mod ruleset;
 mod run;
 mod source;
@@ -37,7 +38,8 @@ use clap::{Args, Parser, Subcommand};
 pub(crate) use self::{
     active::*, agent::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*, connection::*,
     event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*, integration::*,
-    oneline::*, playbook::*, policy::*, report::*, ruleset::*, run::*, source::*, ui::*, up::*, user::*,
+    oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*, source::*, ui::*, up::*,
+    user::*,
 };
 use crate::output::Choice;
 
@@ -187,6 +189,9 @@ pub enum Command {
     /// Keep incidents, runs and evidence from being deleted.
     #[command(subcommand)]
     Hold(Hold),
+    /// See what retention would delete, and resume it after a pause.
+    #[command(subcommand)]
+    Retention(Retention),
     /// Publish the rules and artifacts that playbooks name as `ruleset://NAME`.
     #[command(subcommand)]
     Ruleset(Ruleset),

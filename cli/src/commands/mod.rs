@@ -52,6 +52,7 @@ mod policy;
 mod policy_signed;
 mod policy_test;
 mod published;
+mod retention;
 mod revocation;
 mod role;
 mod rollback;
@@ -129,6 +130,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Trigger(command) => online_with_ids(global, trigger::run, command),
         Command::Evidence(command) => online_with_ids(global, evidence::run, command),
         Command::Hold(command) => online_with_ids(global, hold::run, command),
+        Command::Retention(command) => online(global, retention::run, command),
         Command::Ruleset(command) => online(global, ruleset::run, command),
         Command::Cluster(Cluster::Members(command)) => online(global, cluster::run, command),
         Command::Cluster(Cluster::Backup(args)) => online(global, backup::save, args),
@@ -170,6 +172,8 @@ fn online_with_ids<A: ids::HasIds>(
     let out = Output::new(global.output);
     with_client(global, async |client| {
         args.expand_ids(client).await?;
+        // The ids were found, so only the command's own answers decide its exit code.
+        warn(client.take_loss().as_slice());
         command(out, client, args).await
     })
 }
@@ -179,8 +183,23 @@ fn with_client(global: &Global, work: impl AsyncFnOnce(&mut Client) -> Result<u8
     // Boxed, so that the runtime is compiled once and not for each command.
     run_with_client(
         global,
-        Box::new(|mut client| Box::pin(async move { work(&mut client).await })),
+        Box::new(|mut client| {
+            Box::pin(async move {
+                let ended = work(&mut client).await;
+                report_loss(&mut client, ended)
+            })
+        }),
     )
+}
+
+/// A command whose answers may lack lost history says so, and does not end as if they were whole.
+fn report_loss(client: &mut Client, ended: Result<u8>) -> Result<u8> {
+    let loss = client.take_loss();
+    warn(loss.as_slice());
+    match ended {
+        Ok(exit_codes::OK) if loss.is_some() => Ok(exit_codes::INCOMPLETE),
+        ended => ended,
+    }
 }
 
 type Work<'a> = Box<dyn FnOnce(Client) -> LocalBoxFuture<'a, Result<u8>> + 'a>;

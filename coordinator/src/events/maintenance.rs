@@ -151,6 +151,7 @@ impl Events {
         } else {
             self.control.local(engine::State::now)
         };
+        let now = self.control.local(|state| state.trusted_time(now));
         let free_percent = crate::storage::free_percent(&config.data);
         let is_disk_low = free_percent.is_ok_and(|free| !config.disk.has_room_for_evidence(free));
         let mut frozen = self.frozen_bytes.lock();

@@ -48,7 +48,42 @@ pub(super) struct Findings {
     scrubbed_at: Option<Instant>,
 }
 
+/// The state of the bucket, as the leader knows it.
+pub(crate) struct BucketFigures {
+    pub cannot_move: bool,
+    pub cannot_scrub: bool,
+    /// The files that are missing or damaged there.
+    pub bad: usize,
+    /// The deleted files that it may still have.
+    pub undeleted: usize,
+}
+
 impl Evidence {
+    pub(crate) fn bucket_figures(&self) -> BucketFigures {
+        let undeleted = self.inner.control.local(undeleted);
+        let findings = self.inner.bucket_findings.lock();
+        BucketFigures {
+            cannot_move: findings.move_failure.is_some(),
+            cannot_scrub: findings.scrub_failure.is_some(),
+            bad: findings.bad.len(),
+            undeleted,
+        }
+    }
+
+    /// Has the bucket delete those of these files that were deleted. Until a first move is recorded, the state does not
+    /// know of a bucket, though an interrupted move may have left objects there.
+    pub(super) async fn delete_unrecorded_objects(&self, files: &[Digest]) -> Result<(), EvidenceError> {
+        let (control, mut files) = (&self.inner.control, files.to_vec());
+        control.local(|state| files.retain(|digest| state.file(digest).is_none()));
+        if self.inner.s3.is_none() || files.is_empty() || control.local(State::uses_bucket) {
+            return Ok(());
+        }
+        // With this time, a file that has come back meanwhile stays on the disks.
+        let stored_by = Timestamp(0);
+        self.record_retention(RetentionCommand::Moved { files, stored_by })
+            .await
+    }
+
     /// Adds what is wrong with the bucket, in words.
     pub(crate) fn describe_bucket(&self, problems: &mut Vec<String>, warnings: &mut Vec<String>) {
         let control = &self.inner.control;
@@ -61,6 +96,7 @@ impl Evidence {
         if !control.raft().role().borrow().is_leader {
             return;
         }
+        let undeleted = control.local(undeleted);
         let findings = self.inner.bucket_findings.lock();
         let files = |count| format!("{count} {}", if count == 1 { "file" } else { "files" });
         let failures = [
@@ -77,8 +113,13 @@ impl Evidence {
             ));
         }
         // An object lock may last for years. As a problem it would hide new ones.
-        if !findings.kept.is_empty() {
-            let (count, why) = (files(findings.kept.len()), &findings.kept_because);
+        if undeleted > 0 && findings.kept.is_empty() {
+            let count = files(undeleted);
+            warnings.push(format!(
+                "S3 may still have {count} of deleted evidence: it has not answered yet"
+            ));
+        } else if undeleted > 0 {
+            let (count, why) = (files(undeleted), &findings.kept_because);
             warnings.push(format!(
                 "S3 may still have {count} of deleted evidence, perhaps under an object lock: {why}"
             ));
@@ -223,8 +264,7 @@ impl Evidence {
 
     async fn delete_all(&self, bucket: &Bucket, retries: bool) -> Result<(), EvidenceError> {
         let (control, findings, node) = (&self.inner.control, &self.inner.bucket_findings, NodeId::BUCKET);
-        let count = |state: &State| state.removals_owed().find(|(holder, _)| *holder == node);
-        let owed = control.local(count).map_or(0, |(_, count)| count);
+        let owed = control.local(undeleted);
         if !retries && owed == findings.lock().kept.len() {
             return Ok(());
         }
@@ -339,6 +379,14 @@ impl Evidence {
             .map(|s3| &s3.bucket)
             .ok_or(EvidenceError::NoBucket)
     }
+}
+
+/// How many files the bucket must still delete.
+fn undeleted(state: &State) -> usize {
+    let owed = state
+        .removals_owed()
+        .find(|(holder, _)| *holder == NodeId::BUCKET);
+    owed.map_or(0, |(_, count)| count)
 }
 
 /// As on a disk.

@@ -1,8 +1,8 @@
-//! The leader deletes the evidence whose retention time has passed.
+//! The leader deletes the evidence whose retention time has passed, and witnesses the passing of that time.
 
 use std::time::{Duration, Instant};
 
-use engine::command::{CustodyRecord, RetentionCommand, ReturnedCustody};
+use engine::command::{RetentionCommand, ReturnedCustody};
 use engine::{State, Timestamp};
 use futures::{StreamExt, TryStreamExt};
 
@@ -25,6 +25,12 @@ impl Evidence {
         let mut searched: Option<Instant> = None;
         loop {
             tokio::time::sleep(LOOK_EVERY).await;
+            let now = self.inner.control.raft().now();
+            if self.inner.control.local(|state| state.is_heartbeat_due(now))
+                && let Err(error) = self.record_retention(RetentionCommand::Heartbeat).await
+            {
+                tracing::debug!(%error, "the heartbeat of retention waits for a majority");
+            }
             let Some(retention_ms) = self.inner.control.local(State::retention).evidence_ms else {
                 continue;
             };
@@ -53,10 +59,8 @@ impl Evidence {
         let state = Box::new(self.inner.control.local(State::clone));
         let store = self.inner.control.raft().archive().clone();
         let find = move || {
-            let is_old = |record: &CustodyRecord| state.is_past_evidence_retention(record.kept_since(), now);
-            let parts = store.custody(&state, state.old_custody_parts(now).collect(), is_old);
-            parts
-                .and_then(|parts| archive::first_custody(parts, FOUND_MAX))
+            store
+                .old_custody(&state, now, FOUND_MAX)
                 .map_err(std::io::Error::other)
         };
         let parts = blocking("search the archive for expired evidence", find).await?;
@@ -70,11 +74,12 @@ impl Evidence {
         let (control, raft) = (&self.inner.control, self.inner.control.raft());
         // A time that ran ahead is set back later, and a deletion cannot be.
         if raft.status().clock_disagreement_ms.is_some()
-            || control.local(|state| state.emergency_stop().is_some())
+            || control.local(|state| state.check_retention_runs().is_err())
         {
             return Ok(false);
         }
         let now = raft.now().min(raft.wall());
+        let now = control.local(|state| state.trusted_time(now));
         let has_more = self.bring_back_old(now).await?;
         let Some(state) = control.local(|state| state.has_old_evidence(now).then(|| state.clone())) else {
             return Ok(false);

@@ -93,7 +93,7 @@ impl Evidence {
         }
     }
 
-    async fn record_retention(&self, command: RetentionCommand) -> Result<(), EvidenceError> {
+    pub(crate) async fn record_retention(&self, command: RetentionCommand) -> Result<(), EvidenceError> {
         self.commit(Command::Retention(Box::new(command))).await
     }
 

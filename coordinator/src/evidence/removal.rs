@@ -79,6 +79,7 @@ impl Evidence {
                 inner.findings.note(digest, None);
             }
             drop(lock);
+            self.delete_unrecorded_objects(&files).await?;
             if !files.is_empty() {
                 let node = inner.node;
                 self.record_retention(RetentionCommand::Removed {

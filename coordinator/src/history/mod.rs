@@ -1,26 +1,32 @@
 //! Reads the state together with the archive (docs/design/adr/0103-archive.md).
 //!
 //! A read takes a clone of the state, and recalls into it what it needs. `pages` does that for lists. `upkeep` writes,
-//! verifies, completes and trims this node's archive, and on the leader proposes what moves and expires.
+//! verifies, completes and trims this node's archive, and on the leader proposes what moves and expires. `loss` marks the
+//! answers that may lack what no member has any more.
 
+mod loss;
 mod pages;
 mod upkeep;
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use archive::{CustodyKey, Recall, Store};
-use engine::State;
 use engine::command::incidents::IncidentId;
 use engine::id::RunId;
-use futures::future::{BoxFuture, ready};
+use engine::{State, Timestamp};
+use futures::future::{BoxFuture, TryFutureExt as _, ready};
 
 use crate::control::Control;
 use crate::error::ApiError;
 
 /// How long a read waits for batches that other coordinators have.
 const REPAIR_WAIT: Duration = Duration::from_secs(3);
+/// How often a read is tried while it finds damage.
+const SEARCHES_MAX: usize = 3;
+/// The time since which an answer needs the history, if nothing limits that.
+pub(crate) const EVER: Timestamp = Timestamp(0);
 
 /// A state that is being filled. It is boxed because a state is large, and would be a part of every caller's future.
 type Recalled<'a> = BoxFuture<'a, Result<State, ApiError>>;
@@ -29,8 +35,10 @@ type Recalled<'a> = BoxFuture<'a, Result<State, ApiError>>;
 #[derive(Clone)]
 pub(crate) struct History {
     control: Control,
-    /// The batches of which no member had a good copy when it was last asked. Reads go on without them.
-    lost: Arc<parking_lot::Mutex<BTreeSet<u64>>>,
+    /// The batches of which no member had a good copy when it was last asked, each with a time that all of its content
+    /// precedes. Reads go on without them.
+    lost: Arc<parking_lot::Mutex<BTreeMap<u64, Timestamp>>>,
+    failure: Arc<parking_lot::Mutex<Option<String>>>,
     repairing: Arc<tokio::sync::Mutex<()>>,
 }
 
@@ -39,6 +47,7 @@ impl History {
         History {
             control,
             lost: Arc::default(),
+            failure: Arc::default(),
             repairing: Arc::default(),
         }
     }
@@ -62,10 +71,15 @@ impl History {
 
     /// The state with these runs.
     pub fn with_runs(&self, state: State, ids: Vec<RunId>) -> Recalled<'_> {
-        if ids.iter().all(|id| state.run(id).is_some()) {
+        let ids = Vec::from_iter(ids.into_iter().filter(|id| state.run(id).is_none()));
+        if ids.is_empty() {
             return Box::pin(ready(Ok(state)));
         }
-        self.recall(state, move |recall| recall.runs(&ids))
+        let wanted = ids.clone();
+        let recalled = self.recall(state, move |recall| recall.runs(&wanted));
+        self.depending(recalled, move |state| {
+            ids.iter().any(|id| state.run(id).is_none()).then_some(EVER)
+        })
     }
 
     /// The state with the custody records that have these keys.
@@ -73,8 +87,17 @@ impl History {
         if keys.is_empty() || state.custody_parts().next().is_none() {
             return Box::pin(ready(Ok(state)));
         }
-        self.recall(state, move |recall| {
-            keys.iter().try_for_each(|key| recall.custody(key))
+        let wanted = keys.clone();
+        let recalled = self.recall(state, move |recall| {
+            wanted.iter().try_for_each(|key| recall.custody(key))
+        });
+        self.depending(recalled, move |state| {
+            let may_lack = |key: &CustodyKey| match key {
+                CustodyKey::File(sha256) => state.has_archived_custody(sha256),
+                CustodyKey::Run(id) => state.run(id).is_none(),
+                CustodyKey::Host(_) => true,
+            };
+            keys.iter().any(may_lack).then_some(EVER)
         })
     }
 
@@ -85,24 +108,33 @@ impl History {
         if state.run(&id).is_some_and(has_all) {
             return Box::pin(ready(Ok(state)));
         }
-        self.recall(state, move |recall| {
+        let recalled = self.recall(state, move |recall| {
             recall.runs(&[id])?;
             recall.custody_of_runs(&[id])?;
             recall.audit_of(&[id])
+        });
+        self.depending(recalled, move |state| {
+            Some(state.run(&id).map_or(EVER, |run| run.created_at))
         })
     }
 
     /// The state with an incident, its runs and its custody records.
     pub fn with_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
-        self.recall(state, move |recall| {
+        // Its runs and their custody records stay in the state for as long as it does.
+        let is_live = state.incidents().get(id).is_some();
+        let recalled = self.recall(state, move |recall| {
             recall.whole_incident(id)?;
             recall.custody_of_incident(id)
+        });
+        self.depending(recalled, move |state| match start_of_whole_incident(state, id) {
+            None => Some(EVER),
+            start => start.filter(|_| !is_live),
         })
     }
 
     /// The state with all that the report of an incident needs.
     pub fn with_audited_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
-        self.recall(state, move |recall| {
+        let recalled = self.recall(state, move |recall| {
             recall.whole_incident(id)?;
             recall.custody_of_incident(id)?;
             recall.runs_related_to(id)?;
@@ -112,7 +144,21 @@ impl History {
                 .get(id)
                 .map(|incident| incident.runs.clone());
             recall.audit_of(&runs.unwrap_or_default())
+        });
+        self.depending(recalled, move |state| {
+            start_of_whole_incident(state, id).or(Some(EVER))
         })
+    }
+
+    /// Calls [`History::depend_on`] with the time that `since` finds in the filled state, if any.
+    fn depending<'a>(
+        &'a self,
+        recalled: Recalled<'a>,
+        since: impl FnOnce(&State) -> Option<Timestamp> + Send + 'a,
+    ) -> Recalled<'a> {
+        Box::pin(
+            recalled.inspect_ok(|state| since(state).into_iter().for_each(|since| self.depend_on(since))),
+        )
     }
 
     /// The state with all that `fill` recalls.
@@ -132,35 +178,35 @@ impl History {
         }))
     }
 
-    /// Works with an archive that has all batches up to `last`, as far as any member has them.
+    /// Works with an archive that has all batches up to `last`, as far as any member has them. If the result is
+    /// for a person, call [`History::depend_on`] afterwards.
     pub async fn search<T: Send + 'static>(
         &self,
         last: u64,
         work: impl Fn(&Store) -> Result<T, archive::Error> + Send + Sync + 'static,
     ) -> Result<T, ApiError> {
         let work = Arc::new(work);
-        let attempt = || {
-            let work = work.clone();
-            with_store(&self.control, move |store| work(store))
-        };
-        self.complete(last).await?;
-        let found = attempt().await?;
-        if self.lacking(last) == 0 {
-            return Ok(found);
+        let store = self.control.raft().archive();
+        for _ in 0..SEARCHES_MAX {
+            let (work, damage_count) = (work.clone(), store.damage_count());
+            self.complete(last).await?;
+            let found = with_store(&self.control, move |store| work(store)).await?;
+            // Otherwise a batch may have gone missing during the work.
+            if store.damage_count() == damage_count && self.lacking(last) == 0 {
+                return Ok(found);
+            }
         }
-        // The work has met a damaged item.
-        self.complete(last).await?;
-        attempt().await
+        Err(archive::Error::Damaged("each read finds more damage".into()).into())
     }
 
     /// Waits a little for the batches up to `last`.
-    pub async fn complete(&self, last: u64) -> Result<(), ApiError> {
+    async fn complete(&self, last: u64) -> Result<(), ApiError> {
         if self.lacking(last) == 0 {
             return Ok(());
         }
         // The state counts a batch just before the archive has it. A second read waits for that.
         self.control.query(|_| ()).await?;
-        if let Ok(repaired) = tokio::time::timeout(REPAIR_WAIT, self.repair(last)).await {
+        if let Ok(repaired) = tokio::time::timeout(REPAIR_WAIT, self.repair(last, false)).await {
             repaired?;
         }
         match self.lacking(last) {
@@ -179,31 +225,41 @@ impl History {
         ))
     }
 
-    /// A sentence, if no member has a good copy of some batches.
-    pub fn loss(&self) -> Option<String> {
-        let last = self.control.local(|state| state.archive().last);
-        let (missing, lost) = (self.control.raft().archive().missing(last), self.lost.lock());
-        let count = missing.iter().filter(|number| lost.contains(number)).count();
-        (count > 0).then(|| format!(
-            "{count} of the archive's {last} batches are damaged or missing on every coordinator, so some old runs, \
-             incidents or records are missing; a backup may still have them"
-        ))
+    /// Why this node cannot use its archive, if so.
+    pub fn failure(&self) -> Option<String> {
+        self.failure.lock().clone()
     }
 
     /// How many batches up to `last` another member may have.
     fn lacking(&self, last: u64) -> usize {
         let (missing, lost) = (self.control.raft().archive().missing(last), self.lost.lock());
-        missing.iter().filter(|number| !lost.contains(number)).count()
+        missing.iter().filter(|number| !lost.contains_key(number)).count()
     }
+}
+
+/// When the history of an incident begins. None: the state lacks it, one of its runs, or a record of an attached file.
+fn start_of_whole_incident(state: &State, id: IncidentId) -> Option<Timestamp> {
+    let incident = state.incidents().get(id)?;
+    if incident
+        .evidence
+        .iter()
+        .any(|sha256| state.has_archived_custody(sha256))
+    {
+        return None;
+    }
+    let start = *incident.period_of_related_runs().start();
+    incident
+        .runs
+        .iter()
+        .try_fold(start, |start, run| Some(start.min(state.run(run)?.created_at)))
 }
 
 /// Works with the archive on a thread that may block.
 pub(crate) async fn with_store<T: Send + 'static>(
     control: &Control,
-    work: impl FnOnce(&Store) -> Result<T, archive::Error> + Send + 'static,
+    work: impl Fn(&Store) -> Result<T, archive::Error> + Send + 'static,
 ) -> Result<T, ApiError> {
     let store = control.raft().archive().clone();
-    let done = tokio::task::spawn_blocking(move || work(&store)).await;
-    let done = done.map_err(|error| ApiError::Internal(error.to_string()))?;
-    done.map_err(|error| ApiError::Internal(error.to_string()))
+    let done = tokio::task::spawn_blocking(move || store.retrying(work)).await;
+    Ok(done.map_err(|error| ApiError::Internal(error.to_string()))??)
 }

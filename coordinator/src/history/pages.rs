@@ -9,7 +9,7 @@ use engine::state::Run;
 use engine::state::incidents::Incident;
 use engine::{State, Timestamp};
 
-use super::History;
+use super::{EVER, History};
 use crate::error::ApiError;
 
 /// The size of the first page. Most lists are short, and should not read much of the archive.
@@ -77,6 +77,7 @@ impl History {
         );
         keep_newest(&mut ids, FIRST_PAGE);
         if ids.is_empty() {
+            self.depend_on(EVER);
             return Ok(None);
         }
         let (wanted, has_scope) = (ids.clone(), !state.scope_of(reader).is_whole_fleet());
@@ -89,6 +90,8 @@ impl History {
             }
         });
         let state = recalled.await?;
+        let oldest = ids.last().and_then(|id| state.incidents().get(*id));
+        self.depend_on(oldest.map_or(EVER, |incident| incident.opened_at));
         Ok(Some(Page { state, ids }))
     }
 }
@@ -96,7 +99,7 @@ impl History {
 impl RunPages<'_> {
     /// Leaves the archive out, for a list that wants no finished run.
     pub fn without_archive(mut self) -> Self {
-        self.searched_to = None;
+        (self.searched_to, self.since) = (None, Timestamp(u64::MAX));
         self
     }
 
@@ -115,11 +118,14 @@ impl RunPages<'_> {
         let mut ids = Vec::from_iter(live.chain(self.archived.iter().copied()));
         keep_newest(&mut ids, size);
         let Some(&last) = ids.last() else {
+            self.history.depend_on(self.since);
             return Ok(None);
         };
         self.before = last;
         self.archived.retain(|id| *id < last);
         let state = self.history.with_runs(self.state.clone(), ids.clone()).await?;
+        let reached = state.run(&last).map_or(EVER, |run| run.created_at);
+        self.history.depend_on(reached.max(self.since));
         Ok(Some(Page { state, ids }))
     }
 }

@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use engine::command::ArchiveCommand;
 use engine::{Actor, Command, Envelope, Reply, State, Timestamp};
 use tokio::time::{Instant, sleep};
 
@@ -13,8 +12,10 @@ use crate::error::ApiError;
 const EVERY: Duration = Duration::from_secs(1);
 /// A round that found nothing to move rests this many times as long as it took.
 const REST_FACTOR: u32 = 50;
-/// How often the checksums of one batch are verified.
+/// How often a part of the file is verified.
 const VERIFY_EVERY: Duration = Duration::from_secs(2);
+/// The size of that part: 1 MiB.
+const VERIFIED_PAGES: usize = 256;
 /// How often the others are asked again for batches that nobody had.
 const ASK_AGAIN_EVERY: Duration = Duration::from_secs(60);
 /// A legal hold that was on its way when a batch expired still keeps its subject.
@@ -58,13 +59,7 @@ impl History {
             if !store.has_room() {
                 return Err(archive::Error::NoRoom);
             }
-            if let (Some(retention_ms), None) = (state.retention().archive_ms, state.emergency_stop()) {
-                let before = Timestamp(now.0.saturating_sub(retention_ms));
-                if let Some(until) = store.newest_to_expire(state.archive().expired, before)? {
-                    return Ok(Some(ArchiveCommand::Expire(until)));
-                }
-            }
-            Ok(engine::archive::select(&state, now).map(ArchiveCommand::Move))
+            store.next_command(&state, now)
         });
         let Some(command) = command.await? else {
             return Ok(false);
@@ -82,27 +77,34 @@ impl History {
     }
 
     async fn keep_stored(&self) {
-        let mut asked_at = Instant::now();
+        let (mut last, mut asked_at) = (0, Instant::now());
         loop {
-            // A batch of this state has arrived from the log by the end of the pause, if it ever does.
-            let last = self.control.local(|state| state.archive().last);
-            sleep(EVERY).await;
-            if asked_at.elapsed() >= ASK_AGAIN_EVERY {
+            let asks_again = asked_at.elapsed() >= ASK_AGAIN_EVERY;
+            if asks_again {
                 asked_at = Instant::now();
-                self.lost.lock().clear();
             }
-            if last > 0
-                && let Err(error) = self.store_round(last).await
-            {
-                tracing::warn!(%error, "cannot write the archive");
+            let failure = self.store_round(last, asks_again).await.err();
+            *self.failure.lock() = failure.as_ref().map(ToString::to_string);
+            if let Some(error) = failure {
+                tracing::warn!(%error, "cannot use the archive");
                 sleep(FAILURE_PAUSE).await;
             }
+            // A batch of this state has arrived from the log by the end of the pause, if it ever does.
+            last = self.control.local(|state| state.archive().last);
+            sleep(EVERY).await;
         }
     }
 
-    async fn store_round(&self, last: u64) -> Result<(), ApiError> {
-        self.repair(last).await?;
-        with_store(&self.control, archive::Store::flush).await
+    async fn store_round(&self, last: u64, asks_again: bool) -> Result<(), ApiError> {
+        self.repair(last, asks_again).await?;
+        // Only a current state knows all batches that a damaged file may have had.
+        if asks_again
+            && with_store(&self.control, |store| Ok(store.has_damaged_files())).await?
+            && let Ok(last) = self.control.query(|state| state.archive().last).await
+        {
+            with_store(&self.control, move |store| store.discard_damaged_files(last)).await?;
+        }
+        Ok(())
     }
 
     /// Deletes what has expired. Reads have not shown it since the expiry was committed.
@@ -123,29 +125,34 @@ impl History {
         with_store(&self.control, move |store| store.delete_expired(expired, &state)).await
     }
 
-    /// Reads all batches in turn. The store notes those that are damaged.
+    /// Reads all pages of the file in turn.
     async fn keep_verified(&self) {
-        // A node that restarts often must not read only the first ones.
-        let mut turn = u64::from(rand::random::<u32>());
+        let mut page = 0;
         loop {
             sleep(VERIFY_EVERY).await;
-            turn += 1;
-            let Some(number) = turn.checked_rem(self.control.local(|state| state.archive().last)) else {
-                continue;
-            };
-            if let Err(error) = with_store(&self.control, move |store| store.export(number + 1)).await {
-                tracing::warn!(%error, "cannot verify the archive");
-                sleep(FAILURE_PAUSE).await;
+            match with_store(&self.control, move |store| store.scrub(page, VERIFIED_PAGES)).await {
+                Ok(next) => page = next,
+                Err(error) => {
+                    tracing::warn!(%error, "cannot verify the archive");
+                    sleep(FAILURE_PAUSE).await;
+                }
             }
         }
     }
 
-    /// Fetches the missing batches up to `last`, until one cannot be decided because a member does not answer.
-    pub(super) async fn repair(&self, last: u64) -> Result<(), ApiError> {
+    /// Fetches the missing batches up to `last`, until one cannot be decided because a member does not answer. Those
+    /// that nobody had are left out, unless it `asks_again`.
+    pub(super) async fn repair(&self, last: u64, asks_again: bool) -> Result<(), ApiError> {
         let _turn = self.repairing.lock().await;
+        // With a full disk, fetched batches would pile up in memory.
+        with_store(&self.control, |store| store.load().and_then(|()| store.flush())).await?;
+        let missing = self.control.raft().archive().missing(last);
+        self.lost
+            .lock()
+            .retain(|number, _| *number > last || missing.binary_search(number).is_ok());
         let mut peers = self.control.peers().others();
-        'batches: for number in self.control.raft().archive().missing(last) {
-            if self.lost.lock().contains(&number) {
+        'batches: for number in missing {
+            if !asks_again && self.lost.lock().contains_key(&number) {
                 continue;
             }
             let mut have_all_answered = true;
@@ -156,6 +163,7 @@ impl History {
                         let store =
                             move |store: &archive::Store| store.import(number, &bytes).and(store.flush());
                         with_store(&self.control, store).await?;
+                        self.lost.lock().remove(&number);
                         // The next batch is asked of the same member first.
                         peers.swap(0, at);
                         continue 'batches;
@@ -169,7 +177,9 @@ impl History {
             if !have_all_answered {
                 break;
             }
-            self.lost.lock().insert(number);
+            let next = with_store(&self.control, move |store| store.time_after(number)).await?;
+            let until = next.unwrap_or_else(|| self.control.raft().now());
+            self.lost.lock().entry(number).or_insert(until);
         }
         Ok(())
     }

@@ -1,4 +1,4 @@
-//! The gauges, which each scrape makes anew. Of the replicated state it reads only the members and the emergency stop.
+//! The gauges, which each scrape makes anew. Of the replicated state it reads only what takes no counting.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,6 +7,7 @@ use std::sync::atomic::AtomicU64;
 use catalogue::measure::Kind;
 use engine::id::NodeId;
 use prometheus_client::encoding::prometheus_text::encode;
+use prometheus_client::metrics::counter::ConstCounter;
 use prometheus_client::metrics::family::Family;
 use prometheus_client::metrics::gauge::Gauge;
 use prometheus_client::registry::Registry;
@@ -33,9 +34,11 @@ impl Monitor {
         self.add_node(&mut gauges, &config, &status);
         self.add_replication(&mut gauges, &status);
         self.add_disks(&mut gauges, &config);
+        self.add_archive(&mut gauges);
         self.add_certificates(&mut gauges, &config);
         if status.leader == Some(status.id) {
             self.add_leader(&mut gauges, &config, &status);
+            self.add_safekeeping(&mut gauges);
             let census = self.census.lock().clone();
             if let Some(census) = census {
                 add_hosts(&mut gauges, &census);
@@ -67,6 +70,7 @@ impl Monitor {
                 has(Problem::Clock) || status.clock_disagreement_ms.is_some(),
             ),
             ("reload_failed", config.has_failed_reload),
+            ("archive", self.actions.history.failure().is_some()),
         ];
         gauges.labelled(
             "member_problem",
@@ -155,18 +159,66 @@ impl Monitor {
             help,
             self.actions.evidence.copy_figures().bad as f64,
         );
-        let size_bytes = self.actions.control.raft().archive().size_bytes();
-        gauges.plain(
-            "archive_bytes",
-            "Size of this member's archive",
-            size_bytes as f64,
-        );
         let size_bytes = self.actions.control.raft().event_store().size_bytes();
         gauges.plain(
             "event_store_bytes",
             "Size of this member's event store",
             size_bytes as f64,
         );
+    }
+
+    fn add_archive(&self, gauges: &mut Gauges) {
+        let control = &self.actions.control;
+        let store = control.raft().archive();
+        gauges.plain(
+            "archive_bytes",
+            "Size of this member's archive",
+            store.size_bytes() as f64,
+        );
+        let missing = store.missing(control.local(|state| state.archive().last)).len();
+        let help = "Batches of the archive that this member lacks";
+        gauges.plain("archive_missing_batches", help, missing as f64);
+        let help = "Batches of the archive that no member has";
+        gauges.plain(
+            "archive_lost_batches",
+            help,
+            self.actions.history.lost_count() as f64,
+        );
+        let help = "How often this member has found damage in its archive";
+        gauges
+            .0
+            .register("archive_damage", help, ConstCounter::new(store.damage_count()));
+    }
+
+    fn add_safekeeping(&self, gauges: &mut Gauges) {
+        let read = |state: &engine::State| (state.notable_retention_pause().is_some(), state.backed_up_at());
+        let (is_paused, backed_up_at) = self.actions.control.local(read);
+        gauges.plain(
+            "retention_paused",
+            "Whether retention waits for a person",
+            flag(is_paused),
+        );
+        let help = "The time of the state in the newest backup, or 0";
+        gauges.plain(
+            "last_backup_timestamp_seconds",
+            help,
+            seconds(backed_up_at.unwrap_or_default().0),
+        );
+        let bucket = self.actions.evidence.bucket_figures();
+        let failing = [
+            ("move", bucket.cannot_move.into()),
+            ("scrub", bucket.cannot_scrub.into()),
+        ];
+        gauges.counts(
+            "s3_failing",
+            "Whether this work with the bucket fails",
+            "work",
+            failing,
+        );
+        let help = "Files of evidence that are damaged or missing in the bucket";
+        gauges.plain("s3_bad_objects", help, bucket.bad as f64);
+        let help = "Deleted files of evidence that the bucket may still have";
+        gauges.plain("s3_undeleted_objects", help, bucket.undeleted as f64);
     }
 
     fn add_certificates(&self, gauges: &mut Gauges, config: &Config) {

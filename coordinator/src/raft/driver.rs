@@ -186,7 +186,7 @@ fn open(config: &RaftConfig) -> Result<Opened, StartError> {
         boot,
     )?;
     let events = eventstore::Store::open(&config.data_dir.join("events"))?;
-    let archive = archive::Store::open(&config.data_dir.join(archive::FILE_NAME))?;
+    let archive = archive::Store::new(&config.data_dir.join(archive::FILE_NAME));
     Ok((replica, wal, store, events, archive))
 }
 

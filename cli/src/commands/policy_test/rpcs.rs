@@ -113,6 +113,8 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("hold add", Some("AddHold")),
     ("hold remove", Some("RemoveHold")),
     ("hold list", Some("ListHolds")),
+    ("retention show", Some("GetRetention")),
+    ("retention resume", Some("ResumeRetention")),
     ("ruleset publish", Some("PublishDocument")),
     ("ruleset list", Some("ListDocuments")),
     ("ruleset remove", Some("RemoveDocument")),

@@ -46,6 +46,8 @@ struct Script {
     evidence: Vec<u8>,
     /// Sends this much of the evidence, then breaks off.
     evidence_until: Option<usize>,
+    /// If several share it, those without `evidence_until` give no status before one has broken off.
+    has_broken_off: Option<tokio::sync::watch::Sender<bool>>,
     /// The one approval that there is.
     approval: Approval,
     /// What a rollback would do.
@@ -111,6 +113,9 @@ macro_rules! unasked {
                 if let Some(refusal) = self.script.refusal.clone().filter(|refusal| refusal.code() != Code::Unavailable) {
                     return Err(refusal);
                 }
+                if let (Some(has_broken_off), None) = (&self.script.has_broken_off, self.script.evidence_until) {
+                    has_broken_off.subscribe().wait_for(|has| *has).await.unwrap();
+                }
                 let leader_id = if self.script.leaderless { "" } else { "c1" };
                 Ok(Response::new(StatusReply { node_id: "c1".into(), leader_id: leader_id.into(), ..self.script.status.clone() }))
             }
@@ -166,6 +171,9 @@ macro_rules! unasked {
             async fn get_evidence(&self, request: Request<GetEvidenceRequest>) -> Result<Response<Answers<EvidenceData>>, Status> {
                 let offset = request.into_inner().offset_bytes;
                 self.asked.lock().unwrap().offsets.push(offset);
+                if let Some(has_broken_off) = &self.script.has_broken_off {
+                    has_broken_off.send_replace(true);
+                }
                 let all = &self.script.evidence;
                 let until = self.script.evidence_until.unwrap_or(all.len());
                 let data = all[offset as usize..until].to_vec().into();
@@ -394,6 +402,8 @@ unasked! {
     add_hold(AddHoldRequest) -> Hold;
     remove_hold(RemoveHoldRequest) -> RemoveHoldReply;
     list_holds(ListHoldsRequest) -> ListHoldsReply;
+    get_retention(GetRetentionRequest) -> GetRetentionReply;
+    resume_retention(ResumeRetentionRequest) -> ResumeRetentionReply;
     list_allowed(ListAllowedRequest) -> ListAllowedReply;
     set_allowed(SetAllowedRequest) -> SetAllowedReply;
     lift_stop(LiftStopRequest) -> LiftStopReply;
@@ -691,11 +701,12 @@ async fn evidence_is_resumed_elsewhere_and_verified() {
     let first = Script {
         evidence: bytes.clone(),
         evidence_until: Some(100_000),
+        has_broken_off: Some(tokio::sync::watch::Sender::new(false)),
         ..Script::default()
     };
     let second = Script {
-        evidence: bytes.clone(),
-        ..Script::default()
+        evidence_until: None,
+        ..first.clone()
     };
     let cluster = Cluster::start(vec![first, second]).await;
     let output = cluster.cordon(&format!("evidence get {sha256} --to note")).await;

@@ -99,6 +99,14 @@ pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Updated
 }
 
 pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Reported, CallError> {
+    context
+        .history
+        .noting_loss(Box::pin(store_reports(context, task)))
+        .await
+        .0
+}
+
+async fn store_reports(context: &Context, task: &Task<'_>) -> Result<Reported, CallError> {
     let incident::Report::<Format, Section> {
         incident,
         mut formats,

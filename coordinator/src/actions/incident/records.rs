@@ -68,6 +68,9 @@ pub(crate) async fn write_report(
 ) -> Result<Vec<String>, ApiError> {
     let (state, mut report) = Box::pin(add_runs(context, state, report)).await?;
     report.add_files(&state, reader);
+    if let Some(loss) = context.history.noted_loss() {
+        report.add_loss(&loss);
+    }
     let texts = off_thread(move || {
         let report = report.finish();
         formats

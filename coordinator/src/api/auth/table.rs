@@ -87,6 +87,8 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/AddHold", Person(Administer)),
     ("/cordon.v1.OperatorService/RemoveHold", Person(Administer)),
     ("/cordon.v1.OperatorService/ListHolds", Person(View)),
+    ("/cordon.v1.OperatorService/GetRetention", Person(Administer)),
+    ("/cordon.v1.OperatorService/ResumeRetention", Person(Administer)),
     ("/cordon.v1.OperatorService/ListAudit", Person(View)),
     ("/cordon.v1.OperatorService/ListApprovals", Person(View)),
     ("/cordon.v1.OperatorService/GetApproval", Person(View)),

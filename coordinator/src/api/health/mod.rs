@@ -75,6 +75,7 @@ impl Health {
         }
         warnings.extend(actions.history.shortfall());
         problems.extend(actions.history.loss());
+        problems.extend(actions.history.failure());
         problems.extend(announcements::unreachable_recipients(actions));
         let failure = actions.evidence.removal_failure();
         problems.extend(failure.map(|why| format!("it cannot remove deleted evidence: {why}")));
@@ -174,6 +175,9 @@ impl Health {
                     "a rotation of CAs is {stage}, and not finished: see `cordon ca status`"
                 ));
             }
+            diagnosis.warnings.extend(state.notable_retention_pause().map(|pause| {
+                format!("retention is paused, because {}: see `cordon retention show`, then `cordon retention resume`", pause.reason())
+            }));
             let next = state.feature_level() + 1;
             if next <= FEATURE_LEVEL {
                 diagnosis

@@ -14,6 +14,7 @@ use super::plans::run_blocking;
 use super::users::name;
 use super::{Operators, fill, is_filled, page, parse};
 use crate::error::{ApiError, invalid};
+use crate::history::EVER;
 
 /// The records of the state that are searched at once. Their runs are recalled together.
 const SEARCHED_AT_ONCE: usize = 256;
@@ -133,6 +134,15 @@ impl Operators {
             let mut records = self.history().search(state.archive().last, find).await?;
             // More may have left the state since it was cloned.
             records.retain(|record| record.sequence < own_from);
+            // Only a gap in the sequence can hide lost records.
+            let next = match cursor {
+                Cursor::After(at) => at + 1,
+                Cursor::Before(at) => at.saturating_sub(1),
+            };
+            if records.first().map_or(0, |first| first.sequence) != next {
+                let started = range.run.and_then(|id| Some(state.run(&id)?.created_at));
+                self.history().depend_on(started.max(range.since).unwrap_or(EVER));
+            }
             if !records.is_empty() {
                 return Ok(records);
             }
@@ -158,7 +168,10 @@ impl Operators {
             .search(state.archive().last, move |store| store.has_actor(&actor));
         match has_acted || in_archive.await? {
             true => Ok(()),
-            false => Err(unknown.into()),
+            false => {
+                self.history().depend_on(EVER);
+                Err(unknown.into())
+            }
         }
     }
 }

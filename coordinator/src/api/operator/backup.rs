@@ -4,8 +4,9 @@ use std::io::{self, BufWriter, Read, Write};
 use std::time::Duration;
 
 use bytes::Bytes;
-use engine::command::AccessCommand;
+use engine::command::{AccessCommand, RetentionCommand};
 use engine::id::{Digest, NodeId};
+use engine::level::SAFEKEEPING_LEVEL;
 use futures::StreamExt;
 use futures::stream::BoxStream;
 use proto::v1;
@@ -23,6 +24,8 @@ const CHUNK_BYTES: usize = 256 << 10;
 const CHUNKS_QUEUED_MAX: usize = 4;
 /// A client that takes nothing for this long loses its backup, and a copy that gives nothing is passed over.
 const SILENCE_MAX: Duration = Duration::from_secs(60);
+/// The client waits a minute for the stream to open.
+const SCRUB_WAIT: Duration = Duration::from_secs(30);
 
 type Chunk = Result<v1::BackupChunk, Status>;
 
@@ -34,8 +37,11 @@ impl Operators {
         self.submit_access(operator, "", AccessCommand::ReadBackup)
             .await?;
         let state = self.control.query(engine::State::clone).await?;
-        // The backup names the batches that are still missing.
-        let completed = self.history().complete(state.archive().last).await;
+        // The backup names the batches that are still missing. Damage is looked for first, so that peers can mend it.
+        let scrubbed = self
+            .history()
+            .search(state.archive().last, |store| store.scrub(0, usize::MAX));
+        let completed = timeout(SCRUB_WAIT, scrubbed).await;
         tracing::debug!(
             ?completed,
             "asked for the batches of the archive that a backup lacks"
@@ -58,6 +64,7 @@ impl Operators {
                     unread: Bytes::new(),
                 }))
             };
+            let (at, level) = (state.now(), state.feature_level());
             let source = backup::Source {
                 node: control.node(),
                 name: &name,
@@ -72,7 +79,14 @@ impl Operators {
             source.write(BufWriter::with_capacity(
                 CHUNK_BYTES,
                 ChunkWriter(&runtime, chunks),
-            ))
+            ))?;
+            if level >= SAFEKEEPING_LEVEL
+                && let Err(error) =
+                    runtime.block_on(evidence.record_retention(RetentionCommand::BackedUp(at)))
+            {
+                tracing::warn!(%error, "a backup was sent, but the metrics will not show it");
+            }
+            Ok::<_, backup::Error>(())
         });
         let failure = futures::stream::once(writing).filter_map(|written| async {
             let problem = match written {

@@ -15,8 +15,10 @@ impl Operators {
         let raft = self.control.raft().status();
         // The link to the leader may work in one direction only. Clients choose a member by this reply.
         let is_unheard = raft.leader.is_some() && !self.catch_up().await;
+        let history_loss = self.history().loss().unwrap_or_default();
         // Without a leader, this is what the node knew last.
         let reply = |state: &engine::State| v1::StatusReply {
+            history_loss,
             cluster_id: self.about.cluster.to_string(),
             trust_domain: self.about.trust_domain.clone(),
             node_id: self.about.node_name.clone(),

@@ -14,6 +14,7 @@ use super::hosts::LookupPurpose;
 use super::{Operators, fill, page, parse};
 use crate::api::convert;
 use crate::error::ApiError;
+use crate::history::EVER;
 
 /// The maximum number of records in one reply.
 const RECORDS_MAX: usize = 5_000;
@@ -208,6 +209,11 @@ impl Operators {
         };
         let history = self.history();
         let mut state = history.current().await?;
+        // Custody records stay in the state for as long as their run does.
+        let (run, is_live) = (
+            listing.run,
+            listing.run.is_some_and(|id| state.run(&id).is_some()),
+        );
         if self.has_scope(&listing.operator) {
             let of_calls = listing
                 .run
@@ -223,6 +229,12 @@ impl Operators {
         // Only a run knows the names of its steps.
         let runs = records.iter().filter_map(Record::run).collect();
         let state = history.with_runs(Arc::unwrap_or_clone(state), runs).await?;
+        if !is_live {
+            history.depend_on(
+                run.and_then(|id| state.run(&id))
+                    .map_or(EVER, |run| run.created_at),
+            );
+        }
         let records = records.iter().map(|record| record.convert(&state)).collect();
         Ok(v1::ListEvidenceReply { records, more })
     }

@@ -13,6 +13,7 @@ use tonic::Status;
 use super::{Operators, parse};
 use crate::error::{ApiError, invalid};
 use crate::evidence::EvidenceError;
+use crate::history::EVER;
 
 impl Operators {
     pub(super) async fn get_evidence(
@@ -73,8 +74,12 @@ impl Operators {
             state.archive().last,
             (DELETED_AT_ONCE_MAX + 1).saturating_sub(state.custody_count(of)),
         );
+        let is_archived_run = matches!(of, Kept::Run(id) if state.run(&id).is_none());
         let find = move |store: &Store| first_custody(store.custody_of(&state, &key)?, wanted);
         let parts = self.history().search(last, find).await?;
+        if is_archived_run {
+            self.history().depend_on(EVER);
+        }
         let is_all = parts.iter().map(|part| part.records.len()).sum::<usize>() < wanted;
         self.evidence.bring_back(parts).await?;
         let Kept::File(sha256) = of else {

@@ -1,5 +1,7 @@
 //! Legal holds.
 
+use std::collections::BTreeSet;
+
 use engine::Command;
 use engine::command::{Kept, RetentionCommand};
 use engine::state::evidence::holds::Hold;
@@ -70,7 +72,7 @@ impl Operators {
         })
     }
 
-    /// Checks that the subject exists, and finds the runs and files that an export of it would have.
+    /// Checks that the subject exists, and finds its runs and files, also in the archive.
     async fn parts_of(&self, operator: &str, on: Kept) -> Result<Vec<Kept>, ApiError> {
         let (incident, run) = match on {
             Kept::Incident(_) => (on.id(), String::new()),
@@ -83,16 +85,15 @@ impl Operators {
         let _turn = self.reporting.acquire().await;
         let (state, report) = self.begin_report(operator, &incident, &run).await?;
         let (state, report) = &Box::pin(add_runs(&self.actions, state, report)).await?;
-        let attached = report
-            .attached_files(state, None)
-            .into_iter()
-            .map(|file| file.sha256);
-        let submitted = report
-            .submitted_files(state, None)
-            .into_iter()
-            .map(|file| file.sha256);
-        let runs = report.runs().into_iter().map(Kept::Run);
-        Ok(runs.chain(attached.chain(submitted).map(Kept::File)).collect())
+        let runs = state.with_descendants(&report.runs());
+        // The stored record of a run also names the files of tasks that the run has dropped.
+        let named = report
+            .named_files()
+            .copied()
+            .filter(|sha256| state.file(sha256).is_some());
+        let files = BTreeSet::from_iter(named.chain(runs.iter().flat_map(|run| state.files_of_run(run))));
+        let runs = runs.iter().map(|run| Kept::Run(run.id));
+        Ok(runs.chain(files.into_iter().map(Kept::File)).collect())
     }
 }
 

@@ -35,6 +35,7 @@ mod plans;
 mod playbooks;
 mod policy;
 mod replay;
+mod retention;
 mod revocations;
 mod roles;
 mod rollback;

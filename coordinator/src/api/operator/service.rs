@@ -15,6 +15,7 @@ use crate::api::sizes::checked_answer;
 use crate::api::{auth, roots};
 
 type Stream<T> = BoxStream<'static, Result<T, Status>>;
+type Answer<'a, T> = BoxFuture<'a, Result<Response<T>, Status>>;
 
 /// [`Operators`] as a gRPC service.
 ///
@@ -26,6 +27,20 @@ impl Operators {
     pub(crate) fn into_service(self) -> Service {
         Service(Box::new(self))
     }
+}
+
+/// Says in the metadata of an answer or an error that lost history may be missing from it.
+fn marked<'a, T: Send + 'a>(api: &'a Operators, answer: Answer<'a, T>) -> Answer<'a, T> {
+    Box::pin(async move {
+        let (mut answer, loss) = api.history().noting_loss(answer).await;
+        if let Some(loss) = loss {
+            let metadata = answer
+                .as_mut()
+                .map_or_else(Status::metadata_mut, Response::metadata_mut);
+            metadata.insert("cordon-incomplete", loss.parse().expect("the sentence is ASCII"));
+        }
+        answer
+    })
 }
 
 /// The service: first the calls that are written out, then a row for each call that is only checked and handed on.
@@ -52,9 +67,9 @@ macro_rules! service {
             type BackupStream = Stream<v1::BackupChunk>;
 
             $(async fn $rpc(&self, request: Request<$asked>) -> Result<Response<$reply>, Status> {
-                fn answer(service: &Service, $request: Request<$asked>) -> BoxFuture<'_, Result<Response<$reply>, Status>> {
+                fn answer(service: &Service, $request: Request<$asked>) -> Answer<'_, $reply> {
                     let $api: &Operators = (*service.0).borrow();
-                    Box::pin(async move { Ok(Response::new($body)) })
+                    marked($api, Box::pin(async move { Ok(Response::new($body)) }))
                 }
                 answer(self, request).await
             })*
@@ -180,6 +195,8 @@ service! {
     add_hold(AddHoldRequest) -> Hold, [];
     remove_hold(RemoveHoldRequest) -> RemoveHoldReply, [];
     list_holds(ListHoldsRequest) -> ListHoldsReply, [];
+    get_retention(GetRetentionRequest) -> GetRetentionReply, [];
+    resume_retention(ResumeRetentionRequest) -> ResumeRetentionReply, [];
     list_audit(ListAuditRequest) -> ListAuditReply, [Run(run_id), Host(host)];
     list_approvals(ListApprovalsRequest) -> ListApprovalsReply, [Run(run_id)];
     get_approval(GetApprovalRequest) -> Approval, [Approval(id)];

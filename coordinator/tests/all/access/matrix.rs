@@ -65,7 +65,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         (_, "PublishPlaybook" | "BacktestPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
         (_, "CreateHook" | "RotateHook" | "DeleteHook" | "GetRotation" | "RotateCas") => "admin",
         (_, "ListHooks" | "FindIds") => "viewer responder scoped approver admin",
-        (_, "AddHold" | "RemoveHold" | "DeleteEvidence") => "admin",
+        (_, "AddHold" | "RemoveHold" | "DeleteEvidence" | "GetRetention" | "ResumeRetention") => "admin",
         (_, "ListHolds") => "viewer responder scoped approver admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",

@@ -205,6 +205,12 @@ impl Report {
         files
     }
 
+    /// Says that the cluster has lost history which may belong in this report.
+    pub fn add_loss(&mut self, loss: &str) {
+        let line = format!("this report may be incomplete: {loss}");
+        self.push(Section::OpenItems, open_item(None, None, Value::Null, &line));
+    }
+
     /// Adds the attached and the submitted files.
     pub fn add_files(&mut self, state: &State, reader: Option<&str>) {
         for custody in self.attached_files(state, reader) {

@@ -2,16 +2,20 @@
 //! (docs/design/adr/0103-archive.md).
 //!
 //! The engine hands out history in numbered batches. `store` keeps them in one redb file, and knows which are missing.
-//! `tables` is the layout of that file, `format` the bytes of items and batches, `find` and `custody` the searches, and
-//! `recall` puts items back into a clone of the state.
+//! `tables` is the layout of that file, `format` the bytes of items and batches, `find`, `custody` and `expiry` the searches,
+//! and `recall` puts items back into a clone of the state. `file` and `pages` find damage, and `rebuild` removes it.
 //!
-//! Invariant: a batch is stored whole with its index entries, or not at all. A damaged item makes its batch count as
+//! Invariant: no answer rests on a page that was not verified. A damaged item makes its batch count as
 //! missing, until a good copy replaces it. Absent on purpose: any rule about what leaves or is deleted, which is the
 //! engine's, and the network. All functions block, except those that say otherwise.
 
 mod custody;
+mod expiry;
+mod file;
 mod find;
 mod format;
+mod pages;
+mod rebuild;
 mod recall;
 mod store;
 mod tables;
@@ -33,8 +37,7 @@ pub const FILE_NAME: &str = "archive.redb";
 pub enum Error {
     /// The file cannot be opened.
     #[error(
-        "cannot open the archive {}: {source}. If it is damaged and other coordinators have their copies, move it away: \
-         it is fetched again",
+        "cannot open the archive {}: {source}",
         path.display()
     )]
     Open {
@@ -61,13 +64,20 @@ pub enum Error {
 }
 
 macro_rules! from_redb {
-    ($($name:ident),*) => {$(
-        impl From<redb::$name> for Error {
-            fn from(error: redb::$name) -> Error {
+    ($($name:ty),*) => {$(
+        impl From<$name> for Error {
+            fn from(error: $name) -> Error {
                 Error::Database(Box::new(error.into()))
             }
         }
     )*};
 }
 
-from_redb!(CommitError, StorageError, TableError, TransactionError);
+from_redb!(
+    redb::CommitError,
+    redb::DatabaseError,
+    redb::StorageError,
+    redb::TableError,
+    redb::TransactionError,
+    std::io::Error
+);

@@ -6,30 +6,43 @@ use std::sync::Arc;
 
 use engine::state::history::archive::{Batch, Item};
 use engine::{State, Timestamp};
-use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard};
-use redb::{
-    Database, ReadTransaction, ReadableDatabase as _, ReadableTable as _, ReadableTableMetadata as _,
-};
+use parking_lot::{MappedRwLockReadGuard, Mutex, RwLock, RwLockReadGuard, RwLockWriteGuard};
+use redb::{ReadTransaction, ReadableDatabase as _};
 
 use crate::Error;
+use crate::file::CheckedFile;
 use crate::format::{damaged, decode_batch, decode_item, encode_batch, encode_item, verified};
-use crate::tables::{ABOUT, BATCHES, DELETABLE, FORMAT, ITEMS, Place, Writer, is_held, outlasts_retention};
+use crate::rebuild::{damaged_folder, folder_of, rebuild};
+use crate::tables::{BATCHES, DELETABLE, ITEMS, Place, Writer, is_held, outlasts_retention};
 
-/// Most reads are of a few items, and the operating system caches the file too.
-const CACHE_BYTES: usize = 16 << 20;
-
-/// With less than this free, nothing is written. After a failed write, the file could not be used until a restart.
+/// With less than this free, nothing is written. After a failed write, the file must be checked again.
 const FREE_BYTES_MIN: u64 = 64 << 20;
 
 /// One coordinator's archive.
 pub struct Store {
     path: PathBuf,
-    /// None: it was closed.
-    database: RwLock<Option<Database>>,
+    file: RwLock<FileState>,
     /// Never held while the disk is used, because the Raft thread takes it.
     ledger: Mutex<Ledger>,
     /// Held while writing, so that no batch is written twice.
     writing: Mutex<()>,
+}
+
+enum FileState {
+    Unchecked,
+    Open(CheckedFile),
+    /// It waits for room to be rebuilt.
+    Damaged,
+    Closed,
+}
+
+impl FileState {
+    fn usable(&self) -> Option<&CheckedFile> {
+        match self {
+            FileState::Open(file) if !file.pages.has_failed() => Some(file),
+            _ => None,
+        }
+    }
 }
 
 /// Which batches the store has.
@@ -39,9 +52,18 @@ struct Ledger {
     /// The batches below `highest` that are missing or damaged.
     holes: BTreeSet<u64>,
     unwritten: BTreeMap<u64, Arc<Batch>>,
+    damage_count: u64,
 }
 
 impl Ledger {
+    /// Takes the batches of a file that was just opened.
+    fn reset(&mut self, stored: &BTreeSet<u64>) {
+        self.unwritten.retain(|number, _| !stored.contains(number));
+        self.highest = self.highest.max(stored.last().copied().unwrap_or(0));
+        let is_missing = |number: &u64| !stored.contains(number) && !self.unwritten.contains_key(number);
+        self.holes = (1..=self.highest).filter(is_missing).collect();
+    }
+
     /// Returns whether the batch was missing.
     fn note(&mut self, number: u64) -> bool {
         self.holes.extend(self.highest + 1..=number);
@@ -51,31 +73,84 @@ impl Ledger {
 }
 
 impl Store {
-    /// Opens the file, or creates it.
-    ///
-    /// # Errors
-    /// It cannot be opened, or is of a newer version.
-    pub fn open(path: &Path) -> Result<Store, Error> {
-        let opened = Database::builder().set_cache_size(CACHE_BYTES).create(path);
-        let database = opened.map_err(|error| Error::Open {
+    /// A store that opens its file when it is first needed. That takes long, because all of the file is verified. Until
+    /// then its batches count as missing. This does not block.
+    pub fn new(path: &Path) -> Store {
+        Store {
             path: path.to_owned(),
-            source: Box::new(error.into()),
-        })?;
-        let store = Store {
-            path: path.to_owned(),
-            database: RwLock::new(Some(database)),
+            file: RwLock::new(FileState::Unchecked),
             ledger: Mutex::default(),
             writing: Mutex::default(),
-        };
-        store.create_tables()?;
-        store.read_ledger()?;
+        }
+    }
+
+    /// [`Store::new`] and [`Store::load`].
+    ///
+    /// # Errors
+    /// As for [`Store::load`].
+    pub fn open(path: &Path) -> Result<Store, Error> {
+        let store = Store::new(path);
+        store.load()?;
         Ok(store)
+    }
+
+    /// Opens or creates the file, unless it is open and well. A damaged file is rebuilt.
+    ///
+    /// # Errors
+    /// It cannot be opened, is of a newer version, or the disk has no room to rebuild it.
+    pub fn load(&self) -> Result<(), Error> {
+        self.file().map(drop)
+    }
+
+    /// Runs `work`, and once more if the file fails. By then the file was checked, and rebuilt if necessary.
+    ///
+    /// # Errors
+    /// Those of `work`.
+    pub fn retrying<T>(&self, work: impl Fn(&Store) -> Result<T, Error>) -> Result<T, Error> {
+        match work(self) {
+            Err(Error::Database(error)) => {
+                tracing::warn!(%error, "the archive has failed, and is checked");
+                work(self)
+            }
+            done => done,
+        }
+    }
+
+    /// Verifies up to `count` pages of the file. Returns the page with which to go on: 0 after the last.
+    ///
+    /// # Errors
+    /// The disk fails.
+    pub fn scrub(&self, first: usize, count: usize) -> Result<usize, Error> {
+        self.retrying(|store| Ok(store.file()?.pages.scrub(first, count)?))
+    }
+
+    /// How often damage was found. This does not block.
+    pub fn damage_count(&self) -> u64 {
+        self.ledger.lock().damage_count
+    }
+
+    /// Whether a damaged file is kept beside the archive.
+    pub fn has_damaged_files(&self) -> bool {
+        damaged_folder(&self.path).exists()
+    }
+
+    /// Deletes these files, if all batches up to `last` are stored again.
+    ///
+    /// # Errors
+    /// The disk fails.
+    pub fn discard_damaged_files(&self, last: u64) -> Result<(), Error> {
+        self.flush()?;
+        let _no_rebuild = self.file()?;
+        if self.has_damaged_files() && self.missing(last).is_empty() {
+            std::fs::remove_dir_all(damaged_folder(&self.path))?;
+        }
+        Ok(())
     }
 
     /// Releases the file, though others may still share this store. Batches that are only in memory are not written.
     pub fn close(&self) {
         let _turn = self.writing.lock();
-        *self.database.write() = None;
+        *self.file.write() = FileState::Closed;
     }
 
     /// Takes a batch, unless it has it. This does not block: the batch is in memory until [`Store::flush`].
@@ -108,6 +183,7 @@ impl Store {
             return Ok(());
         }
         let _turn = self.writing.lock();
+        self.load()?;
         let batches = self.ledger.lock().unwritten.clone();
         if !batches.is_empty() {
             self.write(|writer| batches.values().try_for_each(|batch| writer.put(batch)))?;
@@ -136,7 +212,7 @@ impl Store {
             let items = Vec::from_iter(batch.items.iter().map(encode_item));
             return Ok(Some(encode_batch(number, batch.at, &items)));
         }
-        let transaction = self.database()?.begin_read()?;
+        let transaction = self.file()?.database.begin_read()?;
         let Some((at_ms, count)) = transaction
             .open_table(BATCHES)?
             .get(number)?
@@ -161,20 +237,18 @@ impl Store {
         Ok(is_whole.then(|| encode_batch(number, Timestamp(at_ms), &items)))
     }
 
-    /// The newest batch after `expired` that has runs or incidents, if it and all before it are older than `before`.
+    /// The time of the first whole batch after this one.
     ///
     /// # Errors
     /// The disk fails.
-    pub fn newest_to_expire(&self, expired: u64, before: Timestamp) -> Result<Option<u64>, Error> {
-        let mut newest = None;
-        for entry in self.read()?.open_table(DELETABLE)?.range(expired + 1..)? {
-            let (number, contents) = entry?;
-            if contents.value().0 >= before.0 {
-                break;
-            }
-            newest = Some(number.value());
-        }
-        Ok(newest)
+    pub fn time_after(&self, number: u64) -> Result<Option<Timestamp>, Error> {
+        let next = self
+            .read()?
+            .open_table(BATCHES)?
+            .range(number + 1..)?
+            .next()
+            .transpose()?;
+        Ok(next.map(|(_, head)| Timestamp(head.value().0)))
     }
 
     /// Deletes the runs and incidents of the batches up to `expired`, except those under a legal hold in the state.
@@ -209,16 +283,20 @@ impl Store {
 
     /// Whether the disk has room for a batch. A file system that does not say how large it is has room.
     pub fn has_room(&self) -> bool {
-        let space = rustix::fs::statvfs(&self.path)
+        self.has_room_for(0)
+    }
+
+    fn has_room_for(&self, bytes: u64) -> bool {
+        let space = rustix::fs::statvfs(folder_of(&self.path))
             .ok()
             .filter(|space| space.f_blocks > 0);
-        space.is_none_or(|space| space.f_bavail.saturating_mul(space.f_frsize) >= FREE_BYTES_MIN)
+        space.is_none_or(|space| space.f_bavail.saturating_mul(space.f_frsize) >= FREE_BYTES_MIN + bytes)
     }
 
     /// A view with all batches that were taken so far.
     pub(crate) fn read(&self) -> Result<ReadTransaction, Error> {
         self.flush()?;
-        Ok(self.database()?.begin_read()?)
+        Ok(self.file()?.database.begin_read()?)
     }
 
     /// None: the item is damaged, and its batch counts as missing from now on.
@@ -231,57 +309,54 @@ impl Store {
         Ok(item.inspect_err(|error| self.note_damage(place.0, error)).ok())
     }
 
-    fn database(&self) -> Result<MappedRwLockReadGuard<'_, Database>, Error> {
-        RwLockReadGuard::try_map(self.database.read(), Option::as_ref).map_err(|_| Error::Closed)
+    fn file(&self) -> Result<MappedRwLockReadGuard<'_, CheckedFile>, Error> {
+        if let Ok(file) = RwLockReadGuard::try_map(self.file.read(), FileState::usable) {
+            return Ok(file);
+        }
+        let mut state = self.file.write();
+        if state.usable().is_none() && !matches!(*state, FileState::Closed) {
+            let file = self.reopen(&mut state)?;
+            let stored = file.batches()?;
+            self.ledger.lock().reset(&stored);
+            *state = FileState::Open(file);
+        }
+        RwLockReadGuard::try_map(RwLockWriteGuard::downgrade(state), FileState::usable)
+            .map_err(|_| Error::Closed)
+    }
+
+    fn reopen(&self, state: &mut FileState) -> Result<CheckedFile, Error> {
+        if !matches!(state, FileState::Damaged) {
+            *state = FileState::Unchecked;
+            match CheckedFile::open(&self.path) {
+                Err(Error::Damaged(why)) => {
+                    tracing::warn!(why, "the archive is damaged, and is rebuilt: check the disk");
+                }
+                opened => return opened,
+            }
+            *state = FileState::Damaged;
+            self.ledger.lock().damage_count += 1;
+        }
+        if !self.has_room_for(self.size_bytes()) {
+            return Err(Error::NoRoom);
+        }
+        rebuild(&self.path)?;
+        *state = FileState::Unchecked;
+        CheckedFile::open(&self.path)
     }
 
     fn note_damage(&self, number: u64, error: &Error) {
-        if self.ledger.lock().holes.insert(number) {
+        let mut ledger = self.ledger.lock();
+        if number <= ledger.highest && ledger.holes.insert(number) {
+            ledger.damage_count += 1;
             tracing::warn!(batch = number, %error, "a batch of the archive needs a copy from another coordinator");
         }
     }
 
-    fn write(&self, change: impl FnOnce(&mut Writer<'_>) -> Result<(), Error>) -> Result<(), Error> {
-        if !self.has_room() {
-            return Err(Error::NoRoom);
-        }
-        let mut transaction = self.database()?.begin_write()?;
-        // Otherwise a start after a crash reads the whole file.
-        transaction.set_quick_repair(true);
-        change(&mut Writer::new(&transaction)?)?;
-        Ok(transaction.commit()?)
-    }
-
-    fn create_tables(&self) -> Result<(), Error> {
-        let found = match self.database()?.begin_read()?.open_table(ABOUT) {
-            Err(redb::TableError::TableDoesNotExist(_)) => None,
-            about => about?.get("format")?.map(|format| format.value()),
-        };
-        match found {
-            Some(FORMAT) => Ok(()),
-            Some(newer) => Err(Error::Newer(newer)),
-            None => {
-                let transaction = self.database()?.begin_write()?;
-                transaction.open_table(ABOUT)?.insert("format", FORMAT)?;
-                Writer::new(&transaction)?;
-                Ok(transaction.commit()?)
-            }
-        }
-    }
-
-    fn read_ledger(&self) -> Result<(), Error> {
-        let batches = self.database()?.begin_read()?.open_table(BATCHES)?;
-        let highest = batches.last()?.map_or(0, |(number, _)| number.value());
-        let mut ledger = Ledger::default();
-        if batches.len()? == highest {
-            ledger.highest = highest;
-        } else {
-            for entry in batches.iter()? {
-                ledger.note(entry?.0.value());
-            }
-        }
-        *self.ledger.lock() = ledger;
-        Ok(())
+    fn write(&self, change: impl Fn(&mut Writer<'_>) -> Result<(), Error>) -> Result<(), Error> {
+        self.retrying(|store| match store.has_room() {
+            true => store.file()?.write(&change),
+            false => Err(Error::NoRoom),
+        })
     }
 }
 

@@ -99,6 +99,13 @@ impl Writer<'_> {
         Ok(())
     }
 
+    /// Stores the good items of a damaged batch. They can be read, and the batch still counts as missing.
+    pub fn put_remains(&mut self, batch: &Batch) -> Result<(), Error> {
+        self.put(batch)?;
+        self.batches.remove(batch.number)?;
+        Ok(())
+    }
+
     fn index(&mut self, place: Place, item: &Item, playbooks: &BTreeMap<Digest, &str>) -> Result<(), Error> {
         match item {
             Item::Manifest(hash, _) => {

@@ -9,6 +9,7 @@ use engine::state::history::archive::{Batch, Item};
 use engine::state::incidents::Incident;
 use engine::{State, Timestamp};
 
+use crate::pages::PAGE_BYTES;
 use crate::{AuditCursor, AuditRange, FILE_NAME, Recall, Store};
 
 const RUN: RunId = RunId(uuid::Uuid::from_u128(7));
@@ -131,4 +132,44 @@ fn find_audit_pages_in_both_directions_and_skips_by_run_and_time() {
     };
     assert_eq!(ends(AuditCursor::After(0), late), Some((21, 30)));
     assert!(store.has_actor("operator/2").unwrap() && !store.has_actor("operator/4").unwrap());
+}
+
+#[test]
+fn a_zeroed_page_costs_only_its_own_items_also_after_a_crash() {
+    let (store, folder) = store_with(&[1, 2, 3]);
+    let path = folder.path().join(FILE_NAME);
+    let unclosed = std::fs::read(&path).unwrap();
+    drop(store);
+    let (mut found, mut costly) = (0, 0);
+    let pages = unclosed.chunks(PAGE_BYTES).enumerate();
+    for (page, _) in pages.filter(|(_, bytes)| *bytes != [0; PAGE_BYTES]) {
+        let mut bytes = unclosed.clone();
+        bytes[page * PAGE_BYTES..][..PAGE_BYTES].fill(0);
+        std::fs::write(&path, bytes).unwrap();
+        let store = Store::open(&path).unwrap();
+        let missing = store.missing(3);
+        assert!(
+            (1..=3).all(|number| has_incident(&store, number) || missing.contains(&number)),
+            "page {page}"
+        );
+        store.discard_damaged_files(3).unwrap();
+        assert_eq!(store.has_damaged_files(), !missing.is_empty(), "page {page}");
+        found += store.damage_count();
+        costly += u64::from(!missing.is_empty());
+    }
+    // The header, the list of tables, the list of batches, and the items.
+    assert!(costly == 4 && found >= costly + 6, "{costly} of {found}");
+}
+
+#[test]
+fn scrub_finds_a_bit_that_flips_in_an_index_of_the_open_file() {
+    let (store, folder) = store_with(&[1, 2]);
+    let path = folder.path().join(FILE_NAME);
+    let (mut file, keys) = (std::fs::read(&path).unwrap(), b"operator/1operator/2");
+    let at = file.windows(keys.len()).position(|bytes| bytes == keys).unwrap();
+    file[at] ^= 1;
+    std::fs::write(&path, file).unwrap();
+    store.scrub(0, usize::MAX).unwrap();
+    assert_eq!((store.damage_count(), store.missing(2)), (1, vec![]));
+    assert!(store.has_actor("operator/1").unwrap());
 }

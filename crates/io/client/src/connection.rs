@@ -15,7 +15,7 @@ use tonic::{Response, Status, Streaming, transport::Channel};
 
 use crate::{
     Context, ContextError, Error, ErrorKind, Result, credentials,
-    error::is_transient,
+    error::{is_transient, loss_in},
     member::{self, Member, Unusable},
 };
 
@@ -56,6 +56,7 @@ pub struct Client {
     at: usize,
     tls: ClientTls,
     api: Option<Api>,
+    loss: Option<String>,
 }
 
 impl Client {
@@ -85,6 +86,7 @@ impl Client {
             at: 0,
             tls,
             api: None,
+            loss: None,
         })
     }
 
@@ -172,7 +174,10 @@ impl Client {
                     unusable.error
                 }
                 Ok(mut api) => match timeout(longest, rpc(&mut api, request.clone())).await {
-                    Ok(Ok(answer)) => return Ok(answer.into_inner()),
+                    Ok(Ok(answer)) => {
+                        self.loss = loss_in(answer.metadata()).or(self.loss.take());
+                        return Ok(answer.into_inner());
+                    }
                     Ok(Err(status)) if !is_transient(&status) => return Err(status.into()),
                     Ok(Err(status)) => {
                         let error = Error::of_call(&self.tls, status);
@@ -195,6 +200,13 @@ impl Client {
                 sleep(PAUSE).await;
             }
         }
+    }
+
+    /// A warning, if an answer since the last time may lack history that the cluster has lost.
+    pub fn take_loss(&mut self) -> Option<String> {
+        self.loss
+            .take()
+            .map(|loss| format!("the answer may be incomplete: {loss}"))
     }
 
     /// The status of the connected member. It needs no leader.

@@ -1,7 +1,7 @@
 //! Why a call failed.
 
 use certs::tls::{ClientTls, ConnectError};
-use tonic::{Code, Status};
+use tonic::{Code, Status, metadata::MetadataMap};
 
 /// The coordinators' code for a revoked certificate.
 const REVOKED: &str = "revoked";
@@ -128,13 +128,16 @@ impl From<Status> for Error {
             | Code::DataLoss => ErrorKind::Internal,
         };
         let text = |key: &str| Some(status.metadata().get(key)?.to_str().ok()?.to_owned());
+        let loss = loss_in(status.metadata());
         Error {
             kind,
             message: match status.message() {
                 "" => format!("the coordinator answered {:?} without details", status.code()),
                 message => message.to_owned(),
             },
-            hint: text("cordon-hint"),
+            hint: loss
+                .filter(|_| kind == ErrorKind::NotFound)
+                .or_else(|| text("cordon-hint")),
             code: text("cordon-code"),
             approval_id: text("cordon-approval").and_then(|id| id.parse().ok()),
         }
@@ -149,6 +152,11 @@ impl From<ConnectError> for Error {
         };
         Error::new(kind, error.to_string())
     }
+}
+
+/// Why an answer may lack something, if the coordinator says so.
+pub(crate) fn loss_in(metadata: &MetadataMap) -> Option<String> {
+    Some(metadata.get("cordon-incomplete")?.to_str().ok()?.to_owned())
 }
 
 /// Whether another coordinator, or the same one a moment later, may answer instead.

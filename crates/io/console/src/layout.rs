@@ -4,7 +4,7 @@ use maud::{DOCTYPE, Markup, html};
 use proto::v1::StatusReply;
 
 use crate::{
-    page::{NAVIGATION, Page},
+    page::{NAVIGATION, Page, Section},
     ui::{self, Tone},
 };
 
@@ -91,6 +91,15 @@ fn sidebar(frame: &Frame<'_>, page: &Page) -> Markup {
 }
 
 fn content(page: &Page, status: Option<&StatusReply>) -> Markup {
+    let shows_history = matches!(
+        page.section,
+        Section::Incidents
+            | Section::Runs
+            | Section::Hosts
+            | Section::Playbooks
+            | Section::Evidence
+            | Section::Audit
+    );
     html! {
         @if let Some(stop) = status.and_then(|status| status.stop.as_ref()) {
             div #stopped {
@@ -102,6 +111,9 @@ fn content(page: &Page, status: Option<&StatusReply>) -> Markup {
                     }
                 }))
             }
+        }
+        @if let Some(status) = status.filter(|status| shows_history && !status.history_loss.is_empty()) {
+            div #loss { (ui::warnings(std::slice::from_ref(&status.history_loss))) }
         }
         div #title .title {
             h1 { (page.title) }

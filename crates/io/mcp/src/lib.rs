@@ -123,6 +123,6 @@ impl ServerHandler for Server {
             warning = Some(format!("the certificate was not renewed: {error}"));
         }
         let result = (entry.call)(&mut session, request.arguments.unwrap_or_default()).await;
-        Ok(reply::of(result, warning).into())
+        Ok(reply::of(result, session.client.take_loss().or(warning)).into())
     }
 }

@@ -347,6 +347,18 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
         }
         until_says(&admin, "status", "damaged or missing on every coordinator").await?;
         admin.check("evidence export --incident INC-1", 1, "INCOMPLETE");
+        for line in [
+            "run list",
+            "evidence list",
+            "incident show INC-1",
+            "incident report INC-1",
+        ] {
+            admin.check(line, 10, "the answer may be incomplete");
+        }
+        admin.check(&format!("run show {run}"), 3, "missing on every coordinator");
+        admin.check("incident report INC-1", 10, "this report may be incomplete");
+        admin.ok("incident open later");
+        admin.ok("incident show INC-2");
         admin.check(
             &format!("evidence delete {sha256} --reason x --confirm"),
             6,
