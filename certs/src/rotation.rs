@@ -128,7 +128,7 @@ fn load_both(
 }
 
 /// Those that issue come first, because [`Roots::pin`] names the first.
-fn save_roots(home: &Path, trusted: &[Issuers]) -> Result<(), InitError> {
+pub(crate) fn save_roots(home: &Path, trusted: &[Issuers]) -> Result<(), InitError> {
     let agents = Roots::of(trusted.iter().map(|issuers| &issuers.agent))?;
     let coordinators = Roots::of(trusted.iter().map(|issuers| &issuers.coordinator))?;
     agents.save(&home.join("roots/agent.pem"))?;

@@ -133,7 +133,7 @@ fn unused_raft_id(members: &[Member]) -> u64 {
     members.iter().map(|member| member.raft_id).max().unwrap_or(0) + 1
 }
 
-fn coordinator_home(folder: &Path, name: &str) -> PathBuf {
+pub(super) fn coordinator_home(folder: &Path, name: &str) -> PathBuf {
     folder.join("coordinators").join(name)
 }
 

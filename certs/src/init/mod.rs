@@ -31,7 +31,7 @@ pub use self::{
     coordinator::{Replacement, add_coordinator, renew_coordinator, replace_coordinator},
     error::InitError,
     member::Member,
-    next_cas::{adopt_next_cas, create_next_cas},
+    next_cas::{adopt_next_cas, continue_rotation, create_next_cas},
     operator::{issue_operator, issue_operator_for, sign_operator},
     successor::create_successor,
 };

@@ -2,11 +2,11 @@
 
 use std::path::{Path, PathBuf};
 
-use super::{InitError, load, refuse_unless_empty, save_cluster};
+use super::{InitError, coordinator::coordinator_home, load, refuse_unless_empty, save_cluster};
 use crate::{
     files::{self, PUBLIC_MODE, SECRET_MODE},
     issue::{CA_VALIDITY, IssuingCa},
-    rotation::{Issuers, NEXT, remove_if_there},
+    rotation::{Issuers, NEXT, PREVIOUS, remove_if_there, save_roots},
     spiffe::Role,
 };
 
@@ -37,16 +37,53 @@ pub fn adopt_next_cas(folder: &Path) -> Result<(PathBuf, [u8; 32]), InitError> {
         return Err(InitError::NoNextCas { folder: next });
     }
     let pin = Issuers::load(&next, &cluster.trust_domain)?.pin;
-    let former = folder.join(format!("before-{}", hex::encode(&pin[..4])));
+    let former = former_folder(folder, &pin);
     // `cluster.toml` comes last. Once it is there, `ca/` may hold new files.
     if !former.join(super::CLUSTER_FILE).exists() {
-        copy_cas(&ca, &former.join("ca"))?;
-        super::load_roots(folder, Role::Operator)?.save(&former.join("ca/operator.crt"))?;
-        save_cluster(&former, &cluster)?;
+        copy_former(folder, &former)?;
     }
     copy_cas(&next, &ca)?;
     remove_if_there(&next)?;
     Ok((former, pin))
+}
+
+/// Gives a restored cluster in `folder` the other CAs of its unfinished rotation to `pin`: the next ones, or after the
+/// activation the former ones. Returns false if the folder `lost` does not have them.
+///
+/// # Errors
+/// When a file cannot be read or written.
+pub fn continue_rotation(folder: &Path, lost: &Path, pin: &[u8; 32]) -> Result<bool, InitError> {
+    let cluster = load(folder)?;
+    let read = |cas: &Path| Issuers::load(cas, &cluster.trust_domain);
+    let (current, former, next) = (folder.join("ca"), former_folder(lost, pin), lost.join(NEXT));
+    let (other, name) = if read(&current)?.pin == *pin && former.exists() {
+        copy_former(&former, &former_folder(folder, pin))?;
+        (former.join("ca"), PREVIOUS)
+    } else if next.exists() && read(&next)?.pin == *pin {
+        copy_cas(&next, &folder.join(NEXT))?;
+        (next, NEXT)
+    } else {
+        return Ok(false);
+    };
+    let trusted = [read(&current)?, read(&other)?];
+    for member in &cluster.members {
+        let home = coordinator_home(folder, &member.name);
+        copy_cas(&other, &home.join(name))?;
+        save_roots(&home, &trusted)?;
+    }
+    Ok(true)
+}
+
+/// Where the CAs from before the rotation to `pin` are kept.
+fn former_folder(folder: &Path, pin: &[u8; 32]) -> PathBuf {
+    folder.join(format!("before-{}", hex::encode(&pin[..4])))
+}
+
+/// Copies what a restore needs of a cluster's folder.
+fn copy_former(from: &Path, to: &Path) -> Result<(), InitError> {
+    copy_cas(&from.join("ca"), &to.join("ca"))?;
+    super::load_roots(from, Role::Operator)?.save(&to.join("ca/operator.crt"))?;
+    save_cluster(to, &load(from)?)
 }
 
 fn copy_cas(from: &Path, to: &Path) -> Result<(), InitError> {

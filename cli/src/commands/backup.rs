@@ -5,6 +5,7 @@ use std::{io::Write as _, path::Path, time::SystemTime};
 use backup::{Error, NewFile, Passphrase, Restored, Summary};
 use certs::init::Member;
 use client::Client;
+use engine::command::RotationStage;
 
 use super::warn;
 use crate::{
@@ -22,6 +23,7 @@ client::view! {
         evidence_in_bucket: u64 = saved.contents.evidence_in_bucket,
         evidence_missing: Vec<String> = saved.contents.evidence_missing.iter().map(ToString::to_string).collect(),
         event_blocks: u64 = saved.contents.event_blocks, event_blocks_missing: u64 = saved.contents.event_blocks_missing,
+        archive_batches_missing: u64 = saved.contents.archive_batches_missing,
     }
 
     struct Founded(made: &Restored, args: &Restore) {
@@ -94,8 +96,27 @@ pub fn restore(out: Output, args: &Restore) -> Result<u8> {
             "no coordinator has an address of the old cluster, so no host finds this one by itself".into(),
         );
     }
+    warnings.extend(made.rotation.and_then(describe_rotation).map(str::to_owned));
     warn(&warnings);
     Ok(exit_codes::OK)
+}
+
+fn describe_rotation((stage, has_both): (RotationStage, bool)) -> Option<&'static str> {
+    Some(match (stage, has_both) {
+        (RotationStage::Active, true) => {
+            "the backup is from a rotation of CAs, so this cluster trusts the old CAs too: if you had retired them, \
+             run `cordon ca retire` again"
+        }
+        (RotationStage::Active, false) => {
+            "the backup is from a rotation of CAs, and the folder `before-*` with the old CAs is missing: hosts that \
+             had not renewed their certificates are cut off, and must enrol again"
+        }
+        (_, true) => return None,
+        (_, false) => {
+            "the backup is from a rotation of CAs, and its `issuers.next` is missing: begin again with \
+             `cordon ca create`. Hosts that have certificates of the new CAs must enrol again"
+        }
+    })
 }
 
 fn describe(made: &Restored, folder: &Path) -> String {
@@ -132,7 +153,8 @@ fn describe(made: &Restored, folder: &Path) -> String {
          1. Make sure that no coordinator of the old cluster runs, or can start again.\n\
          2. Copy {dir}/coordinators/NAME to each coordinator (keep the modes: `cp -a`, `rsync -a`) and start it.\n\
          3. The cluster begins stopped. Repeat the revocations since the backup, then run `cordon stop --lift`.\n\
-         4. From now on use {dir} in place of the old folder, and keep {dir}/ca offline.\n",
+         4. Retention is paused. Repeat the legal holds since the backup, then run `cordon retention resume`.\n\
+         5. From now on use {dir} in place of the old folder, and keep {dir}/ca offline.\n",
         id = made.cluster.id,
         dir = folder.display(),
         names = names.join(", "),

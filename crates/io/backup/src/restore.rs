@@ -7,11 +7,10 @@ use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use certs::init::{self, Cluster, InitError, Member};
-use engine::command::NodeInfo;
+use engine::command::{NodeInfo, RotationStage};
 use engine::id::{Digest, NodeId};
 use engine::state::SnapshotError;
 use engine::state::cluster::restore::Interrupted;
-use engine::state::history::archive::Batch;
 use engine::{State, Timestamp};
 use eventstore::{Record, Store};
 
@@ -48,6 +47,8 @@ pub struct Restored {
     pub hosts: usize,
     /// Whether a new member has the agents' address of a member in the backup. Hosts find no other by themselves.
     pub keeps_address: bool,
+    /// The stage of a rotation of CAs that was under way, and whether the members got both sets of CAs.
+    pub rotation: Option<(RotationStage, bool)>,
 }
 
 /// The parts of a backup, before they are verified and given to the members.
@@ -111,6 +112,16 @@ impl Restore<'_> {
 
         let made = partial.path().join("cluster");
         unpacked.hand_out(&state, &init::create_successor(&made, self.from, &cluster)?)?;
+        let rotation = match state
+            .rotation()
+            .filter(|rotation| rotation.next_stage().is_some())
+        {
+            Some(rotation) => Some((
+                rotation.stage,
+                init::continue_rotation(&made, self.from, &rotation.ca.0)?,
+            )),
+            None => None,
+        };
         sync_folders(&made)?;
         fs::rename(&made, self.to).map_err(Error::file("create", self.to))?;
         sync(folder_of(self.to))?;
@@ -120,6 +131,7 @@ impl Restore<'_> {
             interrupted,
             hosts: state.agents().filter(|agent| agent.revoked.is_none()).count(),
             keeps_address,
+            rotation,
         })
     }
 }
@@ -165,12 +177,6 @@ impl Unpacked {
 
     /// Fills the members' data folders. Each gets the state, the archive and the events, and two get each piece of evidence.
     fn hand_out(self, state: &State, data: &[PathBuf]) -> Result<(), Error> {
-        // The restore has reported what the backup lacks. The new cluster need not ask for it for ever.
-        for number in self.archive.missing(state.archive().last) {
-            let (at, items) = (state.now(), Vec::new());
-            self.archive.append(Batch { number, at, items }.into());
-        }
-        self.archive.flush()?;
         drop(self.archive);
         let first_state = self.folder.join(FIRST_STATE_FILE);
         fs::write(&first_state, state.encode()).map_err(Error::file("write", &first_state))?;

@@ -1,9 +1,11 @@
+mod lifetime;
+
 use std::fs;
 use std::io::{self, Read, Write as _};
 use std::path::PathBuf;
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
-use engine::command::{Kept, NodeInfo, RetentionCommand, SubmittedEvidence};
+use engine::command::{Kept, NodeInfo, RetentionCommand, RotationCommand, RotationStage, SubmittedEvidence};
 use engine::id::{Digest, NodeId};
 use engine::{Actor, Command, Envelope, Reply, State, Timestamp};
 use eventstore::{Retention, Store};
@@ -92,35 +94,40 @@ fn digest(text: &str) -> Digest {
     Digest(Sha256::digest(text).into())
 }
 
-fn state() -> State {
-    let node = NodeInfo {
+fn member() -> NodeInfo {
+    NodeInfo {
         node: NodeId(8),
         name: "c1".into(),
         peer_endpoint: "127.0.0.1:7402".into(),
         agent_endpoint: "127.0.0.1:7401".into(),
         operator_endpoint: "127.0.0.1:7400".into(),
         enroll_endpoint: "127.0.0.1:7403".into(),
-    };
+    }
+}
+
+fn submission(text: &str) -> Command {
+    Command::SubmitEvidence(Box::new(SubmittedEvidence {
+        stored_at: None,
+        sha256: digest(text),
+        size_bytes: 4,
+        operator: "alice".into(),
+        submission: "files".into(),
+        media: "text/plain".into(),
+        file: text.into(),
+        nodes: vec![NodeId(1), NodeId(2)],
+        received_at: Timestamp(1),
+    }))
+}
+
+fn state() -> State {
     let bootstrap = Command::Bootstrap {
         cluster: uuid::Uuid::from_u128(1),
         trust_domain: "cordon.test".into(),
-        nodes: vec![node],
+        nodes: vec![member()],
         admin: None,
         policy: None,
     };
-    let evidence = ["good", "lost"].map(|text| {
-        Command::SubmitEvidence(Box::new(SubmittedEvidence {
-            stored_at: None,
-            sha256: digest(text),
-            size_bytes: 4,
-            operator: "alice".into(),
-            submission: "files".into(),
-            media: "text/plain".into(),
-            file: text.into(),
-            nodes: vec![NodeId(1), NodeId(2)],
-            received_at: Timestamp(1),
-        }))
-    });
+    let evidence = ["good", "lost"].map(submission);
     let mut state = State::default();
     for (index, command) in (1..).zip([bootstrap].into_iter().chain(evidence)) {
         let envelope = Envelope {
@@ -377,4 +384,46 @@ fn age_reads_a_file_of_the_age_command() {
     let mut decryptor = decrypt(&sealed[..], &Desk::new().passphrase("correct horse")).unwrap();
     decryptor.read_to_string(&mut plain).unwrap();
     assert_eq!(plain, "written by age\n");
+}
+
+#[test]
+fn restore_continues_a_rotation_with_both_sets_of_cas_until_it_is_retired() {
+    use RotationStage::{Active, Prepared, Retired};
+    for (stage, other) in [
+        (Prepared, Some("issuers.next")),
+        (Active, Some("issuers.old")),
+        (Retired, None),
+    ] {
+        let (desk, mut state) = (Desk::new(), state());
+        let ca = Digest(certs::init::create_next_cas(&desk.path("old")).unwrap().1);
+        let prepare = RotationCommand::Prepare {
+            ca,
+            host_root: String::new(),
+        };
+        let later = [Active, Retired].into_iter().filter(|to| *to <= stage);
+        for command in [prepare]
+            .into_iter()
+            .chain(later.map(|to| RotationCommand::Advance {
+                ca,
+                to,
+                left_behind: 0,
+            }))
+        {
+            let envelope = Envelope {
+                request: None,
+                actor: Actor::Leader,
+                command: Command::Rotation(command.into()),
+            };
+            state.apply(state.applied_index() + 1, state.now(), &envelope);
+        }
+        if stage != Prepared {
+            certs::init::adopt_next_cas(&desk.path("old")).unwrap();
+        }
+        let restored = desk.restore(&desk.back_up_state(state, None).1, None).unwrap();
+        assert_eq!(restored.rotation, other.map(|_| (stage, true)));
+        let home = desk.path("new/coordinators/c2");
+        let roots = certs::Roots::load(&home.join("roots/agent.pem")).unwrap();
+        assert_eq!(roots.pins().len(), 1 + other.iter().len());
+        assert!(other.is_none_or(|name| home.join(name).join("agent.key").exists()));
+    }
 }

@@ -60,7 +60,7 @@ impl Source<'_> {
         put(&mut writer, Part::State, &self.state.encode())?;
         let mut contents = Contents::default();
         for number in 1..=self.state.archive().last {
-            match self.archive.export(number)? {
+            match self.archive.retrying(|archive| archive.export(number))? {
                 Some(batch) => put(&mut writer, Part::Archive(number), &batch)?,
                 None => contents.archive_batches_missing += 1,
             }
