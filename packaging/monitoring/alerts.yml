@@ -75,6 +75,63 @@ groups:
           summary: "The certificate {{ $labels.name }} ({{ $labels.kind }}) ends soon"
           description: "`cordon status` says when, and how to replace it."
 
+  - name: cordon-records
+    rules:
+      - alert: CordonBackupOld
+        expr: time() - max by (job) (cordon_last_backup_timestamp_seconds) > 2 * 86400
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} has no backup of the last two days"
+          description: "Run `cordon cluster backup`, and look at the job that should."
+      - alert: CordonRetentionPaused
+        expr: max by (job) (cordon_retention_paused) == 1
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: "The retention of {{ $labels.job }} waits for an admin"
+          description: "`cordon retention show` says why, and what would be deleted."
+      - alert: CordonArchiveDamaged
+        expr: cordon_archive_damage_total > 0 unless cordon_archive_damage_total offset 1d == cordon_archive_damage_total
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} has found damage in its archive"
+          description: "It repairs the file by itself. Check its disk."
+      - alert: CordonArchiveBehind
+        expr: cordon_archive_missing_batches > cordon_archive_lost_batches
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.instance }} lacks parts of the archive"
+          description: "`cordon status` says why. Remove no other coordinator meanwhile."
+      - alert: CordonHistoryLost
+        expr: max by (job) (cordon_archive_lost_batches) > 0
+        for: 5m
+        labels: {severity: critical}
+        annotations:
+          summary: "No coordinator of {{ $labels.job }} has {{ $value }} batches of the archive"
+          description: "Keep the older backups: they may have them."
+      - alert: CordonS3Failing
+        expr: max by (job, work) (cordon_s3_failing) == 1
+        for: 30m
+        labels: {severity: warning}
+        annotations:
+          summary: "{{ $labels.job }} cannot {{ $labels.work }} evidence in S3"
+          description: "`cordon status` has the service's answer."
+      - alert: CordonS3BadObjects
+        expr: max by (job) (cordon_s3_bad_objects) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: "{{ $value }} files of evidence are damaged or missing in S3"
+          description: "The leader's log names them. Restore them from the bucket's versions."
+      - alert: CordonS3KeepsDeleted
+        expr: max by (job) (cordon_s3_undeleted_objects) > 0
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: "S3 may still have {{ $value }} deleted files of evidence"
+          description: "`cordon status` has the service's answer."
+
   - name: cordon-hosts
     rules:
       - alert: CordonManyAgentsOffline

@@ -10,6 +10,9 @@ tests:
       - {series: 'cordon_raft_member_up{job="cordon",instance="c1",member="c2"}', values: 1x120}
       - {series: 'cordon_raft_member_lag_entries{job="cordon",instance="c1",member="c2"}', values: 3x120}
       - {series: 'cordon_raft_term{job="cordon",instance="c1"}', values: 1x100 2x19}
+      - {series: 'cordon_last_backup_timestamp_seconds{job="cordon",instance="c1"}', values: 60x120}
+      - {series: 'cordon_archive_damage_total{job="cordon",instance="c1"}', values: 0x120}
+      - {series: 'cordon_s3_undeleted_objects{job="cordon",instance="c1"}', values: 0x114 3x5}
       - {series: 'cordon_raft_commit_seconds_bucket{job="cordon",instance="c1",le="0.01"}', values: 0+9x120}
       - {series: 'cordon_raft_commit_seconds_bucket{job="cordon",instance="c1",le="+Inf"}', values: 0+9x120}
       - {series: 'cordon_disk_free_bytes{job="cordon",instance="c1",folder="raft"}', values: 50000-1x120}
@@ -42,6 +45,14 @@ tests:
       - {series: 'cordon_disk_size_bytes{job="cordon",instance="c1",folder="raft"}', values: 100000x120}
       - {series: 'cordon_disk_free_min_ratio{job="cordon",instance="c1",folder="raft"}', values: 0.05x120}
       - {series: 'cordon_evidence_bad_copies{job="cordon",instance="c1"}', values: 1x120}
+      - {series: 'cordon_last_backup_timestamp_seconds{job="cordon",instance="c1"}', values: -200000x120}
+      - {series: 'cordon_archive_missing_batches{job="cordon",instance="c1"}', values: 2x120}
+      - {series: 'cordon_archive_lost_batches{job="cordon",instance="c1"}', values: 1x120}
+      - {series: 'cordon_archive_damage_total{job="cordon",instance="c1"}', values: 1x120}
+      - {series: 'cordon_retention_paused{job="cordon",instance="c1"}', values: 1x120}
+      - {series: 'cordon_s3_failing{job="cordon",instance="c1"}', values: 1x120}
+      - {series: 'cordon_s3_bad_objects{job="cordon",instance="c1"}', values: 1x120}
+      - {series: 'cordon_s3_undeleted_objects{job="cordon",instance="c1"}', values: 1x120}
       - {series: 'cordon_certificate_ends_soon{job="cordon",instance="c1",kind="ca",name="agent"}', values: 1x120}
       - {series: 'cordon_agents{job="cordon",instance="c1",state="online"}', values: 70x120}
       - {series: 'cordon_agents{job="cordon",instance="c1",state="offline"}', values: 30x120}
