@@ -193,6 +193,11 @@ cases:
     fakes: {scan: {error: broken}}
     expect: {run: succeeded, steps: {scan: failed}, outputs: {verdict: incomplete, not_scanned: [a1, b2, c3]}}
 
+  a dry isolation leaves no host isolated:
+    inputs: {dry_isolation: true}
+    fakes: {isolate: {output: {isolated: false, ruleset_sha256: *note}}}
+    expect: {run: succeeded, outputs: {infected: [a1], isolated: [], still_isolated: []}}
+
   no host stays cut off because another one did not answer:
     inputs: {release: true}
     fakes:

@@ -274,7 +274,7 @@ outputs:
   also_present: "${steps.sweep.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
   not_swept: "${steps.sweep.items.filter(i, !(i.status in ['succeeded', 'skipped'])).map(i, i.target.id)}"
   still_isolated: >-
-    ${(inputs.release && steps.release.status != 'skipped' ? steps.release.items.filter(i, !(i.status in ['succeeded', 'skipped']))
+    ${inputs.dry_isolation ? [] : (inputs.release && steps.release.status != 'skipped' ? steps.release.items.filter(i, !(i.status in ['succeeded', 'skipped']))
     : steps.isolate.ok + steps.isolate.unknown + steps.isolate_critical.ok + steps.isolate_critical.unknown
     + steps.isolate_others.ok + steps.isolate_others.unknown).map(i, i.target.id)}
   collected_in_part: >-
