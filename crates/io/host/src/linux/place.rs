@@ -35,8 +35,10 @@ const HANDLE: OFlags = OFlags::PATH.union(OFlags::NOFOLLOW).union(OFlags::CLOEXE
 pub struct Place {
     folder: OwnedFd,
     name: OsString,
-    /// The path without links.
+    /// The path without links. In a container, it is the path that the container sees.
     pub path: PathBuf,
+    /// The root of its container, by the container's id.
+    container: Option<PathBuf>,
 }
 
 /// A regular file or a symbolic link, as it was found at a place.
@@ -64,11 +66,12 @@ impl Place {
             .parent()
             .zip(path.file_name())
             .ok_or_else(|| refused("invalid_path"))?;
-        let folder = match fence.open_folder(parent) {
-            Err("symlink" | "not_a_folder") => fence.open_folder(&follow_trusted_links(parent)),
+        let open = |folder: &Path| Ok((fence.open_folder(folder)?, fence.container_root_of(folder)?));
+        let folder = match open(parent) {
+            Err("symlink" | "not_a_folder") => open(&follow_trusted_links(parent)),
             opened => opened,
         };
-        let folder = folder.map_err(|refusal| match refusal {
+        let (folder, container) = folder.map_err(|refusal| match refusal {
             // The kernel says this of a link in the last place, too.
             "not_a_folder" if parent.is_symlink() => refused("symlink"),
             "not_a_folder" => refused("not_found"),
@@ -80,7 +83,16 @@ impl Place {
             folder,
             name: name.to_owned(),
             path: real.join(name),
+            container,
         })
+    }
+
+    /// The path by which the host's fence reaches it. Unlike `path`, it differs from container to container.
+    pub fn full_path(&self) -> PathBuf {
+        match &self.container {
+            Some(root) => root.components().chain(self.path.components().skip(1)).collect(),
+            None => self.path.clone(),
+        }
     }
 
     /// What is there, if anything.
@@ -123,6 +135,7 @@ impl Place {
                 .try_clone()
                 .map_err(|error| ActionError::io("opening a folder", &error))?,
             path: self.path.with_file_name(&name),
+            container: self.container.clone(),
             name,
         })
     }
@@ -191,6 +204,15 @@ impl Place {
                 false => Err(Errno::STALE),
             })
         })
+    }
+
+    /// Removes what a crash in [`Place::rewrite`] has left.
+    ///
+    /// # Errors
+    /// The system's, as a code.
+    pub fn discard_unfinished(&self) -> Result<(), ActionError> {
+        let new = self.temporary("new")?;
+        new.find()?.map_or(Ok(()), |found| new.delete(&found))
     }
 
     /// Creates a symbolic link with these attributes.

@@ -36,6 +36,10 @@ pub struct Unit {
     pub is_active: bool,
     /// Cordon or somebody else has masked it.
     pub is_masked: bool,
+    /// The commands that start it, as systemd prints them.
+    pub commands: String,
+    /// When its last start began and ended, in microseconds of the monotonic clock. Zero if systemd does not know.
+    pub start_us: (u64, u64),
 }
 
 /// Asks systemd about a unit. Where systemd does not run, only the files count.
@@ -49,7 +53,8 @@ pub async fn unit(name: &str, cancel: &CancellationToken) -> Result<Unit, Action
     let shown = systemctl(
         &[
             "show",
-            "--property=Id,LoadState,ActiveState,FragmentPath",
+            "--property=Id,LoadState,ActiveState,FragmentPath,ExecStartPre,ExecStart,ExecStartPost",
+"--property=InactiveExitTimestampMonotonic,ActiveEnterTimestampMonotonic,InactiveEnterTimestampMonotonic",
             "--",
             name,
         ],
@@ -65,7 +70,22 @@ pub async fn unit(name: &str, cancel: &CancellationToken) -> Result<Unit, Action
     let name = Some(property("Id="))
         .filter(|id| !id.is_empty() && !id.contains('/'))
         .ok_or_else(|| ActionError::new("refused", format!("systemctl did not describe {name}")))?;
+    let time = |event: &str| {
+        property(&format!("{event}TimestampMonotonic="))
+            .parse()
+            .unwrap_or(0)
+    };
+    // A unit of the type `oneshot` may never become active.
+    let started = Some(time("ActiveEnter")).filter(|at| *at >= time("InactiveExit"));
     Ok(Unit {
+        commands: shown
+            .lines()
+            .filter(|line| line.starts_with("ExecStart"))
+            .collect(),
+        start_us: (
+            time("InactiveExit"),
+            started.unwrap_or_else(|| time("InactiveEnter")),
+        ),
         name: name.to_owned(),
         file: Some(property("FragmentPath="))
             .filter(|file| !file.is_empty())
@@ -182,6 +202,8 @@ fn unit_on_disk(name: &str) -> Unit {
     Unit {
         name: name.to_owned(),
         is_active: false,
+        commands: String::new(),
+        start_us: (0, 0),
         is_masked: has_mask(name) || file.as_deref() == Some(Path::new(NULL)),
         file,
     }

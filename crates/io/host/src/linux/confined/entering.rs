@@ -62,6 +62,14 @@ impl Fence {
         containers::find(self.containers()?, name, &host)
     }
 
+    /// The root of the container that a path leads into, however the path names that container.
+    pub(crate) fn container_root_of(&self, path: &Path) -> Result<Option<PathBuf>, Refusal> {
+        let rest = path.strip_prefix(FOLDER).ok().filter(|_| self.top.is_none());
+        let name = rest.and_then(|rest| rest.iter().next());
+        name.map(|name| self.container(&name.to_string_lossy()).map(Container::root))
+            .transpose()
+    }
+
     /// The roots of the containers whose files a search of the host does not see.
     pub fn container_roots(&self) -> Vec<PathBuf> {
         // The agent itself may run in a container.
