@@ -118,6 +118,24 @@ impl Addresses {
         }
     }
 
+    /// Remembers what a coordinator has resolved for this host.
+    pub(crate) fn learn(&self, endpoint: &str, addresses: impl Iterator<Item = IpAddr>) {
+        if let Some((host, _)) = name_and_port(endpoint) {
+            self.change(host, |known| {
+                known.answered = addresses.take(ADDRESSES_MAX).collect();
+            });
+        }
+    }
+
+    /// Whether the endpoint has a name for which DNS gives no address now.
+    pub(crate) async fn lacks_dns(&self, endpoint: &str) -> bool {
+        name_and_port(endpoint).is_some()
+            && !matches!(
+                tokio::time::timeout(DNS_TIMEOUT_IF_CACHED, self.look_up(endpoint)).await,
+                Ok(Ok(_))
+            )
+    }
+
     /// Resolves the endpoints in the background and caches the results.
     pub fn refresh(&self, endpoints: &[String]) {
         for endpoint in endpoints {

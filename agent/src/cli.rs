@@ -1,4 +1,4 @@
-//! `cordon-agent`: run, hold, release, enroll, journal, check, check-config, recover-config.
+//! `cordon-agent`: run, hold, release, active, lift, enroll, journal, check, check-config, recover-config.
 //!
 //! Exit codes: 0 done · 1 unexpected · 2 usage · 3 configuration · 4 identity · 5 journal · 6 enrolment
 //! refused · 7 the cluster was not reached.
@@ -10,8 +10,10 @@ use std::process::ExitCode;
 use std::sync::Arc;
 use std::time::SystemTime;
 
+use catalogue::measure::Kind;
 use certs::tls::ClientTls;
 use certs::{Identity, Role, Roots};
+use clap::builder::PossibleValuesParser;
 use clap::{Args, Parser, Subcommand};
 use program::command_line::{self, Failed, Packaging};
 use program::daemon;
@@ -27,13 +29,13 @@ use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
 use crate::isolation::IsolationGuard;
 use crate::journal::{FileJournal, Journal, dump};
-use crate::reload;
 use crate::renew::Renewal;
 use crate::runner::Actions;
 use crate::session::driver::{self, AgentError, Parts};
 use crate::session::last_coordinator::LastCoordinator;
 use crate::session::machine::Settings;
 use crate::status::HostStatus;
+use crate::{local, reload};
 
 const EXIT_UNEXPECTED: u8 = 1;
 const EXIT_USAGE: u8 = 2;
@@ -65,6 +67,22 @@ enum Command {
     },
     /// End this host's isolation, as root on the host; needs no network, and works beside a running agent
     Release(ConfigFile),
+    /// List what Cordon has isolated, blocked, disabled, removed or paused on this host; needs no network
+    Active(ConfigFile),
+    /// End measures that `active` lists, as root on the host; needs no network, and works beside a running agent
+    Lift {
+        #[command(flatten)]
+        config: ConfigFile,
+        /// The kind of the measure
+        #[arg(required_unless_present = "all", value_parser = PossibleValuesParser::new(Kind::ALL.map(Kind::as_str)))]
+        kind: Option<String>,
+        /// Its subject; an isolation has none
+        #[arg(conflicts_with = "all")]
+        subject: Vec<String>,
+        /// End all measures, or all of the kind
+        #[arg(long)]
+        all: bool,
+    },
     /// Turn a join token into this host's identity; safe to repeat
     Enroll {
         #[command(flatten)]
@@ -112,6 +130,17 @@ impl ConfigFile {
         Config::load(&self.path).map_err(|error| Failed::new(EXIT_CONFIG, error))
     }
 
+    /// The state folder, also if the file has a problem elsewhere.
+    fn state_dir(&self) -> Result<PathBuf, Failed> {
+        if let Some(state_dir) = Config::state_dir_to_hold(&self.path) {
+            return Ok(state_dir);
+        }
+        let state_dir = self.load()?.state_dir;
+        certs::files::check_private_folder(&state_dir)
+            .map_err(|error| Failed::new(EXIT_CONFIG, format!("{error}. Run this as root")))?;
+        Ok(state_dir)
+    }
+
     /// Without a package the default file does not exist yet, and the printed `enroll` command must work as pasted.
     fn load_or_create(&self) -> Result<Config, Failed> {
         if self.path == Path::new(DEFAULT_FILE) && !self.path.exists() {
@@ -147,6 +176,22 @@ fn command(command: Command) -> Result<(), Failed> {
         Command::Run(config) => run(config),
         Command::Hold { state_dir, once } => hold(&state_dir, once),
         Command::Release(config) => release(&config),
+        Command::Active(config) => {
+            let all = runtime()?.block_on(local::list(&config.state_dir()?));
+            let all = all.map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
+            all.iter()
+                .try_for_each(|measure| print_escaped(&local::row(measure)))
+        }
+        Command::Lift {
+            config,
+            kind,
+            subject,
+            all,
+        } => runtime()?.block_on(lift(
+            &config.state_dir()?,
+            kind,
+            (!all).then(|| subject.join(" ")),
+        )),
         Command::Enroll {
             config,
             token,
@@ -285,6 +330,40 @@ fn release(file: &ConfigFile) -> Result<(), Failed> {
     print_line(&serde_json::json!({"released": released.released, "was_isolated": released.was_isolated}))
 }
 
+/// A measure that cannot be lifted does not keep the others in force.
+async fn lift(state_dir: &Path, kind: Option<String>, subject: Option<String>) -> Result<(), Failed> {
+    let mut chosen = local::list(state_dir)
+        .await
+        .map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
+    chosen.retain(|measure| {
+        kind.as_ref().is_none_or(|kind| kind == measure.kind.as_str())
+            && subject.as_ref().is_none_or(|subject| *subject == measure.subject)
+    });
+    if chosen.is_empty() && subject.is_some() {
+        let message =
+            "this host has no such measure: give its kind and subject as `cordon-agent active` lists them";
+        return Err(Failed::new(EXIT_USAGE, message));
+    }
+    let mut left = 0;
+    for measure in &chosen {
+        let error = local::lift(state_dir.to_owned(), measure)
+            .await
+            .err()
+            .map(|error| error.to_string());
+        left += usize::from(error.is_some());
+        print_escaped(&serde_json::json!({
+            "kind": measure.kind, "subject": measure.subject, "lifted": error.is_none(), "error": error,
+        }))?;
+    }
+    match left {
+        0 => Ok(()),
+        _ => Err(Failed::new(
+            EXIT_UNEXPECTED,
+            format!("{left} of {} measures were not lifted", chosen.len()),
+        )),
+    }
+}
+
 fn enroll(
     config: &Config,
     token: String,
@@ -404,6 +483,11 @@ fn stop_on_signals(stop: &CancellationToken) -> Result<(), Failed> {
 
 fn ready(agent_id: &str) -> Result<(), Failed> {
     print_line(&serde_json::json!({"ready": true, "agent": agent_id}))
+}
+
+/// For JSON with names that an intruder chose.
+fn print_escaped(value: &serde_json::Value) -> Result<(), Failed> {
+    print_line(&values::escape::json(&value.to_string()))
 }
 
 fn print_line(value: &impl std::fmt::Display) -> Result<(), Failed> {

@@ -73,6 +73,34 @@ pub struct Environment {
     pub status: HostStatus,
 }
 
+impl Environment {
+    /// The surroundings of an action outside of the agent's process: no coordinators, no policy, and no firewall.
+    pub(crate) fn without_policy(
+        state_dir: PathBuf,
+        evidence: Arc<dyn EvidenceSink>,
+        probe: Arc<dyn CoordinatorProbe>,
+    ) -> Environment {
+        Environment {
+            agent_id: String::new(),
+            state_dir,
+            coordinators: Vec::new(),
+            addresses: Addresses::default(),
+            enrolment: EnrolmentEndpoints::in_memory(&[]),
+            evidence,
+            probe,
+            isolation: IsolationMode::Check,
+            isolation_allow: None,
+            isolation_ttl_max: None,
+            roots: Vec::new(),
+            secret_paths: None,
+            protected_users: Vec::new(),
+            protected: Protected::default(),
+            backups: BTreeMap::new(),
+            status: HostStatus::default(),
+        }
+    }
+}
+
 /// Whether this agent may change the host's firewall.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "snake_case")]

@@ -10,6 +10,7 @@
 //! | [`actions`] | the actions; risky work runs in a [`child`] |
 //! | [`isolation`], [`peer`] | network isolation, its exemptions, and blocked addresses |
 //! | `ledger`, [`measures`] | what each run has blocked, disabled or removed; whether that still holds |
+//! | `trial`, `local` | undoes a measure that cuts the agent off; lists and lifts measures without the cluster |
 //! | [`backup`] | the repositories to restore from |
 //! | [`disk_reserve`] | disk space reserved for a full disk |
 //! | [`evidence`], [`probe`] | cluster services for actions: evidence transfer and reachability checks |
@@ -48,6 +49,7 @@ pub mod isolation;
 pub mod journal;
 mod killpoint;
 mod ledger;
+mod local;
 pub mod measures;
 pub mod peer;
 pub mod probe;
@@ -58,3 +60,4 @@ pub mod session;
 pub(crate) mod source_policy;
 mod sources;
 pub mod status;
+mod trial;

@@ -1,12 +1,18 @@
 //! Compares what the ledgers record with the host, and reports it for `cordon active`.
 
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 use std::time::Duration;
 
+use catalogue::measure::Kind;
 use host::ActionError;
 use host::threads::blocking;
+use serde_json::Value;
+use tokio_util::sync::CancellationToken;
 
-use crate::actions::{account, removal};
+use crate::actions::{self, account, removal};
+use crate::attempt::AttemptKey;
+use crate::context::{Context, Environment};
 use crate::isolation::blocks;
 use crate::status::{HostStatus, Measure};
 
@@ -49,4 +55,33 @@ pub fn observe(state_dir: &Path, status: &HostStatus) -> Result<Vec<Measure>, Ac
     all.extend(removal::observe(state_dir)?);
     all.extend(blocks::observe(state_dir, status)?);
     Ok(all)
+}
+
+/// Runs the inverse of a measure without a task. With `run_id`, only that run's order ends.
+pub(crate) async fn lift(
+    environment: &Arc<Environment>,
+    kind: Kind,
+    parameters: Value,
+    run_id: Option<&str>,
+) -> Result<(), ActionError> {
+    let timeout = Duration::from_millis(kind.inverse().default_timeout_ms);
+    let context = Context {
+        key: AttemptKey {
+            run_id: run_id.unwrap_or_default().to_owned(),
+            step: String::new(),
+            item: 0,
+            attempt: 1,
+            token: 0,
+        },
+        parameters,
+        cancel: CancellationToken::new(),
+        timeout,
+        is_undo: run_id.is_some(),
+        environment: environment.clone(),
+    };
+    let lifted = tokio::time::timeout(timeout, Box::pin(actions::run(kind.inverse().name, context))).await;
+    environment.status.note_change();
+    lifted
+        .map_err(|_| ActionError::new("timeout", format!("it did not end within {timeout:?}")))?
+        .map(drop)
 }

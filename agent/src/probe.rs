@@ -6,11 +6,33 @@ use certs::tls::{ClientTls, ConnectOptions};
 use futures::future::{BoxFuture, FutureExt, select_ok};
 use proto::v1;
 use proto::v1::agent_service_client::AgentServiceClient;
+use tokio::time::Instant;
 use tonic::Code;
 
 use crate::addresses::Addresses;
-use crate::context::CoordinatorProbe;
+use crate::context::{CoordinatorProbe, Environment};
 use crate::dial::dial;
+
+/// Between two probes.
+const RETRY_AFTER: Duration = Duration::from_millis(250);
+
+/// Probes until a coordinator answers before the deadline. The error is that of the last probe.
+pub(crate) async fn reach(environment: &Environment, deadline: Instant) -> Result<(), String> {
+    let mut last = "there was no time for an attempt".to_owned();
+    loop {
+        let left = deadline.saturating_duration_since(Instant::now());
+        if left.is_zero() {
+            return Err(last);
+        }
+        match tokio::time::timeout(left, environment.probe.probe(left)).await {
+            Ok(Ok(())) if Instant::now() < deadline => return Ok(()),
+            Ok(Ok(())) => {}
+            Ok(Err(error)) => last = error,
+            Err(_) => last = "no answer in time".to_owned(),
+        }
+        tokio::time::sleep_until(deadline.min(Instant::now() + RETRY_AFTER)).await;
+    }
+}
 
 /// Tries all coordinators at once; one answer is enough.
 #[derive(Clone)]

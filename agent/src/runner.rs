@@ -14,7 +14,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::context::{Context, Environment};
 use crate::session::event::{Assignment, Failure, Outcome, Status};
-use crate::{actions, child};
+use crate::{child, trial};
 
 /// The size limit for an action's output.
 pub const OUTPUT_BYTES_MAX: usize = 64 * 1024;
@@ -38,7 +38,7 @@ impl Executor for Actions {
             if child::action::runs_in_child(&action) {
                 return child::action::run(&action, context).await;
             }
-            actions::run(&action, context).await
+            trial::run(&action, context).await
         })
     }
 }

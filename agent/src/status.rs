@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use catalogue::measure::{Kind, REPORTED_MAX, RUNS_MAX};
+use catalogue::measure::{INVERSE_BYTES_MAX, Kind, REPORTED_MAX, RUNS_MAX};
 use proto::v1;
 use tokio::sync::Notify;
 
@@ -53,6 +53,8 @@ pub struct Measure {
     pub until: Option<Instant>,
     /// False: somebody has reversed it on the host.
     pub is_in_force: bool,
+    /// The parameters of the action that ends it.
+    pub inverse: serde_json::Value,
 }
 
 impl HostStatus {
@@ -170,6 +172,7 @@ impl Measure {
     fn is_same(&self, other: &Measure) -> bool {
         (self.kind, &self.subject, &self.runs, self.is_in_force)
             == (other.kind, &other.subject, &other.runs, other.is_in_force)
+            && self.inverse == other.inverse
             && self
                 .until
                 .zip(other.until)
@@ -177,7 +180,12 @@ impl Measure {
     }
 
     fn to_wire(&self) -> v1::Measure {
+        let is_needed = self.kind.parameters_in(&self.subject).is_none();
+        let inverse = is_needed.then(|| self.inverse.to_string());
         v1::Measure {
+            inverse_json: inverse
+                .filter(|text| text.len() <= INVERSE_BYTES_MAX)
+                .unwrap_or_default(),
             kind: self.kind.as_str().to_owned(),
             subject: self.subject.clone(),
             run_ids: self.runs.iter().rev().take(RUNS_MAX).cloned().collect(),

@@ -2,13 +2,15 @@
 //!
 //! A locked password does not stop logins with a key, so the account is also expired. `usermod` makes the change,
 //! because it knows the host's locks, caches and SELinux labels. The earlier state is recorded first, without the hash.
+//! An account without a shadow entry is left to [`passwd`].
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use catalogue::account::{Disabled, Enabled};
 use catalogue::measure::Kind;
-use host::{ActionError, tool};
+use host::threads::URGENT;
+use host::{ActionError, passwd, tool};
 use program::now_ms;
 use serde::{Deserialize, Serialize};
 
@@ -30,6 +32,9 @@ struct Account {
     uid: u32,
     password: Password,
     expires_day: Option<u64>,
+    /// It does not use `/etc/shadow`. It counts as locked and expired while it has the prefixes of [`passwd`].
+    #[serde(default)]
+    is_unshadowed: bool,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -97,8 +102,10 @@ pub(super) async fn enable(mut context: Context) -> Result<Enabled, ActionError>
             }
             records.remove(&user);
         }
-    }
-    if wanted.is_expired() && !context.is_undo {
+    } else if account.is_unshadowed {
+        // Only Cordon writes the prefixes.
+        wanted.expires_day = None;
+    } else if account.is_expired() && !context.is_undo {
         let message = format!(
             "{user} was disabled on the host itself, not by Cordon: change its expiry there with `chage`"
         );
@@ -125,6 +132,7 @@ pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
         };
         Some(Measure {
             kind: Kind::Account,
+            inverse: serde_json::json!({"user": user}),
             subject: user,
             runs: record.runs,
             until: None,
@@ -162,6 +170,12 @@ fn read_records(
 
 /// Changes the account and reads it back.
 async fn change(context: &Context, user: &str, from: Account, to: Account) -> Result<(), ActionError> {
+    if from.is_unshadowed {
+        let user = user.to_owned();
+        return URGENT
+            .run(move || passwd::set_disabled(&user, to.is_expired()))
+            .await?;
+    }
     if from == to {
         return Ok(());
     }
@@ -209,16 +223,33 @@ impl Account {
             );
             ActionError::new("not_found", message)
         })?;
+        let uid = passwd[2].parse().map_err(|_| {
+            ActionError::new(
+                "unsupported",
+                format!("{user} has no valid uid: run `pwck` on the host"),
+            )
+        })?;
         // PAM ignores the shadow entry unless the password field points to it.
-        let shadow = entry("/etc/shadow", user)?.filter(|_| passwd[1] == "x");
-        let (Some(shadow), Ok(uid)) = (shadow, passwd[2].parse()) else {
-            let message = format!(
-                "{user} does not use /etc/shadow, so it cannot expire: run `pwck` and `pwconv` on the host"
-            );
-            return Err(ActionError::new("unsupported", message));
+        let shadow = match passwd[1] == "x" && Path::new("/etc/shadow").exists() {
+            true => entry("/etc/shadow", user)?,
+            false => None,
+        };
+        let Some(shadow) = shadow else {
+            let is_disabled = passwd::is_disabled(&passwd);
+            return Ok(Account {
+                uid,
+                password: if is_disabled {
+                    Password::Locked
+                } else {
+                    Password::Set
+                },
+                expires_day: is_disabled.then_some(DISABLED_DAY),
+                is_unshadowed: true,
+            });
         };
         Ok(Account {
             uid,
+            is_unshadowed: false,
             password: match shadow[1].chars().next() {
                 None => Password::Empty,
                 Some('!') => Password::Locked,
@@ -238,7 +269,9 @@ impl Account {
 fn entry(file: &str, user: &str) -> Result<Option<Vec<String>>, ActionError> {
     let bytes = std::fs::read(file).map_err(|error| ActionError::io(&format!("reading {file}"), &error))?;
     let text = String::from_utf8_lossy(&bytes);
-    let line = text.lines().find(|line| line.split(':').next() == Some(user));
+    let line = text
+        .lines()
+        .find(|line| line.trim_ascii_start().split(':').next() == Some(user));
     Ok(line
         .map(|line| line.split(':').map(str::to_owned).collect::<Vec<_>>())
         .filter(|fields| fields.len() >= 3))

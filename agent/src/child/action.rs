@@ -31,11 +31,9 @@ use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
 use tokio_util::sync::CancellationToken;
 
 use crate::actions;
-use crate::addresses::Addresses;
 use crate::attempt::AttemptKey;
 use crate::child::arguments::{ACTION, CHILD_ARGUMENT, EXIT_FAILED};
-use crate::cluster::enrolment::EnrolmentEndpoints;
-use crate::context::{Context, CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt};
+use crate::context::{Context, CoordinatorProbe, Environment, EvidenceSink, Receipt};
 use crate::status::HostStatus;
 
 /// The actions that run in a child. They change nothing.
@@ -326,22 +324,9 @@ fn send(said: &Message) -> io::Result<()> {
 impl ChildRequest {
     fn into_context(self, agent: Arc<Agent>) -> Context {
         let environment = Environment {
-            state_dir: self.state_dir,
-            coordinators: Vec::new(),
-            addresses: Addresses::default(),
-            enrolment: EnrolmentEndpoints::in_memory(&[]),
-            evidence: agent.clone(),
-            probe: agent,
-            isolation: IsolationMode::Check,
-            isolation_allow: None,
-            isolation_ttl_max: None,
             secret_paths: self.secret_paths,
-            agent_id: String::new(),
-            protected_users: Vec::new(),
-            protected: Default::default(),
-            backups: Default::default(),
             roots: self.roots,
-            status: HostStatus::default(),
+            ..Environment::without_policy(self.state_dir, agent.clone(), agent)
         };
         Context {
             key: AttemptKey {

@@ -62,7 +62,71 @@ const UNITS: &[&str] = &[
     "systemd-resolved.service",
     "systemd-udev-trigger.service",
     "systemd-udevd.service",
+    "systemd-udevd-control.socket",
+    "systemd-udevd-kernel.socket",
+    // The network.
+    "cloud-init.service",
+    "cloud-init-local.service",
+    "cloud-init-main.service",
+    "cloud-init-network.service",
+    "connman.service",
+    "dhclient.service",
+    "dhclient@*.service",
+    "dhcpcd.service",
+    "dhcpcd@*.service",
+    "ifup@*.service",
+    "ifupdown-pre.service",
+    "iwd.service",
+    "ModemManager.service",
+    "netplan-ovs-*.service",
+    "netplan-wpa-*.service",
+    "NetworkManager-dispatcher.service",
+    "openvswitch.service",
+    "openvswitch-switch.service",
+    "ovs-vswitchd.service",
+    "ovsdb-server.service",
+    "resolvconf.service",
+    "systemd-modules-load.service",
+    "systemd-network-generator.service",
+    "systemd-networkd.socket",
+    "teamd@*.service",
+    "wicked.service",
+    "wickedd.service",
+    "wickedd-auto4.service",
+    "wickedd-dhcp4.service",
+    "wickedd-dhcp6.service",
+    "wickedd-nanny.service",
+    "wpa_supplicant.service",
+    "wpa_supplicant@*.service",
+    "wpa_supplicant-nl80211@*.service",
+    "wpa_supplicant-wired@*.service",
+    // A local login.
+    "autovt@*.service",
+    "console-getty.service",
+    "container-getty@*.service",
+    "display-manager.service",
+    "emergency.service",
+    "gdm.service",
+    "gdm3.service",
+    "getty@*.service",
+    "lightdm.service",
+    "nslcd.service",
+    "rescue.service",
+    "sddm.service",
+    "serial-getty@*.service",
+    "sssd.service",
+    "sssd-nss.service",
+    "sssd-nss.socket",
+    "sssd-pam.service",
+    "sssd-pam.socket",
+    "systemd-homed.service",
+    "systemd-logind.service",
+    "systemd-user-sessions.service",
+    "winbind.service",
 ];
+
+/// Programs of the network and of a local login that also run outside of those units, as after `ifup` by hand.
+const PROGRAMS: &[&str] = &["agetty", "dhclient", "dhcpcd", "pppd", "udhcpc", "wpa_supplicant"];
 
 /// What the host's policy protects, besides the defaults.
 #[derive(Clone, Debug, Default)]
@@ -105,6 +169,12 @@ impl Protected {
         patterns.any(|pattern| name_fits(pattern.as_bytes(), name.as_bytes()))
     }
 
+    /// Whether the processes of this program are never paused.
+    pub(crate) fn has_program(path: &[u8]) -> bool {
+        let name = path.strip_prefix(b"/usr").unwrap_or(path).strip_prefix(b"/sbin/");
+        PROGRAMS.iter().any(|program| name == Some(program.as_bytes()))
+    }
+
     fn has(&self, path: &Path, mounts: &Mounts) -> bool {
         let bytes = path.as_os_str().as_bytes();
         let name = path.file_name().unwrap_or_default().as_bytes();
@@ -134,6 +204,20 @@ fn inode(found: std::io::Result<std::fs::Metadata>) -> Option<(u64, u64)> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn network_and_logins_are_protected_and_not_their_namesakes() {
+        let has = |name| Protected::default().has_unit(&format!("{name}.service"));
+        assert!(
+            ["ifup@eth0", "wickedd-dhcp4", "getty@tty1", "systemd-logind"]
+                .into_iter()
+                .all(has)
+        );
+        assert!(!["dhcpcd-helper", "systemd-login"].into_iter().any(has));
+        assert!(
+            Protected::has_program(b"/usr/sbin/dhclient") && !Protected::has_program(b"/tmp/sbin/dhclient")
+        );
+    }
 
     #[test]
     fn check_path_refuses_what_the_agent_needs_and_not_its_namesakes() {

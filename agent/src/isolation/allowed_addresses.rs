@@ -7,12 +7,27 @@ use std::time::Duration;
 use host::ActionError;
 
 use crate::addresses::Addresses;
+use crate::context::Environment;
 
 /// The DNS timeout for a name that has a cached address.
 const ANSWER_WITHIN: Duration = Duration::from_secs(2);
 
 /// Addresses let through, at most; a name that resolves to more is not a coordinator's.
 const ADDRESSES_MAX: usize = 64;
+
+/// The listeners that must stay reachable.
+///
+/// # Errors
+/// As [`resolve`].
+pub async fn listeners(environment: &Environment) -> Result<BTreeSet<SocketAddr>, ActionError> {
+    let mut all = resolve(&environment.coordinators, &environment.addresses).await?;
+    // The enrolment listeners renew expired certificates. Isolate the host even if they cannot be resolved.
+    match resolve(&environment.enrolment.list(), &environment.addresses).await {
+        Ok(enrolment) => all.extend(enrolment),
+        Err(error) => tracing::warn!(%error, "no enrolment listener stays reachable"),
+    }
+    Ok(all)
+}
 
 /// Resolves the coordinators' listeners, using cached addresses if DNS does not respond.
 ///

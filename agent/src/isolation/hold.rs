@@ -198,7 +198,7 @@ impl Holder {
             };
         };
         let left = saved.lease.left();
-        let kernel_ended_it = saved.lease.is_of_this_boot() && !now.leased && left < ENDING;
+        let kernel_ended_it = saved.lease.is_of_this_boot() && !now.leased && left < ENDING + now.lag;
         if left.is_zero() || kernel_ended_it {
             return self.end(&nft).await;
         }
@@ -224,7 +224,7 @@ impl Holder {
             Vec::new()
         };
         let disturbed = is_of_this_boot && (!now.leased || !edits.is_empty());
-        let drifted = Duration::from_secs(now.lease_left_s).abs_diff(left) > DRIFT;
+        let drifted = Duration::from_secs(now.lease_left_s).abs_diff(left) > DRIFT + now.lag;
         let as_it_was = now.leased && edits.is_empty() && !saved.baseline.is_empty() && !drifted;
         // A link may have come, and the newest run's time may be over while older ones still isolate the host.
         let wanted = Spec {
@@ -237,8 +237,8 @@ impl Holder {
                 saved.note_time().map_err(|error| save_error(&error))?;
                 saved.save(&self.state_dir).map_err(|error| save_error(&error))?;
             }
-            self.owned.copy(nft, &self.state_dir, &saved.spec, left).await;
             self.is_isolated(&saved, left);
+            self.owned.copy(nft, &self.state_dir, &saved.spec, left).await;
             self.disturbances.report(&self.status, &saved, false, was_covered);
             return Ok(Restored::Kept);
         }

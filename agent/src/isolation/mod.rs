@@ -25,6 +25,7 @@ mod frames;
 mod hold;
 mod holder_thread;
 mod lease;
+pub(crate) mod members;
 mod observed;
 mod orders;
 mod owned;
@@ -56,13 +57,10 @@ use self::ruleset::{Frames, Spec};
 use self::state::Saved;
 use crate::context::{Environment, IsolationMode};
 use crate::peer::Peer;
-use crate::status::HostStatus;
+use crate::status::{HostStatus, Measure};
 
 /// The shortest time for a confirmation: below it, a slow handshake would undo an isolation.
 const CONFIRM_WITHIN_MIN: Duration = Duration::from_secs(2);
-
-/// Between two attempts to confirm.
-const RETRY_AFTER: Duration = Duration::from_millis(250);
 
 /// The deadline for a new isolation to become stable if a process keeps removing its rules.
 const HELD_WITHIN: Duration = Duration::from_secs(5);
@@ -138,15 +136,8 @@ pub async fn isolate(
             return Err(ActionError::new("denied", refusal));
         }
     }
-    let mut coordinators =
-        allowed_addresses::resolve(&environment.coordinators, &environment.addresses).await?;
-    // The enrolment listeners renew expired certificates. Isolate the host even if they cannot be resolved.
-    match allowed_addresses::resolve(&environment.enrolment.list(), &environment.addresses).await {
-        Ok(enrolment) => coordinators.extend(enrolment),
-        Err(error) => tracing::warn!(%error, "no enrolment listener stays reachable"),
-    }
     let mut spec = Spec {
-        coordinators,
+        coordinators: allowed_addresses::listeners(environment).await?,
         resolvers: if order.dns {
             allowed_addresses::resolvers()
         } else {
@@ -350,11 +341,28 @@ pub(crate) async fn lift(
     })
 }
 
+/// The isolation as a measure, compared with the firewall.
+pub(crate) async fn measure(state_dir: &Path) -> Result<Option<Measure>, ActionError> {
+    let saved =
+        Saved::load(state_dir).map_err(|error| ActionError::io("reading the saved isolation", &error))?;
+    let Some(saved) = saved else {
+        return Ok(None);
+    };
+    Ok(Some(Measure {
+        kind: catalogue::measure::Kind::Isolation,
+        subject: String::new(),
+        runs: saved.runs().into_iter().collect(),
+        until: Some(std::time::Instant::now() + saved.lease.left()),
+        is_in_force: observe(&Nft::find()?).await?.leased,
+        inverse: serde_json::json!({}),
+    }))
+}
+
 /// Waits until the isolation is stable: either an owned copy exists, or the rules stay intact over several checks.
 async fn wait_until_held(nft: &Nft, spec: &Spec) -> Result<(), ActionError> {
     let objects = ruleset::isolation(spec, 1).objects();
     let deadline = Instant::now() + HELD_WITHIN;
-    let mut looks = 0;
+    let (mut looks, mut misses) = (0, 0);
     while looks < STABLE_CHECKS_MIN {
         if owned::appears(nft, LOOK_AGAIN).await? {
             return Ok(());
@@ -363,7 +371,13 @@ async fn wait_until_held(nft: &Nft, spec: &Spec) -> Result<(), ActionError> {
             true => looks + 1,
             false => 0,
         };
-        if Instant::now() > deadline {
+        misses += u32::from(looks == 0);
+        // Time alone proves nothing, because on a slow host one check takes seconds.
+        let is_late = Instant::now() > deadline;
+        if is_late && misses == 0 {
+            break;
+        }
+        if is_late && misses >= STABLE_CHECKS_MIN {
             let message = "a program on this host removes the isolation's rules as fast as they are put back, so packets get \
                            out; the agent goes on putting them back. Stop what reloads the firewall";
             return Err(ActionError::new("not_held", message).uncertain());
@@ -422,29 +436,17 @@ async fn confirm(
     deadline: Instant,
     cancel: &CancellationToken,
 ) -> Result<(), ActionError> {
-    let mut last = "there was no time for an attempt".to_owned();
-    loop {
-        let left = deadline.saturating_duration_since(Instant::now());
-        if left.is_zero() {
-            let message = format!(
-                "no coordinator could be reached through the isolation's rules, which were taken back: the host is \
-                 not isolated by this order. Last attempt: {last}. Check `coordinators` in agent.toml, and the \
-                 firewalls and proxies between the host and the coordinators"
-            );
-            return Err(ActionError::new("not_confirmed", message));
-        }
-        let attempt = tokio::time::timeout(left, environment.probe.probe(left));
-        tokio::select! {
-            () = cancel.cancelled() => return Err(ActionError::cancelled()),
-            answer = attempt => match answer {
-                Ok(Ok(())) if Instant::now() < deadline => return Ok(()),
-                Ok(Ok(())) => {}
-                Ok(Err(error)) => last = error,
-                Err(_) => last = "no answer in time".to_owned(),
-            },
-        }
-        tokio::time::sleep_until(deadline.min(Instant::now() + RETRY_AFTER)).await;
-    }
+    let reached = cancel
+        .run_until_cancelled(crate::probe::reach(environment, deadline))
+        .await;
+    reached.ok_or_else(ActionError::cancelled)?.map_err(|last| {
+        let message = format!(
+            "no coordinator could be reached through the isolation's rules, which were taken back: the host is \
+             not isolated by this order. Last attempt: {last}. Check `coordinators` in agent.toml, and the \
+             firewalls and proxies between the host and the coordinators"
+        );
+        ActionError::new("not_confirmed", message)
+    })
 }
 
 /// Rolls back a failed attempt, restoring the previous isolation if there was one.

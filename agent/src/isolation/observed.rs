@@ -1,6 +1,7 @@
 //! Reads our tables from the firewall and compares them with the rules that were applied.
 
 use std::collections::BTreeSet;
+use std::time::{Duration, Instant};
 
 use host::firewall::document::{INET, NETDEV};
 use host::firewall::links::Link;
@@ -22,6 +23,8 @@ pub struct Observed {
     pub leased: bool,
     /// The remaining lease time in seconds, according to the kernel.
     pub lease_left_s: u64,
+    /// How far nft's slowness can put the kernel's lease from the agent's: the time of a load and of a listing.
+    pub lag: Duration,
     /// Every object but the lease's elements, one a line, without the kernel's handles.
     pub lines: Vec<String>,
 }
@@ -29,7 +32,9 @@ pub struct Observed {
 /// Looks at both tables.
 pub async fn observe(nft: &Nft) -> Result<Observed, NftError> {
     let mut observed = Observed::default();
+    let began = Instant::now();
     let (inet, netdev) = tokio::join!(nft.list(INET), nft.list(NETDEV));
+    observed.lag = 2 * began.elapsed();
     if let Some(objects) = inet? {
         observed.present = true;
         observed.take(objects);

@@ -23,17 +23,20 @@ const OWNED: &str = "cordon_held";
 /// The file in the state folder from which nft loads the copy.
 const FILE: &str = "isolation.nft";
 
-/// The timeout for creating or removing a copy, which normally takes milliseconds.
-const WITHIN: Duration = Duration::from_secs(3);
+/// The timeout for creating or removing a copy, which takes milliseconds unless the host is busy.
+const WITHIN: Duration = Duration::from_secs(20);
 
 /// The pause between two looks for a copy.
 const LOOK_EVERY: Duration = Duration::from_millis(2);
 
-/// A copy that is still missing at this look gets a dry run of its rules. One at the start would delay every copy.
-const CHECK_AT_LOOK: u32 = 25;
+/// A copy that is still missing after this time gets a dry run of its rules. One at the start would delay every copy.
+const CHECK_AFTER: Duration = Duration::from_millis(100);
 
 /// The delay before retrying on a host that did not support owned tables.
 const AGAIN_AFTER: Duration = Duration::from_secs(600);
+
+/// The delay before retrying on a host that was too busy.
+const AGAIN_IF_BUSY: Duration = Duration::from_secs(5);
 
 /// The protected copy of the rules, and the process that owns it.
 #[derive(Default)]
@@ -43,7 +46,7 @@ pub struct ProtectedTable {
     of: Option<(String, Instant)>,
     /// The number of copies attempted, used for unique table names.
     made: u64,
-    /// The earliest retry, set if this nft or kernel does not support owned tables.
+    /// The earliest retry, set if this nft or kernel does not support owned tables, or the host was too busy.
     not_before: Option<Instant>,
 }
 
@@ -72,6 +75,11 @@ impl ProtectedTable {
             Ok(None) => {
                 tracing::debug!("this host's nft or kernel has no tables with an owner");
                 self.not_before = Some(Instant::now() + AGAIN_AFTER);
+                true
+            }
+            Err(error) if matches!(error.downcast_ref(), Some(NftError::Timeout)) => {
+                tracing::info!(%error, "the second copy of the isolation's rules is tried again");
+                self.not_before = Some(Instant::now() + AGAIN_IF_BUSY);
                 true
             }
             Err(error) => {
@@ -160,13 +168,7 @@ async fn make(
         return Ok(None);
     }
     let made = async {
-        let mut looks = 0;
         while !nft.has_table(INET, |table| table == name).await? {
-            looks += 1;
-            // A link may have gone, which must not be taken for a host without owned tables.
-            if looks == CHECK_AT_LOOK {
-                nft.check(rules).await?;
-            }
             if owner.try_wait()?.is_some() {
                 return Ok(false);
             }
@@ -174,10 +176,22 @@ async fn make(
         }
         Ok::<_, Box<dyn std::error::Error>>(true)
     };
-    let made = timeout(WITHIN, made).await;
+    // Only a refusal shows that the host has no owned tables. A late copy may be that of a busy host.
+    let refused = async {
+        sleep(CHECK_AFTER).await;
+        match nft.check(&rules.owned(&format!("{name}_check"))).await {
+            Ok(()) => std::future::pending().await,
+            // A link may have gone, and then the ordinary rules are refused too.
+            Err(NftError::Refused(_)) => nft.check(rules).await,
+            Err(error) => Err(error),
+        }
+    };
+    let made = tokio::select! {
+        biased;
+        made = made => made,
+        refused = refused => refused.map(|()| false).map_err(Into::into),
+        () = sleep(WITHIN) => Err(NftError::Timeout.into()),
+    };
     std::fs::remove_file(&path)?;
-    match made {
-        Ok(made) => Ok(made?.then_some(owner)),
-        Err(_) => Ok(None),
-    }
+    Ok(made?.then_some(owner))
 }

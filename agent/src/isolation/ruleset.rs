@@ -29,7 +29,7 @@ const NEIGHBOUR_BYTES_MAX: u16 = 64;
 const OPENS: &str = "tcp flags & (fin | syn | rst | ack) == syn";
 
 /// Matches any other TCP packet.
-const OPENS_NOT: &str = "tcp flags & (fin | syn | rst | ack) != syn";
+pub(super) const OPENS_NOT: &str = "tcp flags & (fin | syn | rst | ack) != syn";
 
 /// The traffic that an isolation allows, and the links that it covers.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

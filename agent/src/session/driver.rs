@@ -113,7 +113,7 @@ pub enum AgentError {
     JournalThread(String),
 }
 
-/// Runs an agent until it is stopped, then waits for urgent work, by default for up to ten seconds.
+/// Runs an agent until it is stopped, then gives the work that changes the host time to end.
 ///
 /// # Errors
 /// When the journal fails.
@@ -135,6 +135,8 @@ struct Driver {
     roots_file: Option<PathBuf>,
     /// The call that asks for the coordinators' roots.
     syncing_roots: Option<AbortOnDropHandle<()>>,
+    /// The task that lets the coordinators through the firewall's rules.
+    admitting: Option<AbortOnDropHandle<()>>,
     /// Whether a rotation of CAs waits for a session with the next certificate.
     reconnects_when_renewed: bool,
     connect_within: Duration,
@@ -259,6 +261,7 @@ impl Driver {
             tls,
             roots_file: parts.roots_file,
             syncing_roots: None,
+            admitting: None,
             reconnects_when_renewed: false,
             // Slightly shorter than the state machine's timeout, so that it receives the actual error.
             connect_within: Duration::from_millis(settings.times.connect_ms_max).mul_f32(0.9),
@@ -302,6 +305,8 @@ impl Driver {
 
     async fn run(mut self, stop: CancellationToken) -> Result<(), AgentError> {
         let mut stopping = false;
+        self.admit_members();
+        crate::trial::resume(&self.environment);
         self.input(Input::Wake);
         self.check_free_space();
         loop {

@@ -55,6 +55,8 @@ use crate::attempt::AttemptKey;
 const HELLO_RUNNING_MAX: usize = 1_000;
 /// An attempt that only observes, and ends within this time, reports its start and its end together, in one commit.
 const QUICK_MS: u64 = 50;
+/// With the ten seconds that follow, it stays below the 90 s after which systemd kills a service.
+const FINISH_MS_MAX: u64 = 70 * 1000;
 
 /// The bounds of one agent.
 #[derive(Clone, Debug)]
@@ -73,7 +75,9 @@ pub struct Settings {
     pub retained_max: usize,
     /// The limit on the total size of retained outcomes.
     pub retained_bytes_max: usize,
-    /// After `Input::Shutdown`: how long running work and unsent reports may still take.
+    /// After `Input::Shutdown`: how long work that changes the host may go on before it is cancelled.
+    pub finish_ms_max: u64,
+    /// How long cancelled work and unsent reports may take after that.
     pub shutdown_ms_max: u64,
     /// The connection's timeouts and delays.
     pub times: LinkTimes,
@@ -90,6 +94,7 @@ impl Settings {
             waiting_max: 1_024,
             retained_max: 1_024,
             retained_bytes_max: 8 * 1024 * 1024,
+            finish_ms_max: FINISH_MS_MAX,
             shutdown_ms_max: 10_000,
             times: LinkTimes::default(),
         }
@@ -109,6 +114,8 @@ pub struct Machine {
     running: usize,
     writing: usize,
     stopping_by_ms: Option<u64>,
+    /// While the agent stops: when the work that still runs is cancelled.
+    finish_by_ms: Option<u64>,
     stopped: bool,
 }
 
@@ -134,6 +141,7 @@ impl Machine {
             running: 0,
             writing: 0,
             stopping_by_ms: None,
+            finish_by_ms: None,
             stopped: false,
             settings,
         };
@@ -173,7 +181,7 @@ impl Machine {
             Input::Written(DurableRecord::Intent(key)) => self.intent_written(now, &key),
             Input::Written(DurableRecord::Outcome(key)) => self.outcome_written(now, &key),
             Input::Recalled { key, outcome } => self.recalled(now, key, outcome),
-            Input::Ended { key, outcome } => self.ended(key, outcome),
+            Input::Ended { key, outcome } => self.ended(now, key, outcome),
             Input::Endpoints(count) => self.link.grow(count),
             Input::Shutdown => self.shutdown(now),
             Input::Wake => {}
@@ -205,7 +213,7 @@ impl Machine {
             self.link.next_deadline_ms(),
             resend,
             self.lanes.next_deadline_ms(),
-            self.stopping_by_ms,
+            self.finishing_by_ms().or(self.stopping_by_ms),
         ]
         .into_iter()
         .flatten()
@@ -535,7 +543,7 @@ impl Machine {
             ))
         } else if start_by_ms.is_some_and(|by| by < now.monotonic_ms) {
             Some(too_late(now))
-        } else if self.stopping_by_ms.is_some() && !urgent {
+        } else if self.stopping_by_ms.is_some() && (!urgent || self.finish_by_ms.is_none()) {
             Some(Outcome::not_run(
                 Status::Failed,
                 "interrupted",
@@ -571,7 +579,7 @@ impl Machine {
         self.outputs.push_back(Output::Run(assignment));
     }
 
-    fn ended(&mut self, key: AttemptKey, mut outcome: Outcome) {
+    fn ended(&mut self, now: Now, key: AttemptKey, mut outcome: Outcome) {
         let Some(AttemptState::Running {
             urgent,
             impact,
@@ -583,9 +591,13 @@ impl Machine {
         let (urgent, impact, cancelled) = (*urgent, *impact, *cancelled);
         self.running = self.running.saturating_sub(1);
         self.lanes.end(urgent);
-        // The agent's shutdown stopped the action, not a cancel. A harmless action fails, so that it can be retried.
-        let cut_short = self.stopping_by_ms.is_some() && !cancelled && outcome.status == Status::Cancelled;
-        if cut_short && impact < Impact::Contain {
+        if self.finish_by_ms.is_some() {
+            self.stopping_by_ms = Some(now.monotonic_ms + self.settings.shutdown_ms_max);
+        }
+        // The cluster repeats what the agent's shutdown stopped before it had an effect.
+        let is_cut_short = outcome.status == Status::Cancelled
+            || (impact < Impact::Contain && outcome.status != Status::Succeeded);
+        if self.stopping_by_ms.is_some() && !cancelled && is_cut_short {
             outcome.status = Status::Failed;
             outcome.error = Some(Failure {
                 code: "interrupted".to_owned(),
@@ -640,13 +652,24 @@ impl Machine {
         self.stopping_by_ms = Some(now.monotonic_ms + self.settings.shutdown_ms_max);
         // Drop queued non-urgent work without a report. It has not started and will be resent.
         self.lanes.take(|waiting| !waiting.assignment.urgent);
-        let running = self.tasks.begun_not_committed(usize::MAX);
-        for key in running {
-            if let Some(AttemptState::Running {
-                urgent: false,
+        self.finish_by_ms = Some(now.monotonic_ms + self.settings.finish_ms_max);
+        self.cancel_running(|urgent, impact| !urgent && impact < Impact::Contain);
+    }
+
+    /// The deadline of the work that a stopping agent waits for, if there is such work.
+    fn finishing_by_ms(&self) -> Option<u64> {
+        self.finish_by_ms.filter(|_| self.running > 0)
+    }
+
+    /// Cancels the running attempts that `is_meant` chooses by urgency and impact.
+    fn cancel_running(&mut self, is_meant: impl Fn(bool, Impact) -> bool) {
+        for key in self.tasks.begun_not_committed(usize::MAX) {
+            if let Some(&AttemptState::Running {
+                urgent,
+                impact,
                 cancelled: false,
-                ..
             }) = self.tasks.get(&key)
+                && is_meant(urgent, impact)
             {
                 let reason = "the agent is stopping".to_owned();
                 self.outputs.push_back(Output::CancelRun { key, reason });
@@ -723,6 +746,15 @@ impl Machine {
     }
 
     fn stop_when_done(&mut self, now: Now) {
+        if let Some(by_ms) = self.finishing_by_ms() {
+            if now.monotonic_ms < by_ms {
+                return;
+            }
+            self.finish_by_ms = None;
+            self.stopping_by_ms = Some(now.monotonic_ms + self.settings.shutdown_ms_max);
+            self.lanes.take(|_| true);
+            self.cancel_running(|urgent, impact| urgent || impact >= Impact::Contain);
+        }
         let Some(by_ms) = self.stopping_by_ms else { return };
         let idle = self.running == 0 && self.writing == 0;
         let said = self.outbox.is_empty() || !self.link.is_live();

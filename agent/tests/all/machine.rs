@@ -712,6 +712,23 @@ fn shutdown_lets_urgent_work_finish_and_says_so() {
 }
 
 #[test]
+fn shutdown_gives_a_slow_change_time_before_it_cancels_it() {
+    let mut world = World::attached();
+    let slow = key(0, 1, 10);
+    let mut order = assignment(slow.clone(), Impact::Contain);
+    order.urgent = false;
+    world.assign(order);
+    world.settle();
+    world.input(Input::Shutdown);
+    world.pass(69_000);
+    assert!(world.cancels.is_empty() && !world.stopped);
+    world.pass(1_000);
+    assert!(world.cancels == [slow] && !world.stopped);
+    world.pass(10_000);
+    assert!(world.stopped);
+}
+
+#[test]
 fn what_was_forgotten_is_refused_for_good() {
     let mut settings = Settings::new(1);
     settings.retained_max = 10;

@@ -32,6 +32,8 @@ use tokio_util::sync::CancellationToken;
 use tonic::{Request, Response, Status, Streaming};
 
 pub const TRUST_DOMAIN: &str = "cordon.test";
+/// What a node resolves each name to.
+pub const MEMBER_ADDRESS: &str = "192.0.2.7";
 /// Generous: a test waits for a state, and this only ends one that hangs.
 pub const PATIENCE: Duration = Duration::from_secs(60);
 
@@ -314,6 +316,14 @@ impl AgentService for Service {
         _: Request<v1::SyncRootsRequest>,
     ) -> Result<Response<v1::SyncRootsReply>, Status> {
         Err(Status::unimplemented("this node rotates no CAs"))
+    }
+
+    async fn resolve_member(
+        &self,
+        _: Request<v1::ResolveMemberRequest>,
+    ) -> Result<Response<v1::ResolveMemberReply>, Status> {
+        let addresses = vec![MEMBER_ADDRESS.to_owned()];
+        Ok(Response::new(v1::ResolveMemberReply { addresses }))
     }
 
     type GetNamedEvidenceStream = futures::stream::Empty<Result<v1::NamedEvidenceData, Status>>;

@@ -1,6 +1,7 @@
 //! The agent API: sessions, evidence uploads, and downloads of evidence that a task names.
 
 use std::sync::Arc;
+use std::time::Duration;
 
 use bytes::Bytes;
 use engine::command::Follower;
@@ -20,6 +21,9 @@ use crate::evidence::Evidence;
 use crate::evidence::upload::{UploadHeader, UploadTrailer};
 use crate::hub::{Hub, wire};
 use crate::protocol::CHUNK_BYTES_MAX;
+
+/// How long DNS may take for the name of a member.
+const RESOLVE_WITHIN: Duration = Duration::from_secs(5);
 
 /// The agents' service.
 pub struct Agents {
@@ -79,6 +83,29 @@ impl AgentService for Agents {
         let leaf = auth::certificate(&request)?;
         let reply = roots::sync(&self.control, &self.authorities, who, &leaf, request.get_ref());
         Ok(Response::new(reply.await?))
+    }
+
+    async fn resolve_member(
+        &self,
+        request: Request<v1::ResolveMemberRequest>,
+    ) -> Result<Response<v1::ResolveMemberReply>, Status> {
+        enrolled(&self.control, &request).await?;
+        let endpoint = request.into_inner().endpoint;
+        let mut addresses = Vec::new();
+        // Any other name would give an isolated host a way out through DNS.
+        if self
+            .control
+            .local(|state| state.nodes().any(|node| node.agent_endpoint == endpoint))
+        {
+            let found = tokio::time::timeout(RESOLVE_WITHIN, tokio::net::lookup_host(&endpoint)).await;
+            match found.unwrap_or_else(|late| Err(late.into())) {
+                Ok(found) => addresses.extend(found.map(|address| address.ip().to_string())),
+                Err(error) => {
+                    tracing::info!(endpoint, %error, "cannot resolve a member for an isolated host");
+                }
+            }
+        }
+        Ok(Response::new(v1::ResolveMemberReply { addresses }))
     }
 
     type GetNamedEvidenceStream = BoxStream<'static, Result<v1::NamedEvidenceData, Status>>;

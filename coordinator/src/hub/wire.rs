@@ -24,6 +24,7 @@ pub(crate) fn host_status(status: v1::HostStatus) -> HostStatus {
                 runs: measure.run_ids,
                 until: measure.left_ms,
                 is_in_force: measure.in_force,
+                inverse: measure.inverse_json,
             })),
             left_out: reported.left_out,
         }),

@@ -78,14 +78,15 @@ pub(in crate::actions) async fn remove(context: Context) -> Result<KeyRemoved, A
 /// `not_found` if Cordon has not removed the key, or its file is gone.
 pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, ActionError> {
     let Parameters { user, fingerprint } = parameters::parse(context.parameters.clone())?;
-    let entry = users::look_up(&user, &context.cancel).await?;
+    // The record is enough, also if the account is deleted or its directory does not answer.
+    let entry = users::look_up(&user, &context.cancel).await;
     let mut records = Records::<Lines>::open(&context).await?;
     let work = move || {
         let wanted = Wanted::Key { user, fingerprint };
         if let Some(held_by) = records.put_back(&context, None, &wanted)? {
             return Ok(restored(&held_by));
         }
-        let fence = Fence::new(&context.environment.roots);
+        let (entry, fence) = (entry?, Fence::new(&context.environment.roots));
         for path in paths_of(&entry.name, entry.uid, &entry.home).0 {
             if Text::open(&fence, &path)?.is_some_and(|text| text.has(&wanted)) {
                 return Ok(restored(&BTreeSet::new()));

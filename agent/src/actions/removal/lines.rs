@@ -7,12 +7,13 @@ use std::path::Path;
 use catalogue::measure::Kind;
 use catalogue::removal::RemovedLine;
 use host::confined::Fence;
-use host::place::{Found, Place, follow_trusted_links, refusal_at};
+use host::place::{Found, Place, follow_trusted_links};
 use host::table::ssh_keys::{fingerprint_of, paths_of};
 use host::{ActionError, ExactPath};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
-use super::{Records, Removed, bytes_of, path_of, subject};
+use super::{Records, Removed, bytes_of, path_of, path_parameter, subject};
 use crate::actions::users::Entry;
 use crate::context::Context;
 
@@ -139,7 +140,7 @@ impl Records<Lines> {
             }
             None => return Ok(None),
         };
-        let gaps = self.gaps(path);
+        let gaps = self.gaps(text);
         let record = &mut self.all[at].thing.lines;
         // After a crash, or if the intruder has put it back, a line is in the record already.
         let known: BTreeSet<Vec<u8>> = record.iter().map(|(_, line)| line.clone()).collect();
@@ -197,8 +198,13 @@ impl Records<Lines> {
 
     fn insert(&self, fence: &Fence, removed: &Lines) -> Result<(), ActionError> {
         let path = path_of(&removed.path);
-        let text = Text::open(fence, path)?.ok_or_else(|| refusal_at(path, "not_found"))?;
-        let gaps = self.gaps(&removed.path);
+        let text = Text::open(fence, path)?.ok_or_else(|| {
+            ActionError::new(
+                "not_found",
+                format!("{} is gone: restore or create it, and retry", path.display()),
+            )
+        })?;
+        let gaps = self.gaps(&text);
         let mut lines: Vec<&[u8]> = text.lines.iter().map(Vec::as_slice).collect();
         let present: BTreeSet<&[u8]> = lines.iter().map(|line| line.trim_ascii()).collect();
         for (index, line) in removed
@@ -210,16 +216,18 @@ impl Records<Lines> {
             lines.insert(at.min(lines.len()), line);
         }
         match lines.len() == text.lines.len() {
-            true => Ok(()),
+            true => text.place.discard_unfinished(),
             false => text.write(&lines),
         }
     }
 
-    /// The indexes of the lines that are out of this file.
-    fn gaps(&self, path: &[u8]) -> BTreeSet<usize> {
+    /// The indexes of the lines that are out of this file. After a crash, a recorded line may still be in it.
+    fn gaps(&self, text: &Text) -> BTreeSet<usize> {
+        let (path, present) = (bytes_of(&text.place.path), BTreeSet::from_iter(&text.lines));
         let of_file = self.all.iter().filter(|record| record.thing.path == path);
         of_file
             .flat_map(|record| &record.thing.lines)
+            .filter(|(_, line)| !present.contains(line))
             .map(|(index, _)| *index)
             .collect()
     }
@@ -239,6 +247,16 @@ impl Wanted {
 
 impl Removed for Lines {
     const LEDGER: &'static str = LEDGER;
+
+    fn inverse(&self, subject: &str) -> Value {
+        match &self.wanted {
+            Wanted::Text(text) => {
+                let given = subject.strip_suffix(&format!(": {text}"));
+                json!({"path": path_parameter(given, &self.path), "text": text})
+            }
+            Wanted::Key { user, fingerprint } => json!({"user": user, "fingerprint": fingerprint}),
+        }
+    }
 
     fn observe(&self, _: &Path, fence: &Fence) -> Option<bool> {
         let mut paths = BTreeSet::from([path_of(&self.path).to_owned()]);

@@ -15,12 +15,13 @@ use std::collections::BTreeSet;
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, SUBJECT_CHARS_MAX};
 use catalogue::removal::{Restored, ServiceDisabled};
-use host::ActionError;
 use host::confined::Fence;
+use host::{ActionError, ExactPath};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 pub(crate) use self::lines::LEDGER as LINES_FOLDER;
 pub(crate) use self::quarantine::LEDGER as QUARANTINE_FOLDER;
@@ -57,6 +58,9 @@ trait Removed: Clone + Serialize + DeserializeOwned {
 
     /// Whether it is out of use now. None: it no longer exists, so it cannot be put back. It may block.
     fn observe(&self, state_dir: &Path, fence: &Fence) -> Option<bool>;
+
+    /// The parameters of the inverse. They spell the thing as `subject` does, so that the cluster sees its end.
+    fn inverse(&self, subject: &str) -> Value;
 }
 
 impl<T: Removed> Records<T> {
@@ -139,6 +143,7 @@ pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
         let measure = |record: Record<T>| {
             Some(Measure {
                 is_in_force: record.thing.observe(state_dir, fence)?,
+                inverse: record.thing.inverse(&record.subject),
                 kind: record.kind,
                 subject: record.subject,
                 runs: record.runs,
@@ -189,6 +194,12 @@ fn restored(held_by: &BTreeSet<String>) -> Restored {
         restored: held_by.is_empty(),
         held_by: held_by.iter().take(RUNS_SHOWN_MAX).cloned().collect(),
     }
+}
+
+/// A path as its task gave it. If that was cut or is not exact, the path without links.
+fn path_parameter(given: Option<&str>, real: &[u8]) -> ExactPath {
+    let is_whole = |given: &&str| given.chars().count() < SUBJECT_CHARS_MAX && str::from_utf8(real).is_ok();
+    ExactPath::new(given.filter(is_whole).map_or(real, str::as_bytes))
 }
 
 /// Paths are stored as bytes, because they need not be UTF-8.

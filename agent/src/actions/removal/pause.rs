@@ -1,7 +1,7 @@
 //! `process.pause` and `process.resume`: SIGSTOP and SIGCONT, through a pidfd as in `process.kill`.
 //!
 //! Children are paused one generation at a time. Each generation is recorded before it gets the signal, and is stopped
-//! before its own children are listed, so that none is missed.
+//! before its own children are listed, so that none is missed. A process that another one lets go on is frozen.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
@@ -13,10 +13,11 @@ use catalogue::process::{Gone, Target};
 use catalogue::removal::{self, PauseCounts, PausedProcess, Restored};
 use host::confined::Fence;
 use host::threads::URGENT;
-use host::{ActionError, boot, process, systemd};
+use host::{ActionError, boot, freezer, process, systemd};
 use rustix::io::Errno;
 use rustix::process::{Signal, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::{Records, Removed, restored};
 use crate::actions::output::Room;
@@ -25,10 +26,15 @@ use crate::actions::process_kill::{Refusals, Verdict, examine, protected};
 use crate::actions::sessions::login_uid;
 use crate::actions::users::{self, Entry};
 use crate::context::Context;
+use crate::guard::Protected;
 
 /// How long a process may take to stop. One that waits for a disk stops only afterwards.
 const STOPPED_WITHIN: Duration = Duration::from_secs(10);
 const LOOK_EVERY: Duration = Duration::from_millis(5);
+/// A process that runs this long after the signal is frozen.
+const FREEZE_AFTER: Duration = Duration::from_millis(200);
+/// These parents continue a child that stops. On a busy host that can take longer than [`FREEZE_AFTER`].
+const CONTINUING_PARENTS: [&str; 4] = ["tmux", "tmux: server", "screen", "SCREEN"];
 
 /// A pid and its start time.
 type Id = (i32, u64);
@@ -98,11 +104,7 @@ pub(in crate::actions) async fn resume(context: Context) -> Result<Restored, Act
     let mut records = Records::<Paused>::open(&context).await?;
     let work = move || {
         records.all.retain(|record| record.thing.is_stopped().is_some());
-        let is_ours = |id: Id| {
-            records
-                .position(|paused| paused.id == id && !paused.was_stopped)
-                .is_some()
-        };
+        let is_ours = |id: Id| records.position(|paused| paused.id == id).is_some();
         let foreign = named
             .iter()
             .find(|id| is_stopped(**id) == Some(true) && !is_ours(**id));
@@ -121,6 +123,10 @@ pub(in crate::actions) async fn resume(context: Context) -> Result<Restored, Act
             let held_by = records.release(at, &context);
             if held_by.is_empty() {
                 let paused = records.all.remove(at).thing;
+                if paused.is_stopped().is_some() {
+                    freezer::thaw(paused.id.0)
+                        .map_err(|error| ActionError::io("thawing a process", &error).uncertain())?;
+                }
                 if !paused.was_stopped {
                     signal(paused.id, Signal::CONT, &context).map_err(ActionError::uncertain)?;
                 }
@@ -196,15 +202,29 @@ impl Pausing {
         self.records.save()?;
         let mut signalled = Vec::new();
         for (id, named, name) in admitted {
+            let parent = process::read(id.0).and_then(|child| process::read(child.ppid));
+            if parent.is_some_and(|parent| CONTINUING_PARENTS.contains(&parent.name.as_str())) {
+                freeze_if_running(id);
+            }
             match signal(id, Signal::STOP, &self.context) {
                 Ok(()) => signalled.push((id, named, name)),
                 Err(error) => {
+                    freezer::thaw(id.0)
+                        .map_err(|error| ActionError::io("thawing a process", &error).uncertain())?;
                     self.refusals.add(id.0, error.code, error.message);
                     self.records.all.retain(|record| record.thing.id != id);
                     self.records.save()?;
                 }
             }
             self.has_signalled |= !signalled.is_empty();
+        }
+        // Only the named processes have a parent that still runs, so only they are watched for the whole time.
+        let freeze_at = Instant::now() + FREEZE_AFTER;
+        for (id, named, _) in &signalled {
+            while (id == named || is_stopped(*id) == Some(false)) && Instant::now() < freeze_at {
+                std::thread::sleep(LOOK_EVERY);
+            }
+            freeze_if_running(*id);
         }
         let deadline = Instant::now() + STOPPED_WITHIN.min(self.context.timeout);
         for (id, _, name) in &signalled {
@@ -219,7 +239,7 @@ impl Pausing {
                 Some(false) => self.refusals.add(
                     id.0,
                     "still_running",
-                    format!("{name} got the signal and runs on"),
+                    format!("{name} got the signal and runs on: pause its parent too, or end it"),
                 ),
                 None => self.output.gone.push(Gone { pid: id.0 }),
             }
@@ -255,6 +275,9 @@ impl Pausing {
                 "it runs as, or in a login of, {}, who is in this host's `protected_users`",
                 user.name
             ));
+        }
+        if process::executable(pid).is_some_and(|exe| Protected::has_program(&exe.path)) {
+            return Some("the host's network or a local login needs it".to_owned());
         }
         let unit =
             systemd::service_of(pid).filter(|unit| self.context.environment.protected.has_unit(unit))?;
@@ -305,10 +328,19 @@ fn signal(id: Id, signal: Signal, context: &Context) -> Result<(), ActionError> 
     }
 }
 
+/// A failure is only logged, because the caller looks whether the process stands still.
+fn freeze_if_running(id: Id) {
+    if is_stopped(id) == Some(false)
+        && let Err(error) = freezer::freeze(id.0)
+    {
+        tracing::info!(pid = id.0, %error, "cannot freeze a process");
+    }
+}
+
 /// None: the process has ended.
 fn is_stopped((pid, start_ticks): Id) -> Option<bool> {
     process::read(pid).filter(|found| found.start_ticks == start_ticks && !found.has_ended())?;
-    Some(process::is_stopped(pid))
+    Some(process::is_stopped(pid) || freezer::is_frozen(pid))
 }
 
 impl Paused {
@@ -320,6 +352,10 @@ impl Paused {
 
 impl Removed for Paused {
     const LEDGER: &'static str = "paused";
+
+    fn inverse(&self, _: &str) -> Value {
+        json!({"processes": [{"pid": self.id.0, "start_ticks": self.id.1}]})
+    }
 
     fn observe(&self, _: &Path, _: &Fence) -> Option<bool> {
         self.is_stopped()

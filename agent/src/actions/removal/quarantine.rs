@@ -6,6 +6,7 @@
 use std::collections::BTreeSet;
 use std::fs::File;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use approval::system::is_system_file;
 use catalogue::measure::Kind;
@@ -15,12 +16,13 @@ use host::confined::Fence;
 use host::hashing::hash;
 use host::place::{Found, Place, refusal_at};
 use host::threads::{URGENT, blocking};
-use host::{ActionError, ExactPath};
+use host::{ActionError, ExactPath, containers, writers};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
 use super::vault::{FILE_BYTES_MAX, Slot};
-use super::{Records, Removed, bytes_of, keys, path_of, restored, subject};
+use super::{Records, Removed, bytes_of, keys, path_of, path_parameter, restored, subject};
 use crate::actions::parameters::{self, FilePath};
 use crate::actions::users;
 use crate::context::Context;
@@ -29,10 +31,14 @@ use crate::guard::Secrets;
 /// The ledger's folder also holds the copies.
 pub(crate) const LEDGER: &str = "quarantine";
 
+/// How long a program that writes to the file may take to close it.
+const CLOSED_WITHIN: Duration = Duration::from_secs(1);
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
 /// A file or a link in quarantine.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Quarantined {
-    /// Without links.
+    /// See [`Place::full_path`]. Older agents left the container out.
     path: Vec<u8>,
     sha256: String,
     size_bytes: u64,
@@ -41,8 +47,8 @@ pub(super) struct Quarantined {
 }
 
 /// # Errors
-/// `not_found`, `changed`, `protected`, `secret`, `unsigned`, and those of the path. After an uncertain one, the file may
-/// be in quarantine.
+/// `not_found`, `changed`, `in_use`, `protected`, `secret`, `unsigned`, and those of the path. After an uncertain one,
+/// the file may be in quarantine.
 pub(in crate::actions) async fn quarantine(context: Context) -> Result<removal::Quarantined, ActionError> {
     let removal::Quarantine::<FilePath> {
         path, sha256, target, ..
@@ -101,7 +107,16 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, Ac
             }
             place => place?,
         };
-        let Some(at) = records.position(|file| file.is(&place, &sha256)) else {
+        // A container that was made anew has another id, and an older agent recorded none.
+        let by_name = || {
+            let named =
+                Some(subject(Kind::File, &context)).filter(|_| path.0.starts_with(containers::FOLDER))?;
+            records
+                .all
+                .iter()
+                .position(|record| record.subject == named && record.thing.sha256 == sha256)
+        };
+        let Some(at) = records.position(|file| file.is(&place, &sha256)).or_else(by_name) else {
             return match place.find()? {
                 Some(found) if has_hash(&found, &sha256, &context)? => Ok(restored(&BTreeSet::new())),
                 _ => {
@@ -135,16 +150,19 @@ fn take(
     sha256: &str,
 ) -> Result<(Quarantined, File, bool), ActionError> {
     let state_dir = &context.environment.state_dir;
-    let slot = Slot::of(state_dir, bytes_of(&place.path), sha256);
+    let slot = Slot::of(state_dir, bytes_of(&place.full_path()), sha256);
     records
         .all
         .retain(|record| record.thing.slot(state_dir).file().exists());
     let known = records.position(|file| file.is(place, sha256));
     if known.is_some() {
-        finish_removal(context, place, sha256)?;
+        finish_removal(context, place, sha256, &slot)?;
     }
     let found = place.find()?;
     check_policy(context, fence, place, found.as_ref())?;
+    if let Some(found) = &found {
+        refuse_writers(place, found)?;
+    }
     let before = records.all.clone();
     let at = match (known, &found) {
         (None, None) => return Err(refusal_at(&place.path, "not_found")),
@@ -157,7 +175,7 @@ fn take(
                 .metadata()
                 .map_err(|error| ActionError::io("reading the file", &error))?;
             let file = Quarantined {
-                path: bytes_of(&place.path).to_vec(),
+                path: bytes_of(&place.full_path()).to_vec(),
                 sha256: sha256.to_owned(),
                 size_bytes: stat.len(),
                 other_links: std::os::unix::fs::MetadataExt::nlink(&stat).saturating_sub(1),
@@ -225,31 +243,57 @@ fn remove(place: &Place, found: &Found, slot: &Slot) -> Result<(), ActionError> 
             error
         });
     }
-    if !aside.still_has(found) {
+    // A program may have opened the file during the copy.
+    let unused = refuse_writers(place, found);
+    if unused.is_err() || !aside.still_has(found) {
         aside.move_to(found, place).map_err(ActionError::uncertain)?;
-        return Err(refusal_at(&place.path, "changed"));
+        return unused.and(Err(refusal_at(&place.path, "changed")));
     }
+    dispose(&aside, found, &link).map_err(ActionError::uncertain)
+}
+
+/// Deletes the file, or moves it to `link` if it has other names.
+fn dispose(aside: &Place, found: &Found, link: &Place) -> Result<(), ActionError> {
     // On another file system the move fails, and the copy is enough.
-    if found.stat.st_nlink > 1 && aside.move_to(found, &link).is_ok() {
+    if found.stat.st_nlink > 1 && aside.move_to(found, link).is_ok() {
         return Ok(());
     }
-    aside.delete(found).map_err(ActionError::uncertain)
+    aside.delete(found)
+}
+
+fn refuse_writers(place: &Place, found: &Found) -> Result<(), ActionError> {
+    let deadline = Instant::now() + CLOSED_WITHIN;
+    while let Some(writers) = writers::of(found)? {
+        if Instant::now() >= deadline {
+            let writer = writers
+                .first()
+                .map(|one| format!("{} (pid {})", one.name, one.pid));
+            let message = format!(
+                "{} has {} open for writing, and what it writes would be lost: disable its service or end it first",
+                writer.as_deref().unwrap_or("a program"),
+                place.path.display()
+            );
+            return Err(ActionError::new("in_use", message));
+        }
+        std::thread::sleep(LOOK_EVERY);
+    }
+    Ok(())
 }
 
 /// Deletes the file if a crash left it under a temporary name. Anything else there is not the agent's to delete.
-fn finish_removal(context: &Context, place: &Place, sha256: &str) -> Result<(), ActionError> {
+fn finish_removal(context: &Context, place: &Place, sha256: &str, slot: &Slot) -> Result<(), ActionError> {
     for aside in [place.temporary("old")?, place.temporary("new")?] {
         if let Ok(Some(found)) = aside.find()
             && has_hash(&found, sha256, context)?
         {
-            aside.delete(&found)?;
+            dispose(&aside, &found, &slot.link()?)?;
         }
     }
     Ok(())
 }
 
 fn put_back(context: &Context, place: &Place, file: &Quarantined, slot: &Slot) -> Result<(), ActionError> {
-    finish_removal(context, place, &file.sha256)?;
+    finish_removal(context, place, &file.sha256, slot)?;
     // A look-alike of another owner never gets the file's attributes.
     let is_it = |found: &Found| -> Result<bool, ActionError> {
         let access = |of: &Attributes| (of.uid, of.gid, of.mode);
@@ -295,7 +339,7 @@ fn wanted_hash(sha256: Option<String>, target: Option<String>) -> Result<String,
 
 impl Quarantined {
     fn is(&self, place: &Place, sha256: &str) -> bool {
-        self.path == bytes_of(&place.path) && self.sha256 == sha256
+        self.path == bytes_of(&place.full_path()) && self.sha256 == sha256
     }
 
     fn slot(&self, state_dir: &Path) -> Slot {
@@ -305,6 +349,10 @@ impl Quarantined {
 
 impl Removed for Quarantined {
     const LEDGER: &'static str = LEDGER;
+
+    fn inverse(&self, subject: &str) -> Value {
+        json!({"path": path_parameter(Some(subject), &self.path), "sha256": self.sha256})
+    }
 
     fn observe(&self, state_dir: &Path, fence: &Fence) -> Option<bool> {
         // A clean file may have taken its place. Only one of the same size is hashed.

@@ -2,16 +2,19 @@
 
 use std::collections::BTreeSet;
 use std::path::Path;
+use std::time::{Duration, Instant};
 
 use catalogue::measure::Kind;
 use catalogue::removal::{Restored, ServiceDisabled};
-use host::ActionError;
 use host::confined::Fence;
 use host::hashing::hash;
 use host::place::refusal_at;
+use host::process::{self, Process};
 use host::systemd::{self, Unit};
 use host::threads::URGENT;
+use host::{ActionError, boot, unit_processes};
 use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
 
 use super::{Records, Removed, restored, subject};
 use crate::actions::users;
@@ -20,6 +23,12 @@ use crate::context::Context;
 /// The largest file of a unit that is hashed.
 const UNIT_BYTES_MAX: u64 = 16 << 20;
 
+/// How long the processes outside of a unit may take to follow it.
+const ENDED_WITHIN: Duration = Duration::from_secs(3);
+const LOOK_EVERY: Duration = Duration::from_millis(50);
+/// The most processes that an error names.
+const NAMED_MAX: usize = 10;
+
 /// A unit that Cordon has masked.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Masked {
@@ -27,6 +36,12 @@ pub(super) struct Masked {
     /// The name that the task gave. systemd may no longer resolve an alias of a masked unit.
     given: String,
     was_active: bool,
+    /// The pid and start time of what the unit had started. systemd no longer knows that once the unit is masked.
+    #[serde(default)]
+    processes: BTreeSet<(i32, u64)>,
+    /// The boot to which `processes` belong.
+    #[serde(default)]
+    boot_id: String,
 }
 
 pub(super) async fn disable(
@@ -63,10 +78,17 @@ pub(super) async fn disable(
                 given: given.to_owned(),
                 // A unit that the host has masked cannot be started again.
                 was_active: unit.is_active && !unit.is_masked,
+                processes: BTreeSet::new(),
+                boot_id: String::new(),
             };
             records.add(Kind::Service, subject(Kind::Service, context), masked)?
         }
     };
+    let started = URGENT.run({
+        let unit = unit.clone();
+        move || unit_processes::of(&unit)
+    });
+    records.all[at].thing.add_processes(started.await??)?;
     records.hold(at, context);
     records.save()?;
     let disabled = async {
@@ -76,7 +98,7 @@ pub(super) async fn disable(
             let message = format!("{given} still runs or is not masked: see `systemctl status` on the host");
             return Err(ActionError::new("not_applied", message));
         }
-        Ok(())
+        records.all[at].thing.wait_until_ended().await
     };
     disabled.await.map_err(ActionError::uncertain)?;
     Ok(ServiceDisabled {
@@ -126,8 +148,9 @@ pub(super) async fn enable(context: &Context, given: &str) -> Result<Restored, A
 fn refuse_protected(context: &Context, name: &str) -> Result<(), ActionError> {
     let own = systemd::service_of(rustix::process::getpid().as_raw_pid());
     if context.environment.protected.has_unit(name) || own.as_deref() == Some(name) {
-        let message =
-            format!("{name} is protected: the agent needs it, or it is in `protected_units` of agent.toml");
+        let message = format!(
+            "{name} is protected: the agent, the network or a local login needs it, or it is in `protected_units` of agent.toml"
+        );
         return Err(ActionError::new("protected", message));
     }
     Ok(())
@@ -151,10 +174,55 @@ async fn check_file(context: &Context, unit: &Unit, sha256: String) -> Result<()
     URGENT.run(check).await?
 }
 
+impl Masked {
+    fn add_processes(&mut self, mut processes: Vec<Process>) -> Result<(), ActionError> {
+        processes.extend(self.running());
+        self.processes = processes.iter().map(|one| (one.pid, one.start_ticks)).collect();
+        self.boot_id = boot::boot_id().map_err(|error| ActionError::io("reading the boot id", &error))?;
+        Ok(())
+    }
+
+    fn running(&self) -> Vec<Process> {
+        let is_this_boot = boot::boot_id().is_ok_and(|now| now == self.boot_id);
+        let read = |&(pid, start_ticks): &(i32, u64)| {
+            process::read(pid)
+                .filter(|found| is_this_boot && found.start_ticks == start_ticks && !found.has_ended())
+        };
+        self.processes.iter().filter_map(read).collect()
+    }
+
+    async fn wait_until_ended(&self) -> Result<(), ActionError> {
+        let deadline = Instant::now() + ENDED_WITHIN;
+        while !self.running().is_empty() && Instant::now() < deadline {
+            tokio::time::sleep(LOOK_EVERY).await;
+        }
+        let running = self.running();
+        if running.is_empty() {
+            return Ok(());
+        }
+        let named = running
+            .iter()
+            .take(NAMED_MAX)
+            .map(|one| format!("{} (pid {})", one.name, one.pid));
+        let message = format!(
+            "{} is stopped and masked, but what it seems to have started in a session or a container still runs: {}; \
+             {} in all. Look at them, and end them with `cordon kill`",
+            self.name,
+            Vec::from_iter(named).join(", "),
+            running.len()
+        );
+        Err(ActionError::new("still_running", message))
+    }
+}
+
 impl Removed for Masked {
     const LEDGER: &'static str = "units";
 
+    fn inverse(&self, _: &str) -> Value {
+        json!({"unit": self.given})
+    }
+
     fn observe(&self, _: &Path, _: &Fence) -> Option<bool> {
-        Some(systemd::has_mask(&self.name) && !systemd::is_invoked(&self.name))
+        Some(systemd::has_mask(&self.name) && !systemd::is_invoked(&self.name) && self.running().is_empty())
     }
 }

@@ -6,6 +6,7 @@
 mod rules;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::net::SocketAddr;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
@@ -47,6 +48,9 @@ struct BlockRequest {
     run_id: String,
     address: Peer,
     lease: Lease,
+    /// The listeners of coordinators that came into the network after it was blocked.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    spared: BTreeSet<SocketAddr>,
 }
 
 /// Blocks a network for at least `ttl`, or the host's `ttl_max` if that is shorter.
@@ -78,6 +82,7 @@ pub(crate) async fn block(
     let ttl = Duration::from_secs(seconds(ttl));
     orders.push(BlockRequest {
         run_id: run_id.to_owned(),
+        spared: BTreeSet::new(),
         address: Peer {
             net: network,
             port: None,
@@ -134,6 +139,28 @@ pub(crate) async fn unblock(
     })
 }
 
+/// Whether the ledger has an order.
+pub(super) fn exist(state_dir: &Path) -> Result<bool, ActionError> {
+    Ledger::peek::<Vec<serde::de::IgnoredAny>>(state_dir, LEDGER).map(|orders| !orders.is_empty())
+}
+
+/// Keeps these listeners reachable through all blocks.
+pub(super) async fn admit(state_dir: &Path, listeners: &BTreeSet<SocketAddr>) -> Result<(), ActionError> {
+    let ledger = Ledger::open(state_dir, LEDGER).await?;
+    let before = running(ledger.read()?)?;
+    let mut orders = before.clone();
+    for order in &mut orders {
+        let covered = listeners
+            .iter()
+            .filter(|listener| order.address.net.contains(&listener.ip()));
+        order.spared = covered.copied().collect();
+    }
+    match spared(&orders) == spared(&before) {
+        true => Ok(()),
+        false => change(&ledger, &before, &orders).await,
+    }
+}
+
 /// Puts the blocks back after a reboot or a reload of the firewall. Never returns.
 pub(super) async fn hold(state_dir: &Path, status: &HostStatus) {
     loop {
@@ -158,6 +185,7 @@ pub(crate) fn observe(state_dir: &Path, status: &HostStatus) -> Result<Vec<Measu
         let at = *positions.entry(order.address.net).or_insert_with(|| {
             measures.push(Measure {
                 kind: Kind::Block,
+                inverse: serde_json::json!({"address": order.address.to_string()}),
                 subject: order.address.to_string(),
                 runs: BTreeSet::new(),
                 until: None,
@@ -185,8 +213,9 @@ async fn restore(state_dir: &Path) -> Result<(), ActionError> {
     let orders = running(saved)?;
     let nft = Nft::find()?;
     // The kernel's timers stand still while the host sleeps, so an ended order may still be in the table.
-    if orders.len() < count || !is_in_force(&nft, &timeouts(&orders)).await? {
-        nft.apply(&rules::document(&timeouts(&orders))).await?;
+    if orders.len() < count || !is_in_force(&nft, &timeouts(&orders), &orders).await? {
+        nft.apply(&rules::document(&timeouts(&orders), &spared(&orders)))
+            .await?;
     }
     if is_stale || orders.len() < count {
         ledger.write(&orders)?;
@@ -203,11 +232,11 @@ async fn change(
     let nft = Nft::find()?;
     ledger.write(&orders)?;
     let timeouts = timeouts(orders);
-    if let Err(error) = nft.apply(&rules::document(&timeouts)).await {
+    if let Err(error) = nft.apply(&rules::document(&timeouts, &spared(orders))).await {
         ledger.write(&before).map_err(ActionError::uncertain)?;
         return Err(error.into());
     }
-    if !is_in_force(&nft, &timeouts)
+    if !is_in_force(&nft, &timeouts, orders)
         .await
         .map_err(ActionError::uncertain)?
     {
@@ -218,11 +247,16 @@ async fn change(
     Ok(())
 }
 
-async fn is_in_force(nft: &Nft, timeouts: &Timeouts) -> Result<bool, ActionError> {
+async fn is_in_force(nft: &Nft, loaded: &Timeouts, orders: &[BlockRequest]) -> Result<bool, ActionError> {
     match nft.list_table(INET, TABLE).await {
         // nft 1.0.6 prints broken JSON for a table with flags, such as a dormant one.
         Err(NftError::Listing(_)) => Ok(false),
-        listing => Ok(rules::is_in_force(timeouts, &listing?.unwrap_or_default())),
+        listing => {
+            let listing = listing?.unwrap_or_default();
+            let shows = |timeouts: &Timeouts| rules::is_in_force(timeouts, spared(orders).len(), &listing);
+            // On a slow host, a block may run out before nft has listed it.
+            Ok(shows(loaded) || shows(&timeouts(orders)))
+        }
     }
 }
 
@@ -271,6 +305,10 @@ fn blocked_for(orders: &[BlockRequest], network: IpNet) -> Duration {
         .map(|order| order.lease.left())
         .max()
         .unwrap_or_default()
+}
+
+fn spared(orders: &[BlockRequest]) -> BTreeSet<SocketAddr> {
+    orders.iter().flat_map(|order| &order.spared).copied().collect()
 }
 
 fn timeouts(orders: &[BlockRequest]) -> Timeouts {

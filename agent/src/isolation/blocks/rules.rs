@@ -3,7 +3,7 @@
 //! Each prefix length has its own hash set. An interval set refuses overlapping networks or merges their timeouts.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::net::IpAddr;
+use std::net::{IpAddr, SocketAddr};
 use std::time::Duration;
 
 use host::firewall::document::{Builder, INET, NftTransaction};
@@ -11,6 +11,7 @@ use ipnet::IpNet;
 use serde_json::Value;
 
 use crate::isolation::lease::seconds;
+use crate::isolation::ruleset::OPENS_NOT;
 
 pub(super) const TABLE: &str = "cordon_block";
 
@@ -32,7 +33,8 @@ const EXCEPTIONS: usize = 4;
 pub(super) type Timeouts = BTreeMap<IpNet, Duration>;
 
 /// Replaces the table in one transaction. The rules are stateless, so they also stop established connections.
-pub(super) fn document(timeouts: &Timeouts) -> NftTransaction {
+/// The listeners in `spared` stay reachable.
+pub(super) fn document(timeouts: &Timeouts, spared: &BTreeSet<SocketAddr>) -> NftTransaction {
     let mut table = Builder::of_table(INET, TABLE);
     if timeouts.is_empty() {
         return table.removal();
@@ -41,6 +43,18 @@ pub(super) fn document(timeouts: &Timeouts) -> NftTransaction {
         table.base_chain(hook, hook, None);
         table.rule(hook, &format!("{link} \"lo\" accept"));
         table.rule(hook, NEIGHBOURS);
+    }
+    for listener in spared {
+        let (address, port) = (listener.ip(), listener.port());
+        let protocol = if address.is_ipv4() { "ip" } else { "ip6" };
+        table.rule(
+            "input",
+            &format!("{protocol} saddr {address} tcp sport {port} {OPENS_NOT} accept"),
+        );
+        table.rule(
+            "output",
+            &format!("{protocol} daddr {address} tcp dport {port} accept"),
+        );
     }
     table.base_chain("forward", "forward", None);
     let mut sets: BTreeMap<_, Vec<_>> = BTreeMap::new();
@@ -64,7 +78,7 @@ pub(super) fn document(timeouts: &Timeouts) -> NftTransaction {
 
 /// Whether nft's listing of the table has exactly these networks, the rules that use their sets, and nothing that lets
 /// packets pass before those rules.
-pub(super) fn is_in_force(timeouts: &Timeouts, listing: &[Value]) -> bool {
+pub(super) fn is_in_force(timeouts: &Timeouts, spared: usize, listing: &[Value]) -> bool {
     let mut elements = BTreeSet::new();
     let mut rules: BTreeMap<&str, usize> = BTreeMap::new();
     let mut other_rules = 0;
@@ -86,7 +100,7 @@ pub(super) fn is_in_force(timeouts: &Timeouts, listing: &[Value]) -> bool {
         }
     }
     elements.len() == timeouts.len()
-        && other_rules <= EXCEPTIONS
+        && (timeouts.is_empty() || other_rules == EXCEPTIONS + 2 * spared)
         && timeouts.keys().all(|network| {
             let name = set_name(network);
             elements.contains(&(name.as_str(), network.network()))

@@ -82,6 +82,7 @@ impl Driver {
                     .enrolment
                     .store_endpoints(welcome.enroll_endpoints.clone());
                 self.learn_members(&welcome.agent_endpoints);
+                self.admit_members();
                 let clock = &self.cluster.clock;
                 clock.record_time(&welcome.node_id, welcome.server_time_ms, &self.status);
             }

@@ -132,6 +132,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/LiftStop", Person(Lift)),
     ("/cordon.v1.AgentService/Session", Agent),
     ("/cordon.v1.AgentService/EvidenceOffset", Agent),
+    ("/cordon.v1.AgentService/ResolveMember", Agent),
     ("/cordon.v1.AgentService/PutEvidence", Agent),
     ("/cordon.v1.AgentService/GetNamedEvidence", Agent),
     ("/cordon.v1.AgentService/SyncRoots", Agent),

@@ -60,7 +60,8 @@ impl Operators {
             };
             let mut bytes = 0;
             for (key, measure) in active(state, view, filter, now).filter(is_wanted).take(limit) {
-                bytes += 256 + key.subject.len() + 64 * measure.asked.len().min(RUNS_MAX);
+                bytes +=
+                    256 + key.subject.len() + measure.inverse.len() + 64 * measure.asked.len().min(RUNS_MAX);
                 bytes += measure
                     .observed_runs
                     .iter()
@@ -112,6 +113,7 @@ fn convert(state: &State, key: Key, measure: Measure) -> v1::ActiveMeasure {
         host,
         connection,
         subject: key.subject,
+        inverse_json: measure.inverse,
         asked: asked.collect(),
         observed: Some(v1::ObservedMeasure {
             state: measure.observed.as_str().to_owned(),

@@ -28,7 +28,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ("AgentService", "Session" | "EvidenceOffset" | "PutEvidence" | "GetNamedEvidence") => {
             return ("agent", "agent-itself");
         }
-        ("SourceService", "WatchSources" | "SendLines") | ("AgentService", "SyncRoots") => {
+        ("SourceService", "WatchSources" | "SendLines") | ("AgentService", "SyncRoots" | "ResolveMember") => {
             return ("agent", "agent-itself other-agent");
         }
         ("EventStoreService", "FetchBlocks") | ("ArchiveService", "FetchBatch") => {

@@ -3,7 +3,9 @@
 //! Agents report their measures, and the cluster derives the same names from its tasks. So the two can be compared.
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
+use serde_json::{Value, json};
+
+use crate::Action;
 
 /// The most measures that one host reports. It only counts the others.
 pub const REPORTED_MAX: usize = 200;
@@ -11,6 +13,8 @@ pub const REPORTED_MAX: usize = 200;
 pub const RUNS_MAX: usize = 8;
 /// A longer subject is cut.
 pub const SUBJECT_CHARS_MAX: usize = 300;
+/// Longer parameters of a measure's inverse are not reported.
+pub const INVERSE_BYTES_MAX: usize = 2048;
 
 /// A kind of measure. The order is that of lists.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -83,6 +87,39 @@ impl Kind {
             }
         };
         vec![values::first_chars(&subject, SUBJECT_CHARS_MAX).to_owned()]
+    }
+
+    /// The action that ends a measure of this kind.
+    pub fn inverse(self) -> &'static Action {
+        let inverse = crate::find(self.names().1).and_then(|begins| crate::find(begins.inverse?));
+        inverse.expect("each kind is that of an action with an inverse")
+    }
+
+    /// Of the parameters that began a measure, those that its inverse takes.
+    pub fn inverse_parameters(self, parameters: &Value) -> Value {
+        let taken = &self.inverse().parameters_schema()["properties"];
+        let all = parameters.as_object().into_iter().flatten();
+        all.filter(|(name, _)| taken.get(name).is_some())
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect()
+    }
+
+    /// The parameters of the inverse, if the subject has them all. That of a file lacks the hash, for example.
+    pub fn parameters_in(self, subject: &str) -> Option<Value> {
+        Some(match self {
+            // It may have been cut.
+            _ if subject.chars().count() >= SUBJECT_CHARS_MAX => return None,
+            Kind::Isolation if subject.is_empty() => json!({}),
+            Kind::Isolation => json!({"device": subject}),
+            Kind::Account => json!({"user": subject}),
+            Kind::Block => json!({"address": subject}),
+            Kind::Service if !subject.contains(": ") => json!({"unit": subject}),
+            Kind::Key => {
+                let (user, fingerprint) = subject.rsplit_once(' ')?;
+                json!({"user": user, "fingerprint": fingerprint})
+            }
+            Kind::Service | Kind::File | Kind::Process => return None,
+        })
     }
 
     /// Its name, and the action that begins it.

@@ -11,7 +11,7 @@ use std::collections::BTreeMap;
 use catalogue::measure::Kind;
 use catalogue::{CONNECTION, Output};
 use ipnet::IpNet;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::id::{AgentId, RunId};
 use crate::limits::{MEASURE_ABSENT_SHOWN_MS, MEASURE_REPORTED_MS};
@@ -78,6 +78,9 @@ pub struct Measure {
     pub observed_until: Option<Timestamp>,
     /// The runs that hold it, by the agent.
     pub observed_runs: Vec<String>,
+    /// The parameters of its inverse as JSON, by the agent or else by a task. Empty if the subject has them all, or if
+    /// nobody knows them.
+    pub inverse: String,
 }
 
 /// Narrows a list of measures before they are worked out.
@@ -123,7 +126,8 @@ struct Change {
 }
 
 enum Effect {
-    Begins(Order),
+    /// With [`Measure::inverse`].
+    Begins(Order, String),
     EndsOwnOrder,
     EndsAllOrders,
 }
@@ -190,7 +194,7 @@ pub fn active<'a>(
         leads.extend(sites.map(|(item, site)| ((step.kind, site), Some((at, item)))));
     }
     for agent in state.agents().filter(|agent| wants_site(&Site::Host(&agent.id))) {
-        let kinds = reported(agent).map(|one| one.kind).filter(wants_kind);
+        let kinds = agent.observed.reported().map(|one| one.kind).filter(wants_kind);
         leads.extend(kinds.map(|kind| ((kind, Site::Host(&agent.id)), None)));
     }
     leads.sort_by_key(|(group, _)| *group);
@@ -250,8 +254,11 @@ fn with_observed(
     let mut reported = observed(agent, now);
     reported.retain(|key, _| key.kind == kind && agent.revoked.is_none());
     measures.retain(|key, measure| reported.contains_key(key) || judge_unlisted(agent, kind, measure, now));
-    for (key, observed) in reported {
-        let asked = measures.remove(&key).unwrap_or_default().asked;
+    for (key, mut observed) in reported {
+        let Measure { asked, inverse, .. } = measures.remove(&key).unwrap_or_default();
+        if observed.inverse.is_empty() {
+            observed.inverse = inverse;
+        }
         measures.insert(key, Measure { asked, ..observed });
     }
     measures
@@ -274,11 +281,13 @@ fn replay(mut changes: Vec<Change>, mut ended: impl FnMut(RunId, &Measure)) -> B
             ..key.clone()
         });
         match effect {
-            Effect::Begins(mut order) => {
+            Effect::Begins(mut order, inverse) => {
                 if let Some(by_id) = by_id {
                     spellings.entry(by_id).or_default().push(key.clone());
                 }
-                let orders = &mut measures.entry(key).or_default().asked;
+                let measure = measures.entry(key).or_default();
+                measure.inverse = inverse;
+                let orders = &mut measure.asked;
                 // A repeat never shortens a block.
                 if let Some(earlier) = orders.get(&run) {
                     order.until = order.until.max(earlier.until);
@@ -373,13 +382,16 @@ impl<'a> MeasureStep<'a> {
         // Hosts report their measures themselves.
         let output = view.output().filter(|_| view.agent.is_none());
         let output = output.and_then(|text| Output::read(view.action, &parsed(text)).ok());
-        for subject in kind.subjects(parameters) {
+        for (number, subject) in kind.subjects(parameters).into_iter().enumerate() {
             let effect = match (self.begins, &place) {
-                (true, _) => Effect::Begins(Order {
-                    at,
-                    until: end_of(&place, parameters, output.as_ref(), at),
-                    is_in_doubt: done == TaskEffect::Perhaps,
-                }),
+                (true, _) => Effect::Begins(
+                    Order {
+                        at,
+                        until: end_of(&place, parameters, output.as_ref(), at),
+                        is_in_doubt: done == TaskEffect::Perhaps,
+                    },
+                    inverse_of(kind, parameters, number, &subject),
+                ),
                 (false, _) if task.status != TaskStatus::Succeeded => continue,
                 // Only agents know which runs hold a measure.
                 (false, Place::Host(_)) if run.undoes(step).is_some() => Effect::EndsOwnOrder,
@@ -397,6 +409,15 @@ impl<'a> MeasureStep<'a> {
                 effect,
             });
         }
+    }
+}
+
+/// The [`Measure::inverse`] of a task's subject with this number.
+fn inverse_of(kind: Kind, parameters: &Value, number: usize, subject: &str) -> String {
+    match kind {
+        Kind::Process => json!({"processes": [parameters["processes"][number]]}).to_string(),
+        _ if kind.parameters_in(subject).is_some() => String::new(),
+        _ => kind.inverse_parameters(parameters).to_string(),
     }
 }
 
@@ -429,39 +450,10 @@ fn is_within(subject: &str, network: IpNet) -> bool {
     other.is_ok_and(|other: IpNet| network.contains(&other))
 }
 
-/// One measure in an agent's status.
-struct Reported<'a> {
-    kind: Kind,
-    subject: &'a str,
-    runs: &'a [String],
-    until: Option<Timestamp>,
-    is_in_force: bool,
-}
-
-fn reported(agent: &Agent) -> impl Iterator<Item = Reported<'_>> {
-    let isolation = agent.observed.isolation.iter().map(|one| Reported {
-        kind: Kind::Isolation,
-        subject: "",
-        runs: &one.runs,
-        until: Some(one.until),
-        is_in_force: true,
-    });
-    let others = agent.observed.measures.iter().flat_map(|listed| &listed.measures);
-    isolation.chain(others.filter_map(|one| {
-        Some(Reported {
-            kind: Kind::named(&one.kind)?,
-            subject: &one.subject,
-            runs: &one.runs,
-            until: one.until,
-            is_in_force: one.is_in_force,
-        })
-    }))
-}
-
 /// What one agent last said about the measures on its host.
 pub fn observed(agent: &Agent, now: Timestamp) -> BTreeMap<Key, Measure> {
     let mut measures = BTreeMap::<Key, Measure>::new();
-    for one in reported(agent) {
+    for one in agent.observed.reported() {
         // No time counts while a host is off, so its last word stands.
         if agent.is_online() && one.until.is_some_and(|until| until <= now) {
             continue;
@@ -478,6 +470,9 @@ pub fn observed(agent: &Agent, now: Timestamp) -> BTreeMap<Key, Measure> {
             false => Observation::Absent,
         };
         measure.observed_until = one.until;
+        if measure.inverse.is_empty() {
+            one.inverse.clone_into(&mut measure.inverse);
+        }
         measure.observed_runs.extend(one.runs.iter().cloned());
         measure.observed_runs.sort();
         measure.observed_runs.dedup();

@@ -5,6 +5,7 @@
 //! | 1 | all that came before there were levels |
 //! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
 //! | 3 | playbooks that read `coverage`; the pause of retention |
+//! | 3 | alarms about contained hosts; the inverses that agents report; repeats after a restart of an agent |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -21,6 +22,8 @@ pub const FIRST_LEVEL: u32 = 1;
 pub(crate) const GUARDS_LEVEL: u32 = 3;
 /// From this level on, retention pauses, holds follow the files of their runs, and backups are recorded.
 pub const SAFEKEEPING_LEVEL: u32 = 3;
+/// From this level on, the state watches contained hosts, and repeats what a restart of an agent interrupted.
+pub(crate) const MEASURES_LEVEL: u32 = 3;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,

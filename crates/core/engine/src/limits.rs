@@ -130,6 +130,18 @@ pub(crate) const CAP_PERIOD_MS: u64 = 60 * 60 * 1000;
 pub(crate) const ISOLATION_REPORTED_MS: u64 = 2 * 60 * 1000;
 /// By this time after a task, its agent has reported the measure that the task began.
 pub(crate) const MEASURE_REPORTED_MS: u64 = 15 * 1000;
+/// For this long after a task that lifts a measure, the host's measures of that kind may end without an alarm.
+pub(crate) const LIFT_REPORTED_MS: u64 = 60 * 1000;
+/// The most lost measures that the alarms of one host name.
+pub(crate) const LOST_MEASURES_MAX: usize = 16;
+/// How long the alarm about a lost measure lasts.
+pub(crate) const LOST_MEASURE_ALARM_MS: u64 = 24 * 60 * 60 * 1000;
+/// How long a host counts as contained after something was disabled, paused or removed on it.
+pub(crate) const CONTAINED_MS: u64 = 24 * 60 * 60 * 1000;
+/// How long the agent of a contained host may be away without an alarm.
+pub(crate) const CONTAINED_AWAY_MS: u64 = 60 * 1000;
+/// How often a task is repeated because its agent stopped. The task itself may be what crashes the agent.
+pub(crate) const RESTARTS_MAX: u32 = 3;
 /// How long after its task a measure is still listed, if its agent no longer knows of it.
 pub(crate) const MEASURE_ABSENT_SHOWN_MS: u64 = 24 * 60 * 60 * 1000;
 /// How long a host counts as isolated over a connection. A release in the other system is never reported.

@@ -349,6 +349,7 @@ impl State {
         state.runs.finished = body.finished.into_iter().collect();
         state.runs.recount();
         state.index_access();
+        state.index_absences();
         Ok(state)
     }
 

@@ -109,6 +109,9 @@ pub struct Measure<End = u64> {
     pub until: Option<End>,
     /// False: somebody has reversed it on the host.
     pub is_in_force: bool,
+    /// The parameters of its inverse as JSON, if the subject lacks some. `apply` skips them below level 3.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub inverse: String,
 }
 
 /// An isolation that an agent sees in force.

@@ -317,6 +317,7 @@ impl State {
                         run.touch(ctx);
                     });
                 }
+                Timer::Absence => self.check_absences(ctx),
                 Timer::Approval(id) => self.approval_is_due(id, ctx),
                 Timer::Gather(id, step) => {
                     self.access.gathering.remove(&(id, step));

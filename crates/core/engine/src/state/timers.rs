@@ -19,6 +19,8 @@ pub(crate) enum Timer {
     Step(RunId, u16),
     /// The run's timeout.
     Run(RunId),
+    /// The time by which the agents of some contained hosts must be back.
+    Absence,
 }
 
 /// All deadlines.

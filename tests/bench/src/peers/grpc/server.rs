@@ -90,6 +90,10 @@ impl AgentService for Bare {
         Ok(Response::new(all.boxed()))
     }
 
+    async fn resolve_member(&self, _: Request<v1::ResolveMemberRequest>) -> Reply<v1::ResolveMemberReply> {
+        Err(Status::unimplemented("this server has no members"))
+    }
+
     async fn evidence_offset(&self, _: Request<v1::EvidenceOffsetRequest>) -> Reply<v1::EvidenceOffsetReply> {
         only_sessions()
     }

@@ -3,17 +3,19 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use catalogue::measure::{REPORTED_MAX, RUNS_MAX, SUBJECT_CHARS_MAX};
+use catalogue::measure::{INVERSE_BYTES_MAX, Kind, REPORTED_MAX, RUNS_MAX, SUBJECT_CHARS_MAX};
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
+use super::containment::Containment;
 use super::former_keys::FormerKey;
 use super::lowered_demand::LoweredDemand;
 use super::machines::Machines;
 use super::sessions::continuity::Continuity;
 use crate::command::{HostStatus, Measure, Measures, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
+use crate::level::MEASURES_LEVEL;
 use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
 use crate::state::cluster::restore::Rejoin;
 use crate::time::Timestamp;
@@ -66,6 +68,9 @@ pub struct Agent {
     /// Set while its host demands fewer signatures than before.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) lowered_demand: Option<LoweredDemand>,
+    /// The state of the alarms about its measures.
+    #[serde(default, skip_serializing_if = "Containment::is_empty")]
+    pub(in crate::state) containment: Containment,
     /// The machines that present its identity.
     #[serde(default, skip_serializing_if = "Machines::is_empty")]
     pub machines: Machines,
@@ -119,9 +124,19 @@ pub struct Isolation {
     pub runs: Vec<String>,
 }
 
+/// One measure in an agent's status.
+pub(crate) struct Reported<'a> {
+    pub kind: Kind,
+    pub subject: &'a str,
+    pub runs: &'a [String],
+    pub until: Option<Timestamp>,
+    pub is_in_force: bool,
+    pub inverse: &'a str,
+}
+
 impl Observed {
     /// Converts a status report, truncating it to the limits.
-    pub(crate) fn new(status: &HostStatus, now: Timestamp) -> Observed {
+    pub(crate) fn new(status: &HostStatus, now: Timestamp, level: u32) -> Observed {
         let cut = |text: &str| first_chars(text, MESSAGE_BYTES_MAX / 4).to_owned();
         Observed {
             signatures: status.signatures.min(approval::SIGNATURES_MAX),
@@ -137,6 +152,10 @@ impl Observed {
                         .collect(),
                     until: one.until.map(|left_ms| Timestamp(now.0.saturating_add(left_ms))),
                     is_in_force: one.is_in_force,
+                    inverse: match level >= MEASURES_LEVEL && one.inverse.len() <= INVERSE_BYTES_MAX {
+                        true => one.inverse.clone(),
+                        false => String::new(),
+                    },
                 };
                 let cut_off = reported.measures.len().saturating_sub(REPORTED_MAX);
                 Measures {
@@ -169,6 +188,29 @@ impl Observed {
                 })
                 .collect(),
         }
+    }
+
+    /// The isolation, and the other measures of known kinds.
+    pub(crate) fn reported(&self) -> impl Iterator<Item = Reported<'_>> {
+        let isolation = self.isolation.iter().map(|one| Reported {
+            kind: Kind::Isolation,
+            subject: "",
+            runs: &one.runs,
+            until: Some(one.until),
+            is_in_force: true,
+            inverse: "",
+        });
+        let others = self.measures.iter().flat_map(|listed| &listed.measures);
+        isolation.chain(others.filter_map(|one| {
+            Some(Reported {
+                kind: Kind::named(&one.kind)?,
+                subject: &one.subject,
+                runs: &one.runs,
+                until: one.until,
+                is_in_force: one.is_in_force,
+                inverse: &one.inverse,
+            })
+        }))
     }
 
     /// Nothing was reported, or nothing that differs from a healthy host.
@@ -223,6 +265,7 @@ impl Agent {
             enrolled_as: String::new(),
             observed: Observed::default(),
             lowered_demand: None,
+            containment: Containment::default(),
             machines: Machines::default(),
             former_keys: Vec::new(),
             other_keys: Vec::new(),
@@ -245,7 +288,10 @@ impl Agent {
             .chain(lost.map(|_| LOST_ISOLATION.to_owned()));
         let lowered = self.lowered_demand.filter(|lowered| lowered.until > now);
         let lowered = lowered.map(|lowered| lowered.in_words(self.observed.signatures));
-        all.chain(former).chain(lowered).collect()
+        all.chain(former)
+            .chain(lowered)
+            .chain(self.containment_alarms(now))
+            .collect()
     }
 
     /// Whether the agent has a session.

@@ -8,7 +8,6 @@ use serde_json::json;
 
 use super::agents::Agent;
 use crate::command::ShownMachine;
-use crate::effect::Effect;
 use crate::id::{AgentId, Digest};
 use crate::limits::{FORMER_KEY_GONE_MS, FORMER_KEYS_MAX};
 use crate::state::{ApplyContext, State};
@@ -88,9 +87,7 @@ impl State {
             agent.former_keys.remove(0);
         }
         agent.former_keys.push(former);
-        ctx.out.others.push(Effect::Alarm(format!("agent {id}: {alarm}")));
-        let detail = json!({"alarm": alarm, "code": "former_key"});
-        self.record(ctx, "agent.alarm", id.to_string(), &detail);
+        self.announce_alarm(id, "former_key", &alarm, ctx);
     }
 
     /// Drops expired sightings, and ends the alarm when none are left.

@@ -4,7 +4,6 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::effect::Effect;
 use crate::id::AgentId;
 use crate::level::GUARDS_LEVEL;
 use crate::state::{ApplyContext, State};
@@ -48,13 +47,7 @@ impl State {
             };
             agent.lowered_demand = Some(lowered);
             let alarm = lowered.in_words(demanded);
-            ctx.out.others.push(Effect::Alarm(format!("agent {id}: {alarm}")));
-            self.record(
-                ctx,
-                "agent.alarm",
-                id.to_string(),
-                &json!({"alarm": alarm, "code": CODE}),
-            );
+            self.announce_alarm(id, CODE, &alarm, ctx);
         } else if known.is_some_and(|known| demanded >= known.from || known.until <= now) {
             agent.lowered_demand = None;
             self.record(ctx, "agent.alarm_over", id.to_string(), &json!({"code": CODE}));

@@ -1,6 +1,7 @@
 //! Hosts: their agents, identities and sessions, and the tokens with which they enrol.
 
 pub mod agents;
+mod containment;
 pub(super) mod enrolment;
 pub(crate) mod former_keys;
 mod identities;

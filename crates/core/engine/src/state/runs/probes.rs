@@ -35,6 +35,9 @@ pub struct Probes {
     /// An earlier attempt took effect, or may have, and nothing has disproved it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub done_before: bool,
+    /// How many other attempts were repeated because the agent stopped. They do not count against its retries either.
+    #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
+    pub restarts: u32,
 }
 
 /// A probe's settings. The leader fixes them, as it does [`crate::state::runs::steps::Shared`].

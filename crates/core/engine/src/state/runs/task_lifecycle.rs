@@ -14,7 +14,8 @@ use super::undo::{TaskEffect, effect_of};
 use super::{Run, RunStatus};
 use crate::command::{Outcome, OutcomeStatus, TaskError};
 use crate::id::{AgentId, TaskKey};
-use crate::limits::{MESSAGE_BYTES_MAX, OUTPUT_BYTES_MAX, STOP_GRACE_MS};
+use crate::level::MEASURES_LEVEL;
+use crate::limits::{MESSAGE_BYTES_MAX, OUTPUT_BYTES_MAX, RESTARTS_MAX, STOP_GRACE_MS};
 use crate::state::fleet::agents::{Agent, Agents};
 use crate::state::history::audit::TaskEvent;
 use crate::state::outbox::RunContext;
@@ -188,7 +189,10 @@ impl Run {
             }
             OutcomeStatus::Failed => {
                 let why = said.unwrap_or_else(|| error("failed", ""));
-                self.fail(step, item, why, None, ctx);
+                match why.code == "interrupted" && self.count_restart(step, item, ctx.level) {
+                    true => self.repeat(step, item, why, ctx),
+                    false => self.fail(step, item, why, None, ctx),
+                }
             }
             OutcomeStatus::Cancelled => match stop {
                 Some(Stop::AttemptTimeout | Stop::TotalTimeout) => {
@@ -202,6 +206,40 @@ impl Run {
                 }
             },
         }
+    }
+
+    /// Counts an attempt that failed because its agent stopped, and returns whether it is repeated. That is safe: an
+    /// agent reports an attempt that may have changed the host as `unknown`.
+    fn count_restart(&mut self, step: u16, item: u32, level: u32) -> bool {
+        let is_stopping = self.task(step, item).stop.is_some();
+        let state = &mut self.steps[usize::from(step)];
+        if level < MEASURES_LEVEL || is_stopping || state.stopped || state.is_call() {
+            return false;
+        }
+        let probes = state.probes.entry(item).or_default();
+        if probes.about.is_some() {
+            return probes.made <= RESTARTS_MAX;
+        }
+        let is_repeated = probes.restarts < RESTARTS_MAX;
+        probes.restarts += u32::from(is_repeated);
+        is_repeated
+    }
+
+    /// Queues a task again, whatever its step says about retries.
+    pub(in crate::state) fn repeat(
+        &mut self,
+        step: u16,
+        item: u32,
+        why: TaskError,
+        ctx: &mut RunContext<'_>,
+    ) {
+        let task = self.task_mut(step, item);
+        let (attempt, code) = (task.attempt, why.code.clone());
+        (task.stop, task.output, task.error) = (None, None, Some(Box::new(why)));
+        ctx.events
+            .push(self.id, step, item, TaskEvent::Retry { attempt, code });
+        self.wait_again(step, item, ctx);
+        self.tell_agent(step, item, ctx);
     }
 
     /// Retries or ends a task whose attempt failed. `again` is the planner's result for `retry.when`, if evaluated.
@@ -259,7 +297,8 @@ impl Run {
         let retries = self.declared(step).retry.as_ref().map_or(0, |retry| retry.max);
         let cancelled = self.status == RunStatus::Cancelling && !self.is_finally(step);
         let attempts = task.attempt - state.attempts_before - self.probes_made(step, item);
-        attempts <= retries
+        let restarts = state.probes.get(&item).map_or(0, |probes| probes.restarts);
+        attempts <= retries + restarts
             && !cancelled
             && !state.stopped
             && !denied
@@ -305,6 +344,7 @@ impl Run {
         if let Some(agent) = self.agent_of(step, item).and_then(|id| ctx.agents.get_mut(id)) {
             agent.open.remove(&key);
         }
+        self.note_measures(step, item, ctx);
         let code = why.as_ref().map_or(String::new(), |e| e.code.clone());
         let now = ctx.now;
         let task = self.task_mut(step, item);

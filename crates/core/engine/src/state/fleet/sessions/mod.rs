@@ -113,6 +113,7 @@ impl State {
             }
             None => None,
         };
+        self.note_return(&opened.agent, ctx);
         self.agents.set_session(
             &opened.agent,
             Some(Session {
@@ -181,6 +182,7 @@ impl State {
         ctx: &mut ApplyContext<'_>,
     ) {
         ctx.out.presence = true;
+        self.watch_absence(id, ctx);
         let Some(agent) = self.agents.get(id) else { return };
         if online && !agent.open.is_empty() {
             ctx.out.agents.insert(id.clone());
@@ -197,8 +199,9 @@ impl State {
 
     /// Stores an agent's host status. Each new problem raises an alarm.
     fn observe_host(&mut self, id: &AgentId, status: &HostStatus, ctx: &mut ApplyContext<'_>) {
-        let observed = Observed::new(status, self.now);
+        let observed = Observed::new(status, self.now, self.feature_level());
         self.compare_demand(id, observed.signatures, ctx);
+        self.compare_measures(id, &observed, ctx);
         let Some(agent) = self.agents.get_mut(id) else {
             return;
         };
@@ -208,17 +211,26 @@ impl State {
         }
         for problem in &observed.problems {
             if before.problems.iter().all(|known| known.code != problem.code) {
-                ctx.out
-                    .others
-                    .push(Effect::Alarm(format!("agent {id}: {}", problem.message)));
-                self.record(
-                    ctx,
-                    "agent.alarm",
-                    id.to_string(),
-                    &json!({"alarm": problem.message, "code": problem.code}),
-                );
+                self.announce_alarm(id, &problem.code, &problem.message, ctx);
             }
         }
+    }
+
+    /// Writes a new alarm about a host to the leader's log and to the audit.
+    pub(super) fn announce_alarm(
+        &mut self,
+        id: &AgentId,
+        code: &str,
+        alarm: &str,
+        ctx: &mut ApplyContext<'_>,
+    ) {
+        ctx.out.others.push(Effect::Alarm(format!("agent {id}: {alarm}")));
+        self.record(
+            ctx,
+            "agent.alarm",
+            id.to_string(),
+            &json!({"alarm": alarm, "code": code}),
+        );
     }
 
     fn raise_alarm(&mut self, id: &AgentId, what: &str, ctx: &mut ApplyContext<'_>) {

@@ -11,7 +11,6 @@ use crate::error::Refusal;
 use crate::id::RunId;
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::state::fleet::enrolment::within;
-use crate::state::history::audit::TaskEvent;
 use crate::state::outbox::RunContext;
 use crate::state::runs::children::Cascade;
 use crate::state::runs::task_lifecycle::error;
@@ -186,12 +185,6 @@ impl Run {
         if self.steps[usize::from(step)].stopped {
             return self.end(step, item, TaskStatus::Cancelled, Some(why), ctx);
         }
-        let task = self.task_mut(step, item);
-        (task.stop, task.output, task.error) = (None, None, Some(Box::new(why)));
-        let (attempt, code) = (task.attempt, STOPPED.to_owned());
-        ctx.events
-            .push(self.id, step, item, TaskEvent::Retry { attempt, code });
-        self.wait_again(step, item, ctx);
-        self.tell_agent(step, item, ctx);
+        self.repeat(step, item, why, ctx);
     }
 }
