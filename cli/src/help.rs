@@ -21,7 +21,7 @@ const GROUPS: [Group; 8] = [
     },
     Group {
         title: "Contain and remove",
-        commands: "isolate kill block do active action stop",
+        commands: "isolate kill block do active lift action stop",
         examples: &["isolate web-2 --ttl 4h", "action describe host.isolate"],
     },
     Group {

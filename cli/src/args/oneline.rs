@@ -2,6 +2,8 @@
 
 use std::path::PathBuf;
 
+use catalogue::measure::Kind;
+use clap::builder::{PossibleValuesParser, TypedValueParser};
 use clap::{Args, Subcommand};
 
 use super::{HostFlags, example};
@@ -164,6 +166,11 @@ pub(crate) enum OneLine {
         #[command(flatten)]
         run: RunFlags,
     },
+    /// End a measure that `cordon active` lists.
+    ///
+    /// Name it as its row does. This ends the orders of all runs, and works also if the cluster no longer has them.
+    #[command(after_help = example("cordon lift isolation web-2\ncordon lift file web-2 /tmp/.x\ncordon lift account via idp ann"))]
+    Lift(Lift),
     /// Carry out any action of the catalogue.
     ///
     /// An action of the coordinators, or one with `connection=NAME`, takes no hosts.
@@ -195,6 +202,18 @@ pub(crate) struct Kill {
     /// Also end the processes that these started.
     #[arg(long)]
     pub children: bool,
+    #[command(flatten)]
+    pub run: RunFlags,
+}
+
+#[derive(Debug, Args)]
+pub(crate) struct Lift {
+    /// The kind of the measure.
+    #[arg(value_parser = PossibleValuesParser::new(Kind::ALL.map(Kind::as_str)).try_map(|name| Kind::named(&name).ok_or("no such kind")))]
+    pub kind: Kind,
+    /// The host, unless a flag chooses it, or `via CONNECTION`. Then the subject, unless the host has only one.
+    #[arg(value_name = "WHERE WHAT")]
+    pub words: Vec<String>,
     #[command(flatten)]
     pub run: RunFlags,
 }

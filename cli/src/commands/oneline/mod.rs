@@ -1,8 +1,9 @@
-//! `ps`, `ls`, `cat`, `get`, `collect`, `query`, `isolate`, `kill`, `block` and `do`: each starts an ordinary run and
-//! prints its result. `results` prints that of any run.
+//! `ps`, `ls`, `cat`, `get`, `collect`, `query`, `isolate`, `kill`, `block`, `lift` and `do`: each starts an ordinary
+//! run and prints its result. `results` prints that of any run.
 
 mod files;
 mod kill;
+mod lift;
 mod order;
 mod places;
 mod restore;
@@ -38,6 +39,7 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
         let hosts = order.choose_hosts(client).await?;
         let order = match command {
             OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
+            OneLine::Lift(args) => Box::pin(lift::aim(client, args, &hosts)).await?,
             OneLine::Do { action, .. } if action == adhoc::snapshots::RESTORE => {
                 Box::pin(restore::aim(out, client, order, &hosts)).await?
             }
@@ -115,7 +117,11 @@ async fn carry_out(
         })
         .await?
     };
-    let step = plan.steps.first().map(|step| step.name.as_str());
+    let release = plan
+        .steps
+        .iter()
+        .find(|step| step.name == adhoc::lift::RELEASE_STEP);
+    let step = release.or(plan.steps.first()).map(|step| step.name.as_str());
     Ok(Some(Results::load(client, run, step, &View::default()).await?))
 }
 

@@ -11,7 +11,7 @@ use catalogue::Impact;
 use client::Client;
 use serde_json::{Map, Value, json};
 
-use super::{kill, places::Places};
+use super::{kill, lift, places::Places};
 use crate::{
     args::{CollectFlags, OneLine, RunFlags, ViewFlags},
     commands::{
@@ -118,6 +118,7 @@ impl Order {
                 run,
             } => Order::new(Job::isolate(ttl, allow)?, hosts, run),
             OneLine::Kill(args) => kill::outline(args),
+            OneLine::Lift(args) => lift::outline(args),
             OneLine::Block {
                 address,
                 hosts,

@@ -79,6 +79,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("isolate", Some("StartRun")),
     ("kill", Some("StartRun")),
     ("block", Some("StartRun")),
+    ("lift", Some("StartRun")),
     ("do", Some("StartRun")),
     ("results", Some("ListTasks")),
     ("hunt", Some("StartRun")),

@@ -6,6 +6,7 @@
 //! | [`host_file`] | the names in a file of hosts |
 //! | [`parameters`] | an action's parameters from `KEY=VALUE`, typed by its schema |
 //! | [`job`] | the playbook and inputs of a run |
+//! | [`lift`] | the run that ends one measure |
 //! | [`plan`] | a plan in words, and how it is confirmed |
 //! | [`snapshots`] | the snapshots that a restore would take, as its hosts name them |
 //! | [`results`] | what the tasks of any run answered, and who did not answer |
@@ -37,6 +38,7 @@ pub mod hosts;
 pub mod hunt;
 pub mod inputs;
 pub mod job;
+pub mod lift;
 pub mod lists;
 pub mod output;
 pub mod parameters;

@@ -15,6 +15,8 @@ crate::view! {
         host: Option<String> = present(&measure.host),
         connection: Option<String> = present(&measure.connection),
         subject: String,
+        /// The parameters of the action that ends it, if `subject` lacks some and they are known.
+        inverse: Option<serde_json::Value> = serde_json::from_str(&measure.inverse_json).ok(),
         /// By the agent if it sees the measure, otherwise by the orders. None: it lasts until it is lifted.
         left_ms: Option<u64> = until_ms(measure).map(|until_ms| until_ms.saturating_sub(now_ms)),
         asked: Vec<AskedMeasure>,

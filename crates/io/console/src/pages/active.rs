@@ -1,15 +1,11 @@
 //! What is in force, its release, and the emergency stop.
 
-use adhoc::{
-    job::{Job, WAIT_MS_DEFAULT},
-    parameters,
-};
+use adhoc::job::WAIT_MS_DEFAULT;
 use axum::{Router, extract::State, routing::get, routing::post};
-use catalogue::measure::{Kind, SUBJECT_CHARS_MAX};
+use catalogue::measure::Kind;
 use client::{Api, view, words::plural};
 use maud::{Markup, html};
 use proto::v1;
-use serde_json::{Map, Value, json};
 
 use crate::{
     error::{Error, Result},
@@ -164,7 +160,7 @@ async fn measure(console: &Console, params: &Params) -> Result<view::Measure> {
     })
 }
 
-/// The run that ends one measure. None: its name does not say enough, so only a rollback can end it.
+/// The run that ends one measure. None: only a rollback can end it.
 fn releasing(measure: &view::Measure, reason: &str) -> Result<Option<Proposal>> {
     let (host, subject) = (measure.host.as_deref(), measure.subject.as_str());
     let place = host.or(measure.connection.as_deref()).unwrap_or_default();
@@ -172,55 +168,21 @@ fn releasing(measure: &view::Measure, reason: &str) -> Result<Option<Proposal>> 
         "" => format!("Release {place}"),
         subject => format!("Release {subject} on {place}"),
     };
-    let (action, fields) = match (Kind::named(&measure.kind), host) {
-        (Some(Kind::Isolation), Some(host)) => {
-            let mut job = Job::release()?;
-            job.set_input("hosts", json!([host]));
-            job.set_input("reason", reason.into());
-            let command = ui::shell(["cordon", "agent", "release", host, "--reason", reason]);
-            return Ok(Some(Proposal::of_job(title, command, &job)));
-        }
-        // The subject may have been cut.
-        _ if subject.chars().count() >= SUBJECT_CHARS_MAX => return Ok(None),
-        (Some(Kind::Isolation), None) => ("host.release", vec![("device", subject), ("reason", reason)]),
-        (Some(Kind::Account), _) => ("account.enable", vec![("user", subject)]),
-        (Some(Kind::Block), _) => ("net.unblock", vec![("address", subject)]),
-        (Some(Kind::Service), _) if !subject.contains(": ") => ("service.enable", vec![("unit", subject)]),
-        (Some(Kind::Key), _) => {
-            let (user, fingerprint) = subject.rsplit_once(' ').unwrap_or_default();
-            (
-                "ssh_key.restore",
-                vec![("user", user), ("fingerprint", fingerprint)],
-            )
-        }
-        _ => return Ok(None),
+    let Some(mut job) = adhoc::lift::of_measure(measure, reason)? else {
+        return Ok(None);
     };
-    let connection = measure
-        .connection
-        .as_deref()
-        .map(|name| (catalogue::CONNECTION, name));
-    let fields: Vec<_> = fields.into_iter().chain(connection).collect();
-    let given: Map<_, _> = fields
-        .iter()
-        .map(|(key, value)| ((*key).to_owned(), Value::from(*value)))
-        .collect();
-    let mut job = Job::action(&format!("do-{action}"), parameters::action(action)?, given)?;
-    job.set_input("reason", reason.into());
-    if let Some(host) = host {
-        job.set_hosts(vec![host.to_owned()]);
-        job.wait_for_hosts(WAIT_MS_DEFAULT);
+    let mut words = vec!["cordon", "lift", "--reason", reason, &measure.kind];
+    match host {
+        Some(host) => {
+            job.set_hosts(vec![host.to_owned()]);
+            job.wait_for_hosts(WAIT_MS_DEFAULT);
+        }
+        None => words.push("via"),
     }
-    let words = ["cordon", "do", action]
-        .into_iter()
-        .chain(host)
-        .chain(["--reason", reason, "--"]);
-    let pairs = fields.iter().filter(|(key, _)| *key != "reason");
-    let command = ui::shell(
-        words
-            .map(str::to_owned)
-            .chain(pairs.map(|(key, value)| format!("{key}={value}"))),
-    );
-    Ok(Some(Proposal::of_job(title, command, &job)))
+    words.push(place);
+    words.extend(subject.starts_with('-').then_some("--"));
+    words.extend((!subject.is_empty()).then_some(subject));
+    Ok(Some(Proposal::of_job(title, ui::shell(words), &job)))
 }
 
 async fn ask_release(State(console): State<Console>, params: Params) -> Result<Page> {
@@ -360,44 +322,25 @@ mod tests {
         };
         let proposal = releasing(&view::Measure::new(&measure, 0), "cleaned-up").unwrap()?;
         playbook::compile(&proposal.playbook_yaml).unwrap_or_else(|problems| panic!("{problems}"));
+        assert!(
+            proposal
+                .playbook_yaml
+                .contains(Kind::named(kind).unwrap().inverse().name)
+        );
         Some(proposal.command.replace(" --reason cleaned-up", ""))
     }
 
     #[test]
     fn release_is_the_inverse_where_the_name_says_enough() {
         let key = format!("SHA256:{}", "A".repeat(43));
-        let restore = format!("do ssh_key.restore a -- user=bo fingerprint={key}");
+        let restore = format!("lift key a 'bo {key}'");
         for (kind, host, connection, subject, expected) in [
-            ("isolation", "a", "", "", "agent release a"),
-            (
-                "isolation",
-                "",
-                "edr",
-                "d1",
-                "do host.release -- device=d1 connection=edr",
-            ),
-            ("account", "a", "", "bo", "do account.enable a -- user=bo"),
-            (
-                "account",
-                "",
-                "idp",
-                "bo",
-                "do account.enable -- user=bo connection=idp",
-            ),
-            (
-                "block",
-                "a",
-                "",
-                "203.0.113.9",
-                "do net.unblock a -- address=203.0.113.9",
-            ),
-            (
-                "service",
-                "a",
-                "",
-                "x.service",
-                "do service.enable a -- unit=x.service",
-            ),
+            ("isolation", "a", "", "", "lift isolation a"),
+            ("isolation", "", "edr", "d1", "lift isolation via edr d1"),
+            ("account", "a", "", "bo", "lift account a bo"),
+            ("account", "", "idp", "bo", "lift account via idp bo"),
+            ("block", "a", "", "203.0.113.9", "lift block a 203.0.113.9"),
+            ("service", "a", "", "x.service", "lift service a x.service"),
             ("key", "a", "", &format!("bo {key}"), &restore),
         ] {
             assert_eq!(

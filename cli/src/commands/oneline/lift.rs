@@ -1,0 +1,118 @@
+//! `lift`: finds a row of `cordon active`, and orders its inverse.
+
+use catalogue::measure::Kind;
+use client::{Api, Client, view};
+use proto::v1::ListActiveRequest;
+
+use super::order::Order;
+use crate::{
+    args::Lift,
+    commands::hosts,
+    error::{CliError, Result},
+    exit_codes,
+    output::clean,
+};
+
+/// The most subjects that an error lists.
+const LISTED_MAX: usize = 10;
+
+/// What a command line says.
+struct Row<'a> {
+    /// Empty with a connection, or if a flag chooses the host.
+    host: &'a [String],
+    connection: Option<&'a str>,
+    subject: String,
+    reason: &'a str,
+}
+
+/// The order as far as it is known before the row was seen.
+pub(super) fn outline(lift: &Lift) -> Result<Order> {
+    let row = Row::of(lift);
+    let given = row.connection.and_then(|_| lift.kind.parameters_in(&row.subject));
+    let with = given
+        .or_else(|| lift.kind.inverse().example())
+        .unwrap_or_default();
+    Order::new(
+        adhoc::lift::job(lift.kind, row.connection, &with, row.reason)?,
+        row.host,
+        &lift.run,
+    )
+}
+
+/// Returns the order for the one measure that the command line names.
+pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> Result<Order> {
+    let (row, kind) = (Row::of(lift), lift.kind.as_str());
+    let request = ListActiveRequest {
+        host: match row.connection {
+            Some(_) => String::new(),
+            None => hosts::only(hosts.to_vec(), "`lift`")?,
+        },
+        kinds: vec![kind.to_owned()],
+        ..ListActiveRequest::default()
+    };
+    // A release needs no row, and the cluster may not have heard of the isolation.
+    if lift.kind == Kind::Isolation && row.subject.is_empty() {
+        return outline(lift);
+    }
+    let mut all = view::Active::new(&client.call(Api::list_active, &request).await?).measures;
+    all.retain(|one| one.connection.as_deref() == row.connection);
+    let found = match &all[..] {
+        [only] if row.subject.is_empty() => Some(only),
+        // The table shows control characters escaped.
+        all => all
+            .iter()
+            .find(|one| one.subject == row.subject || clean(&one.subject) == row.subject),
+    };
+    let place = row.connection.unwrap_or(&request.host);
+    let measure = found.ok_or_else(|| not_found(place, kind, &row.subject, &all))?;
+    let job = adhoc::lift::of_measure(measure, row.reason)?.ok_or_else(|| {
+        CliError::new(
+            exit_codes::FAILED,
+            format!("{place} has not reported how to end this measure"),
+        )
+        .with_hint(
+            "upgrade the coordinators and restart an upgraded agent, or run `cordon-agent lift` on the host",
+        )
+    })?;
+    Order::new(job, row.host, &lift.run)
+}
+
+impl Row<'_> {
+    fn of(lift: &Lift) -> Row<'_> {
+        let (host, connection, subject) = match &lift.words[..] {
+            words if lift.run.chosen.is_given() || words.is_empty() => (&[][..], None, words),
+            [via, name, subject @ ..] if via == "via" && !subject.is_empty() => {
+                (&[][..], Some(name.as_str()), subject)
+            }
+            words => (&words[..1], None, &words[1..]),
+        };
+        Row {
+            host,
+            connection,
+            subject: subject.join(" "),
+            reason: lift.run.reason.as_deref().unwrap_or("no reason was given"),
+        }
+    }
+}
+
+fn not_found(place: &str, kind: &str, subject: &str, all: &[view::Measure]) -> CliError {
+    let error = match (subject, all.len()) {
+        (_, 0) => {
+            return CliError::new(
+                exit_codes::NOT_FOUND,
+                format!("{place} has no measure of the kind `{kind}`"),
+            )
+            .with_hint("`cordon active` lists the measures");
+        }
+        ("", count) => hosts::usage(format!("{place} has {count} measures of the kind `{kind}`")),
+        _ => CliError::new(
+            exit_codes::NOT_FOUND,
+            format!("{place} has no measure `{kind} {subject}`"),
+        ),
+    };
+    let listed = all
+        .iter()
+        .take(LISTED_MAX)
+        .map(|one| format!("`{}`", clean(&one.subject)));
+    error.with_hint(format!("name one, such as {}", Vec::from_iter(listed).join(", ")))
+}
