@@ -20,6 +20,7 @@ pub const TESTS: &[Test] = tests![
     containers_are_hunted_in_or_named_as_a_gap,
     containers_are_collected_on_request_or_named_as_skipped,
     containers_have_their_logs_scanned_or_named_as_skipped,
+    containers_with_the_same_file_each_get_theirs_back,
 ];
 
 struct Container {
@@ -275,5 +276,32 @@ fn containers_have_their_logs_scanned_or_named_as_skipped() {
         let output = act("host.scan", &[], &shelf, wanted).expect("scans");
         let found = lines(items(&output, "matches"), "path");
         assert!(found.contains(&format!("{root}/var/log/app.log")), "{output}");
+    });
+}
+
+fn containers_with_the_same_file_each_get_theirs_back() {
+    with_container(|one| {
+        with_container(|two| {
+            let state = tempfile::tempdir().expect("a folder");
+            let runtime = tokio::runtime::Builder::new_current_thread()
+                .enable_all()
+                .build()
+                .expect("a runtime");
+            let mut environment = environment(&[], &Arc::default());
+            environment.state_dir = state.path().to_owned();
+            for (action, exists) in [("file.quarantine", false), ("file.restore", true)] {
+                for container in [one, two] {
+                    let path = format!("{}/data/kept.elf", container.root);
+                    let with = json!({"path": path, "sha256": hex::encode(Sha256::digest("volume\n"))});
+                    runtime
+                        .block_on(crate::support::run(action, context(environment.clone(), with)))
+                        .expect(action);
+                    assert_eq!(
+                        host::confined::Fence::new(&[]).open_file(path.as_ref()).is_ok(),
+                        exists
+                    );
+                }
+            }
+        });
     });
 }

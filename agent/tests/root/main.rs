@@ -14,7 +14,9 @@ mod containers;
 mod full_disk;
 mod holding;
 mod isolation;
+mod measures;
 mod network;
+mod own_root;
 mod removal;
 mod soak;
 mod tables;
@@ -29,6 +31,7 @@ fn main() -> std::process::ExitCode {
         full_disk::TESTS,
         holding::TESTS,
         isolation::TESTS,
+        measures::TESTS,
         removal::TESTS,
         soak::TESTS,
         tables::TESTS,

@@ -21,6 +21,9 @@ pub const TESTS: &[Test] = tests![
     quarantine_takes_a_link_and_not_its_target,
     quarantine_refuses_what_changed_or_is_protected,
     quarantine_loses_nothing_in_a_crash,
+    quarantine_refuses_a_file_that_a_program_writes,
+    measure_undoes_itself_if_no_coordinator_answers,
+    pause_freezes_a_process_that_another_one_continues,
     restore_returns_what_release_39196341_quarantined,
     restore_waits_for_every_run_and_replaces_nothing,
     cron_lines_return_in_any_order,
@@ -260,6 +263,77 @@ fn quarantine_loses_nothing_in_a_crash() {
             assert_eq!(host.shell(look), before, "{crash}");
         }
     }
+}
+
+fn quarantine_refuses_a_file_that_a_program_writes() {
+    let host = Host::new();
+    let writer = std::fs::File::options()
+        .append(true)
+        .open(host.path("d/x"))
+        .unwrap();
+    let error = host
+        .run_as("run", "file.quarantine", &host.file("d/x"))
+        .unwrap_err();
+    assert!(
+        error.code == "in_use" && error.message.contains("(pid "),
+        "{error}"
+    );
+    assert_eq!(
+        (host.shell("cat d/x").as_str(), host.observed()),
+        (IMPLANT, Vec::new())
+    );
+    drop(writer);
+    let _reader = std::fs::File::open(host.path("d/x")).unwrap();
+    host.run("file.quarantine", &host.file("d/x"));
+}
+
+fn measure_undoes_itself_if_no_coordinator_answers() {
+    let host = Host::new();
+    let mut context = support::context(host.environment.clone(), host.file("d/x"));
+    context.timeout = std::time::Duration::from_millis(200);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+    let error = runtime
+        .unwrap()
+        .block_on(support::run_confined("file.quarantine", context))
+        .unwrap_err();
+    assert_eq!((error.code, error.uncertain), ("not_confirmed", false));
+    assert_eq!(host.shelf.taken.lock().unwrap().len(), 1, "it was in quarantine");
+    assert_eq!(
+        (host.shell("cat d/x").as_str(), host.observed()),
+        (IMPLANT, Vec::new())
+    );
+}
+
+fn pause_freezes_a_process_that_another_one_continues() {
+    let host = Host::new();
+    let mounts = host::mounts::Mounts::read();
+    let unified = mounts.all().iter().find(|mount| mount.kind == "cgroup2");
+    require(
+        unified.is_some_and(|mount| mount.options.starts_with("rw")),
+        "a writable cgroup v2",
+    );
+    // The shell takes the name of tmux. Both processes end when their input closes.
+    let script = "printf tmux >/proc/$$/comm; exec 3<&0; cat <&3 & echo $!; wait";
+    let piped = std::process::Stdio::piped;
+    let mut parent = Command::new("sh")
+        .args(["-c", script])
+        .stdin(piped())
+        .stdout(piped())
+        .spawn()
+        .unwrap();
+    let mut lines = std::io::BufRead::lines(std::io::BufReader::new(parent.stdout.take().unwrap()));
+    let pid = lines.next().unwrap().unwrap().parse().unwrap();
+    let with =
+        json!({"processes": [{"pid": pid, "start_ticks": host::process::read(pid).unwrap().start_ticks}]});
+    let groups = || host.shell(&format!("cat /proc/{pid}/cgroup"));
+    let before = groups();
+
+    host.run("process.pause", &with);
+    host.shell(&format!("kill -CONT {pid}"));
+    crate::network::until("the standstill", || host.observed() == [true]);
+    host.run("process.resume", &with);
+    assert_eq!(groups(), before);
+    assert!(parent.wait().unwrap().success());
 }
 
 fn restore_waits_for_every_run_and_replaces_nothing() {
