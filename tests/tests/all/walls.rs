@@ -16,10 +16,14 @@ const PURE: &[(&str, &[&str])] = &[
     ("playbook", &["catalogue", "expr", "values"]),
     ("cacao", &["expr", "playbook", "values"]),
     ("integration", &["catalogue", "expr", "values"]),
-    ("engine", &["approval", "catalogue", "expr", "playbook", "values"]),
+    ("triage", &["values"]),
+    (
+        "engine",
+        &["approval", "catalogue", "expr", "playbook", "triage", "values"],
+    ),
     ("mapping", &["expr", "values"]),
     ("rehearse", &["catalogue", "engine", "expr", "playbook", "values"]),
-    ("report", &["catalogue", "engine", "playbook", "values"]),
+    ("report", &["catalogue", "engine", "playbook", "triage", "values"]),
 ];
 
 /// What a pure crate must not reach, at any depth.

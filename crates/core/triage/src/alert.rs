@@ -1,0 +1,320 @@
+//! What triage reads of an OCSF finding.
+
+use std::collections::BTreeSet;
+use std::net::IpAddr;
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+use values::first_bytes;
+
+use crate::{GroupId, Rule, attack, extend_distinct, key_of};
+
+/// The OCSF classes of alerts: security, detection, incident and data security findings.
+pub const CLASSES: [u64; 4] = [2001, 2004, 2005, 2006];
+/// The product's name in the events that Cordon makes itself.
+pub const PRODUCT: &str = "Cordon";
+
+/// Entities, agents or tactics of one alert or row.
+pub(crate) const LIST_MAX: usize = 8;
+const TITLE_BYTES_MAX: usize = 200;
+const NAME_BYTES_MAX: usize = 80;
+/// DNS, Kerberos, NTP, LDAP and Squid. Every host talks to their servers.
+const SHARED_PORTS: [u64; 5] = [53, 88, 123, 389, 3128];
+/// Each host has an account of its own under these names.
+#[rustfmt::skip]
+const LOCAL_ACCOUNTS: [&str; 14] = [
+    "root", "admin", "administrator", "system", "local service", "network service", "nobody", "daemon", "www-data",
+    "apache", "nginx", "ubuntu", "ec2-user", "unknown",
+];
+
+/// Something that an alert names.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Entity {
+    Host(String),
+    Address(String),
+    Account(String),
+    Hash(String),
+}
+
+/// What a cluster knows beyond the alerts.
+pub trait Inventory {
+    /// The id of the only agent with this name or address.
+    fn agent(&self, _name: &str) -> Option<String> {
+        None
+    }
+
+    fn is_critical(&self, _agent: &str) -> bool {
+        false
+    }
+
+    /// Names who may see an alert about these agents. Alerts with different audiences never share a group.
+    fn audience(&self, _agents: &[String]) -> String {
+        String::new()
+    }
+
+    /// The group of the open incident that this run belongs to.
+    fn group_of_run(&self, _run: &str) -> Option<GroupId> {
+        None
+    }
+}
+
+/// For triage without a cluster.
+pub struct NoInventory;
+
+impl Inventory for NoInventory {}
+
+/// One alert.
+#[derive(Clone, Debug)]
+pub struct Alert {
+    /// Its place in the order of arrival. The caller sets it.
+    pub position: u64,
+    /// The people who may have written it. The caller sets them.
+    pub senders: BTreeSet<String>,
+    /// `finding_info.uid`.
+    pub uid: Option<String>,
+    /// The event's time, but not later than its receipt.
+    pub time_ms: u64,
+    pub rule: Rule,
+    pub title: String,
+    /// OCSF's `severity_id`. 0: unknown.
+    pub severity: u8,
+    /// What it is about: a host, or else the first thing that it names.
+    pub subject: Option<Entity>,
+    /// The other things that it names.
+    pub entities: Vec<Entity>,
+    /// The agents of the hosts that it is about.
+    pub agents: Vec<String>,
+    pub(crate) tactics: Vec<String>,
+    pub(crate) category: Option<&'static str>,
+    /// A value that threat intelligence calls malicious.
+    pub(crate) indicator: Option<String>,
+    pub(crate) is_on_critical_host: bool,
+    pub(crate) audience: u64,
+    /// The subject's address, as the alert gives it.
+    pub(crate) own_address: Option<Entity>,
+    /// The entities that the alert itself shows to be shared by all hosts.
+    pub(crate) shared: Vec<Entity>,
+    /// The incident whose run has found this.
+    pub(crate) answers: Option<GroupId>,
+    /// The same for each delivery of the alert. None: it has no id.
+    pub(crate) fingerprint: Option<u64>,
+}
+
+impl Entity {
+    pub fn kind(&self) -> &'static str {
+        match self {
+            Entity::Host(_) => "host",
+            Entity::Address(_) => "address",
+            Entity::Account(_) => "account",
+            Entity::Hash(_) => "hash",
+        }
+    }
+
+    pub fn name(&self) -> &str {
+        let (Entity::Host(name) | Entity::Address(name) | Entity::Account(name) | Entity::Hash(name)) = self;
+        name
+    }
+
+    /// Products write hosts and accounts with and without their domains.
+    fn short_name(&self) -> &str {
+        match self {
+            Entity::Host(name) => name.split('.').next().unwrap_or(name),
+            Entity::Account(name) => {
+                let name = name.rsplit('\\').next().unwrap_or(name);
+                name.split('@').next().unwrap_or(name)
+            }
+            Entity::Address(name) | Entity::Hash(name) => name,
+        }
+    }
+
+    pub(crate) fn key(&self) -> u64 {
+        key_of(&[self.kind(), &self.short_name().to_lowercase()])
+    }
+}
+
+impl Alert {
+    /// None: the event is not an alert. A field of a wrong type counts as absent.
+    pub fn read(event: &Value, time_ms: u64, inventory: &dyn Inventory) -> Option<Alert> {
+        if !CLASSES.contains(&event["class_uid"].as_u64()?) || incident_of_event(event).is_some() {
+            return None;
+        }
+        let infos = [
+            &event["finding_info"],
+            &event["finding"],
+            &event["finding_info_list"][0],
+        ];
+        let info = infos
+            .into_iter()
+            .find(|info| info.is_object())
+            .unwrap_or(&Value::Null);
+        let (analytic, product) = (&info["analytic"], &event["metadata"]["product"]);
+        let title = first_text(
+            [&info["title"], &analytic["name"], &event["message"]],
+            TITLE_BYTES_MAX,
+        );
+        let title = title.unwrap_or_else(|| "An alert without a title".to_owned());
+        let rule = Rule {
+            product: first_text([&product["name"], &product["vendor_name"]], NAME_BYTES_MAX)
+                .unwrap_or_default(),
+            id: first_text([&analytic["uid"], &analytic["name"]], TITLE_BYTES_MAX)
+                .unwrap_or_else(|| title.clone()),
+        };
+        let (tactics, category) = attack::read(items(&info["attacks"]).chain(items(&event["attacks"])));
+        let run = event["unmapped"]["run"]
+            .as_str()
+            .filter(|_| rule.product == PRODUCT);
+        let mut alert = Alert {
+            position: 0,
+            senders: BTreeSet::new(),
+            uid: first_text([&info["uid"]], usize::MAX),
+            time_ms,
+            rule,
+            title,
+            severity: crate::severity_of(event).unwrap_or(0),
+            subject: None,
+            entities: Vec::new(),
+            agents: Vec::new(),
+            tactics,
+            category,
+            indicator: indicator(event),
+            is_on_critical_host: false,
+            audience: 0,
+            own_address: address(&event["device"]["ip"]),
+            shared: Vec::new(),
+            answers: run.and_then(|run| inventory.group_of_run(run)),
+            fingerprint: None,
+        };
+        alert.read_entities(event, inventory);
+        alert.is_on_critical_host = alert.agents.iter().any(|agent| inventory.is_critical(agent));
+        alert.audience = key_of(&[&inventory.audience(&alert.agents)]);
+        // Some products give one id to several alerts, or send an alert again with a higher severity.
+        alert.fingerprint = alert.uid.as_ref().map(|uid| {
+            let time = event["time"].as_u64().unwrap_or(time_ms);
+            key_of(&[uid, &format!("{time} {} {}", alert.severity, alert.row_key())])
+        });
+        Some(alert)
+    }
+
+    /// The same for all alerts of one rule about one subject.
+    pub(crate) fn row_key(&self) -> u64 {
+        key_of(&[
+            &self.rule.product,
+            &self.rule.id,
+            self.subject.as_ref().map_or("", Entity::name),
+        ])
+    }
+
+    fn read_entities(&mut self, event: &Value, inventory: &dyn Inventory) {
+        let parts = || std::iter::once(event).chain(items(&event["evidences"]));
+        let (mut devices, mut others) = (Vec::new(), Vec::new());
+        for part in parts() {
+            devices.extend(host(&part["device"], inventory).or_else(|| address(&part["device"]["ip"])));
+            for side in ["src_endpoint", "dst_endpoint"] {
+                let endpoint = &part[side];
+                // An endpoint may be any site, such as `www.example.org`, whose short name says nothing.
+                let own = host(endpoint, inventory).filter(|host| !host.name().contains('.'));
+                let named = own.into_iter().chain(address(&endpoint["ip"]));
+                if endpoint["port"]
+                    .as_u64()
+                    .is_some_and(|port| SHARED_PORTS.contains(&port))
+                {
+                    self.shared.extend(named.clone());
+                }
+                others.extend(named);
+            }
+            for user in [&part["user"], &part["actor"]["user"], &part["process"]["user"]] {
+                let name = first_text([&user["name"], &user["email_addr"]], NAME_BYTES_MAX);
+                let Some(account) = name.map(Entity::Account) else {
+                    continue;
+                };
+                if LOCAL_ACCOUNTS
+                    .iter()
+                    .any(|local| local.eq_ignore_ascii_case(account.short_name()))
+                {
+                    self.shared.push(account.clone());
+                }
+                others.push(account);
+            }
+            for file in [
+                &part["file"],
+                &part["process"]["file"],
+                &part["actor"]["process"]["file"],
+            ] {
+                let hashes =
+                    items(&file["hashes"]).filter_map(|hash| first_text([&hash["value"]], NAME_BYTES_MAX));
+                others.extend(hashes.map(|hash| Entity::Hash(hash.to_ascii_lowercase())));
+            }
+        }
+        if devices.is_empty() {
+            let is_ours = |entity: &Entity| matches!(entity, Entity::Host(_)) || is_internal(entity);
+            let best = others
+                .iter()
+                .min_by_key(|entity| (self.shared.contains(entity), !is_ours(entity)));
+            devices.extend(best.cloned());
+        }
+        let hosts = devices.iter().filter(|device| matches!(device, Entity::Host(_)));
+        let agents = Vec::from_iter(hosts.filter_map(|host| inventory.agent(host.name())));
+        extend_distinct(&mut self.agents, &agents, LIST_MAX);
+        self.subject = devices.first().cloned();
+        devices.extend(others);
+        devices.retain(|entity| Some(entity) != self.subject.as_ref());
+        extend_distinct(&mut self.entities, &devices, LIST_MAX);
+    }
+}
+
+/// The incident's id, if this is Cordon's own event about an incident.
+pub fn incident_of_event(event: &Value) -> Option<&str> {
+    let is_own = event["class_uid"] == 2005 && event["metadata"]["product"]["name"] == PRODUCT;
+    event["finding_info"]["uid"].as_str().filter(|_| is_own)
+}
+
+/// Whether this is an address of a private network.
+pub fn is_internal(entity: &Entity) -> bool {
+    match entity.name().parse() {
+        Ok(IpAddr::V4(ip)) => ip.is_private() || ip.is_link_local(),
+        Ok(IpAddr::V6(ip)) => ip.is_unique_local() || ip.is_unicast_link_local(),
+        Err(_) => false,
+    }
+}
+
+/// A name wins over an address, because addresses move between hosts.
+fn host(device: &Value, inventory: &dyn Inventory) -> Option<Entity> {
+    let by = |field: &str| inventory.agent(device[field].as_str()?);
+    let Some(name) = first_text([&device["hostname"], &device["name"]], NAME_BYTES_MAX) else {
+        return by("uid").or_else(|| by("ip")).map(Entity::Host);
+    };
+    Some(match inventory.agent(&name).or_else(|| by("uid")) {
+        Some(agent) => Entity::Host(agent),
+        None if name.parse::<IpAddr>().is_ok() => Entity::Address(name),
+        None => Entity::Host(name.to_lowercase()),
+    })
+}
+
+fn address(value: &Value) -> Option<Entity> {
+    let ip = value.as_str()?.parse::<IpAddr>().ok()?.to_canonical();
+    (!ip.is_loopback() && !ip.is_unspecified() && !ip.is_multicast()).then(|| Entity::Address(ip.to_string()))
+}
+
+/// OCSF's reputations 8 to 10 are "possibly malicious" to "malicious".
+fn indicator(event: &Value) -> Option<String> {
+    let mut known = ["observables", "enrichments", "osint"]
+        .into_iter()
+        .flat_map(|list| items(&event[list]));
+    let bad = known.find(|one| matches!(one["reputation"]["score_id"].as_u64(), Some(8..=10)))?;
+    first_text([&bad["value"], &bad["name"]], NAME_BYTES_MAX)
+}
+
+fn items(list: &Value) -> impl Iterator<Item = &Value> {
+    list.as_array().into_iter().flatten()
+}
+
+fn first_text<const N: usize>(fields: [&Value; N], bytes_max: usize) -> Option<String> {
+    fields.into_iter().find_map(|field| match field {
+        Value::String(text) if !matches!(text.trim(), "" | "-") => {
+            Some(first_bytes(text.trim(), bytes_max).to_owned())
+        }
+        Value::Number(number) => Some(number.to_string()),
+        _ => None,
+    })
+}

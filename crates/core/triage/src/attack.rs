@@ -1,0 +1,72 @@
+//! The tactics of MITRE ATT&CK for Enterprise.
+
+use serde_json::Value;
+
+use crate::alert::LIST_MAX;
+use crate::extend_distinct;
+
+/// In the order of an attack: the id, the name, and common techniques that mainly serve the tactic.
+#[rustfmt::skip]
+const TACTICS: [(&str, &str, &[u16]); 14] = [
+    ("TA0043", "reconnaissance", &[1589, 1590, 1591, 1592, 1593, 1594, 1595, 1596, 1598]),
+    ("TA0042", "resource_development", &[1583, 1584, 1585, 1586, 1587, 1588, 1608]),
+    ("TA0001", "initial_access", &[1078, 1091, 1133, 1189, 1190, 1195, 1199, 1200, 1566]),
+    ("TA0002", "execution", &[1047, 1059, 1106, 1129, 1203, 1204, 1559, 1569, 1609, 1610]),
+    ("TA0003", "persistence", &[1037, 1053, 1098, 1136, 1505, 1542, 1543, 1546, 1547, 1554, 1574]),
+    ("TA0004", "privilege_escalation", &[1068, 1134, 1484, 1548, 1611]),
+    ("TA0005", "defense_evasion", &[1014, 1027, 1036, 1055, 1070, 1112, 1140, 1218, 1222, 1562, 1564, 1620]),
+    ("TA0006", "credential_access", &[1003, 1040, 1110, 1212, 1528, 1539, 1552, 1555, 1556, 1557, 1558, 1621]),
+    ("TA0007", "discovery", &[1016, 1018, 1033, 1046, 1049, 1057, 1069, 1082, 1083, 1087, 1135, 1518]),
+    ("TA0008", "lateral_movement", &[1021, 1080, 1210, 1534, 1550, 1563, 1570]),
+    ("TA0009", "collection", &[1005, 1039, 1056, 1074, 1113, 1114, 1119, 1213, 1530, 1560]),
+    ("TA0011", "command_and_control", &[1001, 1071, 1090, 1095, 1102, 1105, 1132, 1219, 1568, 1571, 1572, 1573]),
+    ("TA0010", "exfiltration", &[1020, 1030, 1041, 1048, 1052, 1537, 1567]),
+    ("TA0040", "impact", &[1485, 1486, 1489, 1490, 1491, 1496, 1498, 1499, 1529, 1531, 1561, 1565]),
+];
+
+/// Techniques that people know under a name of their own.
+const CATEGORIES: [(u16, &str); 3] = [(1486, "ransomware"), (1496, "cryptomining"), (1566, "phishing")];
+
+/// The tactics and the category of OCSF's `attacks`. A technique counts for one tactic, though a product may list all
+/// that it can serve: a single login must not look like four stages of an attack.
+pub(crate) fn read<'a>(attacks: impl Iterator<Item = &'a Value>) -> (Vec<String>, Option<&'static str>) {
+    let (mut known, mut given, mut category) = (Vec::new(), Vec::new(), None);
+    for attack in attacks {
+        let uid = attack["technique"]["uid"]
+            .as_str()
+            .or(attack["sub_technique"]["uid"].as_str());
+        let technique = uid.and_then(|uid| uid.get(1..5)?.parse().ok()).unwrap_or(0);
+        category = category.or(CATEGORIES.iter().find(|one| one.0 == technique).map(|one| one.1));
+        known.extend(
+            TACTICS
+                .iter()
+                .find(|one| one.2.contains(&technique))
+                .map(|one| one.1),
+        );
+        let tactic = attack.get("tactic").unwrap_or(&attack["tactics"][0]);
+        let name = tactic["name"]
+            .as_str()
+            .unwrap_or_default()
+            .to_lowercase()
+            .replace([' ', '-'], "_");
+        given.extend(
+            TACTICS
+                .iter()
+                .find(|one| tactic["uid"] == one.0 || name == one.1)
+                .map(|one| one.1),
+        );
+    }
+    let mut tactics = Vec::new();
+    extend_distinct(
+        &mut tactics,
+        if known.is_empty() { &given } else { &known },
+        LIST_MAX,
+    );
+    let category = category.or(tactics.first().copied());
+    (tactics.into_iter().map(str::to_owned).collect(), category)
+}
+
+/// How far into an attack a tactic is, from 0.
+pub(crate) fn stage(tactic: &str) -> usize {
+    TACTICS.iter().position(|one| one.1 == tactic).unwrap_or(0)
+}
