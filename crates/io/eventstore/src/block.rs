@@ -22,7 +22,7 @@ pub struct Event<'a> {
     pub json: &'a str,
 }
 
-/// Compresses events. `host` is the authenticated host that sent them, or empty.
+/// Compresses events. `host` is the authenticated host that sent them. Any other sender is empty or has a `/`.
 pub fn encode_block(host: &str, events: &[Event<'_>]) -> Arc<[u8]> {
     let mut plain = Vec::with_capacity(events.iter().map(|event| event.json.len() + 16).sum());
     put_bytes(&mut plain, host.as_bytes());

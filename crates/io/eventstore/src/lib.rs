@@ -13,6 +13,7 @@ mod column;
 mod coverage;
 mod encoding;
 mod fields;
+mod scan;
 mod search;
 mod segment;
 mod store;
