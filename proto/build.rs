@@ -5,6 +5,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
         "access",
         "active",
         "agent",
+        "alerts",
         "archive",
         "credentials",
         "documents",

@@ -26,7 +26,7 @@ const GROUPS: [Group; 8] = [
     },
     Group {
         title: "Follow the response",
-        commands: "ui results run approval incident hold retention audit",
+        commands: "ui results run approval alert incident hold retention audit",
         examples: &["run show last", "run list --host web-2 --since 2h"],
     },
     Group {

@@ -137,7 +137,7 @@ impl Metrics {
                 "events",
                 "Events that this member has accepted",
                 "source",
-                &["operator", "hook", "host", "mailbox"],
+                &["operator", "hook", "host", "mailbox", "cluster"],
             ),
             trigger_matches: all.counter(
                 "trigger_matches",

@@ -64,15 +64,48 @@ pub enum Incident {
     /// CORDON_INCIDENT, or if you attach them. See docs/guides/incidents.md#by-hand.
     #[command(after_help = example(r#"cordon incident open "Reverse shell on web-2" --host web-2 --severity high"#))]
     Open(OpenIncident),
-    /// Add runs to an incident, for good. If no incident is named and only one is open, that one is meant.
+    /// Add runs to an incident. If no incident is named and only one is open, that one is meant.
     #[command(after_help = example("cordon incident attach INC-7 $RUN\ncordon incident attach INC-7 --offered"))]
     Attach(AttachRuns),
-    /// List the open incidents, the newest first.
+    /// Take a run out of an incident. The run goes on.
+    #[command(after_help = example("cordon incident detach INC-7 $RUN"))]
+    Detach { id: String, run: String },
+    /// Say that you have seen an incident, so that the next contact is not told.
+    #[command(alias = "acknowledge", after_help = example("cordon incident ack INC-7"))]
+    Ack { id: String },
+    /// Merge incidents into the first one. Their ids lead to it from then on.
+    #[command(after_help = example("cordon incident merge INC-7 INC-8 INC-9"))]
+    Merge {
+        id: String,
+        #[arg(required = true)]
+        others: Vec<String>,
+    },
+    /// Move some alerts to a new incident. The alerts of one rule on one host move together.
+    #[command(after_help = example("cordon incident split INC-7 --host web-3"))]
+    Split {
+        #[arg(requires = "AlertSelector")]
+        id: String,
+        #[command(flatten)]
+        selector: super::AlertSelector,
+    },
+    /// Set an incident's title or priority. Triage leaves it alone from then on.
+    #[command(after_help = example("cordon incident set INC-7 --priority P1"))]
+    #[command(group(ArgGroup::new("change").required(true).multiple(true)))]
+    Set {
+        id: String,
+        /// One line for people.
+        #[arg(long, group = "change")]
+        title: Option<String>,
+        /// How soon somebody must react.
+        #[arg(long, group = "change", ignore_case = true, value_parser = ["P1", "P2", "P3", "P4"])]
+        priority: Option<String>,
+    },
+    /// List the open incidents, by priority and score.
     ///
     /// See docs/guides/incidents.md.
     #[command(after_help = example("cordon incident list --category phishing"))]
     List {
-        /// Include closed incidents.
+        /// Include closed incidents, and list the newest first.
         #[arg(long)]
         all: bool,
         /// Only this category, such as phishing.
@@ -85,7 +118,7 @@ pub enum Incident {
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Show an incident with its runs, observables, evidence, tasks and timeline.
+    /// Show an incident with its score, alerts, runs, observables, evidence, tasks and timeline.
     ///
     /// It also offers the other runs that touched its hosts.
     #[command(after_help = example("cordon incident show INC-7"))]
@@ -113,12 +146,13 @@ pub enum Incident {
         #[arg(long, value_name = "TASK", group = "change")]
         done: Vec<String>,
     },
-    /// Close an incident with a verdict, or correct its verdict. This stops and undoes nothing.
+    /// Close incidents with a verdict, or correct their verdict. This stops and undoes nothing.
     ///
     /// Warns of active runs and open tasks. See docs/guides/incidents.md#verdicts-and-accuracy.
     #[command(after_help = example(r#"cordon incident close INC-7 --verdict false-positive --reason "our own scanner""#))]
     Close {
-        id: String,
+        #[arg(required = true)]
+        id: Vec<String>,
         /// What the incident turned out to be.
         #[arg(long, ignore_case = true, value_parser = [
             PossibleValue::new("true-positive").alias("true_positive").help("It was an attack"),

@@ -2,6 +2,7 @@
 
 mod active;
 mod agent;
+mod alert;
 mod approval;
 mod audit;
 mod ca;
@@ -36,10 +37,10 @@ use std::path::PathBuf;
 use clap::{Args, Parser, Subcommand};
 
 pub(crate) use self::{
-    active::*, agent::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*, connection::*,
-    event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*, integration::*,
-    oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*, source::*, ui::*, up::*,
-    user::*,
+    active::*, agent::*, alert::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*,
+    connection::*, event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*,
+    integration::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*,
+    source::*, ui::*, up::*, user::*,
 };
 use crate::output::Choice;
 
@@ -207,10 +208,13 @@ pub enum Command {
     /// Manage the roles that may approve requests and answer questions.
     #[command(subcommand)]
     Role(Role),
+    /// List and mute alerts, and see how they become incidents.
+    #[command(subcommand)]
+    Alert(Alert),
     /// Open, assign and close incidents, and print their reports.
     #[command(subcommand)]
     Incident(Incident),
-    /// Show how the playbooks did over time.
+    /// Show how the playbooks and the rules of alerts did over time.
     #[command(subcommand)]
     Report(Report),
     /// Manage the values that playbooks may never block.

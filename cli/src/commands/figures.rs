@@ -19,7 +19,10 @@ const TIMEOUT: Duration = Duration::from_secs(60);
 const STEPS_SHOWN: usize = 3;
 
 pub async fn run(out: Output, client: &mut Client, command: Report) -> Result<u8> {
-    let Report::Playbooks { name, since } = command;
+    let (name, since) = match command {
+        Report::Playbooks { name, since } => (name, since),
+        Report::Alerts { since } => return super::alert::figures::run(out, client, since).await,
+    };
     let steps_shown = if name.is_some() || out.wide {
         usize::MAX
     } else {

@@ -1,6 +1,7 @@
-//! `incident list|show|assign|note|task|close|report|accuracy`. `by_hand` has `open` and `attach`.
+//! `incident list|show|assign|note|task|set|report|accuracy`. `by_hand` has `open` and `attach`, and `regroup` the rest.
 
 mod by_hand;
+mod regroup;
 
 use client::{Api, Client, request_id, view};
 use proto::v1;
@@ -42,6 +43,7 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
                 category: category.unwrap_or_default(),
                 owner: owner.unwrap_or_default(),
                 before: String::new(),
+                by_priority: !all,
                 limit,
             };
             list(out, client, request).await
@@ -56,10 +58,21 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
             let fields = [("tasks", add.into()), ("done", done.into())];
             change(out, client, id, fields, "has its tasks updated").await
         }
-        Incident::Close { id, verdict, reason } => {
-            let verdict = verdict.to_ascii_lowercase().replace('-', "_");
-            let fields = [("verdict", verdict.as_str().into()), ("note", reason.into())];
-            change(out, client, id, fields, &format!("is closed as {verdict}")).await
+        Incident::Close { id, verdict, reason } => regroup::close(out, client, id, &verdict, reason).await,
+        Incident::Ack { id } => regroup::acknowledge(out, client, id).await,
+        Incident::Merge { id, others } => regroup::merge(out, client, id, others).await,
+        Incident::Split { id, selector } => regroup::split(out, client, id, selector).await,
+        Incident::Detach { id, run } => regroup::detach(out, client, id, run).await,
+        Incident::Set { id, title, priority } => {
+            let priority = priority.map(|priority| priority.to_ascii_uppercase());
+            change(
+                out,
+                client,
+                id,
+                [("title", title.into()), ("priority", priority.into())],
+                "is changed",
+            )
+            .await
         }
         Incident::Report { id, format, sections } => report(out, client, id, format, sections).await,
         Incident::Accuracy { since } => accuracy(out, client, since).await,
@@ -82,10 +95,11 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
         column::time("opened"),
         column::status("status"),
         column::text("severity"),
-        column::text("priority").extra(),
+        column::text("priority"),
         column::text("category").extra(),
         column::text("owner"),
         column::text("title"),
+        column::text("score"),
     ];
     out.list(&incidents, columns, |incident| {
         let incident = incident.clone();
@@ -98,10 +112,11 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
             incident.category,
             incident.owner.unwrap_or_default(),
             incident.title,
+            incident.score.map(|score| score.to_string()).unwrap_or_default(),
         ]
     })?;
     if more {
-        print_stderr("There are older incidents: raise --limit to see them.");
+        print_stderr("There are more incidents: raise --limit to see them.");
     }
     Ok(())
 }
@@ -145,6 +160,15 @@ fn describe(out: Output, incident: Overview) -> String {
         ("category", incident.category),
         ("severity", incident.severity.as_str().to_owned()),
         ("priority", incident.priority.unwrap_or_default()),
+        (
+            "score",
+            incident
+                .story
+                .as_ref()
+                .map(|story| story.score.to_string())
+                .unwrap_or_default(),
+        ),
+        ("seen by", incident.acknowledged_by.unwrap_or_default()),
         ("owner", incident.owner.unwrap_or_default()),
         ("hosts", hosts.join(", ")),
         ("opened", moment(incident.opened_at_ms)),
@@ -157,6 +181,11 @@ fn describe(out: Output, incident: Overview) -> String {
         ("ticket error", incident.ticket_error.unwrap_or_default()),
         ("description", incident.description),
     ]);
+    text.extend(
+        incident
+            .story
+            .map(|story| super::alert::story::describe(out, &story)),
+    );
     let mut table = |is_empty: bool, table: String| {
         if !is_empty {
             text += &format!("\n{table}");
@@ -220,7 +249,10 @@ async fn change<const N: usize>(
         change_json: fields.to_string(),
         request_id: request_id(),
     };
-    let reply = client.call(Api::change_incident, &request).await?;
+    print_change(out, client.call(Api::change_incident, &request).await?, result)
+}
+
+fn print_change(out: Output, reply: v1::ChangeIncidentReply, result: &str) -> Result<()> {
     warn(&reply.warnings);
     let incident = view::Incident::new(&reply.incident.unwrap_or_default());
     out.one(

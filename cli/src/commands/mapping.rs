@@ -93,7 +93,7 @@ pub(super) fn is_path(name: &str) -> bool {
     name.contains(['/', '.'])
 }
 
-fn local_text(name: &str) -> Result<String> {
+pub(super) fn local_text(name: &str) -> Result<String> {
     if is_path(name) {
         return CliError::read("read", Path::new(name));
     }

@@ -4,6 +4,7 @@ mod action;
 mod active;
 mod agent;
 mod agent_each;
+mod alert;
 mod allowlist;
 mod approval;
 mod audit;
@@ -138,6 +139,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Audit(command) => audit::run(out, global, command),
         Command::Approval(command) => online_with_ids(global, approval::run, command),
         Command::Role(command) => online(global, role::run, command),
+        Command::Alert(command) => alert::run(out, global, command),
         Command::Incident(command) => online_with_ids(global, incident::run, command),
         Command::Report(command) => online(global, figures::run, command),
         Command::Allowlist(command) => online(global, allowlist::run, command),

@@ -62,6 +62,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client) -> Result<u8
             cluster::unoptimised(&status.unoptimised).unwrap_or_default(),
         ),
         ("policy", status.team_warnings.join("; ")),
+        ("triage", status.triage_warnings.join("; ")),
         ("applied index", status.applied_index.to_string()),
         (
             "agents",

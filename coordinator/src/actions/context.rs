@@ -38,6 +38,8 @@ pub struct Context {
     pub(super) tickets: Tickets,
     /// Held while a run reads and replaces the list of raised findings.
     pub(super) raising_findings: Arc<tokio::sync::Mutex<()>>,
+    /// Triage has seen all alerts and runs up to this index of the log.
+    pub(super) triaged_index: tokio::sync::watch::Sender<u64>,
     connections: Arc<Mutex<Option<CachedConnections>>>,
     /// The connections that the person behind this clone may not use, each with the reason.
     denied: Arc<BTreeMap<String, String>>,
@@ -63,6 +65,7 @@ impl Context {
             intel: Intel::default(),
             tickets: Tickets::default(),
             raising_findings: Arc::default(),
+            triaged_index: tokio::sync::watch::Sender::new(0),
             connections: Arc::default(),
             denied: Arc::default(),
         }

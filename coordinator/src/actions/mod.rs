@@ -22,6 +22,7 @@ mod outcome;
 mod pieces;
 pub(crate) mod plan;
 mod task;
+pub(crate) mod triage;
 
 use catalogue::Json;
 use connect::CallError;
@@ -56,6 +57,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
     Ok(match task.assignment.action.as_str() {
         engine::NOTIFY => notify::notify(context, task).await?,
         "events.search" => events::search(context, task).await?.to_json(),
+        "alert.raise" => triage::raise(context, task).await?.to_json(),
         "artifact.quarantine" => artifact::quarantine(context, task).await?.to_json(),
         "artifact.release" => artifact::release(context, task).await?.to_json(),
         "check.judge" => check::judge(context, task).await?.to_json(),

@@ -124,7 +124,7 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
 }
 
 /// The connection for a recipient. None: the message goes to the log.
-pub(super) fn route(connections: &Connections, to: &str) -> Result<Option<String>, CallError> {
+pub(crate) fn route(connections: &Connections, to: &str) -> Result<Option<String>, CallError> {
     let name = match split(to) {
         ("log", _) => return Ok(None),
         ("webhook", name) => name,

@@ -1,8 +1,9 @@
 //! Stored events: their way into the log, this node's store, and searches (docs/design/adr/0076-event-store.md).
 //!
 //! `raft` appends each applied block to the store. `maintenance` writes, trims and repairs the store. `search` reads it, and
-//! `remote` asks other systems instead. `history` reads it for a backtest.
+//! `remote` asks other systems instead. `history` reads it for a backtest, and `alerts` for triage.
 
+pub(crate) mod alerts;
 mod history;
 mod maintenance;
 mod remote;
@@ -15,7 +16,6 @@ use std::sync::Arc;
 
 use engine::command::EventBlock;
 use engine::events::{Event, Source, time_ms};
-use engine::id::AgentId;
 use eventstore::{Head, Store};
 use tokio::sync::Semaphore;
 
@@ -65,8 +65,8 @@ impl Events {
     }
 }
 
-/// Compresses the OCSF events of a batch. `host` is the authenticated host that sent them.
-pub(crate) fn block_of(events: &[Event], host: Option<&AgentId>) -> Option<EventBlock> {
+/// Compresses the OCSF events of a batch.
+pub(crate) fn block_of(events: &[Event], sender: &str) -> Option<EventBlock> {
     let ocsf = events
         .iter()
         .filter(|event| matches!(event.source, Source::Class(_)));
@@ -79,8 +79,7 @@ pub(crate) fn block_of(events: &[Event], host: Option<&AgentId>) -> Option<Event
             json,
         })
         .collect();
-    let host = host.map(ToString::to_string).unwrap_or_default();
-    (!stored.is_empty()).then(|| EventBlock(eventstore::encode_block(&host, &stored)))
+    (!stored.is_empty()).then(|| EventBlock(eventstore::encode_block(sender, &stored)))
 }
 
 /// The text to store. A search treats null as absent.

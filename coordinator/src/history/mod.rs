@@ -120,6 +120,7 @@ impl History {
 
     /// The state with an incident, its runs and its custody records.
     pub fn with_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
+        let id = state.incidents().resolve(id);
         // Its runs and their custody records stay in the state for as long as it does.
         let is_live = state.incidents().get(id).is_some();
         let recalled = self.recall(state, move |recall| {
@@ -134,6 +135,7 @@ impl History {
 
     /// The state with all that the report of an incident needs.
     pub fn with_audited_incident(&self, state: State, id: IncidentId) -> Recalled<'_> {
+        let id = state.incidents().resolve(id);
         let recalled = self.recall(state, move |recall| {
             recall.whole_incident(id)?;
             recall.custody_of_incident(id)?;

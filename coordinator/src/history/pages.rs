@@ -137,11 +137,12 @@ impl Page<RunId> {
 }
 
 impl Page<IncidentId> {
-    /// The incidents that a person may see.
+    /// The incidents that a person may see, without the merged ones.
     pub fn seen_by<'a>(&'a self, person: &'a str) -> impl Iterator<Item = &'a Incident> {
         self.ids
             .iter()
-            .filter_map(|id| self.state.incident_for(Some(person), *id).ok())
+            .filter(|id| self.state.incidents().resolve(**id) == **id)
+            .filter_map(|id| self.state.incident_in_queue_of(Some(person), *id).ok())
     }
 
     /// Where the next page begins.

@@ -17,6 +17,7 @@ pub(crate) mod preview;
 pub(crate) mod runs;
 mod stopwatch;
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::command::{Delivery, SourceProgress, TakeEvents};
@@ -61,6 +62,11 @@ pub(crate) enum Sender {
         request: RequestId,
         /// The label in the metric of events.
         source: &'static str,
+    },
+    /// An incident or a run, with the people who may have written a part of the events.
+    Cluster {
+        request: RequestId,
+        people: BTreeSet<String>,
     },
     /// `key` is the same for every retry.
     Hook {
@@ -116,7 +122,9 @@ impl Intake {
     /// As [`Intake::take`], for a caller that needs the events again after an error.
     pub(crate) async fn take_shared(&self, batch: &Arc<Batch>) -> Result<CommittedBatch, ApiError> {
         let request = match batch.sender {
-            Sender::Operator { request, .. } | Sender::Node { request, .. } => request,
+            Sender::Operator { request, .. }
+            | Sender::Node { request, .. }
+            | Sender::Cluster { request, .. } => request,
             Sender::Hook { .. } | Sender::Host { .. } => RequestId(uuid::Uuid::now_v7()),
         };
         let heard = batch.for_listeners(self.control.local(State::restored));
@@ -134,7 +142,10 @@ impl Intake {
             let evaluate = move || {
                 let mut time = Stopwatch::new();
                 let asked = listeners.ask(&heard.events, |next| time.switch_to(next));
-                (asked, crate::events::block_of(&shared.events, shared.host()))
+                (
+                    asked,
+                    crate::events::block_of(&shared.events, &shared.sender_name()),
+                )
             };
             let (asked, block) = self.compute(evaluate).await?;
             let MatchedEvents { command, matched } = match asked {
@@ -181,6 +192,7 @@ impl Intake {
         match &batch.sender {
             Sender::Operator { name, .. } => actor = Actor::Operator(name.clone()),
             Sender::Node { .. } => {}
+            Sender::Cluster { people, .. } => command.people.clone_from(people),
             Sender::Hook {
                 name,
                 key,
@@ -266,10 +278,24 @@ impl Batch {
         }
     }
 
+    /// What the event store keeps of the sender. [`State::people_behind`] reads it.
+    fn sender_name(&self) -> String {
+        match &self.sender {
+            Sender::Host { agent, .. } => agent.to_string(),
+            Sender::Operator { name, .. } => format!("operator/{name}"),
+            Sender::Cluster { people, .. } => {
+                Vec::from_iter(people.iter().map(|name| format!("operator/{name}"))).join(",")
+            }
+            Sender::Hook { name, .. } => format!("hook/{name}"),
+            Sender::Node { .. } => String::new(),
+        }
+    }
+
     fn count(&self, committed: &CommittedBatch) {
         let source = match self.sender {
             Sender::Operator { .. } => "operator",
             Sender::Node { source, .. } => source,
+            Sender::Cluster { .. } => "cluster",
             Sender::Hook { .. } => "hook",
             Sender::Host { .. } => "host",
         };

@@ -75,6 +75,7 @@ impl LeaderShell {
                 () = Box::pin(actions::connection_tests::test_regularly(&self.actions)) => {}
                 () = Box::pin(self.actions.history.keep_state_small()) => {}
                 () = actions::mailbox::poll_all(&self.actions) => {}
+                () = Box::pin(actions::triage::run(&self.actions)) => {}
                 () = Box::pin(actions::incident::maintain(&self.actions)) => {}
                 () = Box::pin(self.actions.evidence.run_expiry()) => {}
                 () = Box::pin(self.actions.evidence.run_bucket()) => {}

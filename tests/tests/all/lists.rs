@@ -114,7 +114,7 @@ fn lists_fit_a_terminal_and_are_whole_in_a_pipe() {
     );
     assert_eq!(
         computer.ok("event search authentication -o csv"),
-        "time,device,user,from,what\n"
+        "time,device,user,from,what,severity\n"
     );
     assert!(on_terminal(&computer, 80, "cordon run list").contains("\x1b[31mfailed"));
 

@@ -1,8 +1,8 @@
 //! Whatever parameters the catalogue accepts, their executor can read.
 
 use catalogue::{
-    account, artifact, backup, email, events, file, http, identity, incident, indicators, intel, inventory,
-    mail, net, process, scan,
+    account, alert, artifact, backup, email, events, file, http, identity, incident, indicators, intel,
+    inventory, mail, net, process, scan,
 };
 use jiff::Timestamp;
 use serde::de::DeserializeOwned;
@@ -58,6 +58,7 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
     }
     let reader: fn(&Value) -> Result<(), String> = match action {
         "account.disable" | "account.enable" => typed::<account::Account>,
+        "alert.raise" => typed::<alert::Raise>,
         "artifact.quarantine" | "artifact.release" => typed::<artifact::Quarantine>,
         "backup.plan" | "backup.restore" => typed::<backup::Restore<Timestamp>>,
         "check.judge" => typed::<catalogue::findings::Judge>,

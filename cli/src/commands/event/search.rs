@@ -40,7 +40,11 @@ pub async fn run(out: Output, client: &mut Client, args: SearchEvents) -> Result
     let mut table = String::new();
     if !events.is_empty() || out.format == Format::Csv {
         let texts = view::EVENT_COLUMNS.map(|(name, _)| column::text(name));
-        let columns: Vec<_> = [column::time("time")].into_iter().chain(texts).collect();
+        let columns: Vec<_> = [column::time("time")]
+            .into_iter()
+            .chain(texts)
+            .chain([column::text("severity")])
+            .collect();
         let missing = if out.format == Format::Csv { "" } else { "-" };
         let rows: Vec<_> = events.iter().map(|event| row(event, missing)).collect();
         table = out.table(&columns, &rows);
@@ -106,10 +110,13 @@ fn mismatches(requirement: &Requirement<'_>, sample: &[Value]) -> Vec<String> {
     }
 }
 
-fn row(event: &Value, missing: &str) -> Vec<String> {
+fn row(event: &Value, missing: &'static str) -> Vec<String> {
     let cells = view::event_cells(event).map(|cell| cell.unwrap_or(missing).to_owned());
     [engine::events::time_ms(event).map_or_else(|| missing.to_owned(), moment)]
         .into_iter()
         .chain(cells)
+        .chain([triage::severity_of(event)
+            .map_or(missing, triage::severity_name)
+            .to_owned()])
         .collect()
 }

@@ -132,11 +132,29 @@ impl HasIds for Incident {
                 }
                 Ok(())
             }
+            Incident::Detach { id, run } => {
+                ids::incident(client, id).await?;
+                ids::run_to_change(client, run).await
+            }
+            Incident::Merge { id, others } => {
+                for id in others.iter_mut().chain([id]) {
+                    ids::incident(client, id).await?;
+                }
+                Ok(())
+            }
+            Incident::Close { id: all, .. } => {
+                for id in all {
+                    ids::incident(client, id).await?;
+                }
+                Ok(())
+            }
             Incident::Show { id }
             | Incident::Assign { id, .. }
             | Incident::Note { id, .. }
             | Incident::Task { id, .. }
-            | Incident::Close { id, .. }
+            | Incident::Ack { id }
+            | Incident::Split { id, .. }
+            | Incident::Set { id, .. }
             | Incident::Report { id, .. } => ids::incident(client, id).await,
         }
     }

@@ -74,7 +74,7 @@ pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -
 }
 
 /// Whether a word names an incident and not a run. A short number could also begin a run's id, but other commands take
-/// it for an incident, and a run that was attached by mistake cannot be detached.
+/// it for an incident.
 pub(in crate::commands) fn is_id(word: &str) -> bool {
     let is_number = !word.starts_with('0') && matches!(word.parse::<u32>(), Ok(..100_000));
     is_number || word.to_ascii_uppercase().starts_with("INC-")

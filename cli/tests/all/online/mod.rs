@@ -395,6 +395,18 @@ unasked! {
     attach_runs(AttachRunsRequest) -> ChangeIncidentReply;
     plan_export(PlanExportRequest) -> PlanExportReply;
     change_incident(ChangeIncidentRequest) -> ChangeIncidentReply;
+    acknowledge_incident(AcknowledgeIncidentRequest) -> ChangeIncidentReply;
+    merge_incidents(MergeIncidentsRequest) -> ChangeIncidentReply;
+    split_incident(SplitIncidentRequest) -> ChangeIncidentReply;
+    detach_run(DetachRunRequest) -> ChangeIncidentReply;
+    list_alerts(ListAlertsRequest) -> ListAlertsReply;
+    list_alert_groups(ListAlertGroupsRequest) -> ListAlertGroupsReply;
+    get_alert_figures(GetAlertFiguresRequest) -> GetAlertFiguresReply;
+    add_mute(AddMuteRequest) -> Mute;
+    end_mute(EndMuteRequest) -> Mute;
+    list_mutes(ListMutesRequest) -> ListMutesReply;
+    get_triage(GetTriageRequest) -> TriageSettings;
+    set_triage(SetTriageRequest) -> TriageSettings;
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply;
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply;
     list_active(ListActiveRequest) -> ListActiveReply;

@@ -32,6 +32,7 @@ pub(super) async fn open(context: &Context, task: &Task<'_>) -> Result<Opened, C
         finding: finding.map(|finding| canonical_json(&finding).into()),
         details,
     };
+    super::triage::wait_for_run(context, key.run).await;
     submit(context, IncidentCommand::Open(open.clone())).await?;
     let opened = |state: &State| {
         state

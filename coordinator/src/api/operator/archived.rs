@@ -35,6 +35,7 @@ impl Operators {
         person: &str,
         id: IncidentId,
     ) -> Result<(), ApiError> {
+        let id = self.control.local(|state| state.incidents().resolve(id));
         if self.control.local(|state| state.incidents().get(id).is_some()) {
             return Ok(());
         }
@@ -43,7 +44,7 @@ impl Operators {
             return Ok(());
         }
         let state = self.history().with_incident(state, id).await?;
-        let incident = state.incident_for(Some(person), id).ok();
+        let incident = state.incident_in_queue_of(Some(person), id).ok();
         match incident.and_then(|incident| incident.closure.as_ref()) {
             Some(closure) => {
                 let end = format!("{id} was closed at {}", closure.at);

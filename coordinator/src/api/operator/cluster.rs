@@ -16,6 +16,7 @@ impl Operators {
         // The link to the leader may work in one direction only. Clients choose a member by this reply.
         let is_unheard = raft.leader.is_some() && !self.catch_up().await;
         let history_loss = self.history().loss().unwrap_or_default();
+        let triage_warnings = crate::actions::triage::warnings(&self.actions);
         // Without a leader, this is what the node knew last.
         let reply = |state: &engine::State| v1::StatusReply {
             history_loss,
@@ -30,6 +31,7 @@ impl Operators {
             runs_active: state.runs_active() as u32,
             version: program::version().into(),
             team_warnings: self.team_warnings(state, &operator),
+            triage_warnings,
             reviews: super::team::reviews(state, &operator),
             audit_head: super::audit::head_for(state, &operator),
             operator_id: operator,

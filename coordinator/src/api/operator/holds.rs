@@ -17,7 +17,12 @@ impl Operators {
         operator: String,
         asked: v1::AddHoldRequest,
     ) -> Result<v1::Hold, ApiError> {
-        let on = subject(asked.on)?;
+        let on = match subject(asked.on)? {
+            Kept::Incident(id) => {
+                Kept::Incident(self.control.query(|state| state.incidents().resolve(id)).await?)
+            }
+            other => other,
+        };
         let command = RetentionCommand::AddHold {
             on,
             covers: self.parts_of(&operator, on).await?,

@@ -1,5 +1,6 @@
 //! Incidents, their reports, and the accuracy of playbooks. `State::incident_for` checks the caller's scope.
 
+use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict, NewIncident};
@@ -47,8 +48,29 @@ impl Operators {
             }
         } else {
             // No open incident is in the archive.
-            let open = state.incidents().before(before).filter(is_wanted);
-            let seen = open.filter(|incident| state.incident_for(Some(&operator), incident.id).is_ok());
+            let rank = |incident: &Incident| {
+                (
+                    asked
+                        .by_priority
+                        .then(|| (incident.urgency(), Reverse(incident.score()))),
+                    Reverse(incident.id),
+                )
+            };
+            let last = state
+                .incidents()
+                .get(before)
+                .map_or((None, Reverse(before)), rank);
+            let mut open = Vec::from_iter(
+                state
+                    .incidents()
+                    .open()
+                    .filter(is_wanted)
+                    .filter(|incident| rank(incident) > last),
+            );
+            open.sort_by_key(|incident| rank(incident));
+            let seen = open
+                .into_iter()
+                .filter(|incident| state.incident_in_queue_of(Some(&operator), incident.id).is_ok());
             found.extend(seen.take(limit + 1).map(summary));
         }
         let (incidents, more) = fill(found.into_iter(), limit, weigh);
@@ -61,7 +83,8 @@ impl Operators {
         asked: v1::GetIncidentRequest,
     ) -> Result<v1::GetIncidentReply, ApiError> {
         let (id, history) = (asked.id.parse()?, self.history());
-        let state = history.with_incident(history.current().await?, id).await?;
+        let mut state = history.with_incident(history.current().await?, id).await?;
+        state.hide_foreign_runs(&operator, id);
         let overview = Overview::of(&state, incident_for(&state, &operator, id)?, Some(&operator));
         Ok(v1::GetIncidentReply {
             incident_json: json!(overview).to_string(),
@@ -228,9 +251,10 @@ impl Operators {
         let history = self.history();
         if run.is_empty() {
             let id = incident.parse()?;
-            let state = history
+            let mut state = history
                 .with_audited_incident(history.current().await?, id)
                 .await?;
+            state.hide_foreign_runs(operator, id);
             let report = Report::new(&state, incident_for(&state, operator, id)?, Some(operator));
             return Ok((state, report));
         }
@@ -244,21 +268,20 @@ impl Operators {
         Ok((state, report))
     }
 
-    async fn changed(
+    pub(super) async fn changed(
         &self,
         operator: &str,
         id: &str,
         change: &IncidentChange,
     ) -> Result<v1::ChangeIncidentReply, ApiError> {
         let id = id.parse()?;
-        let reply = self.control.query(|state| {
-            let incident = incident_for(state, operator, id)?;
-            Ok(v1::ChangeIncidentReply {
-                incident: Some(summary(incident)),
-                warnings: warnings(state, incident, change),
-            })
-        });
-        reply.await?
+        let mut state = self.history().current().await?;
+        state.hide_foreign_runs(operator, id);
+        let incident = incident_for(&state, operator, id)?;
+        Ok(v1::ChangeIncidentReply {
+            incident: Some(summary(incident)),
+            warnings: warnings(&state, incident, change),
+        })
     }
 }
 
@@ -296,7 +319,7 @@ fn warnings(state: &State, incident: &Incident, change: &IncidentChange) -> Vec<
             warnings.push(format!(
                 "{owner} has no role in this cluster: check the spelling, unless it is a team"
             ));
-        } else if state.incident_for(Some(owner), id).is_err() {
+        } else if state.incident_in_queue_of(Some(owner), id).is_err() {
             warnings.push(format!("{id} is outside the scope of {owner}, who cannot see it"));
         }
     }
@@ -331,6 +354,13 @@ fn summary(incident: &Incident) -> v1::IncidentSummary {
             .as_ref()
             .map(|closure| closure.verdict.as_str().to_owned()),
         opened_at_ms: incident.opened_at.0,
+        score: incident.score(),
+        alerts: incident.rows().iter().map(|row| row.count).sum(),
+        acknowledged_by: incident.acknowledged_by().cloned(),
+        reason: incident
+            .alerts
+            .as_ref()
+            .and_then(|alerts| Some(alerts.assessment.reasons.first()?.text.clone())),
         runs: incident.runs.len() as u32,
         open_tasks: incident
             .tasks

@@ -3,6 +3,7 @@
 mod active;
 mod agent_search;
 mod agents;
+mod alerts;
 mod allowlist;
 mod approvals;
 mod archived;
@@ -34,6 +35,7 @@ mod live;
 mod plans;
 mod playbooks;
 mod policy;
+mod queue;
 mod replay;
 mod retention;
 mod revocations;

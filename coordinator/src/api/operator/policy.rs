@@ -195,7 +195,7 @@ fn check_particulars(state: &State, person: &str, asked: &v1::TestPolicyRequest)
         state.permits(person, permission_to_store(submission))?;
     }
     if !asked.incident_id.is_empty() {
-        state.incident_for(Some(person), asked.incident_id.parse()?)?;
+        state.incident_in_queue_of(Some(person), asked.incident_id.parse()?)?;
     }
     let about = name(&asked.person);
     match asked.rpc.as_str() {

@@ -216,6 +216,18 @@ service! {
     open_incident(OpenIncidentRequest) -> ChangeIncidentReply, [];
     attach_runs(AttachRunsRequest) -> ChangeIncidentReply, [];
     change_incident(ChangeIncidentRequest) -> ChangeIncidentReply, [];
+    acknowledge_incident(AcknowledgeIncidentRequest) -> ChangeIncidentReply, [];
+    merge_incidents(MergeIncidentsRequest) -> ChangeIncidentReply, [];
+    split_incident(SplitIncidentRequest) -> ChangeIncidentReply, [];
+    detach_run(DetachRunRequest) -> ChangeIncidentReply, [Run(run_id)];
+    list_alerts(ListAlertsRequest) -> ListAlertsReply, [];
+    list_alert_groups(ListAlertGroupsRequest) -> ListAlertGroupsReply, [];
+    get_alert_figures(GetAlertFiguresRequest) -> GetAlertFiguresReply, [];
+    add_mute(AddMuteRequest) -> Mute, [];
+    end_mute(EndMuteRequest) -> Mute, [];
+    list_mutes(ListMutesRequest) -> ListMutesReply, [];
+    get_triage(GetTriageRequest) -> TriageSettings, [];
+    set_triage(SetTriageRequest) -> TriageSettings, [];
     get_incident_report(GetIncidentReportRequest) -> GetIncidentReportReply, [Run(run_id)];
     get_accuracy(GetAccuracyRequest) -> GetAccuracyReply, [];
     list_allowed(ListAllowedRequest) -> ListAllowedReply, [];

@@ -67,6 +67,12 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         (_, "ListHooks" | "FindIds") => "viewer responder scoped approver admin",
         (_, "AddHold" | "RemoveHold" | "DeleteEvidence" | "GetRetention" | "ResumeRetention") => "admin",
         (_, "ListHolds") => "viewer responder scoped approver admin",
+        (_, "ListAlertGroups" | "GetAlertFigures" | "ListMutes" | "GetTriage") => {
+            "viewer responder scoped approver admin"
+        }
+        (_, "AcknowledgeIncident" | "MergeIncidents" | "SplitIncident" | "DetachRun") => "responder scoped",
+        (_, "ListAlerts" | "AddMute" | "EndMute") => "responder scoped",
+        (_, "SetTriage") => "admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",
         (_, "LiftStop") => "responder admin",

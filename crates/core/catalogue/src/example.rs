@@ -13,6 +13,9 @@ impl Action {
         let process = json!({"pid": 4711, "start_ticks": 982_211});
         Some(match self.name {
             "account.disable" | "account.enable" | "identity.revoke_sessions" => json!({"user": "deploy"}),
+            "alert.raise" => {
+                json!({"title": "A second host has the file", "severity": "high", "host": "web-2"})
+            }
             "artifact.quarantine" | "artifact.release" => json!({"artifact": SHA256}),
             "backup.plan" | "backup.restore" => json!({"point": "2026-03-01T00:00:00Z", "paths": ["/srv"]}),
             "check.judge" => json!({"step": "check"}),

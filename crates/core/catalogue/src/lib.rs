@@ -8,7 +8,7 @@
 //! - `query`, [`table`]: the action that reads a host's tables, and their columns.
 //! - `findings`: the actions that check these tables for signs of an intruder.
 //! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
-//! - `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
+//! - `alert`, `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection. `placement` says how the two differ.
 //! - `reach`: what an action touches besides its targets, for scopes and caps.
@@ -33,6 +33,7 @@
 //! - The crate is pure: it has no clock, no files and no network, and carries nothing out.
 
 pub mod account;
+pub mod alert;
 pub mod artifact;
 pub mod backup;
 mod check;
@@ -170,9 +171,10 @@ pub struct Action {
 }
 
 /// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 48] = [
+static ALL: [Action; 49] = [
     account::disable(),
     account::enable(),
+    alert::raise(),
     artifact::quarantine(),
     artifact::release(),
     backup::plan(),

@@ -28,6 +28,7 @@ mod report;
 mod retention;
 mod rotation;
 mod start;
+pub mod triage;
 
 pub use crate::compat::LabelRule;
 pub use access::{AccessCommand, CredentialCommand, RefusedCall, SignedPolicyChange};

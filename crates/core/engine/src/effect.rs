@@ -42,6 +42,8 @@ pub enum Reply {
     },
     /// A person has opened this incident.
     IncidentOpened(IncidentId),
+    /// A person has added the mute with this number.
+    Muted(u64),
     /// Per report: None if it was accepted, now or earlier; otherwise why it is permanently rejected.
     Reports(Vec<Option<String>>),
     /// Per opened session: None if it was accepted; otherwise why it must be closed.

@@ -11,6 +11,8 @@
 
 use catalogue::coverage;
 
+use crate::command::incidents::IncidentCommand;
+use crate::command::triage::TRIAGE_LEVEL;
 use crate::command::{AccessCommand, Command, SignedPolicyChange};
 
 /// The highest level that this build supports.
@@ -33,6 +35,8 @@ impl Command {
             Command::RaiseLevel { to } => *to,
             Command::Retention(command) => command.feature_level(),
             Command::Archive(_) | Command::Rotation(_) => 2,
+            Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
+            Command::Incident(command) if matches!(**command, IncidentCommand::Triage(_)) => TRIAGE_LEVEL,
             Command::Access(command) if sets_retention(command) => 2,
             Command::StartRun(start) if start.manifest.reads_coverage() => coverage::LEVEL,
             Command::StartChild(child) if child.start.manifest.reads_coverage() => coverage::LEVEL,

@@ -173,6 +173,12 @@ pub const INCIDENTS_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub(crate) const INCIDENT_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// Runs of one incident, without their child runs. From half of it on, the same key opens a new incident.
 pub(crate) const INCIDENT_RUNS_MAX: usize = 2_000;
+/// Mutes in force. As many ended ones are kept.
+pub(crate) const MUTES_MAX: usize = 500;
+/// Every mute ends, so that none is forgotten.
+pub(crate) const MUTE_DAYS_MAX: u64 = 366;
+/// The recipients that are told of an incident in turn.
+pub(crate) const CONTACTS_MAX: usize = 10;
 /// An incident offers the runs that started this long before it was opened.
 pub(crate) const INCIDENT_LOOKBACK_HOURS: u64 = 24;
 /// Entries of the allow list.

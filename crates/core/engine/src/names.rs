@@ -259,6 +259,14 @@ impl<'a> Names<'a> {
         self.only(fits, is_reported, name)
     }
 
+    /// As [`Names::find`], without the cost of explaining a miss.
+    pub(crate) fn get(&self, name: &str) -> Option<&'a AgentId> {
+        let (fits, _) = self.fits(name);
+        fits.first()
+            .filter(|_| fits.len() == 1)
+            .map(|at| self.hosts[*at].id)
+    }
+
     /// Whether the name fits any of the hosts.
     pub(crate) fn has(&self, name: &str) -> bool {
         !self.fits(name).0.is_empty()

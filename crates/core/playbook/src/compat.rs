@@ -73,7 +73,7 @@ fn format_of(step: &Step) -> u32 {
     let in_groups = strategy.has_groups();
     match &step.kind {
         // Older coordinators do not know these actions, and this format waits for their upgrade.
-        Kind::Do { action, .. } if action == CHECK || action == JUDGE => FORMAT,
+        Kind::Do { action, .. } if action == CHECK || action == JUDGE || action == "alert.raise" => FORMAT,
         Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
         _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {
             FORMAT_COUNTED

@@ -50,6 +50,11 @@ pub struct Overview {
     pub evidence_total: usize,
     pub tasks: Vec<TaskLine>,
     pub timeline: Vec<TimelineLine>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub acknowledged_by: Option<String>,
+    /// None: it has no alerts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub story: Option<triage::Story>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -158,6 +163,11 @@ impl Overview {
             evidence_total: evidence().count(),
             tasks: tasks.collect(),
             timeline: timeline.collect(),
+            acknowledged_by: incident.acknowledged_by().cloned(),
+            story: incident
+                .alerts
+                .as_ref()
+                .map(|alerts| triage::Story::new(&alerts.group, alerts.assessment.clone())),
         }
     }
 }

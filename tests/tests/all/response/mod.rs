@@ -8,3 +8,4 @@ mod events;
 mod improving;
 mod incidents;
 mod integrations;
+mod queue;

@@ -103,6 +103,7 @@ pub(super) fn derive(output: &Output, ending: Ending) -> Coverage {
         | Output::FileQuarantine(_)
         | Output::HostRelease(_)
         | Output::IdentityRevokeSessions(_)
+        | Output::AlertRaise(_)
         | Output::IncidentOpen(_)
         | Output::IncidentReport(_)
         | Output::IncidentUpdate(_)

@@ -15,8 +15,8 @@ pub use self::json::{Json, ReadError};
 pub use self::path::ExactPath;
 use crate::schema::{code, sha256};
 use crate::{
-    account, artifact, backup, email, events, file, findings, host, http, identity, incident, indicators,
-    intel, inventory, mail, net, process, query, removal, scan,
+    account, alert, artifact, backup, email, events, file, findings, host, http, identity, incident,
+    indicators, intel, inventory, mail, net, process, query, removal, scan,
 };
 
 macro_rules! any_output {
@@ -47,6 +47,7 @@ macro_rules! any_output {
 any_output! {
     AccountDisable(account::Disabled),
     AccountEnable(account::Enabled),
+    AlertRaise(alert::Raised),
     Artifact(artifact::Marked),
     BackupPlan(backup::Planned),
     BackupRestore(backup::Restored),

@@ -1,5 +1,6 @@
 //! Events that triggers and waiting steps listen to, and the times of schedules.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -33,6 +34,9 @@ pub struct TakeEvents {
     /// The request to a hook that brought the events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delivery: Option<super::Delivery>,
+    /// The people behind events that the cluster has made itself.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub people: BTreeSet<String>,
 }
 
 /// Identifies an event in its request.

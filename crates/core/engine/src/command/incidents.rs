@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
+use super::triage::TriageCommand;
 use crate::access::Permission;
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId, TaskKey};
@@ -33,6 +34,7 @@ pub enum IncidentCommand {
     /// The record of a finished run is stored as evidence.
     #[serde(rename = "archived")]
     Recorded(RunId, StoredRecord),
+    Triage(TriageCommand),
 }
 
 /// The number of an incident, from 1. It is written `INC-7`, and never given twice.
@@ -152,18 +154,20 @@ impl IncidentCommand {
         matches!(
             self,
             IncidentCommand::Create(_) | IncidentCommand::Attach(..) | IncidentCommand::Change(..)
-        )
+        ) || matches!(self, IncidentCommand::Triage(command) if command.is_by_person())
     }
 
     pub(crate) fn permission(&self) -> Permission {
-        match self.is_by_person() {
-            true => Permission::Respond,
-            false => Permission::Administer,
+        match self {
+            IncidentCommand::Triage(command) => command.permission(),
+            _ if self.is_by_person() => Permission::Respond,
+            _ => Permission::Administer,
         }
     }
 
     pub(crate) fn name_and_subject(&self) -> (&'static str, String) {
         match self {
+            IncidentCommand::Triage(command) => command.name_and_subject(),
             IncidentCommand::Open(open) => ("incident.open", open.task.run.to_string()),
             IncidentCommand::Create(new) => ("incident.open", new.category.clone()),
             IncidentCommand::Attach(id, _) => ("incident.attach", id.to_string()),

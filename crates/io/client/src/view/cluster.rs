@@ -15,7 +15,7 @@ crate::view! {
         team_warnings: Vec<String>, reviews: Vec<Approval>,
         time_ahead_ms: u64, roles_off: bool, stop: Option<Stop>, tasks_stopping: u32,
         unoptimised: Unoptimised = unoptimised,
-        uncapped: Vec<String>,
+        uncapped: Vec<String>, triage_warnings: Vec<String>,
         #[serde(skip)] audit_head: Option<v1::AuditHead> = status.audit_head.clone(),
     }
 

@@ -6,6 +6,7 @@
 mod access;
 mod active;
 mod agent;
+mod alert;
 mod approval;
 mod audit;
 mod cluster;
@@ -31,9 +32,9 @@ use serde::{Serialize, Serializer};
 use serde_json::Value;
 
 pub use self::{
-    access::*, active::*, agent::*, approval::*, audit::*, cluster::*, connection::*, document::*, event::*,
-    evidence::*, figures::*, guards::*, hook::*, incident::*, plan::*, retention::*, rollback::*, run::*,
-    source::*, status::*, trigger::*,
+    access::*, active::*, agent::*, alert::*, approval::*, audit::*, cluster::*, connection::*, document::*,
+    event::*, evidence::*, figures::*, guards::*, hook::*, incident::*, plan::*, retention::*, rollback::*,
+    run::*, source::*, status::*, trigger::*,
 };
 
 /// Declares structs that implement `Serialize`, each with a function `new` that takes the arguments after its name.

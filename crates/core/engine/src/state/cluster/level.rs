@@ -3,6 +3,7 @@
 use serde_json::json;
 
 use crate::command::Actor;
+use crate::command::triage::TRIAGE_LEVEL;
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::level::{FIRST_LEVEL, SAFEKEEPING_LEVEL};
@@ -27,6 +28,9 @@ impl State {
         let from = self.feature_level();
         if to > from {
             self.raised_level = Some(to);
+            if from == FIRST_LEVEL && to >= TRIAGE_LEVEL {
+                self.start_triage_if_new();
+            }
             let detail = json!({"from": from, "to": to});
             self.record(ctx, "cluster.level", String::new(), &detail);
             // A backup of an older level could not take the pause when it was restored.

@@ -24,7 +24,8 @@ use crate::time::Timestamp;
 #[rustfmt::skip]
 pub const VERBS: &[&str] = &[
     "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.rejoin", "agent.renew",
-    "agent.replace", "agent.revoke", "agent.split", "allowlist.add", "allowlist.remove", "approval.adopt",
+    "agent.replace", "agent.revoke", "agent.split", "alert.mute", "alert.unmute",
+    "allowlist.add", "allowlist.remove", "approval.adopt",
     "approval.announce", "approval.answer",
     "approval.approve", "approval.ask", "approval.deny", "approval.end", "approval.escalate", "approval.void",
     "approval.withdraw", "archive.expire",
@@ -33,13 +34,15 @@ pub const VERBS: &[&str] = &[
     "constant.unset", "document.publish", "document.remove",
     "evidence.copy", "evidence.custody", "evidence.delete", "evidence.handed_in", "evidence.move", "evidence.quarantine", "evidence.read",
     "evidence.release", "hold.add", "hold.remove", "hook.create", "hook.delete", "hook.rotate",
-    "incident.attach", "incident.close", "incident.join", "incident.open", "incident.update", "node.leave",
+    "incident.acknowledge", "incident.attach", "incident.close", "incident.detach", "incident.join", "incident.merge",
+    "incident.notify", "incident.open", "incident.split", "incident.update", "node.leave",
     "node.put", "node.remove", "playbook.drop", "playbook.publish", "policy.begin", "policy.override", "policy.set", "refused",
     "retention.pause", "retention.resume", "role.grant",
     "role.revoke", "run.break_glass", "run.cancel", "run.end", "run.pause", "run.resume", "run.retry", "run.rollback",
     "run.start", "run.timeout", "run.undo", "step.end", "task.assign", "task.end", "task.gate", "task.late",
     "task.probe", "task.release", "task.retry", "task.run", "task.settle", "task.start", "task.stop",
-    "token.create", "token.revoke", "trigger.disable", "trigger.enable", "trigger.fire", "trigger.hold_ends",
+    "token.create", "token.revoke", "triage.configure", "triage.miss",
+    "trigger.disable", "trigger.enable", "trigger.fire", "trigger.hold_ends",
     "trigger.refuse", "trigger.schedule", "user.link", "user.login", "user.program", "user.renew", "user.scope",
     "user.unlink",
 ];

@@ -7,10 +7,12 @@ use serde_json::{Value, json};
 use sha2::Digest as _;
 use values::first_bytes;
 
+use super::decisions::Field;
 use super::{Incident, Mirror, TimelineEntry, count_verdict};
 use crate::command::Kept;
 use crate::command::StartRun;
 use crate::command::incidents::{IncidentChange, IncidentCommand, IncidentId, NewIncident, OpenIncident};
+use crate::command::triage::TRIAGE_LEVEL;
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId, TaskKey};
@@ -25,12 +27,15 @@ impl State {
         ctx: &ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         match command {
+            IncidentCommand::Triage(command) => return self.apply_triage(command, ctx),
             IncidentCommand::Open(open) => self.open_incident(open, ctx)?,
             IncidentCommand::Update(id, task, change) => self.update_incident(*id, *task, change, ctx)?,
             IncidentCommand::Create(new) => return self.create_incident(new, ctx).map(Reply::IncidentOpened),
             IncidentCommand::Attach(id, runs) => self.attach_runs(*id, runs, ctx)?,
             IncidentCommand::Change(id, change) => {
-                let incident = self.incident_for(ctx.actor.person().as_deref(), *id)?.clone();
+                let incident = self
+                    .incident_in_queue_of(ctx.actor.person().as_deref(), *id)?
+                    .clone();
                 self.commit_incident(incident, Cause::Person, change, ctx)?;
             }
             IncidentCommand::Mirrored(id, ticket) => self.change_mirror(*id, |mirror| {
@@ -68,8 +73,9 @@ impl State {
         let run = open.task.run;
         let playbook = self.known_run(run)?.manifest().playbook.clone();
         let person = self.scoped_requester(run);
-        let joinable =
-            |known: &&Incident| known.has_room_to_join() && self.incident_for(person, known.id).is_ok();
+        let joinable = |known: &&Incident| {
+            known.has_room_to_join() && self.incident_in_queue_of(person, known.id).is_ok()
+        };
         let attached_to = self.line_of(run).into_iter().flat_map(|run| {
             let all = self.incidents.of_run(run);
             all.filter(move |known| known.closure.is_none() && known.attached.contains(&run))
@@ -84,11 +90,17 @@ impl State {
                     .priority
                     .take_if(|new| known.priority.as_ref().is_some_and(|old| *old < *new));
                 change.owner.take_if(|_| known.owner.is_some());
+                change
+                    .severity
+                    .take_if(|_| known.alerts.is_some() && known.chosen.contains(&Field::Severity));
+                change
+                    .priority
+                    .take_if(|_| known.alerts.is_some() && known.chosen.contains(&Field::Priority));
                 (known.clone(), Cause::Join(run, &open.title))
             }
             None => {
                 let incident = Incident {
-                    id: IncidentId(self.incidents.last.0 + 1),
+                    id: self.incidents.next_id(),
                     title: open.title.clone(),
                     category: open.category.clone(),
                     key: open.key.clone(),
@@ -101,6 +113,7 @@ impl State {
             }
         };
         incident.playbooks.insert(playbook);
+        incident.adopt_key(&open.category, &open.key, &open.description);
         incident.add_call(run, fingerprint(open))?;
         self.commit_incident(incident, cause, &change, ctx)
     }
@@ -114,7 +127,7 @@ impl State {
             self.agent(host)
                 .ok_or_else(|| not_found("agent", host.as_str()))?;
         }
-        let id = IncidentId(self.incidents.last.0 + 1);
+        let id = self.incidents.next_id();
         let incident = Incident {
             id,
             title: new.title.clone(),
@@ -133,7 +146,7 @@ impl State {
     fn attach_runs(&mut self, id: IncidentId, runs: &[RunId], ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
         within("runs of one incident", runs.len(), INCIDENT_RUNS_MAX)?;
         let person = ctx.actor.person();
-        let incident = self.incident_for(person.as_deref(), id)?;
+        let incident = self.incident_in_queue_of(person.as_deref(), id)?;
         let mut members = self.ids_with_descendants(&incident.runs);
         let mut new = Vec::new();
         for &run in runs {
@@ -155,7 +168,7 @@ impl State {
         start: &StartRun,
         ctx: &ApplyContext<'_>,
     ) -> Result<Prepared, Refusal> {
-        let incident = self.incident_for(ctx.actor.person().as_deref(), id)?;
+        let incident = self.incident_in_queue_of(ctx.actor.person().as_deref(), id)?;
         self.prepare_attachment(incident, &[(start.run, &start.manifest.playbook)], ctx)
     }
 
@@ -180,7 +193,7 @@ impl State {
         change: &IncidentChange,
         ctx: &ApplyContext<'_>,
     ) -> Result<(), Refusal> {
-        let run = self.known_run(task.run)?.id;
+        let (id, run) = (self.incidents.resolve(id), self.known_run(task.run)?.id);
         let incident = match self.incidents.of_run(run).find(|own| own.id == id) {
             Some(own) => own,
             None => self.incident_for(self.scoped_requester(run), id)?,
@@ -191,7 +204,25 @@ impl State {
         }
         let mut incident = incident.clone();
         incident.add_call(run, call)?;
-        self.commit_incident(incident, Cause::Update(run), change, ctx)
+        let mut change = change.clone();
+        // A run that one alert has triggered knows nothing of the others.
+        let is_of_one_alert = |run: RunId| {
+            incident.triggered.contains(&run)
+                && self
+                    .run(&run)
+                    .is_some_and(|run| triage::incident_of_event(&run.event).is_none())
+        };
+        if incident.rows().len() > 1
+            && self.line_of(run).into_iter().any(is_of_one_alert)
+            && let Some(verdict) = change.verdict.take()
+        {
+            let reason = change.note.map_or(String::new(), |note| format!(" ({note})"));
+            change.note = Some(format!(
+                "this run's verdict is {}{reason}; other alerts keep the incident open",
+                verdict.as_str()
+            ));
+        }
+        self.commit_incident(incident, Cause::Update(run), &change, ctx)
     }
 
     /// Applies a change to the copy of an incident, stores the copy, and audits the change.
@@ -239,6 +270,17 @@ impl State {
         let person = ctx.actor.person();
         self.check_attachments(change, person.as_deref().or_else(|| self.scoped_requester(run?)))?;
         let by = run.map_or_else(|| ctx.actor.to_string(), |run| format!("run/{run}"));
+        if self.feature_level() >= TRIAGE_LEVEL
+            && matches!(cause, Cause::Create | Cause::Person | Cause::Update(_))
+        {
+            incident
+                .chosen
+                .extend(change.title.as_ref().map(|_| Field::Title));
+            incident.chosen.extend(change.severity.map(|_| Field::Severity));
+            incident
+                .chosen
+                .extend(change.priority.as_ref().map(|_| Field::Priority));
+        }
         let closes = incident.closure.is_none() && change.verdict.is_some();
         let parts = headline.into_iter().chain(incident.apply(change, &by, self.now)?);
         let text = parts.collect::<Vec<_>>().join("; ");
@@ -269,7 +311,46 @@ impl State {
         })
     }
 
-    pub(in crate::state) fn store_incident(&mut self, prepared: Prepared, ctx: &ApplyContext<'_>) {
+    /// Stores an incident with an entry in its timeline and in the audit. An empty text gives neither.
+    pub(super) fn store_noted(
+        &mut self,
+        mut incident: Incident,
+        verb: &'static str,
+        text: String,
+        ctx: &ApplyContext<'_>,
+    ) {
+        let by = author(ctx);
+        let record = (!text.is_empty()).then(|| {
+            (
+                verb,
+                json!({"by": by, "change": first_bytes(&text, MESSAGE_BYTES_MAX)}),
+            )
+        });
+        incident
+            .timeline
+            .extend(record.is_some().then_some(TimelineEntry {
+                at: self.now,
+                by,
+                text,
+            }));
+        let runs_before = self.incidents.get(incident.id).map_or(0, |old| old.runs.len());
+        let runs = incident.runs.iter().skip(runs_before).copied().collect();
+        self.store_incident(
+            Prepared {
+                incident,
+                record,
+                dropped: Vec::new(),
+                runs,
+            },
+            ctx,
+        );
+    }
+
+    pub(in crate::state) fn store_incident(&mut self, mut prepared: Prepared, ctx: &ApplyContext<'_>) {
+        self.draw_attention(&mut prepared.incident, ctx);
+        if prepared.incident.closure.is_some() && prepared.incident.alerts.is_some() {
+            self.incidents.triage.revision += 1;
+        }
         prepared.dropped.into_iter().for_each(|id| self.drop_incident(id));
         if let Some((verb, detail)) = prepared.record {
             self.record(ctx, verb, prepared.incident.id.to_string(), &detail);
@@ -294,7 +375,7 @@ impl State {
     }
 
     /// The oldest closed incidents that must leave for this one to fit. An open incident is never dropped.
-    fn in_the_way_of(&self, incident: &Incident) -> Result<Vec<IncidentId>, Refusal> {
+    pub(super) fn in_the_way_of(&self, incident: &Incident) -> Result<Vec<IncidentId>, Refusal> {
         let size_of = |id| self.incidents.get(id).map_or(0, Incident::size_bytes);
         let mut total = self.incidents.index.size_bytes + incident.size_bytes() - size_of(incident.id);
         let mut closed = self
@@ -318,12 +399,17 @@ impl State {
         Ok(oldest)
     }
 
-    fn drop_incident(&mut self, id: IncidentId) {
+    pub(super) fn drop_incident(&mut self, id: IncidentId) {
         let Some(incident) = self.incidents.take(id) else {
             return;
         };
         count_verdict(&mut self.incidents.dropped, &incident);
-        for run in self.ids_with_descendants(&incident.runs) {
+        self.forget_records(&incident.runs);
+    }
+
+    /// Forgets the records of those runs that no longer belong to an incident.
+    pub(super) fn forget_records(&mut self, runs: &[RunId]) {
+        for run in self.ids_with_descendants(runs) {
             if !self.belongs_to_incident(run) {
                 self.incidents.records.remove(&run);
                 self.incidents.unrecorded.remove(&run);
@@ -368,6 +454,13 @@ pub(in crate::state) struct Prepared {
     dropped: Vec<IncidentId>,
     /// The runs that may be new to it.
     runs: Vec<RunId>,
+}
+
+/// Who gives a command of triage, for the timeline.
+pub(super) fn author(ctx: &ApplyContext<'_>) -> String {
+    ctx.actor
+        .person()
+        .map_or_else(|| "triage".to_owned(), |_| ctx.actor.to_string())
 }
 
 /// Identifies a call by its task and its content. A new leader or a retry repeats both. A step that runs again with

@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+use super::decisions::Field;
+use super::{Alerts, Attention};
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict, Observable, Severity, Ticket};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
@@ -15,6 +17,8 @@ use crate::time::Timestamp;
 
 /// The estimated memory of a list's item, without its texts.
 const ITEM_BYTES: usize = 96;
+/// The estimated memory of a row of alerts.
+const ROW_BYTES: usize = 1_024;
 
 /// An incident.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -35,10 +39,10 @@ pub struct Incident {
     pub closure: Option<Closure>,
     /// The runs that opened, joined or updated it, or were attached, in that order. Their child runs belong to it too.
     pub runs: Vec<RunId>,
-    /// Those of `runs` that people attached. Their `incident.open` joins this incident, whatever its key is.
+    /// Those of `runs` that people or triage attached. Their `incident.open` joins this incident, whatever its key is.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) attached: BTreeSet<RunId>,
-    /// The person who opened it. None: a run did.
+    /// The person who opened it. None: a run or triage did.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) opener: Option<String>,
     /// The hosts that this person named.
@@ -55,6 +59,16 @@ pub struct Incident {
     pub mirror: Option<Mirror>,
     /// The fingerprints of the calls that were applied. The first one opened the incident.
     pub(super) calls: Vec<Digest>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub alerts: Option<Alerts>,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub attention: Option<Attention>,
+    /// The runs that its alerts or events have triggered. It keeps detached runs, so that they do not join again.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub triggered: BTreeSet<RunId>,
+    /// The fields that a person or `incident.update` has set. Triage leaves them alone.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) chosen: BTreeSet<Field>,
 }
 
 /// How an incident ended.
@@ -78,7 +92,7 @@ pub struct IncidentTask {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimelineEntry {
     pub at: Timestamp,
-    /// `operator/NAME`, `run/ID` or `restore`.
+    /// `operator/NAME`, `run/ID`, `triage` or `restore`.
     pub by: String,
     pub text: String,
 }
@@ -104,6 +118,16 @@ impl Incident {
         }
     }
 
+    /// Its alerts, by rule and subject.
+    pub fn rows(&self) -> &[triage::Row] {
+        self.alerts.as_ref().map_or(&[], |alerts| &alerts.group.rows)
+    }
+
+    /// None: it has no alerts.
+    pub fn score(&self) -> Option<u32> {
+        Some(self.alerts.as_ref()?.assessment.score)
+    }
+
     /// `open` or `closed`.
     pub fn status(&self) -> &'static str {
         if self.closure.is_some() { "closed" } else { "open" }
@@ -118,7 +142,7 @@ impl Incident {
     }
 
     /// Whether another run may join. Half of the capacity is reserved for updates.
-    pub(super) fn has_room_to_join(&self) -> bool {
+    pub fn has_room_to_join(&self) -> bool {
         self.runs.len() < INCIDENT_RUNS_MAX / 2 && self.size_bytes() < INCIDENT_BYTES_MAX / 2
     }
 
@@ -203,7 +227,7 @@ impl Incident {
         }
     }
 
-    fn extend_lists(&mut self, change: &IncidentChange, parts: &mut Vec<String>) {
+    pub(super) fn extend_lists(&mut self, change: &IncidentChange, parts: &mut Vec<String>) {
         let mut seen: BTreeSet<_> = self
             .observables
             .iter()
@@ -248,6 +272,8 @@ impl Incident {
             .chain(self.closure.iter().map(|closure| closure.reason.len()))
             .chain([&self.title, &self.category, &self.key, &self.description].map(String::len));
         let items = self.runs.len() + self.calls.len() + self.evidence.len() + self.hosts.len();
-        items * ITEM_BYTES + texts.map(|bytes| bytes + ITEM_BYTES).sum::<usize>()
+        self.rows().len() * ROW_BYTES
+            + items * ITEM_BYTES
+            + texts.map(|bytes| bytes + ITEM_BYTES).sum::<usize>()
     }
 }

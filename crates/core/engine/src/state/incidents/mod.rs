@@ -1,26 +1,34 @@
 //! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
-//! that touched their hosts.
+//! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention` and `settings` have the
+//! commands of triage.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
 
 mod apply;
+mod attention;
+mod decisions;
 mod incident;
+mod regroup;
 mod related;
+mod settings;
+mod visibility;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
+use triage::GroupId;
 
-use super::fleet::enrolment::not_found;
 use super::{Run, State};
 use crate::command::incidents::{IncidentId, IncidentVerdict, OpenIncident, StoredRecord};
-use crate::error::Refusal;
 use crate::id::RunId;
 
+pub use attention::Attention;
+pub use decisions::Alerts;
 pub use incident::{Closure, Incident, IncidentTask, Mirror, TimelineEntry};
+pub use settings::{Mute, TriageSettings, TriageState};
 
 /// The number of incidents by playbook and verdict. The verdict None counts the open ones.
 pub type Verdicts = BTreeMap<(String, Option<IncidentVerdict>), u64>;
@@ -38,6 +46,8 @@ pub struct Incidents {
     /// Finished runs of incidents that have changed since their last record.
     #[serde(rename = "unarchived")]
     unrecorded: BTreeSet<RunId>,
+    #[serde(default, skip_serializing_if = "TriageState::is_unused")]
+    triage: TriageState,
     #[serde(skip)]
     index: Index,
 }
@@ -47,6 +57,8 @@ pub struct Incidents {
 struct Index {
     /// The open incidents by category and key.
     open: OrdSet<(String, String, IncidentId)>,
+    /// The open incidents that have alerts.
+    by_group: OrdMap<GroupId, IncidentId>,
     closed: OrdSet<IncidentId>,
     by_run: OrdSet<(RunId, IncidentId)>,
     ticket_behind: OrdSet<IncidentId>,
@@ -57,6 +69,19 @@ impl Incidents {
     /// Looks up an incident, whoever asks.
     pub fn get(&self, id: IncidentId) -> Option<&Incident> {
         self.by_id.get(&id).map(Arc::as_ref)
+    }
+
+    /// The incident that has taken this one in, or else this one.
+    pub fn resolve(&self, mut id: IncidentId) -> IncidentId {
+        while let Some(into) = self.triage.merged.get(&id) {
+            id = *into;
+        }
+        id
+    }
+
+    /// The open incident with this group of alerts.
+    pub fn with_group(&self, group: GroupId) -> Option<IncidentId> {
+        self.index.by_group.get(&group).copied()
     }
 
     /// The incidents before this number, the newest first.
@@ -75,7 +100,9 @@ impl Incidents {
             .index
             .by_run
             .range((run, IncidentId(0))..=(run, IncidentId(u64::MAX)));
-        links.filter_map(|(_, id)| self.get(*id))
+        links
+            .filter(|(_, id)| !self.triage.merged.contains_key(id))
+            .filter_map(|(_, id)| self.get(*id))
     }
 
     /// The incident of an applied command, and whether the command joined it.
@@ -116,7 +143,7 @@ impl Incidents {
 
     /// For serde.
     pub(crate) fn is_unused(&self) -> bool {
-        self.last.0 == 0
+        self.last.0 == 0 && self.triage.is_unused()
     }
 
     /// Builds the indexes, after a snapshot was read.
@@ -156,6 +183,10 @@ impl Incidents {
         count
     }
 
+    fn next_id(&self) -> IncidentId {
+        IncidentId(self.last.0 + 1)
+    }
+
     fn open_with<'a>(&'a self, category: &str, key: &str) -> impl Iterator<Item = &'a Incident> + use<'a> {
         let bound = |number| (category.to_owned(), key.to_owned(), IncidentId(number));
         let newest_first = self.index.open.range(bound(0)..=bound(u64::MAX)).rev();
@@ -173,6 +204,9 @@ impl Incidents {
             index
                 .open
                 .insert((incident.category.clone(), incident.key.clone(), id));
+            index
+                .by_group
+                .extend(incident.alerts.as_ref().map(|alerts| (alerts.group.id, id)));
         }
         index.by_run.extend(incident.runs.iter().map(|run| (*run, id)));
         index
@@ -189,7 +223,9 @@ impl Incidents {
         index
             .open
             .remove(&(incident.category.clone(), incident.key.clone(), id));
-        index.closed.remove(&id);
+        if let (None, Some(alerts)) = (index.closed.remove(&id), &incident.alerts) {
+            index.by_group.remove(&alerts.group.id);
+        }
         for run in &incident.runs {
             index.by_run.remove(&(*run, id));
         }
@@ -203,26 +239,6 @@ impl State {
     /// The incidents, without regard to scopes.
     pub fn incidents(&self) -> &Incidents {
         &self.incidents
-    }
-
-    /// An incident, for a person. All its runs and hosts must be within the person's scope. Without any, it may be about
-    /// any host, so the person must have opened it. None stands for the cluster itself.
-    ///
-    /// # Errors
-    /// It does not exist or is outside the scope. A person with a scope cannot tell which.
-    pub fn incident_for(&self, person: Option<&str>, id: IncidentId) -> Result<&Incident, Refusal> {
-        let incident = self.incidents.get(id);
-        match person.map(|person| self.view_of(person)) {
-            Some(view) if !view.is_whole_fleet() => incident
-                .filter(|incident| {
-                    let is_bounded = !incident.runs.is_empty() || !incident.hosts.is_empty();
-                    (is_bounded || incident.opener.as_deref() == person)
-                        && incident.hosts.iter().all(|host| view.has_host(host))
-                        && incident.runs.iter().all(|run| view.check_run(*run).is_ok())
-                })
-                .ok_or_else(|| view.deny(format!("incident {id}"), None).into()),
-            _ => incident.ok_or_else(|| not_found("incident", &id.to_string())),
-        }
     }
 
     /// These runs and all runs below them, the oldest first.
@@ -244,7 +260,7 @@ impl State {
 
     /// Notes which of these changed runs need a new record.
     pub(super) fn note_unrecorded(&mut self, changed: &BTreeSet<RunId>) {
-        if self.incidents.is_unused() {
+        if self.incidents.last.0 == 0 {
             return;
         }
         for &id in changed {

@@ -65,11 +65,23 @@ impl Incident {
 }
 
 impl State {
-    /// The hosts that the incident names, and those that its runs involve.
+    /// The hosts that the incident or its alerts name, and those that its runs involve. A run that its own event has
+    /// triggered may ask the whole fleet, and does not count.
     pub fn hosts_of_incident<'a>(&'a self, incident: &'a Incident) -> BTreeSet<&'a AgentId> {
-        let runs = self.with_descendants(&incident.runs).into_iter();
+        let runs = self
+            .with_descendants(&incident.runs)
+            .into_iter()
+            .filter(|run| triage::incident_of_event(&run.event).is_none());
         let targets = runs.flat_map(Run::involved_hosts);
-        targets.chain(&incident.hosts).collect()
+        let alerted = incident
+            .rows()
+            .iter()
+            .flat_map(|row| &row.agents)
+            .filter_map(|id| self.agent_with_id(id));
+        targets
+            .chain(&incident.hosts)
+            .chain(alerted.map(|agent| &agent.id))
+            .collect()
     }
 
     /// The other runs that `reader` may see and that had one of the incident's hosts as a target, the newest first.

@@ -237,7 +237,7 @@ impl World {
             Reply::AwaitsApproval(id) => {
                 let _ = writeln!(self.out, "  awaits approval {id}");
             }
-            Reply::Decided { .. } => {}
+            Reply::Decided { .. } | Reply::Muted(_) => {}
         }
     }
 

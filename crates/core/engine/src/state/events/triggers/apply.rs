@@ -385,6 +385,7 @@ impl State {
             trigger.insert_key(key, now);
         }
         self.end_firing(fired.firing, Ended::Run(start.run, fired.notes.clone()), ctx);
+        self.join_announced_incident(start.run, ctx);
         Ok(reply)
     }
 

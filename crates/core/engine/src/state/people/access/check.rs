@@ -45,6 +45,14 @@ impl State {
         self.access.people.get(operator).unwrap_or(&WHOLE_FLEET)
     }
 
+    /// The people who are limited to a part of the fleet.
+    pub fn people_with_scopes(&self) -> impl Iterator<Item = (&String, &Scope)> {
+        self.access
+            .people
+            .iter()
+            .filter(|(_, scope)| !scope.is_whole_fleet())
+    }
+
     /// A view of the state, limited to a person's scope.
     pub fn view_of<'a>(&'a self, operator: &'a str) -> View<'a> {
         View {

@@ -14,6 +14,7 @@ use crate::access::Permission;
 use crate::command::{Actor, GiveAnswer, StartRun, TakeEvents};
 use crate::id::{AgentId, RunId};
 use crate::level::GUARDS_LEVEL;
+use crate::state::incidents::Incident;
 use crate::state::outbox::RunContext;
 use crate::state::people::approvals::{Approval, Quorum};
 use crate::state::{ApplyContext, Run, State};
@@ -88,8 +89,59 @@ impl State {
                 .chain([&hook.created_by])
                 .cloned()
                 .collect(),
-            None => self.chooser(actor).into_iter().collect(),
+            None => {
+                let relayed = taken
+                    .people
+                    .iter()
+                    .filter_map(|id| self.chooser(&Actor::Operator(id.clone())));
+                relayed.chain(self.chooser(actor)).collect()
+            }
         }
+    }
+
+    /// The people behind the sender of a stored block: `hook/NAME`, or `operator/NAME` for each, with commas between.
+    pub fn people_behind(&self, sender: &str) -> BTreeSet<String> {
+        match sender.strip_prefix("hook/").and_then(|name| self.hooks.get(name)) {
+            Some(hook) => hook
+                .rotated_by
+                .iter()
+                .chain([&hook.created_by])
+                .cloned()
+                .collect(),
+            None => sender
+                .split(',')
+                .filter_map(|one| one.strip_prefix("operator/"))
+                .map(str::to_owned)
+                .collect(),
+        }
+    }
+
+    /// The people who chose what a run does.
+    pub fn people_behind_run(&self, run: RunId) -> BTreeSet<String> {
+        let root = self.runs.root_of(run);
+        let others = [&self.access.publishers, &self.access.choices.by_run]
+            .into_iter()
+            .filter_map(|all| all.get(&root))
+            .flatten();
+        others
+            .chain(self.run(&root).map(|run| &run.requester))
+            .cloned()
+            .collect()
+    }
+
+    /// The people who may have written a part of an incident's event.
+    pub fn people_behind_incident(&self, incident: &Incident) -> BTreeSet<String> {
+        let senders = incident.rows().iter().flat_map(|row| &row.senders);
+        let people = senders.chain(
+            incident
+                .attention
+                .iter()
+                .flat_map(|attention| &attention.raised_by),
+        );
+        people
+            .cloned()
+            .chain(incident.runs.iter().flat_map(|run| self.people_behind_run(*run)))
+            .collect()
     }
 
     /// They count for the run's whole tree, because one playbook's outputs become another's parameters.

@@ -1,0 +1,266 @@
+//! Applies the commands of triage. It records the leader's scores, and computes none.
+
+use std::collections::BTreeSet;
+
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use triage::{Assessment, CRITICAL, Change, Group};
+use values::first_bytes;
+
+use super::Incident;
+use crate::command::incidents::{IncidentId, Severity};
+use crate::command::triage::{TriageCommand, TriageDecision};
+use crate::effect::Reply;
+use crate::error::Refusal;
+use crate::id::RunId;
+use crate::limits::MESSAGE_BYTES_MAX;
+use crate::state::people::access::check_not_person;
+use crate::state::{ApplyContext, State};
+
+/// The alerts of an incident. The events themselves are in the event store.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Alerts {
+    pub group: Group,
+    /// After a person's merge or split, it is out of date until the leader's next decision.
+    pub assessment: Assessment,
+}
+
+/// A field of an incident that triage sets unless somebody has chosen it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(super) enum Field {
+    Title,
+    Severity,
+    Priority,
+}
+
+impl State {
+    pub(super) fn apply_triage(
+        &mut self,
+        command: &TriageCommand,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        if !command.is_by_person() {
+            check_not_person(ctx)?;
+        }
+        match command {
+            TriageCommand::Decide(decision) => {
+                self.all_or_nothing(|state| state.decide_triage(decision, ctx))?
+            }
+            TriageCommand::Stalled(why) => {
+                self.incidents.triage.stalled = Some(first_bytes(why, MESSAGE_BYTES_MAX).to_owned())
+            }
+            TriageCommand::Announced(id, number) => self.note_announced(*id, *number),
+            TriageCommand::Told {
+                incident,
+                call,
+                to,
+                error,
+            } => self.note_told(*incident, *call, to, error.as_deref(), ctx),
+            TriageCommand::Configure(change) => self.configure_triage(change, ctx)?,
+            TriageCommand::Mute {
+                selector,
+                reason,
+                duration_ms,
+            } => return self.add_mute(selector, reason, *duration_ms, ctx),
+            TriageCommand::Unmute(id) => self.end_mute(*id, ctx)?,
+            TriageCommand::Acknowledge(id) => self.acknowledge(*id, ctx)?,
+            TriageCommand::Merge(into, others) => {
+                self.all_or_nothing(|state| state.merge_by_hand(*into, others, ctx))?
+            }
+            TriageCommand::Split(id, selector) => {
+                return self.split(*id, selector, ctx).map(Reply::IncidentOpened);
+            }
+            TriageCommand::Detach(id, run) => self.detach(*id, *run, ctx)?,
+        }
+        Ok(Reply::Done)
+    }
+
+    /// Adds a run that an incident's event has triggered to that incident.
+    pub(in crate::state) fn join_announced_incident(&mut self, run: RunId, ctx: &ApplyContext<'_>) {
+        let named = self
+            .run(&run)
+            .and_then(|run| triage::incident_of_event(&run.event)?.parse().ok());
+        if let Some(id) = named.filter(|_| self.triage().settings.is_on) {
+            self.join_triggered(self.incidents.resolve(id), run, ctx);
+        }
+    }
+
+    fn all_or_nothing(
+        &mut self,
+        change: impl FnOnce(&mut State) -> Result<(), Refusal>,
+    ) -> Result<(), Refusal> {
+        let before = self.clone();
+        change(self).inspect_err(|_| *self = before)
+    }
+
+    fn decide_triage(&mut self, decision: &TriageDecision, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+        if decision.revision != self.triage().revision {
+            return Err(Refusal::Stale);
+        }
+        for change in &decision.changes {
+            let mut runs = decision
+                .runs
+                .iter()
+                .filter(|(_, group)| *group == change.group.id);
+            let of_playbook = runs.find_map(|(run, _)| self.opened_by_playbook(*run));
+            self.change_alerts(change, of_playbook, ctx)?;
+        }
+        for (run, group) in &decision.runs {
+            let id = self.incidents.with_group(*group).ok_or(Refusal::Stale)?;
+            self.join_triggered(id, *run, ctx);
+            let has_room = |id| self.incidents.get(id).is_some_and(Incident::has_room_to_join);
+            if let Some(other) = self
+                .opened_by_playbook(*run)
+                .filter(|other| has_room(id) && has_room(*other))
+            {
+                self.merge(id, other, ctx);
+            }
+        }
+        if decision.missed_blocks > 0 {
+            self.incidents.triage.missed_at = Some(self.now);
+            self.record(
+                ctx,
+                "triage.miss",
+                String::new(),
+                &json!({"blocks": decision.missed_blocks}),
+            );
+        }
+        let triage = &mut self.incidents.triage;
+        for (id, count) in &decision.muted {
+            if let Some(mute) = triage.mutes.get_mut(id) {
+                mute.hidden += count;
+            }
+        }
+        (triage.position, triage.revision, triage.stalled) = (decision.position, decision.revision + 1, None);
+        Ok(())
+    }
+
+    /// The open incident that a run's `incident.open` has made or joined before triage had one.
+    fn opened_by_playbook(&self, run: RunId) -> Option<IncidentId> {
+        let mut all = self.incidents.of_run(run);
+        let own = all.find(|one| one.closure.is_none() && one.alerts.is_none() && one.opener.is_none());
+        own.map(|incident| incident.id)
+    }
+
+    fn change_alerts(
+        &mut self,
+        change: &Change,
+        of_playbook: Option<IncidentId>,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        let known = change
+            .continues
+            .iter()
+            .map(|group| self.incidents.with_group(*group));
+        let mut known = known.collect::<Option<BTreeSet<_>>>().ok_or(Refusal::Stale)?;
+        let id = known
+            .pop_first()
+            .or(of_playbook)
+            .unwrap_or(self.incidents.next_id());
+        known.into_iter().for_each(|other| self.merge(id, other, ctx));
+        let (mut incident, verb, mut parts) = match self.incidents.get(id) {
+            Some(known) => (known.clone(), "incident.update", Vec::new()),
+            None => {
+                let title = change.assessment.title.clone();
+                let opened = format!("opened: {title}");
+                (
+                    Incident {
+                        id,
+                        title,
+                        opened_at: self.now,
+                        ..Incident::default()
+                    },
+                    "incident.open",
+                    vec![opened],
+                )
+            }
+        };
+        incident.take_change(change, &mut parts);
+        self.in_the_way_of(&incident)?
+            .into_iter()
+            .for_each(|id| self.drop_incident(id));
+        self.store_noted(incident, verb, parts.join("; "), ctx);
+        Ok(())
+    }
+
+    fn join_triggered(&mut self, id: IncidentId, run: RunId, ctx: &ApplyContext<'_>) {
+        let incident = self
+            .incidents
+            .get(id)
+            .filter(|one| one.has_room_to_join() && !one.triggered.contains(&run));
+        let (Some(mut incident), Some(known)) = (incident.cloned(), self.run(&run)) else {
+            return;
+        };
+        let mut text = String::new();
+        if !incident.runs.contains(&run) {
+            text = format!("attached: {run} ({})", known.manifest().playbook);
+            incident.runs.push(run);
+        }
+        incident.triggered.insert(run);
+        incident.attached.insert(run);
+        self.store_noted(incident, "incident.attach", text, ctx);
+    }
+}
+
+impl Incident {
+    /// Adds to `parts` what people should see in the timeline.
+    fn take_change(&mut self, change: &Change, parts: &mut Vec<String>) {
+        let (new, was_opened_otherwise) = (
+            &change.assessment,
+            self.alerts.is_none() && !self.calls.is_empty(),
+        );
+        self.chosen.extend(was_opened_otherwise.then_some(Field::Title));
+        let alerts = self.alerts.get_or_insert_default();
+        let is_known = |rule: &triage::Rule| {
+            alerts
+                .group
+                .rows
+                .iter()
+                .any(|row| row.severity >= CRITICAL && row.rule == *rule)
+        };
+        let critical = change
+            .group
+            .rows
+            .iter()
+            .find(|row| row.severity >= CRITICAL && !is_known(&row.rule));
+        if let (Some(row), Some(attention)) = (critical, &mut self.attention) {
+            attention.call_again();
+            parts.push(format!("critical alert: {}", row.title));
+        }
+        alerts.group.id = change.group.id;
+        alerts.group.put(change.group.rows.iter().cloned());
+        let old = std::mem::replace(&mut alerts.assessment, new.clone());
+        if old.score != new.score {
+            parts.push(format!("score {}", new.score));
+        }
+        if !self.chosen.contains(&Field::Title) {
+            self.title.clone_from(&new.title);
+        }
+        if self.key.is_empty() && self.opener.is_none() {
+            self.category.clone_from(&new.category);
+        }
+        // A playbook may have raised these. They fall only with the score, after a split.
+        let may_fall = new.score < old.score || (old.priority.is_empty() && !was_opened_otherwise);
+        let severity = severity_of(new.severity);
+        if !self.chosen.contains(&Field::Severity) && (may_fall || severity > self.severity) {
+            self.severity = severity;
+        }
+        let differs = |own: &String| new.priority < *own || (may_fall && new.priority > *own);
+        if !self.chosen.contains(&Field::Priority) && self.priority.as_ref().is_none_or(differs) {
+            self.priority = Some(new.priority.clone());
+            parts.push(format!("priority {}", new.priority));
+        }
+    }
+}
+
+fn severity_of(id: u8) -> Severity {
+    match id {
+        1 => Severity::Informational,
+        2 => Severity::Low,
+        4 => Severity::High,
+        5 => Severity::Critical,
+        6 => Severity::Fatal,
+        _ => Severity::Medium,
+    }
+}

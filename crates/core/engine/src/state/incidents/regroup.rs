@@ -1,0 +1,226 @@
+//! Merges incidents, splits alerts off, and detaches runs.
+
+use triage::{Assessment, Group, GroupId, Selector};
+
+use super::decisions::Field;
+use super::{Alerts, Closure, Incident, TimelineEntry};
+use crate::command::Kept;
+use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
+use crate::error::Refusal;
+use crate::id::RunId;
+use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX};
+use crate::state::fleet::enrolment::{not_found, within};
+use crate::state::people::access::acting_person;
+use crate::state::{ApplyContext, State};
+
+/// The ids of groups that people split off begin here, above every alert's position.
+const SPLIT_GROUPS: u64 = 1 << 52;
+
+impl State {
+    pub(super) fn open_incident_for(&self, person: &str, id: IncidentId) -> Result<&Incident, Refusal> {
+        let incident = self.incident_in_queue_of(Some(person), id)?;
+        match incident.closure {
+            None => Ok(incident),
+            Some(_) => Err(Refusal::State(format!("{id} is closed: name an open incident"))),
+        }
+    }
+
+    pub(super) fn merge_by_hand(
+        &mut self,
+        into: IncidentId,
+        others: &[IncidentId],
+        ctx: &ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        let person = acting_person(ctx)?;
+        for other in others {
+            let (into, other) = (
+                self.open_incident_for(&person, into)?,
+                self.open_incident_for(&person, *other)?,
+            );
+            if into.id == other.id {
+                return Err(Refusal::Invalid(format!(
+                    "{} cannot take itself in: name different incidents",
+                    into.id
+                )));
+            }
+            within(
+                "runs of one incident",
+                into.runs.len() + other.runs.len(),
+                INCIDENT_RUNS_MAX,
+            )?;
+            within(
+                "bytes of one incident",
+                into.size_bytes() + other.size_bytes(),
+                INCIDENT_BYTES_MAX,
+            )?;
+            self.merge(into.id, other.id, ctx);
+        }
+        self.incidents.triage.revision += 1;
+        Ok(())
+    }
+
+    /// Both must be open. The other incident is closed, so that its ticket ends too.
+    pub(super) fn merge(&mut self, id: IncidentId, other_id: IncidentId, ctx: &ApplyContext<'_>) {
+        let [mut incident, mut other] =
+            [id, other_id].map(|id| self.incidents.get(id).cloned().expect("it is open"));
+        incident.absorb(&other);
+        if ctx.actor.person().is_none() && other.alerts.is_none() {
+            incident.triggered.extend(&other.runs);
+        }
+        let (taken, reason) = (
+            format!("took in {other_id}: {}", other.title),
+            format!("merged into {id}"),
+        );
+        other.alerts = None;
+        other.closure = Some(Closure {
+            at: self.now,
+            by: super::apply::author(ctx),
+            verdict: IncidentVerdict::Duplicate,
+            reason: reason.clone(),
+        });
+        self.store_noted(other, "incident.merge", reason, ctx);
+        self.incidents.triage.merged.insert(other_id, id);
+        self.holds.extend(Kept::Incident(other_id), Kept::Incident(id));
+        self.store_noted(incident, "incident.merge", taken, ctx);
+    }
+
+    pub(super) fn split(
+        &mut self,
+        id: IncidentId,
+        selector: &Selector,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<IncidentId, Refusal> {
+        let mut incident = self.open_incident_for(&acting_person(ctx)?, id)?.clone();
+        let (id, new_id) = (incident.id, self.incidents.next_id());
+        let group = &mut incident.alerts.get_or_insert_default().group;
+        let rows = Vec::from_iter(group.rows.extract_if(.., |row| selector.matches_row(row)));
+        if rows.is_empty() || group.rows.is_empty() {
+            let matched = if rows.is_empty() { "none" } else { "all" };
+            return Err(Refusal::Invalid(format!(
+                "{matched} of the alerts of {id} match: choose a part of those that `cordon incident show {id}` lists"
+            )));
+        }
+        group.is_split = true;
+        let new = Incident {
+            id: new_id,
+            title: rows[0].title.clone(),
+            category: incident.category.clone(),
+            severity: incident.severity,
+            priority: incident.priority.clone(),
+            opened_at: self.now,
+            alerts: Some(Alerts {
+                group: Group {
+                    id: GroupId(SPLIT_GROUPS + new_id.0),
+                    rows,
+                    is_split: true,
+                },
+                assessment: Assessment::default(),
+            }),
+            ..Incident::default()
+        };
+        self.holds.extend(Kept::Incident(id), Kept::Incident(new_id));
+        self.store_noted(
+            incident,
+            "incident.split",
+            format!("split off as {new_id}: {selector}"),
+            ctx,
+        );
+        self.store_noted(new, "incident.open", format!("opened: split off from {id}"), ctx);
+        self.incidents.triage.revision += 1;
+        Ok(new_id)
+    }
+
+    pub(super) fn detach(
+        &mut self,
+        id: IncidentId,
+        run: RunId,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        let person = acting_person(ctx)?;
+        let mut incident = self.incident_in_queue_of(Some(&person), id)?.clone();
+        self.view_of(&person).check_run(run)?;
+        let at = incident.runs.iter().position(|own| *own == run);
+        incident
+            .runs
+            .remove(at.ok_or_else(|| not_found("run", &format!("{run} in {id}")))?);
+        incident.attached.remove(&run);
+        incident.triggered.insert(run);
+        self.store_noted(incident, "incident.detach", format!("detached: {run}"), ctx);
+        self.forget_records(&[run]);
+        Ok(())
+    }
+}
+
+impl Incident {
+    fn absorb(&mut self, other: &Incident) {
+        self.chosen.extend(self.alerts.is_none().then_some(Field::Title));
+        // A chosen value wins over one of triage. Between equals, the graver one wins.
+        let [title, severity, priority] = [Field::Title, Field::Severity, Field::Priority]
+            .map(|field| other.chosen.contains(&field).cmp(&self.chosen.contains(&field)));
+        if title.is_gt() {
+            self.title.clone_from(&other.title);
+        }
+        if priority.then(self.urgency().cmp(&other.urgency())).is_gt() {
+            self.priority = Some(format!("P{}", other.urgency() + 1));
+        }
+        if severity.then(other.severity.cmp(&self.severity)).is_gt() {
+            self.severity = other.severity;
+        }
+        self.chosen.extend(&other.chosen);
+        self.owner = self.owner.take().or_else(|| other.owner.clone());
+        if !other.key.is_empty() {
+            self.adopt_key(&other.category, &other.key, &other.description);
+        }
+        match (&mut self.alerts, other.alerts.clone()) {
+            (Some(ours), Some(theirs)) => ours.group.absorb(theirs.group),
+            (None, theirs) => self.alerts = theirs,
+            (Some(_), None) => {}
+        }
+        if let (Some(ours), Some(theirs)) = (&mut self.attention, &other.attention) {
+            ours.raised_by.extend(theirs.raised_by.iter().cloned());
+            // Nobody has seen the other one's alerts yet.
+            if ours.acknowledged_by.is_some() && theirs.acknowledged_by.is_none() && other.alerts.is_some() {
+                ours.call_again();
+            }
+        }
+        let runs = Vec::from_iter(other.runs.iter().filter(|run| !self.runs.contains(run)));
+        self.runs.extend(runs);
+        self.attached.extend(&other.attached);
+        self.triggered.extend(&other.triggered);
+        self.calls.extend(&other.calls);
+        self.hosts.extend(other.hosts.iter().cloned());
+        self.playbooks.extend(other.playbooks.iter().cloned());
+        self.evidence.extend(&other.evidence);
+        let tasks = Vec::from_iter(
+            other
+                .tasks
+                .iter()
+                .filter(|task| !self.tasks.contains(task))
+                .cloned(),
+        );
+        self.tasks.extend(tasks);
+        let observables = IncidentChange {
+            observables: other.observables.clone(),
+            ..IncidentChange::default()
+        };
+        self.extend_lists(&observables, &mut Vec::new());
+        let description =
+            (self.description != other.description && !other.description.is_empty()).then(|| TimelineEntry {
+                text: format!("description: {}", other.description),
+                ..other.timeline[0].clone()
+            });
+        let entries = other.timeline.iter().cloned().chain(description);
+        self.timeline.extend(entries.map(|entry| TimelineEntry {
+            text: format!("in {}: {}", other.id, entry.text),
+            ..entry
+        }));
+    }
+
+    /// An incident of triage takes the key of its first playbook, so that later runs with that key join it.
+    pub(super) fn adopt_key(&mut self, category: &str, key: &str, description: &str) {
+        if self.alerts.is_some() && self.key.is_empty() && self.opener.is_none() {
+            (self.category, self.key, self.description) =
+                (category.to_owned(), key.to_owned(), description.to_owned());
+        }
+    }
+}
