@@ -1,4 +1,4 @@
-//! The first page: what waits for me, open incidents, active runs, what is in force, and the cluster's health.
+//! The first page: the queue of incidents, what waits for me, active runs, what is in force, and the cluster's health.
 
 use axum::{Router, extract::State, routing::get};
 use client::{
@@ -12,7 +12,6 @@ use proto::v1;
 use super::{active, approvals, runs};
 use crate::{
     error::Result,
-    link,
     page::{Page, Section},
     state::Console,
     ui::{self, Tone},
@@ -20,6 +19,7 @@ use crate::{
 
 /// The most rows of each list.
 const ROWS: usize = 6;
+const QUEUE_ROWS: usize = 15;
 /// The most requests, incidents and measures that are counted.
 const COUNTED_MAX: u32 = 200;
 
@@ -36,6 +36,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     let waiting = client.call(Api::list_approvals, &request).await?;
     let request = v1::ListIncidentsRequest {
         limit: COUNTED_MAX,
+        by_priority: true,
         ..v1::ListIncidentsRequest::default()
     };
     let incidents = client.call(Api::list_incidents, &request).await?;
@@ -76,6 +77,14 @@ async fn show(State(console): State<Console>) -> Result<Page> {
                 (ui::empty("No host has joined yet", ui::prose("`cordon agent installer` writes a script to run on each host.")))
             }
         }
+        (ui::card_with("Open incidents", more("incidents", "All incidents"), html! {
+            (ui::warnings(&Vec::from_iter(status.triage_warnings.iter().map(|warning| format!("Triage: {warning}")))))
+            @if incidents.incidents.is_empty() {
+                p.muted { "None is open. Alerts and playbooks open them, and " a href="incidents" { "so can you" } "." }
+            } @else {
+                (super::incidents::queue(&incidents.incidents[..incidents.incidents.len().min(QUEUE_ROWS)]))
+            }
+        }))
         (ui::card_with("Waiting for you", more("approvals", "All approvals"), html! {
             @if mine.is_empty() {
                 p.muted {
@@ -86,7 +95,6 @@ async fn show(State(console): State<Console>) -> Result<Page> {
                 (approvals::table(first(&mine), me))
             }
         }))
-        (ui::card_with("Open incidents", more("incidents", "All incidents"), open_incidents(first(&incidents.incidents))))
         (ui::card_with("Active runs", more("runs", "All runs"), html! {
             @if running.is_empty() {
                 p.muted { "Nothing runs. Start a " a href="playbooks" { "playbook" } ", or " a href="ask" { "ask the fleet" } "." }
@@ -108,26 +116,6 @@ async fn show(State(console): State<Console>) -> Result<Page> {
 
 fn first<T>(all: &[T]) -> &[T] {
     &all[..all.len().min(ROWS)]
-}
-
-fn open_incidents(incidents: &[v1::IncidentSummary]) -> Markup {
-    let rows = html! {
-        @for incident in incidents {
-            tr {
-                td.wide { a href=(link::incident(&incident.id)) { strong { (incident.title) } } div.muted { (incident.id) } }
-                td { (ui::status(&incident.severity)) }
-                td { (incident.owner.as_deref().unwrap_or("nobody")) }
-                td { (incident.open_tasks) }
-                td { (ui::ago(incident.opened_at_ms)) }
-            }
-        }
-    };
-    match incidents.is_empty() {
-        true => {
-            html! { p.muted { "None is open. Playbooks open them, and " a href="incidents" { "so can you" } "." } }
-        }
-        false => ui::table(&["Incident", "Severity", "Owner", "Open tasks", "Opened"], rows),
-    }
 }
 
 fn problems(Health { status, unready, .. }: &Health) -> Markup {

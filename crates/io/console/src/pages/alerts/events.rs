@@ -242,6 +242,7 @@ fn row(event: &Event, test: Option<&TestedEvent>) -> Markup {
             td { (ui::time(engine::events::time_ms(&event.value).unwrap_or(0))) }
             td.wide {
                 strong { (ui::short(what.unwrap_or(&event.class), 160)) }
+                @if let Some(id) = triage::severity_of(&event.value) { " " (ui::status(triage::severity_name(id))) }
                 details {
                     summary.muted { (event.class) }
                     pre tabindex="0" { (values::shorten(&format!("{:#}", event.value), EVENT_CHARS_MAX)) }

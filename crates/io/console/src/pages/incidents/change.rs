@@ -6,7 +6,10 @@ use axum::{
 };
 use client::Api;
 use maud::html;
-use proto::v1::{AttachRunsRequest, ChangeIncidentReply, ChangeIncidentRequest, OpenIncidentRequest};
+use proto::v1::{
+    AcknowledgeIncidentRequest, AttachRunsRequest, ChangeIncidentReply, ChangeIncidentRequest,
+    MergeIncidentsRequest, OpenIncidentRequest, SplitIncidentRequest,
+};
 use serde_json::{Map, json};
 
 use crate::{
@@ -78,6 +81,46 @@ pub(super) async fn attach(
         request_id: form::request_id(&form),
     };
     Ok(done(console.client().call(Api::attach_runs, &request).await?))
+}
+
+pub(super) async fn acknowledge(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    form: Params,
+) -> Result<Response> {
+    let request = AcknowledgeIncidentRequest {
+        id,
+        request_id: form::request_id(&form),
+    };
+    Ok(done(
+        console.client().call(Api::acknowledge_incident, &request).await?,
+    ))
+}
+
+pub(super) async fn merge(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    form: Params,
+) -> Result<Response> {
+    let request = MergeIncidentsRequest {
+        id,
+        others: form.words("others"),
+        request_id: form::request_id(&form),
+    };
+    Ok(done(console.client().call(Api::merge_incidents, &request).await?))
+}
+
+pub(super) async fn split(
+    State(console): State<Console>,
+    Path(id): Path<String>,
+    form: Params,
+) -> Result<Response> {
+    let request = SplitIncidentRequest {
+        id,
+        selector: super::mutes::selector(&form),
+        request_id: form::request_id(&form),
+    };
+    Ok(done(console.client().call(Api::split_incident, &request).await?))
 }
 
 /// Leads to the incident, by way of the cluster's warnings if it has any.

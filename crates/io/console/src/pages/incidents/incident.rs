@@ -7,6 +7,7 @@ use proto::v1::GetIncidentRequest;
 use report::Overview;
 
 use super::parts::{self, Part};
+use super::story;
 use crate::{
     error::{Error, Result},
     link,
@@ -55,6 +56,10 @@ pub(super) async fn show(
     let content = match view {
         "timeline" => whole(parts::timeline(client, &incident).await?)?,
         "evidence" => whole(parts::evidence(client, &incident).await?)?,
+        "alerts" if let Some(all) = &incident.story => {
+            let (rows, links) = ui::window(&all.rows, &path, &query)?;
+            ui::card("Alerts", html! { (story::alerts(&incident, all, rows)) (links) })
+        }
         "hosts" => whole(parts::hosts(&incident))?,
         "indicators" => whole(parts::indicators(&incident))?,
         "tasks" => whole(parts::tasks(&incident))?,
@@ -82,9 +87,13 @@ pub(super) async fn show(
     };
     let state = html! {
         (ui::status(incident.verdict.map_or(incident.status.as_str(), |verdict| verdict.as_str())))
+        (story::priority(incident.priority.as_deref()))
         (ui::status(incident.severity.as_str()))
     };
     let actions = html! {
+        @if incident.verdict.is_none() && incident.acknowledged_by.is_none() {
+            (form::button(&format!("{path}/acknowledge"), "", "Acknowledge", &[]))
+        }
         (form::button("evidence/export", "", "Export evidence", &[("incident", &incident.id)]))
         a.button.primary href={ (path) "/report" } { "Report" }
     };
@@ -123,6 +132,7 @@ fn overview(incident: &Overview, evidence: &Part) -> Markup {
         html! { form.filter id=(name) method="post" action=(path) { div.grow { (form::required(label, name, "")) } button { "Add " (name) } } }
     };
     html! {
+        @if let Some(all) = &incident.story { (story::show(incident, all)) }
         div.columns {
             div.stack {
                 (ui::card("Summary", summary(incident)))
@@ -154,6 +164,7 @@ fn summary(incident: &Overview) -> Markup {
             ("Owner", html! { (incident.owner.as_deref().unwrap_or("nobody")) }),
             ("Category", html! { (incident.category.replace('_', " ")) }),
             ("Priority", text(&incident.priority)),
+            ("Acknowledged by", text(&incident.acknowledged_by)),
             ("Opened", ui::time(incident.opened_at_ms)),
             ("Closed", ui::time(incident.closed_at_ms.unwrap_or(0))),
             ("Closed by", text(&incident.closed_by)),
@@ -179,6 +190,13 @@ fn manage(incident: &Overview, path: &str) -> Markup {
                     (form::text("Owner", "owner", incident.owner.as_deref().unwrap_or_default(), ""))
                     (form::select("Severity", "severity", incident.severity.as_str(), &super::SEVERITIES))
                     button.primary { "Save" }
+                }))
+            }
+            details #merge .quick {
+                summary { "Merge other incidents into this one" }
+                (form::post(&format!("{path}/merge"), html! {
+                    (form::required("Incidents", "others", "Such as INC-8, INC-9. Their ids lead here from then on."))
+                    button.primary { "Merge" }
                 }))
             }
             details #close .quick {

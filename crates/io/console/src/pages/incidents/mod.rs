@@ -1,18 +1,21 @@
 //! The incidents, and the form that opens one.
 
 mod change;
+mod drawing;
 mod incident;
+mod mutes;
 mod parts;
 mod report;
+mod story;
 
 use axum::{
     Router,
     extract::State,
     routing::{get, post},
 };
-use client::{Api, Client, view::Incident};
+use client::{Api, Client};
 use maud::{Markup, html};
-use proto::v1::ListIncidentsRequest;
+use proto::v1::{IncidentSummary, ListIncidentsRequest};
 
 use crate::{
     error::Result,
@@ -41,6 +44,12 @@ pub fn routes() -> Router<Console> {
         .route("/incidents/new", get(new))
         .route("/incidents/{id}", get(incident::show).post(change::change))
         .route("/incidents/{id}/attach", post(change::attach))
+        .route("/incidents/{id}/acknowledge", post(change::acknowledge))
+        .route("/incidents/{id}/merge", post(change::merge))
+        .route("/incidents/{id}/split", post(change::split))
+        .route("/mutes", get(mutes::list).post(mutes::add))
+        .route("/mutes/new", get(mutes::preview))
+        .route("/mutes/end", post(mutes::end))
         .route("/incidents/{id}/report", get(report::show))
 }
 
@@ -88,6 +97,7 @@ pub(super) async fn of_runs(client: &mut Client, run_ids: &[&str]) -> Result<Str
 async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     let request = ListIncidentsRequest {
         include_closed: query.has("all"),
+        by_priority: !query.has("all"),
         before: query.text("before").to_owned(),
         limit: ui::ROWS,
         ..ListIncidentsRequest::default()
@@ -103,13 +113,10 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
         (ui::tabs(&[("Open", PATH.to_owned(), !is_all), ("All", format!("{PATH}?all=true"), is_all)]))
         @if page.incidents.is_empty() {
             (ui::empty(if is_all { "There is no incident yet." } else { "No incident is open." }, html! {
-                "Playbooks open them from " a href="alerts" { "alerts" } ", or you can " a href="incidents/new" { "open one" } "."
+                "Triage and playbooks open them from " a href="alerts" { "alerts" } ", or you can " a href="incidents/new" { "open one" } "."
             }))
         } @else {
-            (ui::table(
-                &["Incident", "Title", "Severity", "Status", "Owner", "Open tasks", "Opened"],
-                html! { @for incident in &page.incidents { (row(&Incident::new(incident))) } },
-            ))
+            (queue(&page.incidents))
         }
         (ui::cursor(PATH, &query, "before", next))
     };
@@ -118,24 +125,42 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     } else {
         "cordon incident list"
     };
-    let open = html! { a.button.primary href="incidents/new" { "Open an incident" } };
+    let open = html! { a.button href="mutes" { "Mutes" } a.button.primary href="incidents/new" { "Open an incident" } };
     Ok(Page::new(Section::Incidents, "Incidents", command, body)
         .actions(open)
         .live())
 }
 
-fn row(incident: &Incident) -> Markup {
-    html! {
-        tr {
-            td { strong { a.nowrap href=(link::incident(&incident.id)) { (incident.id) } } }
-            td.wide { (ui::short(&incident.title, 200)) }
-            td { (ui::status(&incident.severity)) }
-            td { (ui::status(incident.verdict.as_ref().unwrap_or(&incident.status))) }
-            td { (incident.owner.as_deref().unwrap_or_default()) }
-            td { (incident.open_tasks) }
-            td { (ui::ago(incident.opened_at_ms)) }
+/// The table of incidents, here and on the first page.
+pub(super) fn queue(incidents: &[IncidentSummary]) -> Markup {
+    let rows = html! {
+        @for incident in incidents {
+            tr {
+                td.nowrap { (story::priority(incident.priority.as_deref())) " " (ui::status(&incident.severity)) }
+                td.wide.prose {
+                    strong { a href=(link::incident(&incident.id)) { (incident.id) ": " (ui::short(&incident.title, 200)) } }
+                    @if let Some(reason) = &incident.reason { div.muted { (ui::short(reason, 160)) } }
+                }
+                td.nowrap { @if let Some(score) = incident.score {
+                    strong { (score) } div.muted { (incident.alerts) " alert" @if incident.alerts != 1 { "s" } }
+                } }
+                td {
+                    @if incident.verdict.is_none() && incident.score.is_some() && incident.acknowledged_by.is_none() {
+                        (ui::badge(ui::Tone::Warn, "not acknowledged"))
+                    } @else {
+                        (ui::status(incident.verdict.as_ref().unwrap_or(&incident.status)))
+                    }
+                    @if incident.open_tasks > 0 { div.muted { (client::words::plural(incident.open_tasks, "open task")) } }
+                }
+                td { (incident.owner.as_deref().unwrap_or_default()) }
+                td { (ui::ago(incident.opened_at_ms)) }
+            }
         }
-    }
+    };
+    ui::table(
+        &["Priority", "Incident", "Score", "Status", "Owner", "Opened"],
+        rows,
+    )
 }
 
 async fn new() -> Page {

@@ -1,0 +1,110 @@
+//! The story of an incident: why it ranks here, what to do next, and its alerts.
+
+use maud::{Markup, html};
+use report::Overview;
+use triage::{Story, StoryRow};
+
+use super::drawing;
+use crate::{
+    link,
+    ui::{self, Tone, form},
+};
+
+/// The hosts or mutes that the next actions name.
+const OFFERED: usize = 3;
+const BAR_WIDTH: u64 = 96;
+const MARK_WIDTH: u64 = 4;
+
+pub(super) fn show(incident: &Overview, story: &Story) -> Markup {
+    let reasons = html! {
+        @for reason in &story.reasons {
+            tr { td.number { strong { "+" (reason.points) } } td.any { (ui::short(&reason.text, 400)) } }
+        }
+    };
+    let shown = &story.rows[..story.rows.len().min(ui::ROWS as usize)];
+    let all = html! {
+        span.muted { (story.alerts) " in all" }
+        @if shown.len() < story.rows.len() {
+            a href=(link::with(&link::incident(&incident.id), &[("view", "alerts")])) { "All " (story.rows.len()) " rows" }
+        }
+    };
+    html! {
+        div.columns {
+            (ui::card_with("Why it ranks here", html! { strong { "Score " (story.score) } }, ui::table(&["Points", "Reason"], reasons)))
+            div.stack {
+                (ui::card("Next actions", next_actions(incident, story)))
+                (drawing::draw(story))
+            }
+        }
+        (ui::card_with("Alerts by rule and time", all, alerts(incident, story, shown)))
+    }
+}
+
+pub(super) fn alerts(incident: &Overview, story: &Story, rows: &[StoryRow]) -> Markup {
+    let x = |at_ms: u64| {
+        (at_ms - story.first_ms) * (BAR_WIDTH - MARK_WIDTH) / (story.last_ms - story.first_ms).max(1)
+    };
+    let split = format!("{}/split", link::incident(&incident.id));
+    let rows = html! {
+        @for row in rows {
+            tr {
+                td.wide.prose {
+                    (ui::short(&row.title, 200))
+                    div.muted { (ui::short(&row.product, 40)) @for tactic in &row.tactics { " · " (ui::words(tactic)) } }
+                }
+                td { (ui::status(&row.severity)) }
+                td { (ui::short(&row.place, 40)) }
+                td.nowrap { (row.alerts) "×" }
+                td {
+                    (ui::time(row.first_ms))
+                    div { svg.bar aria-hidden="true" {
+                        rect.busy x=(x(row.first_ms)) width=(x(row.last_ms) - x(row.first_ms) + MARK_WIDTH) height="6" {}
+                    } }
+                }
+                td.nowrap {
+                    a.button.quiet href=(mute_link(row)) { "Mute" }
+                    @if incident.verdict.is_none() && story.rows.len() > 1 {
+                        (form::button(&split, "quiet", "Split off", &row.selector_fields()))
+                    }
+                }
+            }
+        }
+    };
+    ui::table(&["Rule", "Severity", "About", "Alerts", "First", "Actions"], rows)
+}
+
+/// The badge of `P1` to `P4`.
+pub(super) fn priority(priority: Option<&str>) -> Markup {
+    match priority {
+        None => html! {},
+        Some(word @ "P1") => ui::badge(Tone::Bad, word),
+        Some(word @ "P2") => ui::badge(Tone::Warn, word),
+        Some(word) => ui::badge(Tone::Plain, word),
+    }
+}
+
+fn next_actions(incident: &Overview, story: &Story) -> Markup {
+    match incident.verdict.map(|verdict| verdict.as_str()) {
+        Some("false_positive" | "benign") => html! {
+            p { "A mute keeps such alerts out of the queue. You first see what it would have hidden." }
+            ul { @for row in story.gravest_rows().into_iter().take(OFFERED) {
+                li { a href=(mute_link(row)) { "Mute " (ui::short(&row.title, 80)) } " " span.muted { (ui::short(&row.place, 40)) } }
+            } }
+        },
+        Some(_) => html! { p { "It is closed. Check what is still " a href="active" { "in force" } "." } },
+        None => html! {
+            div.actions {
+                @for host in incident.hosts.iter().take(OFFERED) {
+                    a.button href=(link::with(&link::host(host.as_str()), &[("incident", &incident.id)])) { "Examine or isolate " (host.as_str()) }
+                }
+                a.button href=(link::with("ask", &[("incident", &incident.id)])) { "Ask the fleet" }
+                a.button href={ (link::incident(&incident.id)) "#close" } { "Give a verdict" }
+            }
+            @if incident.hosts.is_empty() { p.muted { "None of its hosts has an agent, so Cordon cannot examine or isolate them." } }
+        },
+    }
+}
+
+fn mute_link(row: &StoryRow) -> String {
+    link::with("mutes/new", &row.selector_fields())
+}
