@@ -13,7 +13,7 @@
 //! | `summary` | the final table |
 //! | `story` | what people read |
 //! | `ui`, `door` | the same attack for a person in the console, and the way there from the browser |
-//! | `stories` | the three example playbooks against real servers |
+//! | `stories` | the example playbooks against real servers |
 
 mod approvers;
 mod chaos;
@@ -102,6 +102,7 @@ pub fn run(args: &Args) -> u8 {
     let story = Story::new(args.json, args.verbose);
     // This comes first, because everybody looks like root in a user namespace.
     if let Some(name) = args.story
+        && !name.recipes().is_empty()
         && let Err(error) = testbed::servers::require(name.recipes())
     {
         story.problem(&error.to_string());

@@ -1,4 +1,4 @@
-//! The three stories, as anyone runs them. The demos make their own checks, at the servers.
+//! The stories, as anyone runs them. The demos make their own checks, at the servers.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};
@@ -7,6 +7,11 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde_json::Value;
 
 use crate::support::executable;
+
+#[test]
+fn alerts_become_one_incident_and_an_isolation() {
+    play("alerts");
+}
 
 #[test]
 fn failed_logins_are_blocked_or_escalated() {

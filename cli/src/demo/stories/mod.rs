@@ -1,8 +1,9 @@
-//! `cordon demo logins|phishing|ransomware`: playbooks of the library against real servers.
+//! `cordon demo alerts|logins|phishing|ransomware`: playbooks of the library against real servers.
 //!
 //! A story changes the cluster only as users do: by configuration files, `cordon` commands, logs, mail and HTTPS. It
 //! checks each result at the server, and stops at the first check that fails.
 
+mod alerts;
 mod logins;
 mod phishing;
 mod ransomware;
@@ -25,6 +26,8 @@ use super::story::Story;
 #[derive(Debug, Clone, Copy, Serialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Name {
+    /// A day of noise with one intrusion: one incident, a finding, and an isolation. It needs no servers.
+    Alerts,
     /// Password guessing against sshd, blocked on a gateway.
     Logins,
     /// A reported mail, purged from 50 mailboxes.
@@ -37,6 +40,7 @@ impl Name {
     /// The servers that the story starts.
     pub(super) fn recipes(self) -> &'static [Recipe] {
         match self {
+            Name::Alerts => &[],
             Name::Logins => &[Recipe::Sshd, Recipe::Intel],
             Name::Phishing => &[
                 Recipe::Mail,
@@ -63,6 +67,7 @@ pub(super) async fn run(name: Name, story: &Story, world: &mut World) -> Result<
         timings_ms: RefCell::default(),
     };
     let result = match name {
+        Name::Alerts => Box::pin(alerts::play(world, &checks)).await,
         Name::Logins => Box::pin(logins::play(world, &checks)).await,
         Name::Phishing => Box::pin(phishing::play(world, &checks)).await,
         Name::Ransomware => Box::pin(ransomware::play(world, &checks)).await,

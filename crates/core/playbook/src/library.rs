@@ -12,6 +12,7 @@ macro_rules! library {
 library![
     "check",
     "cryptominer",
+    "enrich-incident",
     "failed-logins",
     "hunt",
     "ioc-sweep",

@@ -1,0 +1,56 @@
+# Every branch of enrich-incident.
+playbook: enrich-incident
+fleet: {a1: , b2: , c3: }
+inputs:
+  incident: INC-7
+  hosts: [a1]
+  addresses: [203.0.113.5]
+  hashes: [&hash "1111111111111111111111111111111111111111111111111111111111111111"]
+fakes:
+  intel: {output: {type: ip, value: 203.0.113.5, sha256: *hash, verdict: malicious, score: 90}}
+  listed: {output: {uid: a}}
+  check: {output: {findings: []}}
+  judge: {output: {verdict: clean, findings: []}}
+  connections: {output: {table: sockets, rows: [], complete: true}}
+  programs: {output: {table: processes, rows: [], complete: true}}
+  files: {output: {matches: [], visited: 9}}
+  spread: {output: {uid: b}}
+  note: {output: {id: INC-7, status: open}}
+
+cases:
+  other hosts have the connection and the file:
+    config: &providers {intel_providers: [feed]}
+    fakes:
+      connections: {host: b2, output: {table: sockets, rows: [{remote_address: 203.0.113.5}], complete: true}}
+      files: {host: c3, output: {matches: [{path: /tmp/x, sha256: *hash}]}}
+    expect:
+      run: succeeded
+      asked:
+        - {step: listed, with: {indicator: 203.0.113.5, malicious: true}}
+        - {step: judge, with: {alert: true}}
+        - {step: spread, with: {host: b2, severity: high}}
+        - {step: spread, with: {host: c3, severity: medium}}
+
+  an incident without agents or indicators asks nobody:
+    event:
+      class_uid: 2005
+      metadata: {product: {name: Cordon}}
+      finding_info: {uid: INC-7}
+      unmapped: {reported: 1, hosts: [], hosts_total: 0, addresses: [], hashes: [abc]}
+    expect: {run: succeeded, asked: [{action: host.query, times: 0}, {action: alert.raise, times: 0}]}
+
+  what did not answer is named:
+    config: *providers
+    fakes: {intel: {error: broken}, check: {error: io}, connections: {error: io}, programs: {error: io}, files: {error: io}}
+    expect:
+      run: succeeded
+      asked:
+        - step: note
+          with:
+            note: >-
+              Looked up 0 of 2 indicators. Checked 0 of 1 hosts: unknown. Indicators on other hosts: 0, on more than ten: 0.
+              Missing or partial answers: 6.
+
+  a check that cannot be judged still leaves a note:
+    fakes: {judge: {error: broken}}
+    expect: {run: succeeded, steps: {intel: skipped, note: succeeded}}
