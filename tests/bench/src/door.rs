@@ -21,7 +21,7 @@ steps:
   tell: {notify: {to: ["log:soc"], text: ransomware}}
 "#;
 /// Senders of batches, spread over the coordinators.
-const BATCH_SENDERS: usize = 6;
+pub const BATCH_SENDERS: usize = 6;
 /// The limits of a request to a hook.
 const LARGEST_EVENTS: usize = 10_000;
 const LARGEST_BYTES: usize = 4 << 20;
@@ -101,7 +101,7 @@ async fn send_largest(
 }
 
 /// Posts to the coordinators in turn, and returns the time of each request.
-async fn send(
+pub async fn send(
     clients: &[HookClient],
     sender: usize,
     sample: Sample,
@@ -153,7 +153,7 @@ pub async fn hook(deployment: &Deployment, name: &str, mapping: &str) -> anyhow:
         .collect()
 }
 
-fn ocsf_event(id: &str) -> String {
+pub fn ocsf_event(id: &str) -> String {
     format!(
         concat!(
             r#"{{"class_uid":2004,"category_uid":2,"activity_id":1,"type_uid":200401,"severity_id":4,"time":1798199212143,"#,

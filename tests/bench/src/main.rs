@@ -27,6 +27,7 @@ mod peers;
 mod plan;
 mod processor;
 mod query;
+mod queue;
 mod runner;
 mod scan;
 mod search;
@@ -254,6 +255,15 @@ enum Bench {
         #[arg(long, default_value_t = 5)]
         seconds: u64,
     },
+    /// Intake with and without triage, and the memory of triage under a flood.
+    Triage {
+        /// For how long each measurement runs.
+        #[arg(long, default_value_t = 10)]
+        seconds: u64,
+        /// Alerts that all name new addresses.
+        #[arg(long, default_value_t = 10_000_000)]
+        flood: u32,
+    },
     /// From an alert by HTTPS to its isolated host. It needs root.
     Alert {
         /// Alerts, one after another.
@@ -356,6 +366,7 @@ fn main() -> anyhow::Result<ExitCode> {
                 disk::run(seconds.min(3))?;
                 Box::pin(door::run(batch, seconds)).await
             }
+            Bench::Triage { seconds, flood } => Box::pin(queue::run(seconds, flood)).await,
             Bench::Alert { rounds, scanning } => {
                 disk::run(3)?;
                 alert::run(rounds, scanning)
