@@ -74,6 +74,7 @@ impl Filter {
         let selection = Selection {
             exclude: &self.exclude,
             wants_linked: &|entry| self.admits(entry),
+            opens_linked: false,
         };
         walk(fence, roots, selection, cancel, |step| match step {
             Step::File(entry) if !self.admits(&entry) => ControlFlow::Continue(()),

@@ -79,6 +79,27 @@ async fn files_match_by_every_hash_by_name_and_by_path() -> anyhow::Result<()> {
 }
 
 #[tokio::test]
+async fn linked_files_are_searched_once_or_are_gaps() -> anyhow::Result<()> {
+    let folder = tempfile::tempdir()?;
+    let (allowed, root) = (folder.path(), folder.path().join("root"));
+    std::fs::create_dir(&root)?;
+    for number in 0..60 {
+        let target = allowed.join(format!("file-{}", number / 2));
+        std::fs::write(&target, "abc")?;
+        std::os::unix::fs::symlink(target, root.join(format!("link-{number}")))?;
+    }
+    std::os::unix::fs::symlink("/etc/passwd", root.join("forbidden"))?;
+    let parameters = json!({"search": ["files"], "roots": [root], "missing": "allow"});
+    let output = scan(&ABC[..64], allowed, parameters).await?;
+    assert_eq!(output["found"], 30);
+    assert_eq!(
+        output["skipped"],
+        json!([{"path": root.join("forbidden"), "code": "link_outside"}])
+    );
+    Ok(())
+}
+
+#[tokio::test]
 async fn logs_that_are_links_to_elsewhere_are_gaps() -> anyhow::Result<()> {
     let folder = tempfile::tempdir()?;
     let root = folder.path();

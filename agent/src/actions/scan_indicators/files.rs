@@ -1,5 +1,6 @@
 //! Compares files by hash, name and path.
 
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read};
 use std::ops::ControlFlow;
@@ -59,17 +60,16 @@ pub(super) fn visit_files(
     mut visit: impl FnMut(&[u8], Open<'_>, &mut Results) -> Result<(), Refusal>,
 ) -> Result<u64, ActionError> {
     let (mut visited, mut failed_roots) = (0, Vec::new());
+    let mut linked = BTreeSet::new();
     let starts = roots.everywhere(&roots.paths);
     let walked = walk(
         &search.fence,
         &starts,
         Selection {
             exclude: &Patterns::new("exclude", &[])?,
-            wants_linked: &|entry| match files {
-                // Every host has links from its default roots to the rest of it, such as `/etc/mtab`.
-                Files::Any => !roots.is_default,
-                Files::Logs => crate::actions::logs::may_be_log(entry),
-            },
+            wants_linked: &|entry| files == Files::Any || crate::actions::logs::may_be_log(entry),
+            // Every host has many links from `/usr/bin` to programs elsewhere.
+            opens_linked: files == Files::Any,
         },
         &search.cancel,
         |step| {
@@ -83,6 +83,21 @@ pub(super) fn visit_files(
                     ),
                     Err(code) => (*path, Err(code)),
                 },
+                Step::Problem(link, code @ "link_outside") if files == Files::Any => {
+                    match search.fence.resolve(as_path(link)) {
+                        Ok(target) if linked.contains(&target) => return ControlFlow::Continue(()),
+                        Ok(target) if search.fence.open_file(&target).is_ok() => {
+                            let outcome = visit(
+                                target.as_os_str().as_bytes(),
+                                &|| search.fence.open_file(&target),
+                                results,
+                            );
+                            linked.insert(target);
+                            (*link, outcome)
+                        }
+                        _ => (*link, Err(*code)),
+                    }
+                }
                 Step::Problem(path, code) => (*path, Err(*code)),
             };
             let is_root = || starts.iter().any(|root| root == as_path(path));

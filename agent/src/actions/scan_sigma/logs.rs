@@ -168,6 +168,7 @@ fn find_files(
     let selection = Selection {
         exclude: &exclude,
         wants_linked: &logs::may_be_log,
+        opens_linked: false,
     };
     walk(fence, &folders, selection, &search.cancel.clone(), |step| {
         match step {

@@ -49,6 +49,8 @@ pub struct Selection<'a> {
     pub exclude: &'a Patterns,
     /// Whether the visitor would want the target of a link under this path. If the walk does not reach it, that is a problem.
     pub wants_linked: &'a dyn Fn(&Entry<'_>) -> bool,
+    /// The visitor opens those targets itself, so it gets every such link, not only the first ones.
+    pub opens_linked: bool,
 }
 
 /// An event that a walk passes to its visitor.
@@ -138,26 +140,26 @@ pub fn walk(
     Ok(walked)
 }
 
-/// Whether a symlink leads to something wanted that the walk of `roots` does not visit. `wants` judges a file by its
-/// relative and absolute path. A remote target is assumed to be a folder.
-fn leaves_search(
+/// The type of a symlink's target, if it is wanted and the walk of `roots` does not visit it. `wants` judges a file by
+/// its relative and absolute path. A remote target is assumed to be a folder.
+fn unvisited_target(
     (relative, link): (&[u8], &[u8]),
     roots: &[PathBuf],
     fence: &Fence,
     wants: impl Fn(&[u8], &[u8], &Stat) -> bool,
-) -> bool {
-    let Some((target, is_remote)) = fence.target_of(Path::new(OsStr::from_bytes(link))) else {
-        return false;
-    };
+) -> Option<FileType> {
+    let (target, is_remote) = fence.target_of(Path::new(OsStr::from_bytes(link)))?;
     // A link to an ancestor of a root does not indicate where data is.
     if roots.iter().any(|root| root.starts_with(&target)) {
-        return false;
+        return None;
     }
     let mut beneath_roots = roots.iter().filter_map(|root| target.strip_prefix(root).ok());
     if is_remote {
-        return beneath_roots.next().is_none();
+        return beneath_roots.next().is_none().then_some(FileType::Directory);
     }
-    rustix::fs::stat(&*fence.on_host(&target)).is_ok_and(|stat| match FileType::from_raw_mode(stat.st_mode) {
+    let stat = rustix::fs::stat(&*fence.on_host(&target)).ok()?;
+    let kind = FileType::from_raw_mode(stat.st_mode);
+    let is_unvisited = match kind {
         FileType::Directory => beneath_roots.next().is_none(),
         FileType::RegularFile => {
             let is_visited = |inside: &Path| {
@@ -170,7 +172,8 @@ fn leaves_search(
             wants(relative, link, &stat) && !beneath_roots.any(is_visited)
         }
         _ => false,
-    })
+    };
+    is_unvisited.then_some(kind)
 }
 
 /// Walks one tree. The inner error means that the root was unreadable; it has already been passed to `visit`.
@@ -306,12 +309,16 @@ fn walk_one(
                             absolute: &path,
                             stat: &stat,
                         })),
-                        FileType::Symlink
-                            if walked.links < LINKS_MAX
-                                && leaves_search((relative, &path), roots, fence, wants) =>
-                        {
-                            walked.links += 1;
-                            visit(Step::Problem(&path, "link_outside"))
+                        FileType::Symlink if walked.links < LINKS_MAX || selection.opens_linked => {
+                            let link = Step::Problem(&path, "link_outside");
+                            match unvisited_target((relative, &path), roots, fence, wants) {
+                                Some(FileType::RegularFile) if selection.opens_linked => visit(link),
+                                Some(_) if walked.links < LINKS_MAX => {
+                                    walked.links += 1;
+                                    visit(link)
+                                }
+                                _ => ControlFlow::Continue(()),
+                            }
                         }
                         // The entry became a folder after it was listed.
                         FileType::Directory => visit(Step::Problem(&path, refusal)),
@@ -348,6 +355,7 @@ mod tests {
         Selection {
             exclude,
             wants_linked: &|_| false,
+            opens_linked: false,
         }
     }
 
