@@ -1,5 +1,7 @@
 //! Exit codes, stable: scripts depend on them. `docs/reference/cli.md` lists them for people.
 
+use adhoc::results::Verdict;
+
 /// Done. For `run watch` and `run start --watch`: the run succeeded.
 pub const OK: u8 = 0;
 /// The run that was watched failed or was cancelled, a playbook's tests failed, or evidence did not verify.
@@ -24,3 +26,11 @@ pub const FOUND: u8 = 9;
 pub const INCOMPLETE: u8 = 10;
 /// Something that should not happen. Please report it.
 pub const INTERNAL: u8 = 70;
+
+pub(crate) fn of_results(verdict: Verdict) -> u8 {
+    match verdict {
+        Verdict::Complete => OK,
+        Verdict::Incomplete => INCOMPLETE,
+        Verdict::Failed => FAILED,
+    }
+}

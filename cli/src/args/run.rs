@@ -40,7 +40,12 @@ pub enum Run {
     /// show` has the long ones. `-o jsonl` prints the run at each change, `-o json` once at its end. When the policy
     /// holds tasks back, `NOT DONE YET` gives the reason and the command for the approvers; beside JSON, on standard
     /// error.
-    Watch { id: String },
+    Watch {
+        id: String,
+        /// If the run succeeded, exit as `cordon results` does: with 10 if something was left out.
+        #[arg(long)]
+        strict: bool,
+    },
     /// Show a run's history: who did what, and when.
     ///
     /// If an older version has dropped some of the run's audit records, standard error says so.
@@ -120,6 +125,9 @@ pub struct Start {
     /// Follow the run until it ends. The exit code is 1 unless it succeeded.
     #[arg(long)]
     pub watch: bool,
+    /// If the watched run succeeded, exit as `cordon results` does: with 10 if something was left out.
+    #[arg(long, requires = "watch")]
+    pub strict: bool,
     /// Do not ask for confirmation, even if the run does more than observe.
     #[arg(long)]
     pub confirm: bool,

@@ -127,6 +127,7 @@ async fn start(
         break_glass,
         incident,
         watch: true,
+        strict: false,
         confirm,
     };
     super::run::start(out, client, start).await

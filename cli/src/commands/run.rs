@@ -12,7 +12,7 @@ use super::{
     plan,
     run_commands::send_command,
     timeline,
-    watch::{counts_text, watch},
+    watch::{counts_text, watch, watch_strictly},
     why,
 };
 use crate::{
@@ -36,7 +36,8 @@ pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
         Run::Start(args) => start(out, client, args).await,
         Run::List(args) => super::run_list::list(out, client, args).await,
         Run::Show { id, tasks } => show(out, client, id, tasks).await,
-        Run::Watch { id } => watch(out, client, &id).await,
+        Run::Watch { id, strict: false } => watch(out, client, &id).await,
+        Run::Watch { id, strict: true } => watch_strictly(out, client, &id).await,
         Run::Timeline { id, after, limit } => timeline::timeline(out, client, id, after, limit).await,
         Run::Explain { id, step, task } => why::explain(out, client, id, step, task).await,
         Run::Replay { id } => why::replay(out, client, id).await,
@@ -85,7 +86,9 @@ pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> 
     if !(args.watch && matches!(out.format, Format::Csv | Format::Json)) {
         out.one(&text, &reply)?;
     }
-    if args.watch {
+    if args.strict {
+        watch_strictly(out, client, &reply.run_id).await
+    } else if args.watch {
         watch(out, client, &reply.run_id).await
     } else {
         Ok(exit_codes::OK)

@@ -34,12 +34,26 @@ const OUTPUT_BYTES_MAX: usize = 200;
 /// # Errors
 /// When there is no such run, or no node answers for two minutes.
 pub async fn watch(out: Output, client: &mut Client, run_id: &str) -> Result<u8> {
+    Ok(show_to_end(out, client, run_id).await?.0)
+}
+
+/// As [`watch`], but a run that succeeded has the exit code of its results.
+pub(super) async fn watch_strictly(out: Output, client: &mut Client, run_id: &str) -> Result<u8> {
+    let (code, run) = show_to_end(out, client, run_id).await?;
+    if code != exit_codes::OK {
+        return Ok(code);
+    }
+    let results = adhoc::results::Results::load(client, run, None, &adhoc::view::View::default()).await?;
+    Ok(exit_codes::of_results(results.verdict()))
+}
+
+async fn show_to_end(out: Output, client: &mut Client, run_id: &str) -> Result<(u8, Run)> {
     let mut view = View::new(out);
     let run = follow(&mut view, client, run_id, async |_, _, _| {
         Ok(ControlFlow::Continue(()))
     })
     .await?;
-    view.finish(&run)
+    Ok((view.finish(&run)?, run))
 }
 
 /// Waits until a run has ended or is being cancelled. Progress, pauses and approvals go to standard error.

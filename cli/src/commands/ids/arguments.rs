@@ -22,7 +22,7 @@ impl HasIds for Run {
         match self {
             Run::Start(_) | Run::List(_) => Ok(()),
             Run::Show { id, .. }
-            | Run::Watch { id }
+            | Run::Watch { id, .. }
             | Run::Timeline { id, .. }
             | Run::Explain { id, .. }
             | Run::Replay { id } => ids::run(client, id).await,

@@ -225,11 +225,7 @@ pub(super) fn conclude(results: &Results) -> u8 {
         rollback_text(run)
     ));
     lines.iter().for_each(|line| print_stderr(clean(line)));
-    match verdict {
-        Verdict::Complete => exit_codes::OK,
-        Verdict::Incomplete => exit_codes::INCOMPLETE,
-        Verdict::Failed => exit_codes::FAILED,
-    }
+    exit_codes::of_results(verdict)
 }
 
 fn can_be_undone(results: &Results) -> bool {

@@ -138,6 +138,13 @@ impl Results {
             }
             results.push(StepResult::load(client, step, &tasks, &inputs, &view, &online).await?);
         }
+        // A playbook can see what no single task can, such as a folder that no host has.
+        if only.is_none()
+            && run.status == RunStatus::Succeeded
+            && run.outputs.value()["verdict"] == "incomplete"
+        {
+            gaps.push("the playbook's verdict is `incomplete`; `cordon run show` has its outputs".to_owned());
+        }
         let has_first_step = only.is_none_or(|name| run.steps.first().is_some_and(|step| step.name == name));
         if run.status != RunStatus::Succeeded && has_first_step && gaps.is_empty() {
             add_unasked(&run, &mut results);

@@ -5,6 +5,7 @@ mod by_hand;
 mod campaign;
 mod connections;
 mod events;
+mod gaps;
 mod improving;
 mod incidents;
 mod integrations;
