@@ -1,7 +1,9 @@
 //! A rolling upgrade, as docs/guides/upgrade.md describes it.
 //!
-//! The old version is this build with `feature_level_max`. To test a real one, name its `cordon-coordinator` in
-//! `CORDON_PREVIOUS_COORDINATOR`.
+//! The old version is this build with `feature_level_max`. To test a real one, name the folder of its programs in
+//! `CORDON_PREVIOUS_PROGRAMS`, as `.ci/long upgrade` does. Then one of the two agents is old too.
+
+use std::path::PathBuf;
 
 use anyhow::Result;
 use engine::level::FEATURE_LEVEL;
@@ -35,7 +37,14 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
         for id in ["host-1", "host-2"] {
             let agent = AgentProcess::prepare(&mut world, &cluster, id, "").await?;
             agent.enroll(&cluster, &operator).await?;
-            agent.start().await?;
+            match previous("cordon-agent").filter(|_| id == "host-1") {
+                Some(program) => {
+                    let launch =
+                        Launch::program(program, ["run", "--config", &agent.config().to_string_lossy()]);
+                    agent.start_with(|_| launch).await?;
+                }
+                None => agent.start().await?,
+            }
             agents.push(agent);
         }
         all_online(&operator, &agents).await?;
@@ -103,11 +112,15 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
     });
 }
 
+fn previous(program: &str) -> Option<PathBuf> {
+    std::env::var_os("CORDON_PREVIOUS_PROGRAMS").map(|folder| PathBuf::from(folder).join(program))
+}
+
 async fn start(node: &Node, version: Version) -> Result<()> {
     let file = node.home().join("coordinator.toml");
     let hold = format!("[node]\nfeature_level_max = {PREVIOUS}\n");
     std::fs::write(&file, std::fs::read_to_string(&file)?.replace(&hold, "[node]\n"))?;
-    match (version, std::env::var_os("CORDON_PREVIOUS_COORDINATOR")) {
+    match (version, previous("cordon-coordinator")) {
         (Version::Old, Some(program)) => {
             let launch = Launch::program(program, ["--config", &file.to_string_lossy()]);
             return Ok(node.start_with(|_| launch).await?);
