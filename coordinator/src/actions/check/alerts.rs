@@ -118,9 +118,12 @@ impl<'a> Alerts<'a> {
         let request = request_id_of(&format!("{SUBMITTER}/{}/{ids}", self.run));
         self.count += events.len() as u64;
         let batch = Batch {
-            sender: Sender::Node {
+            sender: Sender::Cluster {
                 request,
-                source: "check",
+                people: self
+                    .context
+                    .control
+                    .local(|state| state.people_behind_run(self.run)),
             },
             events,
         };

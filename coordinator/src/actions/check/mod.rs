@@ -30,6 +30,12 @@ struct Host {
 
 pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, CallError> {
     let (parameters, run): (Parameters, _) = (task.parse()?, task.assignment.key.task.run);
+    if parameters.alert && !context.view_for(task, |_, _, view| view.is_whole_fleet())? {
+        return Err(CallError::failed(
+            codes::DENIED,
+            "an alert can start playbooks on any host, so a person with a scope must check without `alert`",
+        ));
+    }
     let state = context.control.local(State::clone);
     let baseline = match state.ruleset(&format!("ruleset://{}", Baseline::NAME)) {
         Some(sha256) => {

@@ -45,10 +45,10 @@ impl State {
         }
         match command {
             TriageCommand::Decide(decision) => {
-                self.all_or_nothing(|state| state.decide_triage(decision, ctx))?
+                self.all_or_nothing(|state| state.decide_triage(decision, ctx))?;
             }
             TriageCommand::Stalled(why) => {
-                self.incidents.triage.stalled = Some(first_bytes(why, MESSAGE_BYTES_MAX).to_owned())
+                self.incidents.triage.stalled = Some(first_bytes(why, MESSAGE_BYTES_MAX).to_owned());
             }
             TriageCommand::Announced(id, number) => self.note_announced(*id, *number),
             TriageCommand::Told {
@@ -66,7 +66,7 @@ impl State {
             TriageCommand::Unmute(id) => self.end_mute(*id, ctx)?,
             TriageCommand::Acknowledge(id) => self.acknowledge(*id, ctx)?,
             TriageCommand::Merge(into, others) => {
-                self.all_or_nothing(|state| state.merge_by_hand(*into, others, ctx))?
+                self.all_or_nothing(|state| state.merge_by_hand(*into, others, ctx))?;
             }
             TriageCommand::Split(id, selector) => {
                 return self.split(*id, selector, ctx).map(Reply::IncidentOpened);

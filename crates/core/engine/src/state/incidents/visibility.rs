@@ -43,21 +43,27 @@ impl State {
     /// Takes the triggered runs outside a person's scope out of an incident, with all that they may have written. This
     /// is for clones that are only read.
     pub fn hide_foreign_runs(&mut self, person: &str, id: IncidentId) {
-        let (Err(_), Ok(incident)) = (
-            self.incident_for(Some(person), id),
-            self.incident_in_queue_of(Some(person), id),
-        ) else {
+        let Ok(incident) = self.incident_in_queue_of(Some(person), id) else {
             return;
         };
         let (mut incident, view) = (incident.clone(), self.view_of(person));
         let is_foreign = |run: RunId| view.check_run(run).is_err();
+        // A detached run is still among these, and what it wrote is still there.
+        if !incident.triggered.iter().copied().any(is_foreign) {
+            return;
+        }
+        let is_foreign_author = |by: &str| {
+            by.strip_prefix("run/")
+                .is_some_and(|run| run.parse().is_ok_and(is_foreign))
+        };
+        if let Some(closure) = &mut incident.closure
+            && is_foreign_author(&closure.by)
+        {
+            closure.reason.clear();
+        }
         let hidden = incident.runs.extract_if(.., |run| is_foreign(*run)).count();
         for entry in &mut incident.timeline {
-            if entry
-                .by
-                .strip_prefix("run/")
-                .is_some_and(|run| run.parse().is_ok_and(is_foreign))
-            {
+            if is_foreign_author(&entry.by) {
                 let written =
                     std::mem::replace(&mut entry.text, "a change by a run outside your scope".to_owned());
                 for task in incident
