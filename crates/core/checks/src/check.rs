@@ -160,10 +160,13 @@ impl Check {
     /// The condition could not be evaluated.
     pub fn holds(&self, row: &Value) -> Result<bool, String> {
         let mut scope = Scope::new();
+        // It says how `version` is compared.
+        scope.bind("kind", &row["kind"]);
         for column in &self.columns {
             scope.bind(column, &row[column]);
         }
         match scope.test(&self.document.r#where) {
+            Err(error) if error.reason.contains(eval::VERSION_IN_DOUBT) => Err(error.reason),
             Err(_) if self.columns.iter().any(|column| row[column].is_null()) => Ok(false),
             tested => tested.map_err(|error| error.reason),
         }

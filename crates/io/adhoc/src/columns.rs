@@ -178,7 +178,7 @@ mod tests {
                 .filter(|one| table.takes.contains(one))
             {
                 let is_its =
-                    |column: &catalogue::table::Column| table.includes_for(column.name).contains(&include);
+                    |column: &catalogue::table::Column| table.includes_for(column.name).contains(include);
                 assert!(table.columns.iter().any(is_its), "{}: {include}", table.name);
             }
         }
