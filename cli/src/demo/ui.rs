@@ -102,7 +102,7 @@ async fn publish(admin: &OperatorClient, playbook: &str) -> anyhow::Result<()> {
 async fn send_alert(admin: &OperatorClient, host: &str) -> anyhow::Result<()> {
     let alert = json!({
         "class_uid": 2004, "severity_id": 5, "time": program::now_ms(), "device": {"hostname": host},
-        "finding_info": {"uid": "demo-1", "title": "Many files were renamed to *.locked"},
+        "finding_info": {"uid": "demo-1", "title": "Ransomware", "desc": "Many files were renamed to *.locked"},
     });
     let request = v1::SendEventsRequest {
         events: vec![alert.to_string()],
