@@ -69,7 +69,7 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
         .replace("&quot;", "\"")
         .replace("&lt;", "<")
         .replace("&gt;", ">");
-    let plan = console.post("ask/remove", &format!("host=web-1&remedy={remedy}"));
+    let plan = console.post("ask/remove", &format!("host=web-1&{remedy}"));
     console.get(&plan).has("cordon do ");
     assert_eq!(as_json(&computer, "run list").as_array().unwrap().len(), 2);
 
