@@ -140,11 +140,17 @@ async fn arm(
         .call(Api::list_playbooks, &ListPlaybooksRequest::default())
         .await?
         .playbooks;
+    let fleet = adhoc::hosts::agents(client, false, false).await?;
+    let labels = fleet
+        .into_iter()
+        .flat_map(|agent| agent.labels.into_keys())
+        .collect();
     let before = all.iter().find(|one| one.name == regular::PLAYBOOK);
     let request = PublishPlaybookRequest {
         playbook_yaml: regular::playbook(
             job,
             &choice.selection,
+            &labels,
             schedule,
             before.map_or(1, |one| one.version + 1),
         ),

@@ -1,5 +1,7 @@
 //! The regular check: the library's playbook with a schedule.
 
+use std::collections::BTreeSet;
+
 use client::Result;
 use serde_json::json;
 
@@ -12,7 +14,14 @@ pub const PLAYBOOK: &str = "regular-check";
 const MINUTE_MS: u64 = 60_000;
 
 /// The text of a playbook that does this job on a schedule, and raises alerts. Each run chooses its hosts anew.
-pub fn playbook(mut job: Job, hosts: &Selection, schedule: &str, version: u32) -> String {
+/// `labels` are the names of the labels that hosts have now.
+pub fn playbook(
+    mut job: Job,
+    hosts: &Selection,
+    labels: &BTreeSet<String>,
+    schedule: &str,
+    version: u32,
+) -> String {
     job.set_input("alert", true.into());
     let playbook = &mut job.playbook;
     for (name, value) in &job.inputs {
@@ -20,7 +29,11 @@ pub fn playbook(mut job: Job, hosts: &Selection, schedule: &str, version: u32) -
     }
     playbook["inputs"]["hosts"] = json!({"type": "list<host>", "default": hosts.names});
     let named = "(size(inputs.hosts) == 0 || agent.id in inputs.hosts)".to_owned();
-    let conditions = Vec::from_iter([named].into_iter().chain(hosts.tests.iter().map(condition)));
+    let conditions = Vec::from_iter(
+        [named]
+            .into_iter()
+            .chain(hosts.tests.iter().map(|test| condition(test, labels))),
+    );
     playbook["targets"] = json!({TARGETS: {"select": conditions.join(" && ")}});
     playbook["playbook"] = PLAYBOOK.into();
     playbook["version"] = version.into();
@@ -48,15 +61,23 @@ pub fn schedule(every_ms: u64) -> Result<String> {
     }
 }
 
-fn condition(test: &LabelTest) -> String {
-    let equals =
-        |name: &str, text: &str| format!("{name}.lowerAscii() == {}", json!(text.to_ascii_lowercase()));
-    let value = test.value.iter().map(|value| equals("agent.labels[key]", value));
-    let parts = Vec::from_iter([equals("key", &test.key)].into_iter().chain(value));
+/// Expressions cannot search the keys of a map, so this names each known spelling of the label.
+fn condition(test: &LabelTest, labels: &BTreeSet<String>) -> String {
+    let known = labels.iter().filter(|name| name.eq_ignore_ascii_case(&test.key));
+    let spellings = BTreeSet::from_iter(known.chain([&test.key]));
+    let parts = Vec::from_iter(spellings.into_iter().map(|name| {
+        let name = json!(name);
+        match test.value.as_ref().map(|value| json!(value.to_ascii_lowercase())) {
+            Some(value) => {
+                format!("({name} in agent.labels && agent.labels[{name}].lowerAscii() == {value})")
+            }
+            None => format!("{name} in agent.labels"),
+        }
+    }));
     format!(
-        "{}agent.labels.exists(key, {})",
+        "{}({})",
         if test.is_negated { "!" } else { "" },
-        parts.join(" && ")
+        parts.join(" || ")
     )
 }
 
@@ -84,6 +105,7 @@ mod tests {
             let text = playbook(
                 Job::library("check").unwrap(),
                 &hosts,
+                &BTreeSet::from(["Role".to_owned()]),
                 &schedule(minutes * MINUTE_MS).unwrap(),
                 2,
             );
