@@ -231,6 +231,8 @@ async fn webshell(stage: &Stage) -> anyhow::Result<()> {
         "verdict": "found", "found_on": ["host-1"], "shells_on": ["host-1"], "isolated": ["host-1"],
         "killed": ["host-1"], "came_back": [], "not_looked_at": ["host-3"], "nowhere": [],
         "collected_in_part": [], "files_total": 1,
+        // The policy of these hosts keeps the check out of most folders.
+        "findings": [], "not_checked": ["host-1"],
         "files": [{"host": "host-1", "path": shell.0, "rule": "php_request_into_code", "sha256": shell.1}],
     });
     assert_eq!(outputs(&run)?, expected);
@@ -276,8 +278,14 @@ async fn suspicious_process(stage: &Stage) -> anyhow::Result<String> {
     let expected = json!({
         "verdict": "found", "found_on": ["host-2", "host-3"], "executables": [evil.1],
         "not_kept": [], "killed": ["host-2", "host-3"], "came_back": ["host-2"], "isolated": ["host-2"], "not_looked_at": [],
+        "findings": null, "not_checked": ["host-2", "host-3"],
     });
-    assert_eq!(outputs(&run)?, expected);
+    let mut outputs = outputs(&run)?;
+    // The cron lines of the earlier stories are still there.
+    let findings = outputs["findings"].take();
+    let hosts = BTreeSet::from_iter(list(&findings).map(|finding| text(&finding["host"])));
+    assert_eq!(hosts, [two.id(), three.id()].into(), "{findings}");
+    assert_eq!(outputs, expected);
     stage
         .kept(&run, [two.kept("evidence", &evil), three.kept("evidence", &same)])
         .await?;
