@@ -73,14 +73,23 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
         .story
         .step("A responder isolates the host. It is critical, so two people approve");
     stage.cordon(&["incident", "ack", "INC-1"]).await?;
-    let isolate = ["isolate", VICTIM, "--incident", "INC-1", "--no-wait", "--confirm"];
+    let isolate = [
+        "run",
+        "start",
+        "library:isolate",
+        "--input=reason=an implant runs on it",
+        "--host",
+        VICTIM,
+        "--incident",
+        "INC-1",
+        "--confirm",
+    ];
     stage.cordon(&isolate).await?;
     let (run, web) = (stage.run(1).await?, SocketAddr::new(victim.address(), PORT));
     let before = agents[1].machine.probe(web).await?;
     checks.that("nothing was contained without people", before.reachable, &before)?;
     for person in approvers::NAMES {
-        run.approve("host_isolate", person, "the finding confirms it")
-            .await?;
+        run.approve("isolate", person, "the finding confirms it").await?;
     }
     run.succeeded().await?;
     let after = agents[1].machine.probe(web).await?;
