@@ -35,6 +35,20 @@ fn look(admin: &Desk, flags: &str) -> anyhow::Result<String> {
     Ok(admin.json("run list")[0]["id"].as_str().unwrap().to_owned())
 }
 
+/// Damages the runs and custody records in a member's archive, and leaves the incidents.
+fn damage_paths(node: &testbed::Node) -> std::io::Result<()> {
+    use std::{io::Read as _, os::unix::fs::FileExt as _};
+
+    let mut file = fs::File::options()
+        .read(true)
+        .write(true)
+        .open(node.home().join("data/raft/archive.redb"))?;
+    let mut bytes = Vec::new();
+    file.read_to_end(&mut bytes)?;
+    let mut places = (0..).zip(bytes.windows(4)).filter(|(_, word)| *word == b"path");
+    places.try_for_each(|(at, _)| file.write_all_at(b"q", at))
+}
+
 async fn until_says(desk: &Desk, line: &str, words: &str) -> anyhow::Result<()> {
     level(&format!("`{line}` says {words}"), MOVE_MAX, async || {
         let output = desk.run(line);
@@ -333,19 +347,17 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
             })
             .await?;
         }
-        for node in &cluster.nodes {
-            node.stop().await?;
-        }
-        for node in &cluster.nodes {
-            // This damages the run and the custody record, and leaves the incident.
-            let file = node.home().join("data/raft/archive.redb");
-            let mut bytes = fs::read(&file)?;
-            let places = Vec::from_iter((0..bytes.len() - 4).filter(|at| bytes[*at..].starts_with(b"path")));
-            places.into_iter().for_each(|at| bytes[at] ^= 1);
-            fs::write(&file, bytes)?;
-            node.start().await?;
-        }
-        until_says(&admin, "status", "damaged or missing on every coordinator").await?;
+        // A restart would make the batch again from the log, so the damage comes while they run. It is repeated,
+        // because a member that has not noticed it yet can still repair another from its memory.
+        level("`status` names the loss", MOVE_MAX, async || {
+            cluster.nodes.iter().try_for_each(damage_paths).unwrap();
+            let text = String::from_utf8_lossy(&admin.run("status").stdout).into_owned();
+            Ok(text
+                .contains("damaged or missing on every coordinator")
+                .then_some(())
+                .ok_or(text))
+        })
+        .await?;
         admin.check("evidence export --incident INC-1", 1, "INCOMPLETE");
         for line in [
             "run list",
