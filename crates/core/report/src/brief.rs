@@ -65,7 +65,7 @@ impl Report {
     }
 
     /// A time of day. It has a date unless that is the day of the detection.
-    fn when(&self, at_ms: u64) -> Text {
+    pub(crate) fn when(&self, at_ms: u64) -> Text {
         match time::date(at_ms) {
             date if date == time::date(self.detected_at_ms()) => words(time::clock(at_ms)),
             date => words(format!("{} on {date}", time::clock(at_ms))),
@@ -149,7 +149,8 @@ impl Report {
                 [self.author(&opening.by), self.when(opening.at_ms)],
             );
         }
-        text + quote_if_any(" Its description: {}.", &incident.description)
+        text + self.alerts_in_words().unwrap_or_default()
+            + quote_if_any(" Its description: {}.", &incident.description)
     }
 
     fn hosts(&self) -> Text {
@@ -244,6 +245,7 @@ impl Report {
                 ],
             );
         }
+        text += self.calls_in_words();
         let finished = self
             .incident
             .tasks

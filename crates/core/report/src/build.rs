@@ -230,6 +230,7 @@ impl Report {
 
     /// Writes the sections that depend on all runs.
     pub fn finish(mut self) -> Report {
+        self.add_alerts();
         self.story.finish();
         let totals = &mut self.totals;
         // What other runs did before the detection was a response to something else.
@@ -290,8 +291,11 @@ impl Report {
 
 /// The hosts that the incident is about. A question to many hosts, or a block on a gateway, adds none.
 fn subjects<'a>(state: &'a State, incident: &'a Incident) -> BTreeSet<&'a AgentId> {
-    if !incident.named_hosts().is_empty() {
-        return incident.named_hosts().iter().collect();
+    let alerted = incident.rows().iter().flat_map(|row| &row.agents);
+    let alerted = alerted.filter_map(|id| Some(&state.agent(&id.parse().ok()?)?.id));
+    let named = BTreeSet::from_iter(incident.named_hosts().iter().chain(alerted));
+    if !named.is_empty() {
+        return named;
     }
     let runs = state.with_descendants(&incident.runs).into_iter();
     let sets = runs.flat_map(|run| {

@@ -13,6 +13,7 @@
 //! - A report says what it leaves out.
 //! - The crate is pure. A report has no time of its own, so the same facts give the same bytes.
 
+mod alerts;
 mod brief;
 mod build;
 mod changes;

@@ -329,6 +329,34 @@ fn report_names_the_accounts_among_the_evidences_of_an_alert() {
 }
 
 #[test]
+fn report_of_triage_has_the_alerts_their_accounts_and_who_was_told() {
+    let mut row = triage::Row::default();
+    (row.title, row.count) = ("Web shell".to_owned(), 3);
+    (row.first_ms, row.last_ms) = (START_MS - 60_000, START_MS);
+    row.subject = Some(triage::Entity::Host("web-1".into()));
+    row.entities = vec![triage::Entity::Account("www".into())];
+    let mut incident = Incident::default();
+    incident.opened_at.0 = START_MS;
+    incident.alerts.get_or_insert_default().group.rows.push(row);
+    incident.timeline = Vec::from(
+        ["opened: Web shell", "could not tell pager: timeout", "told chat"].map(|text| TimelineEntry {
+            at: incident.opened_at,
+            by: "triage".to_owned(),
+            text: text.to_owned(),
+        }),
+    );
+    let page = first_page(&Report::new(&State::default(), &incident, None).finish());
+    for sentence in [
+        "3 alerts, raised from 14:29:00 to 14:30:00",
+        "The gravest is “Web shell” about web-1.",
+        "The alerts came from web-1. Accounts that it names: www.",
+        "Cordon told chat of the incident. A message to pager was not delivered.",
+    ] {
+        assert!(page.contains(sentence), "{sentence}\n{page}");
+    }
+}
+
+#[test]
 fn report_writes_times_durations_and_modes_as_people_read_them() {
     let row = json!({"changed_ms": START_MS, "time": START_MS, "took_ms": 2_000, "lease_until_ms": 0, "mode": 0o104_755});
     assert_eq!(
