@@ -202,7 +202,6 @@ impl Poller<'_> {
         let text = json!({"raw": raw, "email": headers, "reporter": reporter}).to_string();
         let event = read_any(&text, Source::Submission(submission.clone())).map_err(unusable)?;
         let sender = Sender::Node {
-            source: "mailbox",
             request: request_id_of(&format!("{operator}/{file}/{sha256}")),
         };
         let taken = self

@@ -60,8 +60,6 @@ pub(crate) enum Sender {
     /// The coordinator itself.
     Node {
         request: RequestId,
-        /// The label in the metric of events.
-        source: &'static str,
     },
     /// An incident or a run, with the people who may have written a part of the events.
     Cluster {
@@ -122,9 +120,9 @@ impl Intake {
     /// As [`Intake::take`], for a caller that needs the events again after an error.
     pub(crate) async fn take_shared(&self, batch: &Arc<Batch>) -> Result<CommittedBatch, ApiError> {
         let request = match batch.sender {
-            Sender::Operator { request, .. }
-            | Sender::Node { request, .. }
-            | Sender::Cluster { request, .. } => request,
+            Sender::Operator { request, .. } | Sender::Node { request } | Sender::Cluster { request, .. } => {
+                request
+            }
             Sender::Hook { .. } | Sender::Host { .. } => RequestId(uuid::Uuid::now_v7()),
         };
         let heard = batch.for_listeners(self.control.local(State::restored));
@@ -294,7 +292,7 @@ impl Batch {
     fn count(&self, committed: &CommittedBatch) {
         let source = match self.sender {
             Sender::Operator { .. } => "operator",
-            Sender::Node { source, .. } => source,
+            Sender::Node { .. } => "mailbox",
             Sender::Cluster { .. } => "cluster",
             Sender::Hook { .. } => "hook",
             Sender::Host { .. } => "host",
