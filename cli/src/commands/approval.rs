@@ -126,7 +126,7 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
     out.list(&approvals, columns, |approval| {
         [
             approval.id.to_string(),
-            approval.status.clone(),
+            approval.status.to_string(),
             approval.run_id.clone(),
             approval.step.clone(),
             describe_subject(approval),
@@ -161,13 +161,17 @@ async fn send_verdict(out: Output, client: &mut Client, say: AnswerArgs, verdict
         request_id: request_id(),
     };
     let approval = view::Approval::new(&client.call(Api::answer_approval, &request).await?);
-    let text = match (approval.status.as_str(), approval.missing) {
-        ("waiting", 1) => format!("Noted. One more must answer approval {}.\n", approval.id),
-        ("waiting", missing) => format!("Noted. {missing} more must answer approval {}.\n", approval.id),
+    let text = match (&approval.status, approval.missing) {
+        (view::ApprovalStatus::Waiting, 1) => {
+            format!("Noted. One more must answer approval {}.\n", approval.id)
+        }
+        (view::ApprovalStatus::Waiting, missing) => {
+            format!("Noted. {missing} more must answer approval {}.\n", approval.id)
+        }
         (status, _) => format!(
             "Approval {} is {}: {}.\n",
             approval.id,
-            clean(status),
+            clean(status.as_str()),
             clean(&describe_subject(&approval))
         ),
     };

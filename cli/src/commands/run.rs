@@ -182,7 +182,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         }
     }
     // Outputs are computed when the run ends, so a rollback does not change them.
-    let outputs = match run.rollback.is_empty() {
+    let outputs = match run.rollback == view::RollbackStatus::NotAsked {
         true => "outputs",
         false => "outputs before the rollback",
     };
@@ -195,7 +195,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         ("playbook", format!("{} v{}", run.playbook, run.version)),
         ("status", run.status.to_string()),
         ("reason", run.reason.clone()),
-        ("rollback", run.rollback.clone()),
+        ("rollback", run.rollback.to_string()),
         ("not undone", run.not_undone.join(", ")),
         ("by", run.requester.clone()),
         ("begun by", run.parent.as_ref().map(begun_by).unwrap_or_default()),
@@ -338,18 +338,21 @@ pub(crate) fn line_within(run: &view::Run, approval: &view::Approval) -> String 
 
 /// The result of a finished rollback, as a suffix of the run's status.
 pub(crate) fn rollback_text(run: &view::Run) -> &'static str {
-    match run.rollback.as_str() {
-        "failed" => ", its rollback failed",
-        "incomplete" => ", its rollback is incomplete",
-        "succeeded" => ", then rolled back",
-        "nothing" => ", with nothing to roll back",
+    match run.rollback {
+        view::RollbackStatus::Failed => ", its rollback failed",
+        view::RollbackStatus::Incomplete => ", its rollback is incomplete",
+        view::RollbackStatus::Succeeded => ", then rolled back",
+        view::RollbackStatus::Nothing => ", with nothing to roll back",
         _ => "",
     }
 }
 
 /// Whether a rollback failed to undo something.
 pub(crate) fn is_left_undone(run: &view::Run) -> bool {
-    ["failed", "incomplete"].contains(&run.rollback.as_str())
+    matches!(
+        run.rollback,
+        view::RollbackStatus::Failed | view::RollbackStatus::Incomplete
+    )
 }
 
 /// The trigger, and the hash of its event.

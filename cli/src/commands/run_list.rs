@@ -95,7 +95,7 @@ fn row(run: &view::Run) -> [String; 8] {
 
 /// The number of unsettled `unknown` tasks of an ended run, as a suffix of its status.
 fn in_doubt(run: &view::Run) -> String {
-    let over = run.ended_at_ms > 0 && run.rollback.is_empty();
+    let over = run.ended_at_ms > 0 && run.rollback == view::RollbackStatus::NotAsked;
     let tasks = run.steps.iter().map(|step| &step.tasks);
     match tasks.map(|tasks| tasks.unknown).sum::<u32>() {
         unknown if over && unknown > 0 => format!(", {unknown} unknown"),

@@ -5,7 +5,7 @@ use std::{collections::HashMap, io::IsTerminal, ops::ControlFlow, time::Duration
 
 use client::{
     Api, Client,
-    view::{Approval, LeftOut, Run, RunStatus, Step, StepStatus},
+    view::{Approval, LeftOut, RollbackStatus, Run, RunStatus, Step, StepStatus},
 };
 use indicatif::{ProgressBar, ProgressDrawTarget, ProgressStyle};
 use proto::v1::WatchRunRequest;
@@ -349,7 +349,7 @@ fn output_lines(run: &Run) -> Vec<String> {
     }
     lines.extend(warning);
     if !lines.is_empty() {
-        let heading = if run.rollback.is_empty() {
+        let heading = if run.rollback == RollbackStatus::NotAsked {
             "outputs:"
         } else {
             "outputs before the rollback:"

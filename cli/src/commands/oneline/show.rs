@@ -208,7 +208,7 @@ pub(super) fn conclude(results: &Results) -> u8 {
             "The run goes on. For later answers: cordon results {}",
             run.id
         ));
-    } else if run.rollback.is_empty() && can_be_undone(results) {
+    } else if run.rollback == client::view::RollbackStatus::NotAsked && can_be_undone(results) {
         lines.push(format!(
             "To undo it: cordon run rollback {} --watch --reason ...",
             run.id

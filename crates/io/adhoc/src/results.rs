@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::{
     Action,
     coverage::{self, Coverage, Gap},
+    output::Output,
     table::Table,
 };
 use client::{
@@ -390,14 +391,17 @@ fn columns_and_filter(
 
 /// The table of a step of `host.query`, if all its tasks read the same one.
 fn queried_table(action: &Action, answers: &[Answer], inputs: &Value) -> Option<&'static Table> {
-    let named: BTreeSet<&str> = answers
-        .iter()
-        .filter_map(|answer| answer.output["table"].as_str())
-        .collect();
+    if action.name != "host.query" {
+        return None;
+    }
+    let table_of = |answer: &Answer| match Output::read(action.name, &answer.output) {
+        Ok(Output::HostQuery(rows)) => Some(rows.table),
+        _ => None,
+    };
+    let named: BTreeSet<String> = answers.iter().filter_map(table_of).collect();
     let name = match named.len() {
-        _ if action.name != "host.query" => None,
         0 => inputs["table"].as_str(),
-        1 => named.first().copied(),
+        1 => named.first().map(String::as_str),
         _ => None,
     };
     catalogue::table::find(name?)

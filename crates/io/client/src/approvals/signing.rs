@@ -22,7 +22,7 @@ pub struct Unsigned<'a> {
 
 /// The hash that `approve --digest` takes. None: no host waits for a signature of this request.
 pub fn digest(request: &view::Approval, signer: &Identity) -> Option<String> {
-    (request.signatures > 0 && request.status == "waiting")
+    (request.signatures > 0 && request.status == view::ApprovalStatus::Waiting)
         .then(|| hex::encode(Statement::digest(work(request, signer), &root(request))))
 }
 
@@ -100,7 +100,7 @@ pub fn shortfalls(answered: &view::Approval, signer: &Identity) -> Vec<String> {
              for one from `cordon operator sign --approver`"
         ));
     }
-    if answered.status == "approved" {
+    if answered.status == view::ApprovalStatus::Approved {
         warnings.push(format!(
             "hosts of this request demand {demand}, and it has {signed}: their tasks wait in a new request, which \
              `cordon approval list` shows"

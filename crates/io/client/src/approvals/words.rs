@@ -10,11 +10,11 @@ pub fn line(approval: &view::Approval) -> String {
         true => format!("a change by {}", approval.requester),
         false => format!("step {}", approval.step),
     };
-    match approval.status.as_str() {
-        "waiting" if !approval.sentence.is_empty() => {
+    match &approval.status {
+        view::ApprovalStatus::Waiting if !approval.sentence.is_empty() => {
             format!("approval {}  {}", approval.id, approval.sentence)
         }
-        "waiting" => format!(
+        view::ApprovalStatus::Waiting => format!(
             "approval {}  {subject} waits: {}; {}, {} left{}",
             approval.id,
             describe_subject(approval),
@@ -68,7 +68,7 @@ pub fn left_ms(approval: &view::Approval) -> Option<u64> {
         0 => approval.now_ms,
         since => since,
     };
-    (approval.status == "waiting" && !is_review(approval))
+    (approval.status == view::ApprovalStatus::Waiting && !is_review(approval))
         .then(|| approval.expires_at_ms.saturating_sub(clock_ms))
 }
 
@@ -108,7 +108,7 @@ pub fn in_words(approval: &view::Approval) -> String {
         false => step(approval, &mut say),
     }
     say(String::new());
-    if approval.status == "waiting" {
+    if approval.status == view::ApprovalStatus::Waiting {
         who_must_answer(approval, &mut say);
     }
     if !approval.note.is_empty() {
@@ -124,7 +124,7 @@ pub fn in_words(approval: &view::Approval) -> String {
             answer.reason
         ));
     }
-    if approval.status != "waiting" {
+    if approval.status != view::ApprovalStatus::Waiting {
         say(format!("{}  {}", moment(approval.ended_at_ms), approval.status));
         return text;
     }
@@ -291,9 +291,9 @@ pub fn asks(approval: &view::Approval) -> String {
 }
 
 fn effect(approval: &view::Approval, say: &mut impl FnMut(String)) {
-    let done = match approval.status.as_str() {
-        "waiting" => "is done if it is approved",
-        "approved" => "was approved",
+    let done = match &approval.status {
+        view::ApprovalStatus::Waiting => "is done if it is approved",
+        view::ApprovalStatus::Approved => "was approved",
         _ => "is not done",
     };
     say(format!(

@@ -2,7 +2,7 @@
 
 use proto::v1;
 
-use super::present;
+use super::{MeasureStatus, present};
 
 crate::view! {
     pub struct Active(reply: &v1::ListActiveReply) {
@@ -26,7 +26,7 @@ crate::view! {
     pub struct AskedMeasure(asked: &v1::AskedMeasure) { run_id: String, at_ms: u64, until_ms: u64, in_doubt: bool }
 
     pub struct ObservedMeasure(observed: &v1::ObservedMeasure) {
-        state: String, online: bool, until_ms: u64, run_ids: Vec<String>,
+        state: MeasureStatus, online: bool, until_ms: u64, run_ids: Vec<String>,
     }
 }
 
@@ -42,10 +42,10 @@ impl Measure {
 
     /// What the agent says, in a word.
     pub fn observed_text(&self) -> &'static str {
-        match (self.observed.state.as_str(), self.observed.online) {
-            ("in_force", true) => "in force",
-            ("in_force", false) => "last seen",
-            ("absent", _) => "ABSENT",
+        match (&self.observed.state, self.observed.online) {
+            (MeasureStatus::InForce, true) => "in force",
+            (MeasureStatus::InForce, false) => "last seen",
+            (MeasureStatus::Absent, _) => "ABSENT",
             _ => "unknown",
         }
     }
@@ -69,7 +69,9 @@ impl Measure {
 
 fn until_ms(measure: &v1::ActiveMeasure) -> Option<u64> {
     match &measure.observed {
-        Some(observed) if observed.state == "in_force" => present(&observed.until_ms),
+        Some(observed) if MeasureStatus::of(&observed.state) == MeasureStatus::InForce => {
+            present(&observed.until_ms)
+        }
         _ if measure.asked.iter().any(|asked| asked.until_ms == 0) => None,
         _ => measure.asked.iter().map(|asked| asked.until_ms).max(),
     }

@@ -2,11 +2,11 @@
 
 use proto::v1;
 
-use super::{Json, Labels};
+use super::{ApprovalStatus, Json, Labels};
 
 crate::view! {
     pub struct Approval(approval: &v1::Approval) {
-        id: u64, kind: String, status: String, run_id: String, playbook: String, version: u32, requester: String,
+        id: u64, kind: String, status: ApprovalStatus, run_id: String, playbook: String, version: u32, requester: String,
         step: String, action: String, impact: String, binding: String, plan_sha256: String,
         roles: Vec<String>, quorum: u32, missing: u32, not_requester: bool, barred: String,
         created_at_ms: u64, expires_at_ms: u64, ended_at_ms: u64, escalated: bool, on_expiry: String, note: String,

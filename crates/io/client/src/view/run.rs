@@ -3,12 +3,12 @@
 use catalogue::coverage::{Coverage, Ending};
 use proto::v1;
 
-use super::{Approval, Json, RunStatus, StepStatus, TaskStatus};
+use super::{Approval, Json, RollbackStatus, RunStatus, StepStatus, TaskStatus};
 
 crate::view! {
     pub struct Run(run: &v1::Run) {
         id: String, playbook: String, version: u32, status: RunStatus, requester: String,
-        created_at_ms: u64, ended_at_ms: u64, reason: String, rollback: String, not_undone: Vec<String>,
+        created_at_ms: u64, ended_at_ms: u64, reason: String, rollback: RollbackStatus, not_undone: Vec<String>,
         revision: u64, manifest_sha256: String, plan_sha256: String,
         inputs: Json = Json::new(&run.inputs_json),
         outputs: Json = Json::new(&run.outputs_json),

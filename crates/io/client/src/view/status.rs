@@ -1,4 +1,4 @@
-//! The statuses of runs, steps and tasks. They are text on the wire and in JSON.
+//! The statuses of runs, their parts and their measures. They are text on the wire and in JSON.
 
 use std::fmt;
 
@@ -58,6 +58,21 @@ statuses! {
         Running = "running", Paused = "paused", Cancelling = "cancelling", RollingBack = "rolling_back",
         Succeeded = "succeeded", Failed = "failed", Cancelled = "cancelled",
     }
+
+    /// The status of a request to people.
+    ApprovalStatus {
+        Waiting = "waiting", Approved = "approved", Answered = "answered", Denied = "denied", Expired = "expired",
+        Cancelled = "cancelled",
+    }
+
+    /// How far the rollback of a run has come.
+    RollbackStatus {
+        NotAsked = "", Running = "running", Nothing = "nothing", Succeeded = "succeeded", Incomplete = "incomplete",
+        Failed = "failed",
+    }
+
+    /// What an agent last said about a measure.
+    MeasureStatus { InForce = "in_force", Absent = "absent", Unknown = "unknown", }
 
     /// The status of a step.
     StepStatus {

@@ -40,14 +40,14 @@ pub fn table(approvals: &[view::Approval], me: &str) -> Markup {
 }
 
 pub fn is_for(approval: &view::Approval, me: &str) -> bool {
-    approval.status == "waiting" && approval.can_answer.iter().any(|person| person == me)
+    approval.status == view::ApprovalStatus::Waiting && approval.can_answer.iter().any(|person| person == me)
 }
 
 pub fn state(approval: &view::Approval, me: &str) -> Markup {
-    match approval.status.as_str() {
-        "waiting" if is_for(approval, me) => ui::badge(Tone::Warn, "waits for you"),
-        "waiting" => ui::badge(Tone::Busy, "waits for others"),
-        status => ui::status(status),
+    match &approval.status {
+        view::ApprovalStatus::Waiting if is_for(approval, me) => ui::badge(Tone::Warn, "waits for you"),
+        view::ApprovalStatus::Waiting => ui::badge(Tone::Busy, "waits for others"),
+        status => ui::status(status.as_str()),
     }
 }
 

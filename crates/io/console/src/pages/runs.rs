@@ -2,7 +2,7 @@
 
 use axum::{Router, extract::State, routing::get};
 use client::Api;
-use client::view::StepStatus;
+use client::view::{RollbackStatus, StepStatus};
 use maud::{Markup, html};
 use proto::v1;
 
@@ -51,10 +51,10 @@ pub fn state(run: &v1::Run) -> Markup {
     html! {
         (ui::status(&run.status))
         @if !run.waits.is_empty() { " " (ui::status("gated")) }
-        @match run.rollback.as_str() {
-            "" | "running" | "nothing" => {}
-            "succeeded" => { " " (ui::badge(ui::Tone::Plain, "rolled back")) }
-            other => { " " (ui::badge(ui::Tone::of(other), &format!("rollback {other}"))) }
+        @match RollbackStatus::of(&run.rollback) {
+            RollbackStatus::NotAsked | RollbackStatus::Running | RollbackStatus::Nothing => {}
+            RollbackStatus::Succeeded => { " " (ui::badge(ui::Tone::Plain, "rolled back")) }
+            other => { " " (ui::badge(ui::Tone::of(other.as_str()), &format!("rollback {other}"))) }
         }
     }
 }

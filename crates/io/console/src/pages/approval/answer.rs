@@ -146,7 +146,7 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
     match verdict {
         "answer" => request.output_json = filled_in(&asked, &form)?.to_string(),
         // The key signs only tasks with the digest of those that the page showed. A page without one signs nothing.
-        "approve" if asked.signatures > 0 && asked.status == "waiting" => {
+        "approve" if asked.signatures > 0 && asked.status == view::ApprovalStatus::Waiting => {
             let whole = approvals::whole(&mut client, id).await?;
             let statement = signing::prepare(&whole, client.identity(), Some(form.text("digest")))?;
             request.signature = statement.map(signing::Unsigned::sign).transpose()?;

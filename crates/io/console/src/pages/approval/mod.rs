@@ -41,7 +41,7 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
     let mut client = console.client();
     let from_item = params.number("from")?;
     let mut approval = approvals::get(&mut client, id, from_item, ui::ROWS + 1).await?;
-    let is_waiting = approval.status == "waiting";
+    let is_waiting = approval.status == view::ApprovalStatus::Waiting;
     if is_waiting && approval.signatures > 0 {
         approval = approvals::whole(&mut client, id).await?;
     }
@@ -97,7 +97,7 @@ fn lead(approval: &view::Approval) -> Markup {
 
 fn facts(approval: &view::Approval) -> Markup {
     let mut who = Vec::new();
-    if approval.status == "waiting" {
+    if approval.status == view::ApprovalStatus::Waiting {
         words::who_must_answer(approval, &mut |line| who.push(line));
     }
     let left = words::left_ms(approval).map(ui::span).unwrap_or_default();
@@ -129,7 +129,7 @@ fn facts(approval: &view::Approval) -> Markup {
         ("Who answers", html! { (who.join(" ")) }),
         (
             "Who still can",
-            html! { @if approval.status == "waiting" { (client::words::named(&approval.can_answer)) } },
+            html! { @if approval.status == view::ApprovalStatus::Waiting { (client::words::named(&approval.can_answer)) } },
         ),
         ("Note", html! { (approval.note) }),
     ])

@@ -10,7 +10,7 @@ use axum::{
     extract::{Path, State},
     routing::get,
 };
-use client::view::TaskStatus;
+use client::view::{RollbackStatus, TaskStatus};
 use client::{Api, Client};
 use maud::{Markup, html};
 use playbook::manifest::Manifest;
@@ -155,7 +155,7 @@ fn took(started_at_ms: u64, ended_at_ms: u64) -> Markup {
 }
 
 fn reason(run: &v1::Run, why: &str) -> Markup {
-    let tone = if run.rollback == "failed" {
+    let tone = if RollbackStatus::of(&run.rollback) == RollbackStatus::Failed {
         Tone::Bad
     } else if run.waits.is_empty() && run.not_undone.is_empty() {
         Tone::of(&run.status)
