@@ -206,7 +206,7 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
         ApiError::NoProvider => (
             Code::FailedPrecondition,
             "no_provider",
-            "add [login] to the configuration of every coordinator: see docs/guides/credentials.md",
+            "add [login] to the configuration of every coordinator: see docs/guides/access.md",
         ),
         ApiError::BehindRotation => (
             Code::Unavailable,
@@ -379,7 +379,7 @@ fn describe_submit(error: &SubmitError) -> (Code, &'static str, &'static str) {
         SubmitError::Level(_) => (
             Code::FailedPrecondition,
             "feature_level",
-            "the level rises by itself once every coordinator offers it; see docs/guides/upgrade.md",
+            "the level rises by itself once every coordinator offers it; see docs/guides/operations.md#upgrade",
         ),
         SubmitError::Halted => HALTED,
     }
@@ -622,7 +622,7 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
         EvidenceError::Lost(_) => (
             Code::DataLoss,
             "lost",
-            "if a backup or an export has the file, put it back: see \"Copies of evidence\" in docs/guides/operations.md",
+            "if a backup or an export has the file, put it back: see \"Copies of evidence\" in docs/guides/troubleshooting.md",
         ),
         EvidenceError::Damaged { .. } => (
             Code::DataLoss,

@@ -1,5 +1,5 @@
 # Prometheus' alert rules for Cordon. Give each cluster one job whose name begins with "cordon".
-# docs/guides/monitoring.md explains the metrics. To change a threshold, copy this file: an upgrade replaces it.
+# docs/reference/metrics.md explains the metrics. To change a threshold, copy this file: an upgrade replaces it.
 groups:
   - name: cordon-cluster
     rules:

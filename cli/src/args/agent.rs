@@ -99,7 +99,7 @@ pub enum Agent {
     /// Confirm the identity of agents that chose their own ids.
     ///
     /// A host that joined with a token without --agent-id chose its id itself. Until you confirm it, some things are
-    /// not done there; see docs/guides/plans.md#hosts-that-chose-their-ids-themselves. With --all or --select, the
+    /// not done there; see docs/guides/deployment.md#hosts-that-chose-their-ids-themselves. With --all or --select, the
     /// command lists the unconfirmed ones and asks first.
     #[command(after_help = example("cordon agent confirm web-1 web-2"))]
     Confirm {
@@ -133,7 +133,7 @@ pub enum Agent {
     Installer(super::Installer),
     /// Give a cloned machine its own identity.
     ///
-    /// See docs/guides/operations.md#a-machine-that-was-copied-with-its-agent.
+    /// See docs/guides/troubleshooting.md#a-machine-that-was-copied-with-its-agent.
     #[command(after_help = example("cordon agent split web-3 --machine 2 --new-id web-4"))]
     Split {
         id: String,

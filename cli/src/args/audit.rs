@@ -16,7 +16,7 @@ pub enum Audit {
     List(ListAudit),
     /// Write the whole audit to a file, one JSON object a line, and check it as `audit verify` does.
     ///
-    /// People with a scope are refused. See docs/guides/audit.md.
+    /// People with a scope are refused. See docs/guides/access.md#audit.
     #[command(after_help = example("cordon audit export --to audit.jsonl"))]
     Export {
         /// A new file to write to.

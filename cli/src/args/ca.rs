@@ -11,7 +11,7 @@ pub enum Ca {
     /// Make new CAs for coordinators and agents, offline.
     ///
     /// They are written to DIR/issuers.next. Copy that folder into the folder of every coordinator. See
-    /// docs/guides/rotation.md.
+    /// docs/guides/security.md#rotate-the-cas.
     #[command(after_help = example("cordon ca create /secure/cordon"))]
     Create {
         /// The folder of `cordon init` or `cordon up`.

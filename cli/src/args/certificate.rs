@@ -22,7 +22,7 @@ pub(crate) struct Init {
     #[arg(long, default_value = "admin", value_name = "NAME")]
     pub operator: String,
     /// How many people besides the requester must agree to what destroys, or changes critical hosts or much of the
-    /// fleet: 0, 1 or 2. See docs/guides/teams.md.
+    /// fleet: 0, 1 or 2. See docs/guides/approvals.md#who-can-approve.
     #[arg(long, default_value = "2", value_name = "N", value_parser = super::policy::approvers)]
     pub approvers: u32,
 }
@@ -68,7 +68,7 @@ pub enum Program {
     ///
     /// The program takes the answer with `cordon auth install`, and has no role until `cordon user grant`. It can be
     /// viewer or responder. You cannot approve its runs, because you may hold its key. `cordon operator revoke` ends
-    /// it. See docs/guides/credentials.md#programs.
+    /// it. See docs/guides/access.md#programs.
     #[command(after_help = example("cordon program add monitoring request.pem --to signed.pem"))]
     Add(AddProgram),
 }
@@ -123,7 +123,7 @@ pub enum Auth {
     ///
     /// Opens a browser, or the program in $BROWSER. The first time, give --endpoint and --ca-sha256, which an admin
     /// tells you. A certificate of the offline CA that is still valid is never replaced. See
-    /// docs/guides/credentials.md#sign-in-through-a-provider.
+    /// docs/guides/access.md#sign-in-through-a-provider.
     #[command(after_help = example("cordon auth login\ncordon auth login --device-code"))]
     Login(Login),
     /// Create a key on this machine and a signing request. Your current certificate stays valid.
@@ -157,7 +157,7 @@ pub enum Auth {
     /// Set, change or remove the passphrase of your key.
     ///
     /// Works offline. Commands ask for the passphrase on the terminal, unless $CORDON_PASSPHRASE_FILE or
-    /// $CORDON_PASSPHRASE is set. See docs/guides/credentials.md#passphrases.
+    /// $CORDON_PASSPHRASE is set. See docs/guides/access.md#passphrases.
     Passphrase {
         /// A file whose first line is the new passphrase.
         #[arg(long, value_name = "FILE")]

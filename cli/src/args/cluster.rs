@@ -59,7 +59,7 @@ pub enum Members {
     /// Show the members and whether each one responds.
     ///
     /// `asked` marks the coordinator that answered. An empty index or version is one that it does not know. `clock`
-    /// compares each clock with those of most members; see docs/guides/operations.md#clocks.
+    /// compares each clock with those of most members; see docs/guides/troubleshooting.md#clocks.
     Status,
     /// Add a member that was started with `join = true`.
     ///

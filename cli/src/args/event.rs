@@ -10,12 +10,12 @@ use super::example;
 pub enum Event {
     /// Send OCSF events: one JSON object, a list, or a stream of objects. The exit code is 7 if an event was refused, and 6 if a run was refused.
     ///
-    /// The events that were not refused are accepted. See docs/guides/triggers.md#refused-runs.
+    /// The events that were not refused are accepted. See docs/reference/triggers.md#refused-runs.
     #[command(after_help = example("tail -f findings.jsonl | cordon event send"))]
     Send(SendEvents),
     /// Find stored events, the newest first. The exit code is 10 when some could not be checked.
     ///
-    /// JSON output has the whole events. See docs/guides/events.md#search.
+    /// JSON output has the whole events. See docs/guides/hunting.md#search-past-events.
     #[command(after_help = example("cordon event search authentication --where 'event.status_id == 2' --within 1h"))]
     Search(SearchEvents),
     /// Show how events are parsed, which triggers match and what would run. Nothing is stored or started.
@@ -98,7 +98,7 @@ pub struct SendEvents {
 pub enum Trigger {
     /// List the triggers of the newest version of each published playbook.
     ///
-    /// See docs/guides/triggers.md.
+    /// See docs/guides/playbooks.md#triggers.
     #[command(after_help = example("cordon trigger list contain"))]
     List {
         /// Only the triggers of this playbook.

@@ -24,7 +24,7 @@ pub enum Evidence {
     },
     /// Download a piece of evidence and verify its hash.
     ///
-    /// See docs/guides/mail.md for the quarantine.
+    /// See docs/reference/mail.md for the quarantine.
     #[command(after_help = example("cordon evidence get $SHA256 --to sample.bin"))]
     Get {
         #[arg(value_parser = sha256)]
@@ -40,7 +40,7 @@ pub enum Evidence {
     ///
     /// It has the files by host and path, their metadata and custody, the report, and how to verify it all with
     /// sha256sum and openssl. The exit code is 1 if a file could not be read; the archive then names it. See
-    /// docs/guides/incidents.md#export.
+    /// docs/guides/triage.md#export.
     #[command(after_help = example("cordon evidence export --incident INC-1"))]
     Export(ExportEvidence),
     /// Read every copy again and compare its hash.
@@ -52,7 +52,7 @@ pub enum Evidence {
     },
     /// Delete a file, or what a run collected, for good. It waits for the policy's approvers, with exit code 6.
     ///
-    /// The audit keeps the custody records. See docs/guides/retention.md.
+    /// The audit keeps the custody records. See docs/guides/sizing.md#delete-evidence.
     #[command(after_help = example(r#"cordon evidence delete $SHA256 --reason "a private file""#))]
     Delete(DeleteEvidence),
 }

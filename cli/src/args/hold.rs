@@ -8,7 +8,7 @@ use super::{evidence::sha256, example};
 pub enum Hold {
     /// Put an incident, a run or a file under legal hold, so that nothing of it is deleted.
     ///
-    /// The hold covers child runs and evidence, and what joins later. See docs/guides/retention.md.
+    /// The hold covers child runs and evidence, and what joins later. See docs/guides/sizing.md#legal-holds.
     #[command(after_help = example(r#"cordon hold add --incident INC-7 --reason "case 2026-114""#))]
     Add(ChangeHold),
     /// End a legal hold. It waits for the policy's approvers, with exit code 6.

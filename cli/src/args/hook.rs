@@ -107,7 +107,7 @@ pub enum Mapping {
     Show { name: String },
     /// Run a mapping's examples, or convert a file and print the events. Works offline.
     ///
-    /// The exit code is 1 if an example fails, and 7 if a record is refused. See docs/guides/mappings.md.
+    /// The exit code is 1 if an example fails, and 7 if a record is refused. See docs/reference/mappings.md.
     #[command(after_help = example("cordon mapping test sshd /var/log/auth.log"))]
     Test {
         /// A file, or the name of a built-in mapping.

@@ -61,7 +61,7 @@ pub enum Incident {
     /// Open an incident.
     ///
     /// It offers the runs that touched the chosen hosts. Runs belong to it if they start with --incident or
-    /// CORDON_INCIDENT, or if you attach them. See docs/guides/incidents.md#by-hand.
+    /// CORDON_INCIDENT, or if you attach them. See docs/guides/triage.md#keep-your-work-in-the-incident.
     #[command(after_help = example(r#"cordon incident open "Reverse shell on web-2" --host web-2 --severity high"#))]
     Open(OpenIncident),
     /// Add runs to an incident. If no incident is named and only one is open, that one is meant.
@@ -102,7 +102,7 @@ pub enum Incident {
     },
     /// List the open incidents, by priority and score.
     ///
-    /// See docs/guides/incidents.md.
+    /// See docs/guides/triage.md.
     #[command(after_help = example("cordon incident list --category phishing"))]
     List {
         /// Include closed incidents, and list the newest first.
@@ -148,7 +148,7 @@ pub enum Incident {
     },
     /// Close incidents with a verdict, or correct their verdict. This stops and undoes nothing.
     ///
-    /// Warns of active runs and open tasks. See docs/guides/incidents.md#verdicts-and-accuracy.
+    /// Warns of active runs and open tasks. See docs/guides/triage.md#close-it.
     #[command(after_help = example(r#"cordon incident close INC-7 --verdict false-positive --reason "our own scanner""#))]
     Close {
         #[arg(required = true)]
@@ -168,7 +168,7 @@ pub enum Incident {
     },
     /// Print the report of an incident as it stands now.
     ///
-    /// See docs/guides/incidents.md#the-report.
+    /// See docs/guides/triage.md#the-report.
     #[command(after_help = example("cordon incident report INC-7 --format html --sections summary,actions"))]
     Report {
         id: String,
@@ -192,7 +192,7 @@ pub enum Incident {
 pub enum Allowlist {
     /// Add values. Blocks that are already in force stay.
     ///
-    /// If one value is invalid, none is added. See docs/guides/intel.md#the-allow-list.
+    /// If one value is invalid, none is added. See docs/guides/responding.md#the-allow-list.
     #[command(after_help = example(r#"cordon allowlist add 198.51.100.0/24 --reason "our offices""#))]
     Add {
         /// Addresses, networks, domains, *.DOMAIN for subdomains, URLs, mail addresses or SHA-256 hashes.

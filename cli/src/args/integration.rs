@@ -10,7 +10,7 @@ use super::example;
 pub enum Integration {
     /// List the published integrations and those of the library.
     ///
-    /// See docs/guides/integrations.md and docs/reference/integration-library.md.
+    /// See docs/reference/integrations.md and docs/reference/integration-library.md.
     #[command(after_help = example("cordon integration list --library"))]
     List {
         /// Only the integrations that come with Cordon. Works offline.
@@ -25,7 +25,7 @@ pub enum Integration {
     },
     /// Check integrations and run their example exchanges, offline.
     ///
-    /// The exit code is 7 for an invalid file, and 1 for a failed example. See docs/guides/integrations.md#examples.
+    /// The exit code is 7 for an invalid file, and 1 for a failed example. See docs/reference/integrations.md#examples.
     #[command(after_help = example("cordon integration test library:okta"))]
     #[command(alias = "validate")]
     Test {

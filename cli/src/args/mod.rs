@@ -117,7 +117,7 @@ pub enum Command {
     ///
     /// Shows the leader, coordinators with problems, the numbers of agents and active runs, and who you are. It also
     /// says when the cluster is stopped, when roles are off, when a coordinator or agent runs an unoptimised build,
-    /// and what armed playbooks lack. It needs no role. See docs/guides/operations.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
+    /// and what armed playbooks lack. It needs no role. See docs/guides/troubleshooting.md#a-coordinator-with-a-bad-disk-or-a-wrong-clock.
     Status,
     /// Check your certificate and clock, the way to each coordinator, and the versions.
     ///
@@ -127,7 +127,7 @@ pub enum Command {
     /// List what is isolated, blocked, disabled, quarantined, removed or paused.
     ///
     /// ASKED is what the run's task reported, and OBSERVED what the host's agent finds now. `cordon run rollback RUN`
-    /// ends the measures of a run. See docs/guides/removing.md#see-what-is-in-force.
+    /// ends the measures of a run. See docs/guides/recovery.md#see-what-is-in-force.
     #[command(after_help = example("cordon active\ncordon active --host web-2 --kind file"))]
     Active(Active),
     /// List and manage agents.
@@ -150,7 +150,7 @@ pub enum Command {
     /// Print what the tasks of a run answered, and who has not answered.
     ///
     /// It works for any run, also one that goes on. The exit code is 1 if a task failed or a change was not made, and
-    /// 10 if an answer is missing or has a gap. See docs/guides/responding.md.
+    /// 10 if an answer is missing or has a gap. See docs/guides/queries.md.
     #[command(after_help = example("cordon results $RUN\ncordon results $RUN --step scan --group-by rule"))]
     Results(Results),
     /// Check hosts for signs of an intruder, and print the commands that remove them.
@@ -238,7 +238,7 @@ pub enum Command {
     /// Let an AI assistant read the cluster, by the Model Context Protocol.
     ///
     /// The assistant starts this command, and talks to it on standard input and output. It sees what your identity
-    /// may see, and can validate and plan. It can never approve. See docs/guides/mcp.md.
+    /// may see, and can validate and plan. It can never approve. See docs/guides/access.md#ai-assistants.
     #[command(after_help = example("cordon mcp --context assistant"))]
     Mcp {
         /// Also let it start runs, under the roles and the policy that hold for the identity.

@@ -12,7 +12,7 @@ use super::{HostFlags, example};
 pub(crate) enum OneLine {
     /// List the processes of hosts.
     ///
-    /// This is `query processes`. See docs/guides/responding.md.
+    /// This is `query processes`. See docs/guides/queries.md.
     #[command(after_help = example("cordon ps web-2\ncordon ps --all --group-by exe"))]
     Ps {
         #[arg(value_name = "HOST")]
@@ -24,7 +24,7 @@ pub(crate) enum OneLine {
     },
     /// List folders of hosts.
     ///
-    /// This is `query files`. See docs/guides/responding.md.
+    /// This is `query files`. See docs/guides/queries.md.
     #[command(after_help = example("cordon ls web-2:/tmp\ncordon ls /etc --select role=web --depth 3 --changed-since 2d"))]
     Ls {
         #[arg(required = true, value_name = "HOST:PATH")]
@@ -82,7 +82,7 @@ pub(crate) enum OneLine {
         /// Only the files in the folders whose name or path fits this pattern.
         #[arg(long = "glob", value_name = "PATTERN")]
         globs: Vec<String>,
-        /// An artifact of ForensicArtifacts. See docs/guides/rule-sets.md#artifacts.
+        /// An artifact of ForensicArtifacts. See docs/guides/queries.md#collect-forensic-artifacts.
         #[arg(
             long = "artifact",
             value_name = "NAME",
@@ -105,7 +105,7 @@ pub(crate) enum OneLine {
     },
     /// Read a table of hosts, such as sockets, startup or packages.
     ///
-    /// The exit code is 10 if a host did not answer or an answer has a gap. See docs/guides/responding.md.
+    /// The exit code is 10 if a host did not answer or an answer has a gap. See docs/guides/queries.md.
     #[command(after_help = example(r#"cordon query sockets --select role=web --where 'state == "listen"' --group-by port,exe"#))]
     Query {
         /// The table. `cordon action describe host.query` lists them.

@@ -20,12 +20,12 @@ pub enum Playbook {
     /// Run the test cases of playbooks in virtual time. The exit code is 1 unless all pass.
     ///
     /// Works offline. The exit code is also 1 if an answer in the test file was never used, and 7 if a file is not
-    /// valid. See docs/guides/playbook-tests.md.
+    /// valid. See docs/reference/playbook-tests.md.
     #[command(after_help = example("cordon playbook test contain.yaml --min-coverage 100"))]
     Test(TestPlaybooks),
     /// Print the JSON Schema of the playbook language, for editors.
     ///
-    /// See docs/guides/editors.md.
+    /// See docs/guides/playbooks.md#set-up-your-editor.
     #[command(after_help = example("cordon playbook schema > playbook.schema.json"))]
     Schema,
     /// Draw a playbook as a Mermaid flowchart, or as SVG.
@@ -45,14 +45,14 @@ pub enum Playbook {
     ///
     /// The plan of a restore starts a run that asks the hosts for their snapshots. Other plans start nothing.
     ///
-    /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/plans.md, and for
-    /// files docs/guides/hunting.md#lists-as-inputs.
+    /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/approvals.md#plans, and for
+    /// files docs/reference/indicators.md#lists-as-inputs.
     #[command(after_help = example(r#"cordon playbook plan contain.yaml --input 'hosts=["web-1"]' --input ttl=4h"#))]
     Plan(PlanArgs),
     /// Show what a playbook's triggers would have started over the stored events. Nothing is started.
     ///
     /// The published version is tested on the same events. The exit code is 10 if events, triggers or limits were
-    /// left out. See docs/guides/improving.md#try-a-change-on-past-events.
+    /// left out. See docs/guides/playbooks.md#try-a-change-on-past-events.
     #[command(after_help = example("cordon playbook backtest login-response.yaml --since 7d"))]
     Backtest {
         /// A file, library:NAME, published:NAME or published:NAME@VERSION.
@@ -103,7 +103,7 @@ pub enum Playbook {
     /// Convert a playbook from another format to Cordon's. Nothing is run.
     ///
     /// Standard error lists what to review. No file is overwritten. The exit code is 6 if the key of --signer did not
-    /// sign the document. See docs/guides/cacao.md.
+    /// sign the document. See docs/reference/cacao.md.
     #[command(after_help = example("cordon playbook import --cacao shared.json --to shared.yaml"))]
     Import(Import),
     /// Write a playbook in another format.

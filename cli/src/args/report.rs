@@ -16,7 +16,7 @@ pub enum Report {
     /// Show each playbook's runs, times, slowest steps, failures, time to contain and accuracy.
     ///
     /// AGREED is how often the playbook's verdict agreed with the verdict that closed the incident. With a name, the
-    /// figures are also shown by version and by day. See docs/guides/improving.md.
+    /// figures are also shown by version and by day. See docs/guides/playbooks.md#see-how-they-did.
     #[command(after_help = example("cordon report playbooks --since 30d\ncordon report playbooks login-response"))]
     Playbooks {
         /// Only this playbook.

@@ -10,7 +10,7 @@ pub enum Retention {
     Show,
     /// End the pause that follows a restore or a jump of the cluster's time.
     ///
-    /// Check the date and the legal holds first. See docs/guides/retention.md.
+    /// Check the date and the legal holds first. See docs/guides/sizing.md#when-retention-pauses.
     #[command(after_help = example(r#"cordon retention resume --reason "the cluster was off for the move""#))]
     Resume {
         /// Why, for the audit.

@@ -11,7 +11,7 @@ pub enum Ruleset {
     /// Check YARA rules, Sigma rules, checks or definitions of artifacts, and make them the newest version of `ruleset://NAME`.
     ///
     /// Sigma rules and definitions that cannot be used are named, and the others are published. See
-    /// docs/guides/rule-sets.md.
+    /// docs/reference/rule-sets.md.
     #[command(after_help = example("cordon ruleset publish linux sigma/rules/linux"))]
     Publish {
         name: String,

@@ -10,7 +10,7 @@ use super::example;
 pub enum LogSource {
     /// Tell hosts to follow a file or the journal, and to send its lines as events.
     ///
-    /// See docs/guides/events.md#log-sources.
+    /// See docs/guides/alerts.md#log-sources.
     #[command(after_help = example("cordon source publish logins.yaml"))]
     Publish {
         /// The source, in YAML.

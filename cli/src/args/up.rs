@@ -15,7 +15,7 @@ pub struct Up {
     /// Your name in a new cluster [default: admin]
     #[arg(long, value_name = "NAME")]
     pub operator: Option<String>,
-    /// How many people besides the requester must agree in a new cluster: 0, 1 or 2. See docs/guides/teams.md
+    /// How many people besides the requester must agree in a new cluster: 0, 1 or 2. See docs/guides/approvals.md#who-can-approve
     /// [default: 0]
     #[arg(long, value_name = "N", value_parser = super::policy::approvers)]
     pub approvers: Option<u32>,

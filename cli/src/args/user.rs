@@ -36,7 +36,7 @@ pub enum User {
     /// Let an account at the identity provider sign in as a person.
     ///
     /// The link waits for the policy's approvers, because whoever has the account gets the person's roles. See
-    /// docs/guides/credentials.md#sign-in-through-a-provider.
+    /// docs/guides/access.md#sign-in-through-a-provider.
     #[command(after_help = example("cordon user link bob 00u1a2b3c4d5e6f7g8h9 --new"))]
     Link {
         person: String,

@@ -280,7 +280,7 @@ impl Checks {
             "versions",
             Verdict::Warning,
             finding,
-            "upgrade the older side: see docs/guides/upgrade.md",
+            "upgrade the older side: see docs/guides/operations.md#upgrade",
         );
     }
 
@@ -295,7 +295,7 @@ impl Checks {
             self.add("cluster", Verdict::Ok, finding, "");
         }
         for problem in problems {
-            let fix = "on that coordinator, check the service, the disk and the clock: see docs/guides/operations.md";
+            let fix = "on that coordinator, check the service, the disk and the clock: see docs/guides/troubleshooting.md";
             self.add("cluster", Verdict::Failed, problem, fix);
         }
         for problem in &cluster.problems {
@@ -303,7 +303,7 @@ impl Checks {
                 "cluster",
                 Verdict::Failed,
                 problem,
-                "see docs/guides/operations.md",
+                "see docs/guides/troubleshooting.md",
             );
         }
     }

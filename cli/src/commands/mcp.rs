@@ -16,7 +16,7 @@ pub fn run(global: &Global, allow_start: bool) -> Result<u8> {
     runtime.shutdown_background();
     ended.map_err(|error| {
         CliError::new(exit_codes::FAILED, error.to_string())
-            .with_hint("an MCP client starts this command: see docs/guides/mcp.md")
+            .with_hint("an MCP client starts this command: see docs/guides/access.md#ai-assistants")
     })?;
     Ok(exit_codes::OK)
 }

@@ -43,7 +43,7 @@ async fn publish(out: Output, client: &mut Client, name: &str, paths: &[PathBuf]
     if set.loaded == Some(0) {
         return Err(
             CliError::invalid("nothing was published: no rule or definition can be used").with_hint(
-                "a folder needs files whose names end in .yml or .yaml; see docs/guides/rule-sets.md",
+                "a folder needs files whose names end in .yml or .yaml; see docs/reference/rule-sets.md",
             ),
         );
     }

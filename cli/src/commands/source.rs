@@ -35,7 +35,7 @@ async fn publish(out: Output, client: &mut Client, file: &Path) -> Result<u8> {
     let root = yaml::read_as(&text, "a log source").map_err(|problem| invalid(&problem.in_line()))?;
     let Some(Data::Text(name)) = root.get(KIND).map(|node| &node.data) else {
         return Err(invalid("the key `source` is missing")
-            .with_hint("begin it with `source: NAME`; see docs/guides/events.md"));
+            .with_hint("begin it with `source: NAME`; see docs/guides/alerts.md#log-sources"));
     };
     let exit_code = documents::publish(out, client, KIND, name, &text).await?;
     // The source is published even if its hosts cannot be listed now.

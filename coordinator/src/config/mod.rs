@@ -182,7 +182,7 @@ pub enum ConfigError {
     },
     /// The file is not TOML, or its values do not make sense.
     #[error(
-        "{}help: docs/reference/configuration.md lists the keys, and docs/guides/connections.md those of connections",
+        "{}help: docs/reference/configuration.md lists the keys, and docs/reference/connections.md those of connections",
         String::from_iter(problems.iter().map(|Problem { line, text }| format!("{}:{line}: {text}\n", file.display())))
     )]
     Invalid {

@@ -32,7 +32,7 @@ const HOOK_LISTED_MAX: usize = 1_000;
 /// Different notes in an answer.
 const NOTES_MAX: usize = 20;
 
-/// The body of the answer. docs/guides/alerts.md describes the fields.
+/// The body of the answer. docs/reference/events.md describes the fields.
 #[derive(Default, Serialize)]
 pub(super) struct Report {
     accepted: usize,

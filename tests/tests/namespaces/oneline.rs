@@ -1,4 +1,4 @@
-//! The commands of `docs/guides/responding.md`, against a real coordinator and real agents.
+//! The commands of `docs/guides/queries.md` and `responding.md`, against a real coordinator and real agents.
 
 use std::fs;
 use std::os::unix::fs::PermissionsExt;
@@ -22,7 +22,19 @@ pub const TESTS: &[Test] = tests![
     oneline_flags_choose_hosts_in_old_commands,
 ];
 
-const GUIDE: &str = include_str!("../../../docs/guides/responding.md");
+const GUIDES: &str = concat!(
+    include_str!("../../../docs/guides/queries.md"),
+    include_str!("../../../docs/guides/responding.md")
+);
+/// The first example of each of these sections is run, in this order.
+const SECTIONS: [&str; 6] = [
+    "Look at one host",
+    "Ask the fleet",
+    "Stop an attack",
+    "Any other action",
+    "Choose hosts",
+    "Hosts that are offline",
+];
 
 struct Fleet {
     desk: Desk,
@@ -119,7 +131,10 @@ fn oneline_examples_of_the_guide_run() {
             .await?;
         web.listen(4444).await?;
 
-        let blocks = GUIDE.split("```sh\n").skip(1);
+        let blocks = SECTIONS.into_iter().map(|heading| {
+            let (_, section) = GUIDES.split_once(&format!("## {heading}\n")).expect(heading);
+            section.split_once("```sh\n").expect(heading).1
+        });
         let lines: Vec<&str> = blocks
             .flat_map(|block| block.lines().take_while(|line| *line != "```"))
             .collect();

@@ -1,6 +1,6 @@
-//! `docs/guides/teams.md`, command by command, for teams of one, two and ten.
+//! The guides from `cordon init` to a released host, command by command, for teams of one, two and ten.
 //!
-//! The test reads the page. It changes only what the page leaves to its reader: names, addresses and paths.
+//! The test reads the pages. It changes only what they leave to their reader: names, members, addresses and paths.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -19,7 +19,12 @@ pub const TESTS: &[Test] = tests![
     a_team_of_two_breaks_the_glass_and_shrinks_to_one,
 ];
 
-const GUIDE: &str = include_str!("../../../docs/guides/teams.md");
+const GUIDES: &str = concat!(
+    include_str!("../../../docs/guides/deployment.md"),
+    include_str!("../../../docs/guides/access.md"),
+    include_str!("../../../docs/guides/approvals.md"),
+    include_str!("../../../docs/guides/isolation.md"),
+);
 const COLLEAGUES: [&str; 9] = [
     "bob", "carol", "dave", "erin", "frank", "grace", "heidi", "ivan", "judy",
 ];
@@ -158,7 +163,7 @@ struct Team {
 }
 
 impl Team {
-    /// Steps 1 to 3.
+    /// Founds the cluster, enrols the host and adds the people.
     async fn found(mut world: World, approvers: u32, host: &str) -> anyhow::Result<Team> {
         let team = Team {
             office: world.machine("office").await?,
@@ -169,8 +174,13 @@ impl Team {
         };
         team.office.listen(PORT).await?;
         let number = format!("--approvers {approvers}");
-        team.follow("1. Found the cluster", 0, &[("--approvers N", &number)])
-            .await?;
+        let others = " --member c2=10.0.0.2 --member c3=10.0.0.3";
+        team.follow(
+            "1. Make the keys",
+            0,
+            &[("--approvers N", number.as_str()), (others, "")],
+        )
+        .await?;
         let config = team.path("secure/coordinators/c1/coordinator.toml");
         std::fs::write(
             &config,
@@ -191,7 +201,7 @@ impl Team {
             _ => (9, Some("Roles for ten")),
         };
         for name in &COLLEAGUES[..colleagues] {
-            team.follow("2. Add the people", 0, &[("NAME", name)]).await?;
+            team.follow("Add a person", 0, &[("NAME", name)]).await?;
         }
         if let Some(roles) = roles {
             assert!(
@@ -201,20 +211,24 @@ impl Team {
             );
             team.follow(roles, 0, &[]).await?;
         }
-        team.follow("3. Check the policy", 0, &[]).await?;
+        team.follow("Check the policy", 0, &[]).await?;
         let policy = team.json("alice", "policy show").await?;
         assert_eq!(policy["approvers_needed"], approvers);
         assert_eq!(policy["team_warnings"], serde_json::json!([]));
         Ok(team)
     }
 
-    /// Steps 4 and 5. The request gets this id.
+    /// Isolates the host, kills a process and releases the host. The request gets this id.
     async fn respond(&self, answering: &[&str], id: &str) -> anyhow::Result<()> {
-        let (step, miner) = ("4. Isolate a host, and kill a process", self.path("miner"));
+        let miner = self.path("miner");
         std::fs::copy("/bin/sleep", &miner)?;
         self.host.spawn("miner", Launch::program(&miner, ["600"])).await?;
-        self.follow(step, 0, &[("/srv/miner", &miner.to_string_lossy())])
-            .await?;
+        self.follow(
+            "What needs approval",
+            0,
+            &[("/srv/miner", &miner.to_string_lossy())],
+        )
+        .await?;
         assert!(self.is_isolated().await?);
 
         let sentence = self.request(id).await?["sentence"].to_string();
@@ -224,12 +238,16 @@ impl Team {
         );
         for name in answering {
             assert_eq!(self.request(id).await?["status"], "waiting");
-            self.follow(step, 1, &[("NAME", name), (" 1", &format!(" {id}"))])
-                .await?;
+            self.follow(
+                "Answer a request",
+                0,
+                &[("alice", name), (" 1", &format!(" {id}"))],
+            )
+            .await?;
         }
         assert_eq!(self.host.wait("miner", RUN_MAX).await?.signal, Some(9));
 
-        self.follow("5. Release the host", 0, &[]).await?;
+        self.follow("Release the host", 0, &[]).await?;
         assert!(!self.is_isolated().await?);
         Ok(())
     }
@@ -266,7 +284,7 @@ impl Team {
         self.until("cordon agent list --online", self.host.name()).await
     }
 
-    /// Types a block of the page.
+    /// Types a block of a guide.
     async fn follow(&self, heading: &str, block: usize, changes: &[(&str, &str)]) -> anyhow::Result<()> {
         let address = self.server.address().to_string();
         let fixed = [("/secure/cordon", "secure"), ("10.0.0.1", address.as_str())];
@@ -359,12 +377,14 @@ impl Team {
     }
 }
 
-/// The commands of a block under a heading, each with the person who types it.
+/// The commands of a block under a heading, each with the person who types it: alice, unless a comment says otherwise.
 fn commands(heading: &str, block: usize) -> Vec<(&'static str, &'static str)> {
-    let (_, section) = GUIDE.split_once(&format!("# {heading}\n")).expect(heading);
+    let (_, section) = GUIDES.split_once(&format!("# {heading}\n")).expect(heading);
     let block = section.split("```sh\n").nth(block + 1).expect("a block");
     let lines = block.lines().take_while(|line| *line != "```");
-    lines.map(|line| line.rsplit_once(" # ").expect(line)).collect()
+    lines
+        .map(|line| line.rsplit_once(" # ").unwrap_or((line, "alice")))
+        .collect()
 }
 
 fn faketime_library() -> String {

@@ -1,4 +1,4 @@
-//! Evidence in an S3 bucket, as docs/guides/s3.md describes it.
+//! Evidence in an S3 bucket, as docs/guides/sizing.md#evidence-in-s3 describes it.
 
 use std::fs;
 

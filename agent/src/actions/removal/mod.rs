@@ -1,4 +1,4 @@
-//! The actions that take an intruder's things out of use, and their inverses. See docs/guides/removing.md.
+//! The actions that take an intruder's things out of use, and their inverses. See docs/reference/host-actions.md.
 //!
 //! Each writes a [`Record`] with all that its inverse needs, and only then changes the host. The inverse changes the host
 //! first, and drops the record last. So after a crash at any point, both can be repeated, and nothing is lost.

@@ -100,7 +100,7 @@ async fn announce(context: &Context, state: &State, incident: &Incident) -> Resu
         .map(drop)
 }
 
-/// An OCSF incident finding. docs/guides/triage.md describes it.
+/// An OCSF incident finding. docs/reference/incidents.md describes it.
 fn event_of(state: &State, incident: &Incident, number: u32) -> Value {
     let entities = incident
         .alerts

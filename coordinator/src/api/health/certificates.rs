@@ -35,7 +35,7 @@ pub(super) fn describe(state: &State, answers: &Answers<'_>, now: SystemTime, to
             CertificateKind::Ca => add(
                 format!("the {name} CA on {members}"),
                 end,
-                "see \"Certificates that end\" in docs/guides/operations.md",
+                "see \"Certificates that end\" in docs/guides/troubleshooting.md",
             ),
             CertificateKind::Coordinator => add(
                 format!("the certificate of {name}"),

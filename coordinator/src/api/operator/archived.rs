@@ -59,6 +59,6 @@ fn refusal(state: &State, end: &str, verb: &str, advice: &str) -> ApiError {
     let window = catalogue::format_duration(state.retention().rollback_window_ms);
     ApiError::Refused(Refusal::State(format!(
         "{end} and has moved to the archive, so it can no longer be {verb}: {advice}. The policy's rollback window is \
-         {window}; docs/guides/archive.md says what leaves when"
+         {window}; docs/reference/storage.md says what leaves when"
     )))
 }

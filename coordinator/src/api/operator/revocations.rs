@@ -86,7 +86,7 @@ fn warnings(state: &State, revocation: &Revocation) -> Vec<String> {
         Party::Operator => [left_valid(state, revocation), left_running(state, id)].concat(),
         Party::Coordinator => vec![format!(
             "whoever has the whole folder of {id} also has the keys that issue certificates of coordinators and agents, \
-             and this does not revoke those: see docs/guides/credentials.md"
+             and this does not revoke those: see docs/guides/security.md"
         )],
     };
     match (&revocation.certificates, state.nodes().find(|node| node.name == *id)) {

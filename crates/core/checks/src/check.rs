@@ -48,7 +48,7 @@ pub struct Source {
     pub equals: BTreeMap<String, Vec<Value>>,
 }
 
-/// docs/guides/checks.md explains the keys.
+/// docs/reference/rule-sets.md explains the keys.
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
 struct Document {

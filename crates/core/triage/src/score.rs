@@ -1,4 +1,4 @@
-//! The points of a group. docs/guides/triage.md lists them for users.
+//! The points of a group. docs/reference/incidents.md lists them for users.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -271,7 +271,7 @@ mod tests {
 
     #[test]
     fn every_contract_has_valid_schemas_and_is_documented() {
-        let page = include_str!("../../../../docs/guides/integrations.md");
+        let page = include_str!("../../../../docs/reference/integrations.md");
         assert!(FORWARDED.iter().all(|name| Contract::find(name).is_some()));
         for contract in Contract::all() {
             assert!(

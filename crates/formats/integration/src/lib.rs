@@ -1,4 +1,4 @@
-//! Integrations: YAML files that describe how actions are carried out over an HTTP API. See docs/guides/integrations.md.
+//! Integrations: YAML files that describe how actions are carried out over an HTTP API. See docs/reference/integrations.md.
 //!
 //! - [`compile()`]: text to an [`Integration`], with the expressions and messages of playbooks.
 //! - [`Contract`]: the parameters and the output of each action that an integration can provide.

@@ -1,4 +1,4 @@
-//! The archive in a cluster, as docs/guides/archive.md describes it.
+//! The archive in a cluster, as docs/guides/sizing.md#the-archive describes it.
 
 use std::fs;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Exports of the audit, as docs/guides/audit.md describes them.
+//! Exports of the audit, as docs/guides/access.md#audit describes them.
 
 use std::fs;
 

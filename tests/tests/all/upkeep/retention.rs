@@ -1,4 +1,4 @@
-//! Retention times, legal holds and deletion, as docs/guides/retention.md describes them.
+//! Retention times, legal holds and deletion, as docs/guides/sizing.md#retention-times describes them.
 
 use std::cell::Cell;
 use std::os::unix::fs::MetadataExt as _;

@@ -1,4 +1,4 @@
-//! A rotation of the CAs, as docs/guides/rotation.md describes it.
+//! A rotation of the CAs, as docs/guides/security.md#rotate-the-cas describes it.
 
 use std::fs;
 use std::path::Path;

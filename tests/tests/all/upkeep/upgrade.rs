@@ -1,4 +1,4 @@
-//! A rolling upgrade, as docs/guides/upgrade.md describes it.
+//! A rolling upgrade, as docs/guides/operations.md#upgrade describes it.
 //!
 //! The old version is this build with `feature_level_max`. To test a real one, name the folder of its programs in
 //! `CORDON_PREVIOUS_PROGRAMS`, as `.ci/long upgrade` does. Then one of the two agents is old too.

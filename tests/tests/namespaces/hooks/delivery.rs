@@ -176,7 +176,7 @@ fn the_mapping_of_the_manual_is_published_and_used() {
     require_programs(SENDER);
     on_loopback(async |world| {
         let site = Site::start(world, 1).await?;
-        let mut blocks = include_str!("../../../../docs/guides/mappings.md").split("```");
+        let mut blocks = include_str!("../../../../docs/reference/mappings.md").split("```");
         let text = blocks.find_map(|block| block.strip_prefix("yaml\n")).unwrap();
         site.write("wrong.yaml", text.replace("severity_id: 5}", "severity_id: 4}"))?;
         assert_eq!(

@@ -17,7 +17,7 @@ use crate::support::RUN_MAX;
 
 const RULES: &str = include_str!("../../../../packaging/monitoring/alerts.yml");
 const DASHBOARD: &str = include_str!("../../../../packaging/monitoring/dashboard.json");
-const GUIDE: &str = include_str!("../../../../docs/guides/monitoring.md");
+const GUIDE: &str = include_str!("../../../../docs/reference/metrics.md");
 
 #[test]
 fn promtool_accepts_the_rules_and_sees_each_fire() {

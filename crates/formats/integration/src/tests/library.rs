@@ -8,7 +8,7 @@ use crate::{Failure, Input, Integration, Next, Response, library};
 
 #[test]
 fn all_pass_their_examples_and_are_documented() {
-    let page = include_str!("../../../../../docs/guides/integrations.md");
+    let page = include_str!("../../../../../docs/reference/integrations.md");
     assert!(library::names().is_sorted());
     for name in library::names() {
         let integration = passing(library::text(name).unwrap());

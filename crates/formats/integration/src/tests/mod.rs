@@ -26,7 +26,7 @@ fn passing(text: &str) -> Integration {
 
 #[test]
 fn the_integrations_in_the_manual_pass() {
-    let blocks = include_str!("../../../../../docs/guides/integrations.md").split("```yaml\n");
+    let blocks = include_str!("../../../../../docs/reference/integrations.md").split("```yaml\n");
     let whole = blocks.filter(|block| block.starts_with("integration:"));
     let names: Vec<_> = whole
         .map(|block| passing(block.split("```").next().unwrap()).name)

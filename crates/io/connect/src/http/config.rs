@@ -12,7 +12,7 @@ use url::Url;
 use super::{Endpoint, oauth};
 use crate::{ConfigError, Connector, ModuleConfig, Setup, Transport};
 
-/// Where requests go, and how they are authenticated. docs/guides/connections.md explains each key.
+/// Where requests go, and how they are authenticated. docs/reference/connections.md explains each key.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(crate) struct Config {

@@ -1,4 +1,4 @@
-//! The keys of the kinds `ldap` and `active-directory`. docs/guides/connections.md explains each.
+//! The keys of the kinds `ldap` and `active-directory`. docs/reference/connections.md explains each.
 
 use std::path::PathBuf;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The places from which Linux starts programs. `docs/guides/queries.md` names each kind.
+//! The places from which Linux starts programs. `docs/reference/table-sources.md` names each kind.
 //!
 //! A pattern has `*` for any part of a name, and `{a,b}` for alternatives.
 
