@@ -12,11 +12,13 @@
 //! | `connect` | one HTTP/2 connection as a tonic channel |
 //! | `stream` | a client's stream, which remembers why it ended |
 //! | `verify` | the two certificate verifiers |
+//! | `foreign` | [`CertificateFiles`]: for listeners that serve other products, with TLS settings of their own |
 //! | `explain` | explains failed handshakes to people |
 
 mod client;
 mod connect;
 mod explain;
+mod foreign;
 mod incoming;
 mod server;
 mod stream;
@@ -37,6 +39,7 @@ pub use self::{
     client::ClientTls,
     connect::{ConnectError, ConnectOptions, Handshakes, connect, dial},
     explain::explain,
+    foreign::{CertificateFiles, certificates},
     incoming::{Incoming, Limits, Peer, TlsStream, incoming, incoming_with, listen},
     server::{DenialHook, ServerTls},
     stream::ClientStream,

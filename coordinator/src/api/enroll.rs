@@ -9,13 +9,13 @@ use certs::issue::{BACK_DATED, Validity};
 use engine::command::RenewIdentity;
 use engine::id::{Digest, InvalidId};
 use engine::{Actor, Command, Envelope, Reply};
+use program::refusal_limit::Refusals;
 use proto::v1;
 use proto::v1::enroll_service_server::EnrollService;
 use sha2::{Digest as _, Sha256};
 use tonic::{Request, Response, Status};
 
 use super::auth::{self, Caller};
-use super::refusal_limit::Refusals;
 use crate::authorities::LiveAuthorities;
 use crate::control::Control;
 use crate::error::ApiError;

@@ -13,7 +13,6 @@ pub mod limits;
 pub mod operator;
 pub mod peers;
 mod plan;
-pub mod refusal_limit;
 mod roots;
 pub(crate) mod sizes;
 pub(crate) mod sources;

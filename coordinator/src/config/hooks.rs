@@ -3,11 +3,11 @@
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 
+use certs::tls::CertificateFiles;
 use program::config::{Problem, Table};
 use rustls::pki_types::ServerName;
 
 use super::Config;
-use crate::hooks::tls::CertificateFiles;
 
 /// The key of the problem that the certificate's files are unusable.
 const CERTIFICATE_KEYS: &str = "cert_file, key_file";

@@ -99,7 +99,7 @@ pub(crate) fn of_certificate(pem: &str, name: &str) -> Result<HookCredential, St
             "it has more than {HOOK_PEM_BYTES_MAX} bytes: give only the sender's own authority"
         ));
     }
-    let certificates = tls::certificates(pem)?;
+    let certificates = certs::tls::certificates(pem)?;
     let unusable = |error| format!("it is not a usable certificate of X.509 version 3: {error}");
     if name.is_empty() {
         return key_sha256(&certificates[0])

@@ -1,53 +1,19 @@
 //! TLS for other products: versions 1.2 and 1.3, the usual key types, and an optional client certificate.
 
-use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use certs::tls::CertificateFiles;
 use parking_lot::{RwLock, RwLockUpgradableReadGuard};
 use rustls::client::danger::HandshakeSignatureValid;
 use rustls::crypto::{
     CryptoProvider, WebPkiSupportedAlgorithms, verify_tls12_signature, verify_tls13_signature,
 };
-use rustls::pki_types::pem::PemObject as _;
-use rustls::pki_types::{CertificateDer, PrivateKeyDer, UnixTime};
+use rustls::pki_types::{CertificateDer, UnixTime};
 use rustls::server::danger::{ClientCertVerified, ClientCertVerifier};
 use rustls::server::{ClientHello, ResolvesServerCert};
 use rustls::sign::CertifiedKey;
 use rustls::{DigitallySignedStruct, DistinguishedName, Error, ServerConfig, SignatureScheme};
 use tokio_rustls::TlsAcceptor;
-
-/// A certificate chain and its key, as last read from their files.
-#[derive(Clone, Debug)]
-pub(crate) struct CertificateFiles {
-    chain_file: PathBuf,
-    key_file: PathBuf,
-    certified: Arc<CertifiedKey>,
-}
-
-impl CertificateFiles {
-    pub(crate) fn load(chain_file: PathBuf, key_file: PathBuf) -> Result<CertificateFiles, String> {
-        let read = |path: &Path| {
-            let bytes = certs::files::read_public(path).map_err(|error| error.to_string())?;
-            Ok::<_, String>(certs::text::pem_text(&bytes))
-        };
-        let chain = certificates(&read(&chain_file)?)
-            .map_err(|problem| format!("{}: {problem}", chain_file.display()))?;
-        let key = PrivateKeyDer::from_pem_slice(read(&key_file)?.as_bytes())
-            .map_err(|_| format!("{} holds no unencrypted private key in PEM", key_file.display()))?;
-        let certified = CertifiedKey::from_der(chain, key, &provider()).map_err(|error| {
-            format!(
-                "{} is not a usable key of {}: {error}",
-                key_file.display(),
-                chain_file.display()
-            )
-        })?;
-        Ok(CertificateFiles {
-            chain_file,
-            key_file,
-            certified: Arc::new(certified),
-        })
-    }
-}
 
 /// The listener's certificate. Replacing it does not affect open connections.
 #[derive(Debug, Default)]
@@ -77,8 +43,8 @@ impl ListenerCertificate {
     /// Reads the configured files again. After an error the previous certificate stays in use.
     pub(super) fn reload(&self) -> Result<(), String> {
         let configured = self.configured.upgradable_read();
-        if let Some(files) = configured.clone() {
-            let files = CertificateFiles::load(files.chain_file, files.key_file)?;
+        if let Some(files) = configured.as_ref() {
+            let files = files.reloaded()?;
             *RwLockUpgradableReadGuard::upgrade(configured) = Some(files);
         }
         Ok(())
@@ -112,15 +78,6 @@ impl ResolvesServerCert for ListenerCertificate {
 
 pub(super) fn provider() -> Arc<CryptoProvider> {
     Arc::new(rustls::crypto::aws_lc_rs::default_provider())
-}
-
-/// The certificates of a PEM text: at least one.
-pub(crate) fn certificates(pem: &str) -> Result<Vec<CertificateDer<'static>>, &'static str> {
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
-    found
-        .ok()
-        .filter(|found| !found.is_empty())
-        .ok_or("it holds no certificate in PEM")
 }
 
 /// Checks only that a client has the key of its certificate. Whether the certificate is trusted depends on the hook,

@@ -1,9 +1,10 @@
 //! What Cordon's programs share as processes: the wall clock, the [`command_line`] and the [`config`] file of a
-//! [`daemon`], and its life.
+//! [`daemon`], its life, and its [`refusal_limit`].
 
 pub mod command_line;
 pub mod config;
 pub mod daemon;
+pub mod refusal_limit;
 mod version;
 
 use std::time::{SystemTime, UNIX_EPOCH};

@@ -6,26 +6,43 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 
-/// The size of the bucket, in refusals.
-pub(crate) const BURST: u32 = 10;
+/// The usual size of the bucket, in refusals.
+const BURST: u32 = 10;
 /// One refusal is forgiven after this long.
-pub(crate) const REFILL: Duration = Duration::from_secs(6);
+const REFILL: Duration = Duration::from_secs(6);
 /// At this many tracked addresses, those whose buckets have refilled are dropped.
 const ADDRESSES_MAX: usize = 65_536;
 
 /// Recent refusals per address. Only refusals are charged, so a fleet behind one address enrols at full speed while
 /// token guessing is throttled.
-#[derive(Debug, Default)]
-pub(crate) struct Refusals {
+#[derive(Debug)]
+pub struct Refusals {
+    burst: u32,
+    refill: Duration,
     /// Per address, the time at which its last refusal will be forgiven.
     until: Mutex<HashMap<IpAddr, Instant>>,
 }
 
+impl Default for Refusals {
+    fn default() -> Refusals {
+        Refusals::new(BURST, REFILL)
+    }
+}
+
 impl Refusals {
+    /// Allows `burst` refusals at once, and forgives one after each `refill`.
+    pub fn new(burst: u32, refill: Duration) -> Refusals {
+        Refusals {
+            burst,
+            refill,
+            until: Mutex::default(),
+        }
+    }
+
     /// Whether the address is within its limit.
     pub fn is_within_limit(&self, addr: IpAddr, now: Instant) -> bool {
-        let until = self.until.lock().get(&key(addr)).copied();
-        until.is_none_or(|until| until.saturating_duration_since(now) < BURST * REFILL)
+        let until = self.until.lock().get(&network_of(addr)).copied();
+        until.is_none_or(|until| until.saturating_duration_since(now) < self.burst * self.refill)
     }
 
     /// Charges an address for a refusal.
@@ -34,13 +51,13 @@ impl Refusals {
         if book.len() >= ADDRESSES_MAX {
             book.retain(|_, until| *until > now);
         }
-        let until = book.entry(key(addr)).or_insert(now);
-        *until = (*until).max(now) + REFILL;
+        let until = book.entry(network_of(addr)).or_insert(now);
+        *until = (*until).max(now) + self.refill;
     }
 }
 
 /// Groups IPv6 addresses by /64, because one host controls the whole prefix.
-fn key(addr: IpAddr) -> IpAddr {
+pub fn network_of(addr: IpAddr) -> IpAddr {
     match addr {
         IpAddr::V4(_) => addr,
         IpAddr::V6(v6) => match v6.to_ipv4_mapped() {
