@@ -72,7 +72,10 @@ pub fn new_key_and_csr() -> Result<(PrivateKey, Vec<u8>), CsrError> {
 }
 
 /// Creates such a request for a key that exists.
-pub(crate) fn csr_for(key: &PrivateKey) -> Result<Vec<u8>, CsrError> {
+///
+/// # Errors
+/// When the key is not valid.
+pub fn csr_for(key: &PrivateKey) -> Result<Vec<u8>, CsrError> {
     request(&rcgen::KeyPair::try_from(key.secret_der()).map_err(CsrError::Make)?)
 }
 

@@ -36,6 +36,14 @@ pub fn ignores_retention(reply: &GetPolicyReply) -> bool {
     policy.is_none_or(|policy| policy.rollback_window_ms.is_none())
 }
 
+/// A coordinator that reports no console URL, not even an empty one, drops that of a change.
+pub fn ignores_console(reply: &GetPolicyReply) -> bool {
+    reply
+        .policy
+        .as_ref()
+        .is_none_or(|policy| policy.console_url.is_none())
+}
+
 /// An older coordinator refuses a call that it does not know.
 pub fn lacks_call(error: &client::Error) -> bool {
     match error.code.as_deref() {

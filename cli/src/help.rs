@@ -41,7 +41,7 @@ const GROUPS: [Group; 8] = [
     },
     Group {
         title: "Decide who may do what",
-        commands: "auth user role policy operator program",
+        commands: "auth session user role policy operator program",
         examples: &["user grant bob responder --scope site=berlin"],
     },
     Group {

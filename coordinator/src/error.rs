@@ -30,6 +30,15 @@ pub enum ApiError {
     /// The cluster does not accept the key of a login or a program (any more).
     #[error("this key of {0} is no longer accepted: it was replaced, or the account was unlinked")]
     KeyReplaced(String),
+    /// No live session has the key.
+    #[error("this session has expired, or was revoked")]
+    NoSession,
+    /// No session waits for the code.
+    #[error("this pairing code was used, or has expired")]
+    NoPairing,
+    /// The caller is a session of the team's console.
+    #[error("a session of the team's console cannot administer, publish, or manage other sessions")]
+    BeyondSession,
     /// The coordinator's configuration names no provider.
     #[error("this coordinator has no identity provider")]
     NoProvider,
@@ -202,6 +211,21 @@ fn describe(error: &ApiError) -> (Code, &'static str, &'static str) {
             Code::PermissionDenied,
             "key_replaced",
             "a person runs `cordon auth login` again; a program reads its identity folder again",
+        ),
+        ApiError::NoSession => (
+            Code::PermissionDenied,
+            "no_session",
+            "sign in again, or pair the device again",
+        ),
+        ApiError::NoPairing => (
+            Code::PermissionDenied,
+            "no_pairing",
+            "`cordon session pair` shows a new one; if somebody else used it, run `cordon session revoke`",
+        ),
+        ApiError::BeyondSession => (
+            Code::PermissionDenied,
+            "beyond_session",
+            "use the command `cordon` on your own computer",
         ),
         ApiError::NoProvider => (
             Code::FailedPrecondition,

@@ -58,7 +58,7 @@ pub struct Signed {
     pub endpoints: Vec<String>,
     /// `host:port` of the enrolment listeners, for logins and renewals. Empty if the signer does not say.
     pub enroll_endpoints: Vec<String>,
-    pub(super) certificate: CertificateDer<'static>,
+    pub certificate: CertificateDer<'static>,
     /// Only used to notice a damaged certificate before it replaces a working one.
     issuer: Roots,
 }

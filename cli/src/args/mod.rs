@@ -26,6 +26,7 @@ mod report;
 mod retention;
 mod ruleset;
 mod run;
+mod session;
 mod source;
 mod time;
 mod ui;
@@ -40,7 +41,7 @@ pub(crate) use self::{
     active::*, agent::*, alert::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*,
     connection::*, event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*,
     integration::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*,
-    source::*, ui::*, up::*, user::*,
+    session::*, source::*, ui::*, up::*, user::*,
 };
 use crate::output::Choice;
 
@@ -235,6 +236,9 @@ pub enum Command {
     /// command would. See docs/guides/console.md.
     #[command(after_help = example("cordon ui --port 7410 --no-open"))]
     Ui(Ui),
+    /// Pair a phone with the team's console, and list or revoke its sessions.
+    #[command(subcommand)]
+    Session(Session),
     /// Let an AI assistant read the cluster, by the Model Context Protocol.
     ///
     /// The assistant starts this command, and talks to it on standard input and output. It sees what your identity

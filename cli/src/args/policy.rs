@@ -82,6 +82,9 @@ pub struct SetPolicy {
     /// How long a finished run can be rolled back or retried.
     #[arg(long, value_name = "DURATION", value_parser = catalogue::parse_duration)]
     pub rollback_window: Option<u64>,
+    /// Where people reach `cordon ui --listen`, or `none`. Messages link to it. A change ends all its sessions.
+    #[arg(long, value_name = "URL")]
+    pub console_url: Option<String>,
     #[command(flatten)]
     pub guards: super::SetGuards,
     /// Why, for the approvers and the audit.

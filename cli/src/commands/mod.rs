@@ -62,6 +62,7 @@ mod ruleset_files;
 mod run;
 mod run_commands;
 mod run_list;
+mod session;
 mod source;
 mod status;
 mod stop;
@@ -147,6 +148,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Connection(command) => connection::run(out, global, command),
         Command::Integration(command) => integration::run(out, global, command),
         Command::Ui(args) => online(global, ui::run, args),
+        Command::Session(command) => online(global, session::run, command),
         Command::Mcp { allow_start } => mcp::run(global, allow_start),
         #[cfg(feature = "demo")]
         Command::Demo(args) => Ok(crate::demo::run(&args)),

@@ -43,6 +43,9 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
         evidence_retention_ms: args.evidence_retention,
         archive_retention_ms: args.archive_retention,
         rollback_window_ms: args.rollback_window,
+        console_url: args
+            .console_url
+            .map(|url| if url == "none" { String::new() } else { url }),
     };
     if change == Policy::default() {
         return Err(CliError::new(exit_codes::USAGE, "no setting to change was given")
@@ -54,6 +57,7 @@ pub(super) fn change_of(args: SetPolicy) -> Result<(Policy, String)> {
 async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let (change, reason) = change_of(args)?;
     let sets_guards = change.guards.is_some();
+    let sets_console = change.console_url.is_some();
     let times = [
         change.evidence_retention_ms,
         change.archive_retention_ms,
@@ -68,6 +72,10 @@ async fn set(out: Output, client: &mut Client, args: SetPolicy) -> Result<u8> {
     let reply = client.call(Api::set_policy, &request).await?;
     if sets_guards {
         guards::applied(&reply)?;
+    }
+    if sets_console && compat::ignores_console(&reply) {
+        let what = format!("{} knows no console URL, so it was not set", client.endpoint());
+        return Err(CliError::new(exit_codes::REFUSED, what).with_hint("upgrade all coordinators"));
     }
     if times.iter().any(Option::is_some) && compat::ignores_retention(&reply) {
         let what = format!(
@@ -145,6 +153,7 @@ fn in_words(out: Output, policy: &view::Policy) -> String {
         ("evidence retention", kept(settings.evidence_retention_ms)),
         ("archive retention", kept(settings.archive_retention_ms)),
         ("rollback window", kept(settings.rollback_window_ms)),
+        ("console URL", settings.console_url.clone().unwrap_or_default()),
     ]);
     let needed = settings.approvers_needed.unwrap_or(APPROVERS_DEFAULT);
     format!("{}\n\n{fields}", meaning_of(needed))

@@ -381,6 +381,7 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         },
         ended_at_ms: time(approval.ended_at),
         escalated: approval.escalated,
+        needs_signatures: approval.needs_signatures,
         on_expiry: if escalates { "escalate" } else { "reject" }.into(),
         note: approval.note.clone(),
         answers: approval.answers.iter().map(answer).collect(),

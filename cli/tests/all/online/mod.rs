@@ -382,6 +382,9 @@ unasked! {
     revoke_user(RevokeUserRequest) -> ChangeUserReply;
     set_user_scope(SetUserScopeRequest) -> ChangeUserReply;
     link_account(LinkAccountRequest) -> ChangeUserReply;
+    pair_device(PairDeviceRequest) -> PairDeviceReply;
+    list_sessions(ListSessionsRequest) -> ListSessionsReply;
+    end_sessions(EndSessionsRequest) -> EndSessionsReply;
     unlink_account(UnlinkAccountRequest) -> ChangeUserReply;
     add_program(AddProgramRequest) -> IssuedCertificate;
     get_policy(GetPolicyRequest) -> GetPolicyReply;

@@ -25,6 +25,7 @@ use certs::{Leaf, Role};
 use engine::access::{Denial, Permission};
 use engine::command::AccessCommand;
 use engine::id::Digest;
+use engine::state::people::access::SessionProof;
 use engine::{Actor, Command, Envelope, State};
 
 use crate::authorities::LiveAuthorities;
@@ -90,7 +91,7 @@ impl Authorizer {
                 let agent = leaf.spiffe.id().parse().ok().and_then(|id| state.agent(&id));
                 agent.is_some_and(|agent| agent.accepts_key(&Digest(leaf.key_sha256)))
             }
-            _ => is_key_accepted(state, leaf),
+            _ => self.is_key_accepted(state, leaf),
         };
         self.shares.of(leaf, self.control.local(is_current))
     }
@@ -111,7 +112,7 @@ impl Authorizer {
             (Allowed::Person(permission), Caller::Operator { .. }, Some(leaf)) => {
                 // A node that is behind or cut off must not decide by old roles or an old denylist.
                 let needs_leader = permission != Permission::Connect && method != CLUSTER_STATUS;
-                if needs_leader || !self.control.local(|state| is_key_accepted(state, leaf)) {
+                if needs_leader || !self.control.local(|state| self.is_key_accepted(state, leaf)) {
                     self.catch_up(leaf).await?;
                 }
                 (leaf, self.check_person(leaf, permission))
@@ -125,6 +126,12 @@ impl Authorizer {
     /// Checks a person's certificate and roles against this node's state.
     pub(crate) fn check_person(&self, leaf: &Leaf, permission: Permission) -> Result<(), ApiError> {
         self.check_certificate(leaf)?;
+        // A thief of the console would use these to keep access after the session's end.
+        if matches!(permission, Permission::Administer | Permission::Automate)
+            && self.session_of(leaf)?.is_some()
+        {
+            return Err(ApiError::BeyondSession);
+        }
         Ok(self
             .control
             .local(|state| state.permits(leaf.spiffe.id(), permission))?)
@@ -134,7 +141,10 @@ impl Authorizer {
     pub(crate) fn audit(&self, caller: &str, call: &str, error: &ApiError) {
         let host = match error {
             ApiError::Denied(Denial::Scope { host, .. }) => host.as_ref(),
-            ApiError::Denied(_) | ApiError::CertificateExpired | ApiError::KeyReplaced(_) => None,
+            ApiError::Denied(_)
+            | ApiError::CertificateExpired
+            | ApiError::BeyondSession
+            | ApiError::KeyReplaced(_) => None,
             _ => return,
         };
         self.refusals.add(caller, call, &error.to_string(), host);
@@ -150,7 +160,8 @@ impl Authorizer {
     pub(crate) async fn catch_up(&self, leaf: &Leaf) -> Result<(), ApiError> {
         let certificate = for_denylist(leaf).ok_or(ApiError::NotAllowed)?;
         let is_new = |state: &State| {
-            is_key_accepted(state, leaf) && !state.certificates_of(&certificate.id).contains(&certificate)
+            // A session gets a certificate at each restart of the console. They must not push the person's own out.
+            is_own_key(state, leaf) && !state.certificates_of(&certificate.id).contains(&certificate)
         };
         if self.control.query(is_new).await? {
             let command = Command::Access(Box::new(AccessCommand::Introduce(certificate)));
@@ -167,13 +178,36 @@ impl Authorizer {
         Ok(())
     }
 
+    /// The session of the team's console that a certificate belongs to. None: the key is its holder's own.
+    pub(crate) fn session_of(&self, leaf: &Leaf) -> Result<Option<u64>, ApiError> {
+        self.control.local(|state| match self.session_in(state, leaf) {
+            // A session that ends during a call must not pass for the person's own key.
+            None if !is_own_key(state, leaf) => Err(ApiError::NoSession),
+            session => Ok(session),
+        })
+    }
+
+    fn session_in(&self, state: &State, leaf: &Leaf) -> Option<u64> {
+        let session = state.session_with(
+            SessionProof::Key(Digest(leaf.key_sha256)),
+            self.control.raft().now(),
+        )?;
+        (leaf.spiffe.role() == Role::Login && session.person == leaf.spiffe.id()).then_some(session.id)
+    }
+
+    /// The cluster records a key before it issues for a login, a session or a program. So a certificate that somebody
+    /// makes with a copy of a coordinator's folder opens nothing.
+    fn is_key_accepted(&self, state: &State, leaf: &Leaf) -> bool {
+        is_own_key(state, leaf) || self.session_in(state, leaf).is_some()
+    }
+
     /// A connection outlives its handshake, so the certificate is checked again.
     fn check_certificate(&self, leaf: &Leaf) -> Result<(), ApiError> {
         // The retirement of a CA ends all its certificates.
         if leaf.not_after <= self.control.raft().date() || !self.authorities.get().trusts(leaf) {
             return Err(ApiError::CertificateExpired);
         }
-        if !self.control.local(|state| is_key_accepted(state, leaf)) {
+        if !self.control.local(|state| self.is_key_accepted(state, leaf)) {
             return Err(ApiError::KeyReplaced(leaf.spiffe.id().to_owned()));
         }
         self.check_denylist(leaf)
@@ -189,9 +223,7 @@ impl Authorizer {
     }
 }
 
-/// The cluster records a key before it issues for a login or a program. So a certificate that somebody makes with a
-/// copy of a coordinator's folder opens nothing.
-fn is_key_accepted(state: &State, leaf: &Leaf) -> bool {
+fn is_own_key(state: &State, leaf: &Leaf) -> bool {
     let (id, key) = (leaf.spiffe.id(), Digest(leaf.key_sha256));
     match leaf.spiffe.role() {
         Role::Login => state.is_login_key(id, &key),

@@ -1,6 +1,7 @@
-//! Logins, and renewals of programs. Their callers have no valid certificate, so they use the enrolment port.
+//! Logins, sessions, and renewals of programs. Their callers have no valid certificate, so they use the enrolment port.
 
 mod issuer;
+mod sessions;
 
 use std::net::IpAddr;
 use std::sync::Arc;
@@ -115,13 +116,17 @@ impl Certifier {
         use v1::finish_login_request::Grant as Sent;
         let (provider, key) = (self.provider()?, proven_key(&asked.csr_der)?);
         let nonce = key.to_string();
+        let redirect_uri;
         let grant = match &asked.grant {
-            Some(Sent::Code(sent)) => Grant::Code {
-                code: &sent.code,
-                verifier: &sent.verifier,
-                redirect_port: sent.redirect_port,
-                nonce: &nonce,
-            },
+            Some(Sent::Code(sent)) => {
+                redirect_uri = format!("http://127.0.0.1:{}/callback", sent.redirect_port);
+                Grant::Code {
+                    code: &sent.code,
+                    verifier: &sent.verifier,
+                    redirect_uri: &redirect_uri,
+                    nonce: &nonce,
+                }
+            }
             Some(Sent::DeviceCode(code)) => Grant::Device(code),
             None => return Err(invalid("grant", "it is missing")),
         };
@@ -141,19 +146,13 @@ impl Certifier {
                 });
             }
         };
-        let issuer = provider.issuer.clone();
-        let account = Account { issuer, subject };
-        // Anybody in the company may have an account, so an unlinked one leaves nothing in the log.
-        let person = self
-            .control
-            .local(|state| state.person_of(&account).map(str::to_owned));
-        let person = person.ok_or_else(|| ApiError::NotLinked(account.subject.clone()))?;
+        let (account, person) = self.linked(&provider, subject)?;
         let operator = person.clone();
-        self.commit(CredentialCommand::Login {
+        self.commit(AccessCommand::Credential(CredentialCommand::Login {
             operator,
             account,
             key,
-        })
+        }))
         .await?;
         let authorities = self.authorities.get();
         Ok(v1::FinishLoginReply {
@@ -166,6 +165,19 @@ impl Certifier {
             )?),
             slow_down: false,
         })
+    }
+
+    /// The account and its person. Anybody in the company may have an account, so an unlinked one leaves nothing in the log.
+    fn linked(&self, provider: &Provider, subject: String) -> Result<(Account, String), ApiError> {
+        let issuer = provider.issuer.clone();
+        let account = Account { issuer, subject };
+        match self
+            .control
+            .local(|state| state.person_of(&account).map(str::to_owned))
+        {
+            Some(person) => Ok((account, person)),
+            None => Err(ApiError::NotLinked(account.subject)),
+        }
     }
 
     async fn renew(&self, asked: v1::RenewProgramRequest) -> Result<v1::IssuedCertificate, ApiError> {
@@ -192,7 +204,10 @@ impl Certifier {
         let current = for_denylist(&leaf).ok_or(ApiError::NotAllowed)?;
         let id = leaf.spiffe.id();
         let committed = self
-            .commit(CredentialCommand::RenewProgram { current, next })
+            .commit(AccessCommand::Credential(CredentialCommand::RenewProgram {
+                current,
+                next,
+            }))
             .await;
         // A key that was proved and refused may be the first sign of a theft.
         committed.inspect_err(|error| {
@@ -211,11 +226,11 @@ impl Certifier {
         )
     }
 
-    async fn commit(&self, command: CredentialCommand) -> Result<(), ApiError> {
+    async fn commit(&self, command: AccessCommand) -> Result<(), ApiError> {
         let envelope = Envelope {
             request: None,
             actor: Actor::Node(self.control.node()),
-            command: Command::Access(Box::new(AccessCommand::Credential(command))),
+            command: Command::Access(Box::new(command)),
         };
         match self.control.submit(envelope).await?.1 {
             Reply::Refused(refusal) => Err(refusal.into()),
@@ -243,6 +258,25 @@ impl CredentialService for Certifier {
         let addr = source(&request)?.ip();
         let finish = Box::pin(self.finish(request.into_inner(), addr));
         Ok(Response::new(self.limited(addr, finish).await?))
+    }
+
+    async fn get_console(
+        &self,
+        _: Request<v1::GetConsoleRequest>,
+    ) -> Result<Response<v1::GetConsoleReply>, Status> {
+        Ok(Response::new(v1::GetConsoleReply {
+            url: self.console_url().await?,
+        }))
+    }
+
+    async fn open_session(
+        &self,
+        request: Request<v1::OpenSessionRequest>,
+    ) -> Result<Response<v1::OpenSessionReply>, Status> {
+        let addr = source(&request)?.ip();
+        Ok(Response::new(
+            Box::pin(self.certify_session(request.into_inner(), addr)).await?,
+        ))
     }
 
     async fn renew_program(

@@ -47,6 +47,7 @@ mod run_commands;
 mod runs;
 mod scope;
 mod service;
+mod sessions;
 mod signatures;
 mod silent;
 mod sources;

@@ -10,6 +10,7 @@ use super::audit::check_sees_whole_audit;
 use super::event_search::check_may_search_elsewhere;
 use super::event_test::check_may_test;
 use super::scope::Object;
+use super::sessions::console_origin;
 use super::submissions::permission_to_store;
 use super::users::{name, names};
 use super::{Operators, guards, not_found};
@@ -46,6 +47,7 @@ impl Operators {
                     evidence_retention_ms: Some(policy.retention.evidence_ms.unwrap_or(0)),
                     archive_retention_ms: Some(policy.retention.archive_ms.unwrap_or(0)),
                     rollback_window_ms: Some(policy.retention.rollback_window_ms),
+                    console_url: Some(policy.console_url.unwrap_or_default()),
                 }),
             }
         };
@@ -90,6 +92,7 @@ impl Operators {
             hosts_per_hour: wire.hosts_per_hour,
             hosts_isolated: wire.hosts_isolated,
             guards,
+            console_url: wire.console_url.as_deref().map(console_origin).transpose()?,
             retention: RetentionChange {
                 evidence_ms: wire.evidence_retention_ms,
                 archive_ms: wire.archive_retention_ms,

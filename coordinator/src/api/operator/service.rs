@@ -137,6 +137,18 @@ service! {
         roots::sync(&api.control, &api.about.authorities, who, &leaf, request.get_ref()).await?
     }
 
+    pair_device(api, request: v1::PairDeviceRequest) -> v1::PairDeviceReply {
+        let leaf = auth::certificate(&request)?;
+        let paired = api.pair_device(&leaf, request.into_inner()).await;
+        paired.map_err(|error| api.audited(leaf.spiffe.id(), "PairDevice", error))?
+    }
+
+    end_sessions(api, request: v1::EndSessionsRequest) -> v1::EndSessionsReply {
+        let leaf = auth::certificate(&request)?;
+        let ended = api.end_sessions(&leaf, request.into_inner()).await;
+        ended.map_err(|error| api.audited(leaf.spiffe.id(), "EndSessions", error))?
+    }
+
     who_am_i(api, request: v1::WhoAmIRequest) -> v1::WhoAmIReply {
         api.who_am_i(&*auth::certificate(&request)?).await?
     }
@@ -237,6 +249,7 @@ service! {
     revoke_user(RevokeUserRequest) -> ChangeUserReply, [];
     set_user_scope(SetUserScopeRequest) -> ChangeUserReply, [];
     link_account(LinkAccountRequest) -> ChangeUserReply, [];
+    list_sessions(ListSessionsRequest) -> ListSessionsReply, [];
     unlink_account(UnlinkAccountRequest) -> ChangeUserReply, [];
     add_program(AddProgramRequest) -> IssuedCertificate, [];
     get_policy(GetPolicyRequest) -> GetPolicyReply, [];

@@ -24,7 +24,10 @@ fn expected(path: &str) -> (&'static str, &'static str) {
     let (service, method) = path.rsplit_once('/').unwrap();
     let people = match (service.rsplit('.').next().unwrap(), method) {
         ("EnrollService", "Enroll" | "Renew")
-        | ("CredentialService", "BeginLogin" | "FinishLogin" | "RenewProgram") => return ("enroll", "*"),
+        | (
+            "CredentialService",
+            "BeginLogin" | "FinishLogin" | "RenewProgram" | "GetConsole" | "OpenSession",
+        ) => return ("enroll", "*"),
         ("AgentService", "Session" | "EvidenceOffset" | "PutEvidence" | "GetNamedEvidence") => {
             return ("agent", "agent-itself");
         }
@@ -41,7 +44,8 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ) => {
             return ("peer", "coordinator");
         }
-        ("Health" | "ServerReflection", _) | (_, "Status" | "WhoAmI" | "SyncRoots") => {
+        ("Health" | "ServerReflection", _)
+        | (_, "Status" | "WhoAmI" | "SyncRoots" | "ListSessions" | "EndSessions") => {
             "no-role viewer responder scoped approver admin"
         }
         (
@@ -64,7 +68,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ) => "responder scoped",
         (_, "PublishPlaybook" | "BacktestPlaybook" | "SendEvents" | "Submit" | "SetTrigger") => "responder",
         (_, "CreateHook" | "RotateHook" | "DeleteHook" | "GetRotation" | "RotateCas") => "admin",
-        (_, "ListHooks" | "FindIds") => "viewer responder scoped approver admin",
+        (_, "ListHooks" | "FindIds" | "PairDevice") => "viewer responder scoped approver admin",
         (_, "AddHold" | "RemoveHold" | "DeleteEvidence" | "GetRetention" | "ResumeRetention") => "admin",
         (_, "ListHolds") => "viewer responder scoped approver admin",
         (_, "ListAlertGroups" | "GetAlertFigures" | "ListMutes" | "GetTriage") => {

@@ -31,7 +31,7 @@ mod start;
 pub mod triage;
 
 pub use crate::compat::LabelRule;
-pub use access::{AccessCommand, CredentialCommand, RefusedCall, SignedPolicyChange};
+pub use access::{AccessCommand, CredentialCommand, RefusedCall, SessionCommand, SignedPolicyChange};
 pub use archive::{ArchiveCommand, Selection};
 pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, Verdict};
 pub use documents::{DocumentKind, SetDocument};

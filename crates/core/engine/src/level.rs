@@ -5,6 +5,7 @@
 //! | 1 | all that came before there were levels |
 //! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
 //! | 3 | playbooks that read `coverage`; the pause of retention |
+//! | 3 | the team's console and its sessions |
 //! | 3 | alarms about contained hosts; the inverses that agents report; repeats after a restart of an agent |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
@@ -22,6 +23,8 @@ pub const FIRST_LEVEL: u32 = 1;
 /// From this level on, all who chose what a run does are its requesters, a broken glass only tightens, more files are
 /// secret, and a host that demands fewer signatures raises an alarm.
 pub(crate) const GUARDS_LEVEL: u32 = 3;
+/// From this level on, the policy names a console, and the state has its sessions.
+const CONSOLE_LEVEL: u32 = 3;
 /// From this level on, retention pauses, holds follow the files of their runs, and backups are recorded.
 pub const SAFEKEEPING_LEVEL: u32 = 3;
 /// From this level on, the state watches contained hosts, and repeats what a restart of an agent interrupted.
@@ -37,7 +40,7 @@ impl Command {
             Command::Archive(_) | Command::Rotation(_) => 2,
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) if matches!(**command, IncidentCommand::Triage(_)) => TRIAGE_LEVEL,
-            Command::Access(command) if sets_retention(command) => 2,
+            Command::Access(command) => command.feature_level(),
             Command::StartRun(start) if start.manifest.reads_coverage() => coverage::LEVEL,
             Command::StartChild(child) if child.start.manifest.reads_coverage() => coverage::LEVEL,
             Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,
@@ -46,11 +49,18 @@ impl Command {
     }
 }
 
-fn sets_retention(command: &AccessCommand) -> bool {
-    match command {
-        AccessCommand::SetPolicy { change, .. }
-        | AccessCommand::SetSignedPolicy(SignedPolicyChange { change, .. }) => !change.retention.is_unused(),
-        _ => false,
+impl AccessCommand {
+    fn feature_level(&self) -> u32 {
+        match self {
+            AccessCommand::Session(_) => CONSOLE_LEVEL,
+            AccessCommand::SetPolicy { change, .. }
+            | AccessCommand::SetSignedPolicy(SignedPolicyChange { change, .. }) => match change.console_url {
+                Some(_) => CONSOLE_LEVEL,
+                None if change.retention.is_unused() => FIRST_LEVEL,
+                None => 2,
+            },
+            _ => FIRST_LEVEL,
+        }
     }
 }
 
@@ -59,13 +69,14 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_change_of_the_policy_needs_level_2_only_for_retention() {
+    fn policy_change_needs_the_level_of_its_newest_field() {
         let level_of = |change| {
             let (change, reason) = (serde_json::from_str(change).unwrap(), String::new());
             Command::Access(Box::new(AccessCommand::SetPolicy { change, reason })).feature_level()
         };
         assert_eq!(level_of(r#"{"approvers": 1}"#), 1);
         assert_eq!(level_of(r#"{"retention": {"archive_ms": 0}}"#), 2);
+        assert_eq!(level_of(r#"{"console_url": ""}"#), 3);
     }
 
     #[test]

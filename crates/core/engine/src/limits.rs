@@ -102,6 +102,14 @@ pub(crate) const CERTIFICATES_REMEMBERED_MAX: usize = 16;
 pub(crate) const SUBJECT_BYTES_MAX: usize = 255;
 /// Logins of one person that are valid at once.
 pub(crate) const LOGINS_MAX: usize = 16;
+/// Sessions of the team's console that one person has.
+pub(crate) const PERSON_SESSIONS_MAX: usize = 16;
+/// The same for all people.
+pub(crate) const CONSOLE_SESSIONS_MAX: usize = 2_000;
+/// The longest life of such a session.
+pub(crate) const SESSION_DAYS_MAX: u64 = 90;
+/// How long a pairing code waits for its device.
+pub const PAIRING_MINUTES: u64 = 10;
 /// An entry of the denylist stays at least this long. No certificate of a person lasts longer than 365 days.
 pub(crate) const REVOCATION_KEPT_DAYS: u64 = 400;
 /// Entries of the denylist for operators and coordinators.

@@ -5,7 +5,7 @@
 
 use std::time::{Duration, SystemTime};
 
-use certs::{Identity, Role, Roots, tls::ClientTls};
+use certs::{Identity, PrivateKey, Role, Roots, person::Signed, tls::ClientTls};
 use proto::v1::{
     BackupRequest, GetEvidenceRequest, StatusReply, StatusRequest, SyncRootsRequest,
     operator_service_client::OperatorServiceClient,
@@ -50,7 +50,8 @@ pub struct SyncedRoots {
 /// A connection to the cluster that moves from endpoint to endpoint.
 #[derive(Clone)]
 pub struct Client {
-    context: Context,
+    /// None: the identity and the roots have no files.
+    context: Option<Context>,
     identity: Identity,
     endpoints: Vec<String>,
     at: usize,
@@ -80,9 +81,32 @@ impl Client {
         let tls = ClientTls::new(Some(identity.clone()), &roots, &context.trust_domain)
             .map_err(|error| ContextError::Tls(error.to_string()))?;
         Ok(Client {
-            context: context.clone(),
+            context: Some(context.clone()),
             identity,
             endpoints: context.endpoints.clone(),
+            at: 0,
+            tls,
+            api: None,
+            loss: None,
+        })
+    }
+
+    /// A client whose key and certificate are only in memory.
+    ///
+    /// # Errors
+    /// The certificate is not for this key.
+    pub fn in_memory(key: PrivateKey, signed: Signed) -> std::result::Result<Client, ContextError> {
+        let identity = Identity::new(key, vec![signed.certificate.to_vec()])?;
+        let tls = ClientTls::new(
+            Some(identity.clone()),
+            &signed.roots,
+            identity.spiffe().trust_domain(),
+        )
+        .map_err(|error| ContextError::Tls(error.to_string()))?;
+        Ok(Client {
+            context: None,
+            identity,
+            endpoints: signed.endpoints,
             at: 0,
             tls,
             api: None,
@@ -101,7 +125,7 @@ impl Client {
     /// # Errors
     /// The cluster's answer, why no endpoint could be reached, or why the identity folder cannot be written.
     pub async fn renew(&mut self) -> Result<()> {
-        self.identity = Box::pin(credentials::renew(&self.context, &self.identity)).await?;
+        self.identity = Box::pin(credentials::renew(self.context()?, &self.identity)).await?;
         self.tls.replace(&self.identity);
         self.api = None;
         Ok(())
@@ -123,7 +147,9 @@ impl Client {
             let roots = Roots::from_der(reply.roots_der.iter().map(|der| der.to_vec()).collect());
             let roots = roots.map_err(|error| invalid(&error))?;
             if roots.pins() != pins {
-                roots.save(&self.context.roots).map_err(|error| invalid(&error))?;
+                roots
+                    .save(&self.context()?.roots)
+                    .map_err(|error| invalid(&error))?;
                 self.tls.trust(&roots);
             } else if reply.renew && self.identity.spiffe().role() == Role::Program {
                 self.renew().await?;
@@ -383,6 +409,11 @@ impl Client {
     /// The endpoint in use.
     pub fn endpoint(&self) -> &str {
         &self.endpoints[self.at]
+    }
+
+    fn context(&self) -> Result<&Context> {
+        let missing = || Error::new(ErrorKind::Internal, "this client has no files to update");
+        self.context.as_ref().ok_or_else(missing)
     }
 
     fn no_answer(&self, within: Duration) -> Error {

@@ -22,6 +22,7 @@ const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The enrolment listeners of a cluster.
+#[derive(Clone)]
 pub struct Issuers {
     /// The one that answered last comes first.
     endpoints: Vec<String>,

@@ -40,6 +40,9 @@ pub struct Policy {
     /// How long evidence, the archive and finished runs stay.
     #[serde(default, skip_serializing_if = "Retention::is_default")]
     pub retention: Retention,
+    /// The origin of the team's console. Codes that open sessions are sent there, so approvers must agree to it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console_url: Option<String>,
 }
 
 fn approvers_default() -> u32 {
@@ -66,6 +69,7 @@ impl Default for Policy {
             hosts_isolated: 200,
             guards: Guards::default(),
             retention: Retention::default(),
+            console_url: None,
         }
     }
 }
@@ -177,6 +181,12 @@ impl Policy {
             hosts_isolated: change.hosts_isolated.unwrap_or(self.hosts_isolated),
             guards: self.guards.with(&change.guards),
             retention: self.retention.with(change.retention),
+            console_url: change
+                .console_url
+                .as_ref()
+                .or(self.console_url.as_ref())
+                .filter(|url| !url.is_empty())
+                .cloned(),
         }
     }
 
@@ -209,7 +219,7 @@ impl Policy {
         changed.join("; ")
     }
 
-    fn settings(&self) -> [(&'static str, String); 8] {
+    fn settings(&self) -> [(&'static str, String); 9] {
         [
             ("approvers", self.approvers.to_string()),
             (
@@ -222,6 +232,10 @@ impl Policy {
             ("hosts per run", self.hosts_per_run.to_string()),
             ("hosts per hour", self.hosts_per_hour.to_string()),
             ("hosts isolated", self.hosts_isolated.to_string()),
+            (
+                "console URL",
+                self.console_url.as_deref().unwrap_or("none").to_owned(),
+            ),
         ]
     }
 }
@@ -271,6 +285,9 @@ pub struct PolicyChange {
     /// See [`Policy::retention`].
     #[serde(default, skip_serializing_if = "RetentionChange::is_unused")]
     pub retention: RetentionChange,
+    /// See [`Policy::console_url`]. Empty: there is none.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub console_url: Option<String>,
 }
 
 impl PolicyChange {

@@ -42,6 +42,8 @@ pub enum AccessCommand {
     },
     /// A command about logins and programs.
     Credential(CredentialCommand),
+    /// A command about the sessions of the team's console.
+    Session(SessionCommand),
     /// Changes the policy, or asks approvers to.
     SetPolicy {
         /// The new values.
@@ -158,6 +160,55 @@ impl CredentialCommand {
     }
 }
 
+/// A command about the sessions of the team's console.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum SessionCommand {
+    /// The actor offers a session to the device that shows a code.
+    Pair {
+        /// The actor's name for the device.
+        device: String,
+        /// SHA-256 of the code.
+        code: Digest,
+        /// How long the session lasts, from now.
+        valid_ms: u64,
+    },
+    /// The holder of a key has shown a pairing code to a coordinator.
+    Redeem {
+        /// SHA-256 of the code.
+        code: Digest,
+        /// SHA-256 of the key.
+        key: Digest,
+    },
+    /// The provider has told a coordinator that the holder of a key signed in.
+    Login {
+        /// The account that signed in.
+        account: Account,
+        /// SHA-256 of the key.
+        key: Digest,
+        /// How long the session lasts.
+        valid_ms: u64,
+    },
+    /// Ends sessions that the actor may see.
+    End {
+        /// None: all of them.
+        id: Option<u64>,
+        /// The session ends itself, so nobody suspects a theft.
+        is_sign_out: bool,
+    },
+}
+
+impl SessionCommand {
+    fn name_and_subject(&self) -> (&'static str, String) {
+        let verb = match self {
+            SessionCommand::Pair { .. } => "session.pair",
+            SessionCommand::Redeem { .. } | SessionCommand::Login { .. } => "session.open",
+            SessionCommand::End { .. } => "session.end",
+        };
+        (verb, String::new())
+    }
+}
+
 /// Calls of one kind that a coordinator refused.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RefusedCall {
@@ -182,6 +233,7 @@ impl AccessCommand {
             AccessCommand::Withdraw { operator, .. } => ("role.revoke", operator.clone()),
             AccessCommand::SetScope { operator, .. } => ("user.scope", operator.clone()),
             AccessCommand::Credential(command) => command.name_and_subject(),
+            AccessCommand::Session(command) => command.name_and_subject(),
             AccessCommand::SetPolicy { .. } => ("policy.set", "policy".to_owned()),
             AccessCommand::SetSignedPolicy(_) => ("policy.override", "policy".to_owned()),
             AccessCommand::WithdrawRequest { approval, .. } => ("approval.withdraw", approval.to_string()),
@@ -196,6 +248,8 @@ impl AccessCommand {
 
     fn permission(&self) -> Permission {
         match self {
+            AccessCommand::Session(SessionCommand::Pair { .. }) => Permission::View,
+            AccessCommand::Session(SessionCommand::End { .. }) => Permission::Connect,
             AccessCommand::StopAll { .. } => Permission::Stop,
             AccessCommand::LiftStop { .. } => Permission::Lift,
             AccessCommand::WithdrawRequest { .. } => Permission::Answer,

@@ -23,6 +23,7 @@ use engine::audit::Search;
 use engine::command::{HostStatus, ReportedIsolation};
 use engine::events::{Listeners, read};
 use engine::id::{ApprovalId, NodeId, RunId};
+use engine::state::people::access::SessionProof;
 use engine::{Actor, Command, State, Timestamp};
 use report::{Format, Report, RunRecord};
 use serde_json::{Value, json};
@@ -119,6 +120,11 @@ fn roles_scopes_and_revocations_hold() {
 #[test]
 fn logins_and_programs_hold() {
     assert!(check(include_str!("../access/credentials.txt")) > 0);
+}
+
+#[test]
+fn console_sessions() {
+    assert!(check(include_str!("../access/sessions.txt")) > 0);
 }
 
 #[test]
@@ -448,6 +454,17 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             state.hosts_isolated(state.now()).len()
         ),
         ["login-key", person, key] => state.is_login_key(person, &digest(key)).to_string(),
+        ["session-of", key] => {
+            let session = state.session_with(SessionProof::Key(digest(key)), state.now());
+            session.map_or("nobody", |session| &session.person).to_owned()
+        }
+        ["sessions"] => joined(
+            state
+                .sessions_for(person, state.now())
+                .iter()
+                .map(|session| session.id),
+            " ",
+        ),
         ["program-key", program, key] => state.is_program_key(program, &digest(key)).to_string(),
         ["holders", role] => state.roles().holders(&[(*role).to_owned()], None).join(" "),
         ["people"] => joined(state.people(), " "),

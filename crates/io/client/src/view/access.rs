@@ -23,6 +23,13 @@ crate::view! {
         ca_sha256: String,
     }
 
+    pub struct ConsoleSession(session: &v1::ConsoleSession) {
+        id: u64, person: String,
+        /// None: a login at the provider.
+        device: Option<String> = Some(session.device.clone()).filter(|device| !device.is_empty()),
+        awaits_pairing: bool, created_at_ms: u64, expires_at_ms: u64,
+    }
+
     pub struct RoleBinding(binding: &v1::RoleBinding) { operator_id: String, role: String }
 
     pub struct Policy(reply: &v1::GetPolicyReply) {
@@ -42,6 +49,7 @@ crate::view! {
         /// None: for ever.
         archive_retention_ms: Option<u64> = policy.archive_retention_ms.filter(|ms| *ms > 0),
         rollback_window_ms: Option<u64>,
+        console_url: Option<String> = policy.console_url.clone().filter(|url| !url.is_empty()),
         #[serde(flatten)] guards: Guards = Guards::new(&policy.guards.clone().unwrap_or_default()),
     }
 

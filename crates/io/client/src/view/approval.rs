@@ -15,7 +15,7 @@ crate::view! {
         document_text: String, text: String, form: Vec<FormField>,
         output: Json = Json::new(&approval.output_json),
         now_ms: u64, paused_at_ms: u64, on_hosts: bool, needs: Vec<Need>,
-        signatures: u32,
+        signatures: u32, #[serde(skip)] needs_signatures: bool = approval.needs_signatures,
     }
 
     pub struct Answer(answer: &v1::ApprovalAnswer) {

@@ -41,6 +41,7 @@ pub const VERBS: &[&str] = &[
     "role.revoke", "run.break_glass", "run.cancel", "run.end", "run.pause", "run.resume", "run.retry", "run.rollback",
     "run.start", "run.timeout", "run.undo", "step.end", "task.assign", "task.end", "task.gate", "task.late",
     "task.probe", "task.release", "task.retry", "task.run", "task.settle", "task.start", "task.stop",
+    "session.end", "session.open", "session.pair",
     "token.create", "token.revoke", "triage.configure", "triage.miss",
     "trigger.disable", "trigger.enable", "trigger.fire", "trigger.hold_ends",
     "trigger.refuse", "trigger.schedule", "user.link", "user.login", "user.program", "user.renew", "user.scope",

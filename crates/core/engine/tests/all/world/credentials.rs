@@ -1,7 +1,7 @@
-//! Logins and programs.
+//! Logins, sessions and programs.
 
 use engine::access::{Account, Certificate, Party};
-use engine::command::{AccessCommand, CredentialCommand};
+use engine::command::{AccessCommand, CredentialCommand, SessionCommand};
 use engine::id::NodeId;
 use engine::{Actor, Command};
 
@@ -48,7 +48,7 @@ impl World {
                 },
                 next: digest(plain[2]),
             },
-            _ => return false,
+            _ => return self.sessions(words),
         };
         let actor = match matches!(words.verb, "login" | "renew-program") && !named.contains_key("person") {
             true => Actor::Node(NodeId(1)),
@@ -58,6 +58,44 @@ impl World {
             actor,
             Command::Access(Box::new(AccessCommand::Credential(command))),
         );
+        true
+    }
+
+    fn sessions(&mut self, words: &Words<'_>) -> bool {
+        let (plain, valid_ms) = (&words.plain, || words.number("lasts", 3_600_000));
+        let command = match words.verb {
+            // pair CODE [lasts=MS]
+            "pair" => SessionCommand::Pair {
+                device: "phone".to_owned(),
+                code: digest(plain[0]),
+                valid_ms: valid_ms(),
+            },
+            // redeem CODE KEY [person=1]
+            "redeem" => SessionCommand::Redeem {
+                code: digest(plain[0]),
+                key: digest(plain[1]),
+            },
+            // sign-in SUBJECT KEY [lasts=MS] [person=1]
+            "sign-in" => SessionCommand::Login {
+                account: Account {
+                    issuer: "idp".to_owned(),
+                    subject: plain[0].to_owned(),
+                },
+                key: digest(plain[1]),
+                valid_ms: valid_ms(),
+            },
+            // revoke-session [ID], sign-out ID
+            "revoke-session" | "sign-out" => SessionCommand::End {
+                id: plain.first().map(|id| id.parse().expect("a session's id")),
+                is_sign_out: words.verb == "sign-out",
+            },
+            _ => return false,
+        };
+        let actor = match matches!(words.verb, "redeem" | "sign-in") && !words.named.contains_key("person") {
+            true => Actor::Node(NodeId(1)),
+            false => self.actor.clone(),
+        };
+        self.ask(actor, Command::Access(Box::new(AccessCommand::Session(command))));
         true
     }
 }

@@ -93,8 +93,8 @@ pub enum Grant<'a> {
         code: &'a str,
         /// PKCE's secret.
         verifier: &'a str,
-        /// The loopback port to which the code was sent.
-        redirect_port: u32,
+        /// Where the code was sent.
+        redirect_uri: &'a str,
         /// The nonce that the login must have begun with.
         nonce: &'a str,
     },
@@ -194,20 +194,18 @@ impl Provider {
     /// Asks the provider who has signed in. `now_ms` is the date in Unix milliseconds.
     pub async fn redeem(&self, grant: Grant<'_>, now_ms: u64) -> Result<Redeemed, CallError> {
         let endpoints = self.endpoints().await?;
-        let redirect_uri;
         let (form, nonce) = match grant {
             Grant::Code {
                 code,
                 verifier,
-                redirect_port,
+                redirect_uri,
                 nonce,
             } => {
-                redirect_uri = format!("http://127.0.0.1:{redirect_port}/callback");
                 let form = vec![
                     ("grant_type", "authorization_code"),
                     ("code", code),
                     ("code_verifier", verifier),
-                    ("redirect_uri", redirect_uri.as_str()),
+                    ("redirect_uri", redirect_uri),
                 ];
                 (form, Some(nonce))
             }

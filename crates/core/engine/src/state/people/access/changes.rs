@@ -319,6 +319,9 @@ impl State {
             &json!({"policy": policy, "reason": reason}),
         );
         let before = self.access.policy.replace(policy.clone()).unwrap_or_default();
+        if policy.console_url != before.console_url {
+            self.end_sessions(|_| true, "the console's URL has changed", ctx);
+        }
         let needs_others = policy.approvers != before.approvers;
         self.cancel_changes(|change| change.host().is_none() || needs_others, ctx);
         if needs_others {

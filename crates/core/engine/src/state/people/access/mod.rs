@@ -6,6 +6,7 @@
 //! | `reach` | applies scopes and the rules of connections to all that a run touches besides its targets |
 //! | `people` | grants, withdrawals and scopes |
 //! | `logins` | the accounts that sign in as people |
+//! | `sessions` | the browsers that act as people through the team's console |
 //! | `programs` | the identities of programs |
 //! | `revocations` | the denylist |
 //! | `two_person_hold` | holds tasks back for two people, where the policy says so |
@@ -31,6 +32,7 @@ mod reach;
 mod requesters;
 mod reviews;
 mod revocations;
+mod sessions;
 mod stop;
 mod team;
 mod two_person_hold;
@@ -57,6 +59,7 @@ use crate::time::Timestamp;
 pub use changes::{Change, ChangeRequest};
 pub use check::View;
 pub use revocations::Revoked;
+pub use sessions::{ConsoleSession, SessionProof};
 pub use stop::EmergencyStop;
 pub use two_person_hold::TwoPersonState;
 pub(crate) use usage::total_with;
@@ -73,6 +76,8 @@ pub struct Access {
     /// The account of each person who may sign in.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     logins: BTreeMap<String, logins::Link>,
+    #[serde(default, skip_serializing_if = "sessions::Sessions::is_unused")]
+    sessions: sessions::Sessions,
     /// The denylist, oldest first.
     revoked: Vec<Revoked>,
     stop: Option<EmergencyStop>,
@@ -158,6 +163,7 @@ impl State {
             AccessCommand::Withdraw { operator, roles } => self.withdraw(operator, roles, ctx)?,
             AccessCommand::SetScope { operator, scope } => self.set_scope(operator, scope, ctx)?,
             AccessCommand::Credential(command) => return self.apply_credential(command, ctx),
+            AccessCommand::Session(command) => self.apply_session(command, ctx)?,
             AccessCommand::SetPolicy { change, reason } => return self.set_policy(change, reason, ctx),
             AccessCommand::SetSignedPolicy(signed) => self.set_signed_policy(signed, ctx)?,
             AccessCommand::WithdrawRequest { approval, reason } => {

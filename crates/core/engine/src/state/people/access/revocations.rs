@@ -179,8 +179,14 @@ impl State {
         Ok(())
     }
 
-    /// A credential may have been stolen, so the person's pending approvals and change requests are voided.
+    /// A credential may have been stolen, and its thief may have opened a session.
     pub(super) fn distrust(&mut self, id: &str, why: &str, ctx: &mut ApplyContext<'_>) {
+        self.end_sessions(|session| session.person == id, why, ctx);
+        self.void_pending_of(id, why, ctx);
+    }
+
+    /// Voids the person's pending approvals and change requests.
+    pub(super) fn void_pending_of(&mut self, id: &str, why: &str, ctx: &mut ApplyContext<'_>) {
         self.void_answers_of(id, why, ctx);
         self.void_agreements_of(id, ctx);
         self.cancel_changes(|change| change.requester == id, ctx);

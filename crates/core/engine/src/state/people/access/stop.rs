@@ -87,6 +87,7 @@ impl State {
 
     /// Stops a restored cluster, so that an admin can repeat lost revocations before anything starts.
     pub(in crate::state) fn stop_after_restore(&mut self, backup_at: Timestamp, ctx: &ApplyContext<'_>) {
+        self.end_sessions(|_| true, "the cluster was restored", ctx);
         let reason = format!("every change after {backup_at} is lost: repeat the revocations since then");
         self.record(ctx, "cluster.stop", String::new(), &json!({"reason": reason}));
         self.access.stop = Some(EmergencyStop {

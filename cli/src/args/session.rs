@@ -1,0 +1,34 @@
+//! The arguments of `session`.
+
+use clap::Subcommand;
+
+use super::example;
+
+#[derive(Debug, Subcommand)]
+pub enum Session {
+    /// Show a QR code that lets one browser act as you in the team's console.
+    ///
+    /// The code works once, within ten minutes. The browser has your roles and scope, but it never signs.
+    #[command(after_help = example("cordon session pair phone --valid 7d"))]
+    Pair {
+        /// Your name for the device.
+        #[arg(default_value = "phone")]
+        device: String,
+        /// How long the session lasts, at most 90d. It also ends with your present certificate.
+        #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = catalogue::parse_duration)]
+        valid: u64,
+    },
+    /// List your paired devices and logins to the console. An admin sees everybody's.
+    #[command(after_help = example("cordon session list"))]
+    List,
+    /// End a session at once. What its person has approved, and has not begun yet, is asked again.
+    #[command(after_help = example("cordon session revoke 3"))]
+    Revoke {
+        /// The session, from `cordon session list`.
+        #[arg(required_unless_present = "all")]
+        id: Option<u64>,
+        /// End all that `cordon session list` shows.
+        #[arg(long, conflicts_with = "id")]
+        all: bool,
+    },
+}

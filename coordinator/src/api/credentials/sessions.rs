@@ -1,0 +1,102 @@
+//! Certifies the keys of the sessions of the team's console.
+//!
+//! All visitors of a console come from its address. So only work of the provider is charged to that address: nobody can
+//! guess a key or a pairing code, and a wrong one leaves nothing in the log.
+
+use std::net::IpAddr;
+
+use certs::issue::LOGIN_VALIDITY;
+use connect::http::oidc::{Grant, Redeemed};
+use engine::State;
+use engine::command::{AccessCommand, SessionCommand};
+use engine::id::Digest;
+use engine::state::people::access::{ConsoleSession, SessionProof};
+use proto::v1;
+use proto::v1::open_session_request::Grant as Sent;
+use sha2::{Digest as _, Sha256};
+
+use super::{Certifier, issue, proven_key};
+use crate::error::{ApiError, invalid};
+
+impl Certifier {
+    pub(super) async fn console_url(&self) -> Result<String, ApiError> {
+        let url = |state: &State| state.required_console_url().map(str::to_owned);
+        Ok(self.control.query(url).await??)
+    }
+
+    pub(super) async fn certify_session(
+        &self,
+        asked: v1::OpenSessionRequest,
+        addr: IpAddr,
+    ) -> Result<v1::OpenSessionReply, ApiError> {
+        let key = proven_key(&asked.csr_der)?;
+        let mut session = self.session_with(SessionProof::Key(key)).await?;
+        // If an answer was lost, the key has its session, and the grant is used up.
+        if let (None, Some(grant)) = (&session, &asked.grant) {
+            let command = match grant {
+                Sent::Code(sent) => self.limited(addr, self.redeem_login(sent, key)).await?,
+                Sent::PairingCode(code) => {
+                    let code = sha256(code);
+                    self.session_with(SessionProof::Code(code))
+                        .await?
+                        .ok_or(ApiError::NoPairing)?;
+                    SessionCommand::Redeem { code, key }
+                }
+            };
+            self.commit(AccessCommand::Session(command)).await?;
+            session = self.session_with(SessionProof::Key(key)).await?;
+        }
+        let (session, authorities) = (session.ok_or(ApiError::NoSession)?, self.authorities.get());
+        let certificate = issue(
+            &self.control,
+            &authorities,
+            &authorities.login_issuer,
+            &session.person,
+            &asked.csr_der,
+        )?;
+        Ok(v1::OpenSessionReply {
+            certificate: Some(certificate),
+            session_id: session.id,
+            expires_in_ms: session.expires_at.0.saturating_sub(self.control.raft().now().0),
+        })
+    }
+
+    async fn session_with(&self, proof: SessionProof) -> Result<Option<ConsoleSession>, ApiError> {
+        let now = self.control.raft().now();
+        Ok(self
+            .control
+            .query(|state| state.session_with(proof, now).cloned())
+            .await?)
+    }
+
+    /// The redirect URI is never the caller's, so a code that reached the console opens nothing but a session.
+    async fn redeem_login(
+        &self,
+        sent: &v1::AuthorizationCode,
+        key: Digest,
+    ) -> Result<SessionCommand, ApiError> {
+        let (provider, url) = (self.provider()?, self.console_url().await?);
+        let (redirect_uri, nonce) = (format!("{url}/callback"), sha256(&sent.verifier).to_string());
+        let grant = Grant::Code {
+            code: &sent.code,
+            verifier: &sent.verifier,
+            redirect_uri: &redirect_uri,
+            nonce: &nonce,
+        };
+        let redeemed = provider
+            .redeem(grant, program::unix_ms(self.control.raft().date()))
+            .await;
+        let Redeemed::Account(subject) = redeemed.map_err(ApiError::Provider)? else {
+            return Err(invalid("code", "the provider has not finished this login"));
+        };
+        Ok(SessionCommand::Login {
+            account: self.linked(&provider, subject)?.0,
+            key,
+            valid_ms: LOGIN_VALIDITY.as_millis() as u64,
+        })
+    }
+}
+
+fn sha256(text: &str) -> Digest {
+    Digest(Sha256::digest(text).into())
+}

@@ -1,0 +1,119 @@
+//! The sessions of the team's console, as their owners pair, list and end them.
+
+use certs::Leaf;
+use engine::State;
+use engine::command::{AccessCommand, SessionCommand};
+use engine::state::people::access::{ConsoleSession, SessionProof};
+use proto::v1;
+use url::Url;
+
+use super::{Operators, parse};
+use crate::error::{ApiError, invalid};
+
+/// Enough for the longest host name and a port.
+const CONSOLE_URL_BYTES_MAX: usize = 300;
+
+impl Operators {
+    pub(super) async fn pair_device(
+        &self,
+        leaf: &Leaf,
+        asked: v1::PairDeviceRequest,
+    ) -> Result<v1::PairDeviceReply, ApiError> {
+        if self.authorizer.session_of(leaf)?.is_some() {
+            return Err(ApiError::BeyondSession);
+        }
+        let code = parse("code_sha256", &asked.code_sha256)?;
+        let left = leaf
+            .not_after
+            .duration_since(self.control.raft().date())
+            .unwrap_or_default();
+        let command = SessionCommand::Pair {
+            device: asked.device.trim().to_owned(),
+            code,
+            valid_ms: asked.valid_ms.min(left.as_millis() as u64),
+        };
+        self.submit_access(
+            leaf.spiffe.id().to_owned(),
+            &asked.request_id,
+            AccessCommand::Session(command),
+        )
+        .await?;
+        let reply = |state: &State| {
+            Some(v1::PairDeviceReply {
+                session: Some(to_wire(
+                    state.session_with(SessionProof::Code(code), state.now())?,
+                )),
+                url: state.console_url()?.to_owned(),
+            })
+        };
+        self.control.query(reply).await?.ok_or(ApiError::NoPairing)
+    }
+
+    pub(super) async fn list_sessions(
+        &self,
+        operator: String,
+        _: v1::ListSessionsRequest,
+    ) -> Result<v1::ListSessionsReply, ApiError> {
+        let now = self.control.raft().now();
+        let reply = |state: &State| v1::ListSessionsReply {
+            sessions: state
+                .sessions_for(&operator, now)
+                .into_iter()
+                .map(to_wire)
+                .collect(),
+        };
+        Ok(self.control.query(reply).await?)
+    }
+
+    pub(super) async fn end_sessions(
+        &self,
+        leaf: &Leaf,
+        asked: v1::EndSessionsRequest,
+    ) -> Result<v1::EndSessionsReply, ApiError> {
+        let (operator, id) = (leaf.spiffe.id().to_owned(), (!asked.all).then_some(asked.id));
+        let mut sessions = self
+            .list_sessions(operator.clone(), v1::ListSessionsRequest {})
+            .await?
+            .sessions;
+        sessions.retain(|session| asked.all || session.id == asked.id);
+        let caller = self.authorizer.session_of(leaf)?;
+        if caller.is_some() && caller != id {
+            return Err(ApiError::BeyondSession);
+        }
+        let command = SessionCommand::End {
+            id,
+            is_sign_out: caller.is_some(),
+        };
+        self.submit_access(operator, &asked.request_id, AccessCommand::Session(command))
+            .await?;
+        Ok(v1::EndSessionsReply { sessions })
+    }
+}
+
+/// The console's URL as browsers send it in `Origin`. An empty one stays empty.
+pub(super) fn console_origin(text: &str) -> Result<String, ApiError> {
+    if text.is_empty() {
+        return Ok(String::new());
+    }
+    let url = Url::parse(text)
+        .ok()
+        .filter(|url| url.scheme() == "https" && text.len() <= CONSOLE_URL_BYTES_MAX);
+    match url.map(|url| (url.origin().ascii_serialization(), url)) {
+        Some((origin, url)) if url.as_str() == format!("{origin}/") => Ok(origin),
+        _ => Err(invalid(
+            "console_url",
+            "expected https://HOST or https://HOST:PORT, without a path",
+        )),
+    }
+}
+
+fn to_wire(session: &ConsoleSession) -> v1::ConsoleSession {
+    v1::ConsoleSession {
+        id: session.id,
+        person: session.person.clone(),
+        device: session.device.clone().unwrap_or_default(),
+        awaits_pairing: matches!(session.proof, SessionProof::Code(_)),
+        created_at_ms: session.created_at.0,
+        expires_at_ms: session.expires_at.0,
+    }
+}
