@@ -33,6 +33,7 @@ actions:
           event_action: trigger
           dedup_key: ${with.key}  # A repeat joins the same alert.
           client: Cordon
+          links: '${has(with.link) ? [{"href": with.link, "text": "Open in Cordon"}] : []}'
           payload:
             summary: ${with.text.truncate(1024)}
             source: cordon
@@ -49,6 +50,10 @@ examples:
           path: /v2/enqueue
           json: {routing_key: <routing_key>, dedup_key: *key, payload: {summary: Ransomware on web-1, severity: critical}}
         response: {status: 202, json: {status: success, message: Event processed, dedup_key: *key}}
+  a link:
+    action: notify
+    with: {text: hello, key: *key, link: &link "https://cordon.example.org/incidents/INC-7"}
+    exchanges: [{request: {method: POST, json: {links: [{href: *link}]}}, response: {status: 202, json: {status: success}}}]
   a wrong key:
     action: notify
     with: {text: hello, key: *key}

@@ -33,6 +33,7 @@ actions:
                     inlines:
                       - type: TextRun
                         text: '${has(with.severity) ? "[" + with.severity + "] " : ""}${with.text.truncate(6000)}'
+                actions: '${has(with.link) ? [{"type": "Action.OpenUrl", "title": "Open in Cordon", "url": with.link}] : []}'
         answer: text
         errors:
           - {when: 'response.text.contains("HTTP error 429")', code: rate_limited, message: Teams is throttling messages}
@@ -48,6 +49,12 @@ examples:
       - request:
           method: POST
           json: {type: message, attachments: [{content: {body: [{inlines: [{text: "[high] web-1 is isolated"}]}]}}]}
+        response: {status: 202}
+  a link is a button:
+    action: notify
+    with: {text: hello, link: &link "https://cordon.example.org/approvals/7"}
+    exchanges:
+      - request: {method: POST, json: {attachments: [{content: {actions: [{type: Action.OpenUrl, url: *link}]}}]}}
         response: {status: 202}
   throttling with the status 200:
     action: notify

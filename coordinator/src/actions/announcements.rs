@@ -13,8 +13,8 @@ use engine::state::Approval;
 use engine::{Command, State};
 use tokio::sync::broadcast::error::RecvError;
 
-use super::Context;
 use super::notify::{self, Message};
+use super::{Context, links};
 
 const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
@@ -98,6 +98,7 @@ async fn announce(context: &Context, id: ApprovalId, to: &str, is_inherited: boo
         severity: Some("high".to_owned()),
         text,
         key: key.clone(),
+        link: context.control.local(|state| links::approval(state, id)),
         run,
     };
     let limit = Duration::from_millis(NOTIFY_MS_DEFAULT);
@@ -144,6 +145,6 @@ fn text(state: &State, approval: &Approval) -> String {
         "Approval {} {headline}: {}{}",
         approval.id,
         request_in_words(state, approval),
-        notify::answer_line(approval.id),
+        links::approval_lines(state, approval.id),
     )
 }

@@ -14,6 +14,7 @@ mod file;
 pub(crate) mod incident;
 pub(crate) mod intel;
 mod inventory;
+mod links;
 mod mail;
 pub(crate) mod mailbox;
 pub(crate) mod notify;

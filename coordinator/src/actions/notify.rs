@@ -3,17 +3,16 @@
 use std::time::Duration;
 
 use connect::{Call, CallError, Connections, NOTIFY, codes};
-use engine::id::{ApprovalId, RunId};
+use engine::id::RunId;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
+use super::links::{self, Readers};
 use super::{Context, Task};
 
 /// The channels that a recipient can name.
 pub(crate) const CHANNELS: [&str; 6] = ["log", "webhook", "email", "slack", "teams", "pagerduty"];
 const SUBJECT_CHARS_MAX: usize = 120;
-/// The most open approval requests that one message names.
-const APPROVALS_NAMED_MAX: usize = 5;
 
 /// One message to one recipient.
 #[derive(Deserialize)]
@@ -26,6 +25,9 @@ pub(crate) struct Message {
     pub key: String,
     #[serde(skip)]
     pub run: Option<RunId>,
+    /// The page in the team's console that the message is about, for channels that show it as a button.
+    #[serde(skip)]
+    pub link: Option<String>,
 }
 
 /// Delivers the message of a `notify` step.
@@ -36,20 +38,22 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
         run: Some(run),
         ..task.parse()?
     };
-    // Mail also goes to outsiders, and programs read webhooks, so their text stays as the playbook wrote it.
     let connections = context.connections();
     let kind = match split(&message.to) {
         ("webhook", name) => connections.kind(name).unwrap_or_default(),
         (channel, _) => channel,
     };
-    if matches!(kind, "slack" | "teams" | "pagerduty") {
-        context.control.local(|state| {
-            let open = state.approvals_waiting_below(run).into_iter();
-            for approval in open.take(APPROVALS_NAMED_MAX) {
-                message.text.push_str(&answer_line(approval.id));
-            }
-        });
-    }
+    let readers = match kind {
+        "slack" | "teams" | "pagerduty" => Readers::Chat,
+        "email" | "smtp" if context.config.borrow().approvals.notify.contains(&message.to) => {
+            Readers::Approvers
+        }
+        "email" | "smtp" => Readers::Anybody,
+        _ => Readers::Program,
+    };
+    context
+        .control
+        .local(|state| links::add_of_run(state, run, readers, &mut message));
     let token = task.assignment.key.token;
     let limit = Duration::from_millis(task.assignment.attempt_timeout_ms);
     let sending = send_within(limit, connections, message, task.idempotency_key.clone());
@@ -59,11 +63,6 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
     );
     context.outbox.send_once(id, is_inherited, sending).await?;
     Ok(Value::Null)
-}
-
-/// The line that leads to an approval request. It only shows the request: an answer needs a person's certificate.
-pub(crate) fn answer_line(approval: ApprovalId) -> String {
-    format!("\nTo review and answer approval {approval}: cordon approval show {approval}")
 }
 
 /// Sends a message. The future owns all that it needs, so that it can outlive its leader's term.
@@ -87,6 +86,7 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
         text,
         key,
         run,
+        link,
     } = message;
     let address = split(to).1;
     let Some(connection) = route(connections, to)? else {
@@ -99,6 +99,7 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
     let mut parameters = json!({"to": address, "subject": subject, "text": text, "key": key});
     for (name, value) in [
         ("severity", severity.clone()),
+        ("link", link.clone()),
         ("run", run.map(|run| run.to_string())),
     ] {
         if let Some(value) = value {

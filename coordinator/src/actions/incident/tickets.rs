@@ -15,7 +15,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use tokio::time::{Instant, timeout};
 
-use crate::actions::{Context, Task};
+use crate::actions::{Context, Task, links};
 
 /// How long a step waits for the ticket. The work goes on without it.
 const TICKET_WAIT_MAX: Duration = Duration::from_secs(5);
@@ -175,10 +175,19 @@ impl TicketSystem<'_> {
             id: String,
             url: Option<String>,
         }
+        let description = match self
+            .context
+            .control
+            .local(|state| links::incident(state, incident.id))
+        {
+            // Ticket systems cut long descriptions, so the link comes first.
+            Some(link) => format!("{link}\n\n{}", incident.description),
+            None => incident.description.clone(),
+        };
         let parameters = json!({
             "incident": incident.id.to_string(), "dedupe_key": key, "title": incident.title,
             "category": incident.category, "severity": incident.severity, "priority": incident.priority,
-            "description": incident.description, "observables": incident.observables,
+            "description": description, "observables": incident.observables,
         });
         match serde_json::from_value(self.call("incident.open", parameters, key).await?) {
             // The lengths are those of the action's output.

@@ -14,6 +14,7 @@ use values::escape::visible;
 
 use super::{FAILURE_PAUSE, PAUSE};
 use crate::actions::Context;
+use crate::actions::links;
 use crate::actions::notify::{self, Message};
 
 /// Messages that are under way at once.
@@ -148,6 +149,7 @@ async fn tell(context: &Context, due: DueCall) -> IncidentId {
             text: text.clone(),
             key: key.clone(),
             run: None,
+            link: context.control.local(|state| links::incident(state, incident)),
         };
         let sending = notify::send_within(
             Duration::from_millis(NOTIFY_MS_DEFAULT),
@@ -241,5 +243,5 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
     );
     lines.push(format!("To acknowledge it: cordon incident ack {id}"));
     // Intruders write parts of alerts, and must not add lines.
-    Vec::from_iter(lines.iter().map(|line| visible(line))).join("\n")
+    Vec::from_iter(lines.iter().map(|line| visible(line))).join("\n") + &links::incident_line(state, id)
 }

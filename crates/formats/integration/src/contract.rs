@@ -190,7 +190,7 @@ fn messages() -> [Contract; 3] {
             "notify",
             Effect::Informs,
             object(
-                json!({"to": text(), "severity": text(), "subject": text(), "text": text(), "key": text(), "run": text()}),
+                json!({"to": text(), "severity": text(), "subject": text(), "text": text(), "key": text(), "run": text(), "link": text()}),
                 &[],
             ),
             nothing(),
