@@ -47,6 +47,18 @@ pub(super) async fn parse(context: &Context, task: &Task<'_>) -> Result<Parsed, 
     Ok(into_output(mail))
 }
 
+/// What [`parse`] says about a mail, and its body, for a person. It stores nothing.
+pub(crate) async fn read(context: &Context, message: Digest) -> Result<(Parsed, String), CallError> {
+    let is_report = context.control.local(|state| mailbox::is_report(state, message));
+    let loaded = artifact::load(context, message).await?;
+    let mut mail = parser::mail::examine(&loaded.content, is_report).await?;
+    fit(&mut mail);
+    Ok((
+        into_output(mail),
+        parser::mail::body_text(&loaded.content, is_report).await?,
+    ))
+}
+
 pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<Authenticated, CallError> {
     let parameters: Parameters = task.parse()?;
     artifact::require_access(context, task, parameters.message)?;

@@ -8,7 +8,7 @@ mod artifact;
 mod check;
 pub(crate) mod connection_tests;
 mod context;
-mod email;
+pub(crate) mod email;
 mod events;
 mod file;
 pub(crate) mod incident;

@@ -82,6 +82,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/ListEvidence", Person(View)),
     ("/cordon.v1.OperatorService/PlanExport", Person(Respond)),
     ("/cordon.v1.OperatorService/GetEvidence", Person(Respond)),
+    ("/cordon.v1.OperatorService/GetMail", Person(Respond)),
     ("/cordon.v1.OperatorService/VerifyEvidence", Person(View)),
     ("/cordon.v1.OperatorService/DeleteEvidence", Person(Administer)),
     ("/cordon.v1.OperatorService/AddHold", Person(Administer)),

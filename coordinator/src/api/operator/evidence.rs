@@ -1,6 +1,7 @@
 //! Evidence, as operators read, verify and delete it.
 
 use archive::{CustodyKey, Store, first_custody};
+use catalogue::Json as _;
 use engine::command::{AccessCommand, Kept, RetentionCommand};
 use engine::id::Digest;
 use engine::limits::DELETED_AT_ONCE_MAX;
@@ -40,6 +41,27 @@ impl Operators {
         let data = data.map_err(|error| Status::from(ApiError::from(error)));
         // The first message carries the size, even for an empty file.
         Ok(futures::stream::once(async { Ok(first) }).chain(data).boxed())
+    }
+
+    pub(super) async fn get_mail(
+        &self,
+        operator: String,
+        asked: v1::GetMailRequest,
+    ) -> Result<v1::GetMailReply, ApiError> {
+        let sha256: Digest = parse("sha256", &asked.sha256)?;
+        // This makes the same checks and the same record as any other look at the file.
+        let look = v1::GetEvidenceRequest {
+            sha256: asked.sha256,
+            ..Default::default()
+        };
+        drop(self.get_evidence(operator, look).await?);
+        let read = Box::pin(crate::actions::email::read(&self.actions, sha256)).await;
+        let (parsed, text) =
+            read.map_err(|error| Refusal::State(format!("the mail cannot be shown: {error}")))?;
+        Ok(v1::GetMailReply {
+            parsed_json: parsed.to_json().to_string(),
+            text,
+        })
     }
 
     pub(super) async fn delete_evidence(

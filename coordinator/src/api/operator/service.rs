@@ -202,6 +202,7 @@ service! {
     test_events(TestEventsRequest) -> TestEventsReply, [];
     list_evidence(ListEvidenceRequest) -> ListEvidenceReply, [Run(run_id), Host(agent_id)];
     plan_export(PlanExportRequest) -> PlanExportReply, [Run(run_id)];
+    get_mail(GetMailRequest) -> GetMailReply, [Evidence(sha256)];
     verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply, [Evidence(sha256)];
     delete_evidence(DeleteEvidenceRequest) -> DeleteEvidenceReply, [];
     add_hold(AddHoldRequest) -> Hold, [];

@@ -75,7 +75,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             "viewer responder scoped approver admin"
         }
         (_, "AcknowledgeIncident" | "MergeIncidents" | "SplitIncident" | "DetachRun") => "responder scoped",
-        (_, "ListAlerts" | "AddMute" | "EndMute") => "responder scoped",
+        (_, "GetMail" | "ListAlerts" | "AddMute" | "EndMute") => "responder scoped",
         (_, "SetTriage") => "admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",

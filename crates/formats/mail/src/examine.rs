@@ -15,6 +15,8 @@ use crate::{MailError, attachment};
 
 /// Distinct attachments of a mail and of all mails in it.
 const MAIL_ATTACHMENTS_MAX: usize = 100;
+/// The start of a body that is shown to people.
+const BODY_TEXT_BYTES_MAX: usize = 64 << 10;
 /// The longest address (RFC 5321).
 const ADDRESS_BYTES: usize = 320;
 
@@ -152,6 +154,28 @@ pub fn examine(file: &[u8], is_report: bool) -> Result<Examined, MailError> {
             .collect(),
         truncated: !budget.omissions.is_empty(),
     })
+}
+
+/// The words of the mail that [`examine`] reads. Its HTML counts before its plain text, as in a mail program.
+///
+/// # Errors
+/// The file is not a mail, or has several.
+pub fn body_text(file: &[u8], is_report: bool) -> Result<String, MailError> {
+    let (mut pages, mut texts) = (Vec::new(), Vec::new());
+    for body in Suspect::read(file, is_report, &mut Budget::default())?
+        .mail
+        .bodies
+    {
+        match body {
+            Body::Html(page) => pages.push(page.text),
+            Body::Text(text) => texts.push(text),
+        }
+    }
+    pages.retain(|page| !page.trim().is_empty());
+    let shown = if pages.is_empty() { texts } else { pages };
+    let mut lines = Vec::from_iter(shown.iter().flat_map(|text| text.lines()).map(str::trim));
+    lines.dedup_by(|line, before| line.is_empty() && before.is_empty());
+    Ok(first_bytes(lines.join("\n").trim(), BODY_TEXT_BYTES_MAX).to_owned())
 }
 
 /// Why a mail program may show another sender or subject, so that a search for these would miss the copies.

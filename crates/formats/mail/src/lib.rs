@@ -25,7 +25,7 @@ use std::borrow::Cow;
 use serde::{Deserialize, Serialize};
 
 pub use delivery::{Delivery, Hop, delivery};
-pub use examine::{Attachment, Examined, Observable, examine};
+pub use examine::{Attachment, Examined, Observable, body_text, examine};
 pub use mbox::split_mbox;
 pub use parts::{Part, parts};
 pub use report::{Forwarded, reporter};

@@ -35,6 +35,14 @@ pub async fn examine(file: &[u8], is_report: bool) -> Result<Examined, CallError
     Ok(examined)
 }
 
+/// [`::mail::body_text`].
+///
+/// # Errors
+/// `invalid_mail`, or the child did not finish.
+pub async fn body_text(file: &[u8], is_report: bool) -> Result<String, CallError> {
+    run(&ReadBody { is_report }, &[file]).await?.0.map_err(invalid)
+}
+
 /// [`::mail::delivery`].
 ///
 /// # Errors
@@ -103,6 +111,20 @@ impl Job for Examine {
         let attachments = examined.attachments.iter_mut();
         made.extend(attachments.map(|attachment| std::mem::take(&mut attachment.content)));
         Ok(examined)
+    }
+}
+
+#[derive(Serialize, Deserialize)]
+pub(super) struct ReadBody {
+    is_report: bool,
+}
+
+impl Job for ReadBody {
+    const NAME: &'static str = "body of the mail";
+    type Output = Result<String, String>;
+
+    fn run(self, files: &[Vec<u8>], _: &mut Files) -> Self::Output {
+        in_words(::mail::body_text(only(files), self.is_report))
     }
 }
 

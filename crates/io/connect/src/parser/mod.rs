@@ -30,6 +30,7 @@ type Answering = fn(Files) -> io::Result<Files>;
 
 const JOBS: &[(&str, Answering)] = &[
     entry::<mail::Examine>(),
+    entry::<mail::ReadBody>(),
     entry::<mail::Trace>(),
     entry::<mail::Identify>(),
     entry::<mail::ReadHeaders>(),
