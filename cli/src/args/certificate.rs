@@ -245,7 +245,7 @@ fn duration(text: &str) -> Result<Duration, values::ValueError> {
     values::parse_duration(text).map(Duration::from_millis)
 }
 
-fn fingerprint(text: &str) -> Result<String, String> {
+pub(super) fn fingerprint(text: &str) -> Result<String, String> {
     let bytes = hex_bytes(text).filter(|bytes| bytes.len() == 32);
     bytes
         .map(hex::encode)

@@ -234,7 +234,10 @@ pub enum Command {
     ///
     /// It is served on this computer only, and calls the cluster with your certificate. So it shows and does what the
     /// command would. See docs/guides/console.md.
-    #[command(after_help = example("cordon ui --port 7410 --no-open"))]
+    ///
+    /// With --listen it serves the whole team instead, at the URL of `cordon policy set --console-url`, and uses no key
+    /// of yours. People sign in at the identity provider, or with `cordon session pair`.
+    #[command(after_help = example("cordon ui --port 7410 --no-open\ncordon ui --listen 0.0.0.0:443 --tls-cert chain.pem --tls-key key.pem"))]
     Ui(Ui),
     /// Pair a phone with the team's console, and list or revoke its sessions.
     #[command(subcommand)]

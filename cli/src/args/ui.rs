@@ -1,5 +1,10 @@
 //! `ui`.
 
+use std::{
+    net::{IpAddr, SocketAddr},
+    path::PathBuf,
+};
+
 use clap::Args;
 
 #[derive(Debug, Args)]
@@ -13,4 +18,23 @@ pub struct Ui {
     /// A further name by which your browser reaches this computer, as through a tunnel. May be repeated.
     #[arg(long, value_name = "NAME")]
     pub allow_host: Vec<String>,
+    /// Serve the whole team at this address, such as 0.0.0.0:443.
+    #[arg(long, value_name = "ADDRESS:PORT", conflicts_with_all = ["port", "allow_host"])]
+    pub listen: Option<SocketAddr>,
+    /// The certificate chain for the console's URL, as PEM. It is read again each minute.
+    #[arg(long, value_name = "FILE", requires_all = ["listen", "tls_key"])]
+    pub tls_cert: Option<PathBuf>,
+    /// Its private key, as PEM.
+    #[arg(long, value_name = "FILE", requires = "tls_cert")]
+    pub tls_key: Option<PathBuf>,
+    /// The address of a reverse proxy whose X-Forwarded-For is believed. May be repeated. With a proxy, a console on
+    /// the loopback interface needs no certificate.
+    #[arg(long, value_name = "ADDRESS", requires = "listen")]
+    pub proxy: Vec<IpAddr>,
+    /// A coordinator's enrolment listener, usually on port 7403. May be repeated [default: those of the context]
+    #[arg(long = "endpoint", value_name = "HOST:PORT", requires_all = ["listen", "ca_sha256"])]
+    pub endpoints: Vec<String>,
+    /// The fingerprint of the cluster's CA, which `cordon auth whoami` shows.
+    #[arg(long, value_name = "SHA256", value_parser = super::certificate::fingerprint, requires = "endpoints")]
+    pub ca_sha256: Option<String>,
 }

@@ -70,6 +70,7 @@ mod submission;
 mod timeline;
 mod trigger;
 pub(crate) mod ui;
+mod ui_team;
 mod up;
 mod user;
 mod watch;
@@ -147,7 +148,10 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Constant(command) => online(global, constant::run, command),
         Command::Connection(command) => connection::run(out, global, command),
         Command::Integration(command) => integration::run(out, global, command),
-        Command::Ui(args) => online(global, ui::run, args),
+        Command::Ui(args) => match args.listen {
+            Some(address) => ui_team::run(out, global, address, args),
+            None => online(global, ui::run, args),
+        },
         Command::Session(command) => online(global, session::run, command),
         Command::Mcp { allow_start } => mcp::run(global, allow_start),
         #[cfg(feature = "demo")]

@@ -52,7 +52,7 @@ function follow(address) {
   };
   const retry = () => {
     close();
-    lost("The console does not answer. If cordon ui has ended, start it again and open its new link.");
+    lost("The console does not answer. If your own cordon ui has ended, start it again and open its new link.");
     timer = setTimeout(open, RETRY_MS);
   };
   const expect = () => {
@@ -84,6 +84,10 @@ function follow(address) {
       lost(`The cluster does not answer${why && ": " + why}.`);
       expect();
     });
+    source.addEventListener("ended", () => {
+      close();
+      location.reload();
+    });
     source.addEventListener("done", () => {
       isDone = true;
       close();
@@ -106,6 +110,11 @@ document.addEventListener("DOMContentLoaded", () => {
   }
   if ("live" in document.body.dataset) follow(document.body.dataset.live);
 });
+
+// A pairing code is in the fragment, which the browser does not send by itself.
+document.addEventListener("formdata", ({ target, formData }) => {
+  if ("pair" in target.dataset) formData.set("code", location.hash.slice(1));
+}, true);
 
 // A form that is sent twice with the same fields takes effect once.
 const requests = new Map();

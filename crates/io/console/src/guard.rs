@@ -1,4 +1,4 @@
-//! Who may ask.
+//! Who may ask a person's own console.
 //!
 //! Other users of this computer can reach the port, and any web site can make the browser send requests to it.
 //!
@@ -124,14 +124,20 @@ impl Guard {
 
     /// Another server of this host may have set a cookie of the same name, so each is tried.
     fn has_session(&self, headers: &HeaderMap) -> bool {
-        let lines = headers.get_all(header::COOKIE).iter();
-        lines
-            .map(|line| String::from_utf8_lossy(line.as_bytes()))
-            .any(|line| {
-                let mut cookies = line.split(';').filter_map(|cookie| cookie.trim().split_once('='));
-                cookies.any(|(name, value)| name == COOKIE && is_same(value, &self.session))
-            })
+        cookies(headers, COOKIE).any(|value| is_same(value, &self.session))
     }
+}
+
+/// The values of all cookies of this name.
+pub fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'a str> {
+    let lines = headers.get_all(header::COOKIE).iter();
+    let all = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
+    all.filter_map(move |cookie| {
+        str::from_utf8(cookie.trim_ascii())
+            .ok()?
+            .strip_prefix(name)?
+            .strip_prefix('=')
+    })
 }
 
 /// Adds the headers of every answer. A handler that serves a document of its own may have set another policy.
@@ -155,7 +161,7 @@ pub fn secret() -> String {
     hex::encode(rand::random::<[u8; 16]>())
 }
 
-fn is_same(one: &str, other: &str) -> bool {
+pub fn is_same(one: &str, other: &str) -> bool {
     verify_slices_are_equal(one.as_bytes(), other.as_bytes()).is_ok()
 }
 

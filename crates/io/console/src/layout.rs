@@ -10,12 +10,13 @@ use crate::{
 
 /// What the document needs besides the page.
 pub struct Frame<'a> {
-    /// The secret prefix, between slashes.
+    /// The prefix of all addresses.
     pub base: &'a str,
     /// The page's address below it, with the query.
     pub address: &'a str,
     pub operator: &'a str,
     pub cluster: &'a str,
+    pub can_sign_out: bool,
 }
 
 pub fn document(frame: &Frame<'_>, page: &Page, status: Option<&StatusReply>) -> String {
@@ -50,7 +51,7 @@ pub fn main(page: &Page, status: Option<&StatusReply>) -> String {
 }
 
 /// A document for somebody without a session. It tells nothing about the cluster, and not the prefix.
-pub fn outside(title: &str, advice: &str) -> String {
+pub fn outside(title: &str, advice: &str, next: Option<Markup>) -> String {
     let document = html! {
         (DOCTYPE)
         html lang="en" {
@@ -60,11 +61,18 @@ pub fn outside(title: &str, advice: &str) -> String {
                 title { (title) " · Cordon" }
                 link rel="icon" href="/assets/icon.svg";
                 link rel="stylesheet" href="/assets/console.css";
+                script src="/assets/console.js" {}
             }
-            body.outside { main.card { h1 { (title) } p { (ui::sentence(advice)) } } }
+            body.outside {
+                main.card {
+                    h1 { (title) }
+                    @for line in advice.lines() { p { (ui::sentence(line)) } }
+                    @if let Some(next) = next { div.actions { (next) } }
+                }
+            }
         }
     };
-    document.0
+    reveal(&document.0)
 }
 
 fn sidebar(frame: &Frame<'_>, page: &Page) -> Markup {
@@ -84,6 +92,7 @@ fn sidebar(frame: &Frame<'_>, page: &Page) -> Markup {
                 div.identity {
                     p { strong { (frame.operator) } br; (frame.cluster) }
                     button.quiet type="button" data-theme-switch { "Light or dark" }
+                    @if frame.can_sign_out { (ui::form::button("sign-out", "quiet", "Sign out", &[])) }
                 }
             }
         }

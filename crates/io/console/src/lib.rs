@@ -1,10 +1,11 @@
-//! The console: web pages on the loopback interface, over an operator's own [`client::Client`].
+//! The console: web pages over a person's [`client::Client`].
 //!
 //! | module | noun |
 //! |---|---|
-//! | `server` | [`Server`]: the listener, and the way of a request |
-//! | `guard` | who may ask: hosts, the one-time token, the session, origins |
-//! | `state` | what requests share, and the connection to the cluster |
+//! | `server`, `guard` | [`Server`]: one person's console on the loopback interface, and who may ask it |
+//! | `team` | [`TeamServer`]: one console for all, with logins and pairing |
+//! | `listener` | the connections of both |
+//! | `site`, `state` | the pages of one person, and that person's connection to the cluster |
 //! | `params` | the fields of a query or a form |
 //! | `page`, `layout` | what a handler returns, and the document around it |
 //! | `error` | a refusal as a page |
@@ -15,22 +16,26 @@
 //!
 //! # Invariants
 //! - The console decides nothing about access. Each call carries the operator's certificate, and the cluster answers it.
-//! - A `GET` changes nothing in the cluster. A `POST` must come from the console's own origin.
+//! - A `GET` changes nothing in the cluster, except that it ends a login. A `POST` must come from the console's own origin.
 //! - Templates escape what they show. No page has an inline script or style: the content security policy refuses both.
-//! - Addresses are relative to a secret prefix, so they have no leading `/`.
+//! - Addresses are relative to a prefix, which may be secret. So they have no leading `/`.
 //! - A page shows a limited number of rows, whatever the size of the fleet.
 
 mod error;
 mod guard;
 mod layout;
 mod link;
+mod listener;
 mod live;
 mod page;
 mod pages;
 mod params;
 mod server;
+mod site;
 mod start;
 mod state;
+mod team;
 mod ui;
 
 pub use server::{Links, Server};
+pub use team::TeamServer;

@@ -1,4 +1,4 @@
-//! The addresses of pages. They are relative to the console's secret prefix.
+//! The addresses of pages. They are relative to the console's prefix.
 
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 

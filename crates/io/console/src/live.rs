@@ -8,6 +8,7 @@
 //! | `same` | nothing has changed |
 //! | `lost` | the cluster does not answer; why, as a JSON string |
 //! | `done` | the page will not change again |
+//! | `ended` | the session or its certificate has ended, so the browser must load the page again |
 
 use std::{convert::Infallible, sync::Arc, time::Duration};
 
@@ -18,10 +19,14 @@ use axum::{
 use client::ErrorKind;
 use futures::{SinkExt, StreamExt, channel::mpsc};
 use serde_json::Value;
-use tokio::time::{Instant, sleep, timeout};
+use tokio::{
+    sync::OwnedSemaphorePermit,
+    time::{Instant, sleep, timeout},
+};
 
-use crate::{error::Error, layout, page::Page, server::Site};
+use crate::{error::Error, layout, page::Page, site::Site};
 
+pub const PREFIX: &str = "live/";
 /// The pause between two looks is four times as long as a look took, within these bounds.
 const PAUSE_MIN: Duration = Duration::from_secs(1);
 const PAUSE_MAX: Duration = Duration::from_secs(5);
@@ -30,14 +35,27 @@ const PATIENCE: Duration = Duration::from_secs(5);
 
 type Events = mpsc::Sender<Event>;
 
-pub fn stream(site: Arc<Site>, address: String) -> Response {
+pub fn stream(site: Arc<Site>, address: String, place: OwnedSemaphorePermit) -> Response {
     let (sender, receiver) = mpsc::channel(0);
     // The stream drives the loop, so both end when the browser leaves.
-    let looks = futures::stream::once(follow(site, address, sender)).filter_map(|_| std::future::ready(None));
-    Sse::new(futures::stream::select(receiver, looks).map(Ok::<_, Infallible>)).into_response()
+    let looks =
+        futures::stream::once(follow(site, address, sender, place)).filter_map(|_| std::future::ready(None));
+    let events = Sse::new(futures::stream::select(receiver, looks).map(Ok::<_, Infallible>));
+    // nginx would hold the events back.
+    ([("x-accel-buffering", "no")], events).into_response()
 }
 
-async fn follow(site: Arc<Site>, address: String, mut events: Events) -> Result<(), mpsc::SendError> {
+/// The stream for a browser whose session has ended.
+pub fn ended() -> Response {
+    Sse::new(futures::stream::iter([Ok::<_, Infallible>(event("ended", ""))])).into_response()
+}
+
+async fn follow(
+    site: Arc<Site>,
+    address: String,
+    mut events: Events,
+    _place: OwnedSemaphorePermit,
+) -> Result<(), mpsc::SendError> {
     let mut shown = String::new();
     loop {
         let began = Instant::now();
@@ -51,6 +69,10 @@ async fn follow(site: Arc<Site>, address: String, mut events: Events) -> Result<
         };
         let page = response.extensions_mut().remove::<Page>();
         let lost = response.extensions_mut().remove::<Error>();
+        let has_failed = lost.is_some() || status.is_none();
+        if has_failed && site.console.session_id.is_some() && site.is_refused().await {
+            return events.send(event("ended", "")).await;
+        }
         match (page, lost.filter(|error| error.0.kind == ErrorKind::Unavailable)) {
             (_, Some(error)) => events.send(event("lost", &error.0.message)).await?,
             (Some(page), None) => {

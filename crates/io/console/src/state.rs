@@ -1,4 +1,4 @@
-//! What requests share.
+//! What the requests of one person share.
 
 use std::{
     ops::{Deref, DerefMut},
@@ -14,14 +14,17 @@ use crate::{pages::LastAnswers, start::Plans};
 #[derive(Clone)]
 pub struct Console {
     client: Arc<Mutex<Client>>,
+    /// The session of the team's console. None: the console is the person's own.
+    pub session_id: Option<u64>,
     pub plans: Arc<Mutex<Plans>>,
     pub last_answers: Arc<Mutex<Option<LastAnswers>>>,
 }
 
 impl Console {
-    pub fn new(client: Client) -> Console {
+    pub fn new(client: Client, session_id: Option<u64>) -> Console {
         Console {
             client: Arc::new(Mutex::new(client)),
+            session_id,
             plans: Arc::default(),
             last_answers: Arc::default(),
         }

@@ -54,6 +54,13 @@ impl Refusals {
         let until = book.entry(network_of(addr)).or_insert(now);
         *until = (*until).max(now) + self.refill;
     }
+
+    /// Takes one charge back.
+    pub fn forgive(&self, addr: IpAddr) {
+        if let Some(until) = self.until.lock().get_mut(&network_of(addr)) {
+            *until = until.checked_sub(self.refill).unwrap_or(*until);
+        }
+    }
 }
 
 /// Groups IPv6 addresses by /64, because one host controls the whole prefix.

@@ -1,0 +1,260 @@
+//! One console for a team, on a network (docs/design/adr/0175-a-console-for-the-team.md).
+//!
+//! | file | job |
+//! |---|---|
+//! | `sessions` | from a browser's key to that person's pages |
+//! | `login` | the way to the identity provider and back |
+//! | `visitor` | a browser's address behind proxies, and its failed attempts |
+
+mod login;
+mod sessions;
+mod visitor;
+
+use std::{convert::Infallible, net::IpAddr, sync::Arc, time::Duration};
+
+use axum::{
+    extract::Request,
+    http::{HeaderValue, Method, StatusCode, header},
+    response::{AppendHeaders, Html, IntoResponse, Redirect, Response},
+};
+use certs::tls::CertificateFiles;
+use client::{
+    ErrorKind,
+    credentials::{CredentialApi, Issuers},
+};
+use maud::html;
+use proto::v1::{GetConsoleRequest, open_session_request::Grant};
+use tokio::{net::TcpListener, time::timeout};
+
+use self::{login::Logins, sessions::Sessions};
+use crate::{
+    error::{Error, Result},
+    guard, layout, listener, live,
+    params::Params,
+    site,
+};
+
+/// Holds the session's key. The prefix keeps other hosts of the domain from setting it.
+const SESSION_COOKIE: &str = "__Host-cordon";
+/// Holds the secret of a login that is under way.
+const LOGIN_COOKIE: &str = "__Host-cordon-login";
+const LOGIN_LIFE: Duration = Duration::from_secs(15 * 60);
+/// The only form that needs no session.
+const PAIRING_FORM_BYTES_MAX: usize = 1 << 10;
+const PAIRING_FORM_TIMEOUT: Duration = Duration::from_secs(10);
+const HOW_TO_PAIR: &str = "run `cordon session pair` on your computer, and scan its code with this device";
+
+/// A console that has no identity. Each browser brings its own.
+pub struct TeamServer {
+    /// As the cluster's policy names it.
+    origin: String,
+    proxies: Vec<IpAddr>,
+    sessions: Sessions,
+    logins: Logins,
+}
+
+impl TeamServer {
+    /// Asks the cluster for the console's URL. Only `proxies` are believed when they name a visitor's address.
+    ///
+    /// # Errors
+    /// The cluster does not answer, or its policy names no console.
+    pub async fn new(mut issuers: Issuers, proxies: Vec<IpAddr>) -> client::Result<TeamServer> {
+        let origin = issuers
+            .call(CredentialApi::get_console, &GetConsoleRequest {})
+            .await?
+            .url;
+        Ok(TeamServer {
+            origin,
+            proxies,
+            sessions: Sessions::new(issuers.clone()),
+            logins: Logins::new(issuers),
+        })
+    }
+
+    /// Where people reach it.
+    pub fn url(&self) -> &str {
+        &self.origin
+    }
+
+    /// Answers requests until the future is dropped. Without a certificate, a proxy on this computer must add TLS.
+    pub async fn serve(self, listener: TcpListener, certificate: Option<CertificateFiles>) -> Infallible {
+        let server = Arc::new(self);
+        let shared = server.clone();
+        let handler: listener::Handler =
+            Arc::new(move |request, peer| Box::pin(shared.clone().answer(request, peer)));
+        tokio::select! {
+            never = listener::serve(listener, certificate, handler) => never,
+            never = server.sessions.forget_idle() => never,
+        }
+    }
+
+    async fn answer(self: Arc<Self>, request: Request, peer: IpAddr) -> Response {
+        let visitor = visitor::address(peer, request.headers(), &self.proxies);
+        let mut response = Box::pin(self.route(request, visitor))
+            .await
+            .unwrap_or_else(|error| refusal(&error.0));
+        response.headers_mut().insert(
+            header::STRICT_TRANSPORT_SECURITY,
+            HeaderValue::from_static("max-age=31536000"),
+        );
+        response
+    }
+
+    async fn route(&self, request: Request, visitor: IpAddr) -> Result<Response> {
+        let is_reading = matches!(*request.method(), Method::GET | Method::HEAD);
+        if !is_reading
+            && request
+                .headers()
+                .get(header::ORIGIN)
+                .is_none_or(|origin| *origin != self.origin)
+        {
+            let hint = format!("the console takes only forms of {}", self.origin);
+            return Err(Error::new(
+                ErrorKind::Denied,
+                "nothing was done: this request came from another site",
+                hint,
+            ));
+        }
+        match (is_reading, request.uri().path()) {
+            (true, path) if path.starts_with("/assets/") => Ok(site::asset(path)),
+            (true, "/callback") => self.finish_login(request, visitor).await,
+            (true, "/pair") => Ok(offer_pairing()),
+            (false, "/pair") => self.pair(request, visitor).await,
+            _ => self.enter(request, visitor, is_reading).await,
+        }
+    }
+
+    async fn enter(&self, request: Request, visitor: IpAddr, is_reading: bool) -> Result<Response> {
+        let whole = request.uri().path_and_query().map_or("", |whole| whole.as_str());
+        // After a second slash, a browser would read a link to this page as one to another host.
+        let address = whole.trim_start_matches(['/', '\\']).to_owned();
+        let key = cookie(&request, SESSION_COOKIE);
+        let site = match &key {
+            Some(key) => self.sessions.find(key, visitor).await?,
+            None => None,
+        };
+        Ok(match site {
+            Some(site) if !is_reading && address == "sign-out" => {
+                self.sessions.end(&site).await?;
+                signed_out(StatusCode::OK, "You are signed out", "")
+            }
+            Some(site) => site.answer(&address, request).await,
+            None if address.starts_with(live::PREFIX) => live::ended(),
+            None if !is_reading => signed_out(
+                StatusCode::UNAUTHORIZED,
+                "Nothing was done: your session has ended",
+                "",
+            ),
+            None if key.is_some() => signed_out(StatusCode::UNAUTHORIZED, "Your session has ended", &address),
+            None => self.begin_login(cookie(&request, LOGIN_COOKIE), &address).await?,
+        })
+    }
+
+    async fn begin_login(&self, earlier: Option<String>, address: &str) -> Result<Response> {
+        let Some(provider) = self.logins.provider().await? else {
+            let page = layout::outside("This device is not paired", HOW_TO_PAIR, None);
+            return Ok((StatusCode::UNAUTHORIZED, Html(page)).into_response());
+        };
+        let verifier = login::verifier(earlier);
+        let url = login::url(provider, &self.origin, &verifier, address);
+        Ok((
+            [set_cookie(LOGIN_COOKIE, &verifier, LOGIN_LIFE)],
+            Redirect::to(url.as_str()),
+        )
+            .into_response())
+    }
+
+    async fn finish_login(&self, request: Request, visitor: IpAddr) -> Result<Response> {
+        let query = Params::parse(request.uri().query().unwrap_or_default().as_bytes());
+        let (code, address) = login::read_callback(&query, cookie(&request, LOGIN_COOKIE))?;
+        self.open_session(Grant::Code(code), visitor, &address).await
+    }
+
+    async fn pair(&self, request: Request, visitor: IpAddr) -> Result<Response> {
+        let body = axum::body::to_bytes(request.into_body(), PAIRING_FORM_BYTES_MAX);
+        let form = match timeout(PAIRING_FORM_TIMEOUT, body).await {
+            Ok(Ok(body)) => Params::parse(&body),
+            _ => {
+                return Err(Error::invalid(
+                    "the form is too long, or did not arrive",
+                    HOW_TO_PAIR,
+                ));
+            }
+        };
+        match form.text("code") {
+            "" => Err(Error::invalid("the link has no code after its `#`", HOW_TO_PAIR)),
+            code => {
+                self.open_session(Grant::PairingCode(code.to_owned()), visitor, "")
+                    .await
+            }
+        }
+    }
+
+    async fn open_session(&self, grant: Grant, visitor: IpAddr, address: &str) -> Result<Response> {
+        let (key, life) = self.sessions.open(grant, visitor).await?;
+        let cookies = [
+            set_cookie(SESSION_COOKIE, &key, life),
+            set_cookie(LOGIN_COOKIE, "", Duration::ZERO),
+        ];
+        Ok((
+            AppendHeaders(cookies),
+            Redirect::to(&format!("{}/{address}", self.origin)),
+        )
+            .into_response())
+    }
+}
+
+fn cookie(request: &Request, name: &str) -> Option<String> {
+    guard::cookies(request.headers(), name).next().map(str::to_owned)
+}
+
+/// A strict cookie would not come with a link in a mail.
+fn set_cookie(name: &str, value: &str, life: Duration) -> (header::HeaderName, String) {
+    let seconds = life.as_secs();
+    (
+        header::SET_COOKIE,
+        format!("{name}={value}; Max-Age={seconds}; Path=/; Secure; HttpOnly; SameSite=Lax"),
+    )
+}
+
+/// Cameras and mail filters open links by themselves, so only the button uses the code up.
+fn offer_pairing() -> Response {
+    let advice = "go on only if your own `cordon session pair` showed this code\n\
+                  this browser then acts as you, but it never signs";
+    let form =
+        html! { form method="post" action="/pair" data-pair { button.primary { "Pair this device" } } };
+    Html(layout::outside("Pair with Cordon", advice, Some(form))).into_response()
+}
+
+fn signed_out(status: StatusCode, title: &str, address: &str) -> Response {
+    let next = html! { a.button.primary href={ "/" (address) } { "Sign in" } };
+    let page = layout::outside(title, "this browser no longer acts as you", Some(next));
+    (
+        status,
+        [set_cookie(SESSION_COOKIE, "", Duration::ZERO)],
+        Html(page),
+    )
+        .into_response()
+}
+
+fn refusal(error: &client::Error) -> Response {
+    let mut advice = format!("{error}\n{}", error.hint.as_deref().unwrap_or_default());
+    let (status, title) = match error.kind {
+        _ if error.code.as_deref() == Some(visitor::TOO_MANY) => {
+            (StatusCode::TOO_MANY_REQUESTS, "Too many attempts")
+        }
+        ErrorKind::Unavailable | ErrorKind::Internal => {
+            // The reason names internal addresses, which a stranger need not learn.
+            eprintln!("warning: {}", values::escape::visible(&error.message));
+            advice =
+                "the cluster or the identity provider does not answer\nthe console's log says why".to_owned();
+            (StatusCode::SERVICE_UNAVAILABLE, "Try again later")
+        }
+        ErrorKind::Invalid => (StatusCode::BAD_REQUEST, "That does not work"),
+        ErrorKind::Denied | ErrorKind::Refused | ErrorKind::NotFound => {
+            (StatusCode::FORBIDDEN, "Not allowed")
+        }
+    };
+    let next = html! { a.button href="/" { "Open the console" } };
+    (status, Html(layout::outside(title, &advice, Some(next)))).into_response()
+}

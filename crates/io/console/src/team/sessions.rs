@@ -1,0 +1,183 @@
+//! From a browser's key to that person's pages.
+//!
+//! The cluster knows which keys are sessions. This keeps only their connections, and can forget any of them at any time.
+
+use std::{
+    collections::HashMap,
+    convert::Infallible,
+    net::IpAddr,
+    sync::Arc,
+    time::{Duration, Instant},
+};
+
+use certs::PrivateKey;
+use client::{
+    Api, Client, ErrorKind,
+    credentials::{self, CredentialApi, Issuers},
+};
+use parking_lot::Mutex;
+use program::refusal_limit::Refusals;
+use proto::v1::{EndSessionsRequest, OpenSessionReply, OpenSessionRequest, open_session_request::Grant};
+
+use super::visitor::Attempts;
+use crate::{
+    error::{Error, Result},
+    site::Site,
+    state::Console,
+};
+
+/// Sessions whose keys are in memory. A further one replaces the one that has been idle longest.
+const CONNECTED_MAX: usize = 256;
+/// A key leaves the memory after this long without a request.
+const SESSION_IDLE_MAX: Duration = Duration::from_secs(3_600);
+const FORGET_EVERY: Duration = Duration::from_secs(60);
+/// Failed logins of one visitor, and the time for each further one. Coordinators allow the whole console only a few more.
+const FAILED_LOGINS_MAX: u32 = 4;
+const FAILED_LOGIN_PAUSE: Duration = Duration::from_secs(60);
+/// Calls about keys and pairing codes that are under way, and as many about logins.
+const ATTEMPTS_AT_ONCE: usize = 4;
+/// Our keys have 276 hex digits.
+const KEY_DIGITS_MAX: usize = 300;
+
+/// The pages of a session, and the time of its last request.
+type Connected = (Arc<Site>, Instant);
+
+pub struct Sessions {
+    issuers: Issuers,
+    /// By the SHA-256 of the public key.
+    connected: Mutex<HashMap<[u8; 32], Connected>>,
+    logins: Attempts,
+    /// Apart from the logins, so that a slow provider holds up nobody who has a session.
+    others: Attempts,
+}
+
+impl Sessions {
+    pub fn new(issuers: Issuers) -> Sessions {
+        Sessions {
+            issuers,
+            connected: Mutex::default(),
+            logins: Attempts::new(
+                Refusals::new(FAILED_LOGINS_MAX, FAILED_LOGIN_PAUSE),
+                ATTEMPTS_AT_ONCE,
+            ),
+            others: Attempts::new(Refusals::default(), ATTEMPTS_AT_ONCE),
+        }
+    }
+
+    /// Opens a session with a new key. Returns the key for the browser, and how long it lasts.
+    pub async fn open(&self, grant: Grant, visitor: IpAddr) -> Result<(String, Duration)> {
+        let (key, csr_der) = certs::new_key_and_csr().map_err(broken)?;
+        let reply = self.certify(csr_der, Some(grant), visitor).await?;
+        let opened = (
+            hex::encode(key.secret_der()),
+            Duration::from_millis(reply.expires_in_ms),
+        );
+        self.connect(key, reply)?;
+        Ok(opened)
+    }
+
+    /// The pages of the person whose session has this key. None: no session has it.
+    pub async fn find(&self, cookie: &str, visitor: IpAddr) -> Result<Option<Arc<Site>>> {
+        let Some((key, csr_der, id)) = prove(cookie) else {
+            return Ok(None);
+        };
+        let known = self.connected.lock().get_mut(&id).map(|(site, used_at)| {
+            *used_at = Instant::now();
+            site.clone()
+        });
+        if let Some(site) = known {
+            // Some pages show what the console has kept, so each request asks the cluster first.
+            if !site.is_refused().await {
+                return Ok(Some(site));
+            }
+            self.connected.lock().remove(&id);
+        }
+        // A session outlives its certificates, and restarts of the console.
+        match self.certify(csr_der, None, visitor).await {
+            Err(error) if error.0.code.as_deref() == Some("no_session") => Ok(None),
+            reply => self.connect(key, reply?).map(Some),
+        }
+    }
+
+    /// Ends a session in the cluster, so that no copy of its cookie works.
+    pub async fn end(&self, site: &Site) -> Result<()> {
+        let request = EndSessionsRequest {
+            id: site.console.session_id.unwrap_or_default(),
+            all: false,
+            request_id: client::request_id(),
+        };
+        let mut client = site.console.client();
+        match client.call(Api::end_sessions, &request).await {
+            Err(error) if error.kind != ErrorKind::Denied => return Err(error.into()),
+            // The end of the session may cut off its own answer, and the repeat is then refused.
+            _ => self.connected.lock().remove(&client.identity().key_sha256()),
+        };
+        Ok(())
+    }
+
+    pub async fn forget_idle(&self) -> Infallible {
+        loop {
+            tokio::time::sleep(FORGET_EVERY).await;
+            // An open live page holds its site.
+            self.connected.lock().retain(|_, (site, used_at)| {
+                used_at.elapsed() < SESSION_IDLE_MAX || Arc::strong_count(site) > 1
+            });
+        }
+    }
+
+    async fn certify(
+        &self,
+        csr_der: Vec<u8>,
+        grant: Option<Grant>,
+        visitor: IpAddr,
+    ) -> Result<OpenSessionReply> {
+        let attempts = if matches!(grant, Some(Grant::Code(_))) {
+            &self.logins
+        } else {
+            &self.others
+        };
+        let request = OpenSessionRequest {
+            csr_der: csr_der.into(),
+            grant,
+        };
+        let mut issuers = self.issuers.clone();
+        attempts
+            .make(
+                visitor,
+                Box::pin(issuers.call(CredentialApi::open_session, &request)),
+            )
+            .await
+    }
+
+    fn connect(&self, key: PrivateKey, reply: OpenSessionReply) -> Result<Arc<Site>> {
+        let signed = credentials::read(&reply.certificate.unwrap_or_default())?;
+        let id = signed.leaf.key_sha256;
+        let console = Console::new(
+            Client::in_memory(key, signed).map_err(broken)?,
+            Some(reply.session_id),
+        );
+        let site = Site::new(console, "/".to_owned());
+        let mut connected = self.connected.lock();
+        if connected.len() >= CONNECTED_MAX
+            && let Some((&idle, _)) = connected.iter().min_by_key(|(_, (_, used_at))| *used_at)
+        {
+            connected.remove(&idle);
+        }
+        Ok(connected.entry(id).or_insert((site, Instant::now())).0.clone())
+    }
+}
+
+/// The key of a cookie, a request that proves it, and its hash. The public half alone finds no session.
+fn prove(cookie: &str) -> Option<(PrivateKey, Vec<u8>, [u8; 32])> {
+    let der = hex::decode(cookie)
+        .ok()
+        .filter(|_| cookie.len() <= KEY_DIGITS_MAX)?;
+    let key = PrivateKey::from_der(der);
+    let csr_der = certs::csr::csr_for(&key).ok()?;
+    let id = certs::key_sha256_of_csr(&csr_der).ok()?;
+    Some((key, csr_der, id))
+}
+
+fn broken(error: impl ToString) -> Error {
+    Error::new(ErrorKind::Internal, error.to_string(), "try again")
+}
