@@ -94,7 +94,9 @@ pub fn shortfalls(answered: &view::Approval, signer: &Identity) -> Vec<String> {
         return warnings;
     }
     let demand = plural(answered.signatures, "signature");
-    if !signer.leaf().is_approver {
+    if signer.spiffe().role() == certs::Role::Login {
+        warnings.push(format!("your approval counts, but hosts of this request demand {demand}, and a login never signs: use your own key"));
+    } else if !signer.leaf().is_approver {
         warnings.push(format!(
             "your approval counts, but hosts of this request demand {demand}, and your certificate cannot sign: ask \
              for one from `cordon operator sign --approver`"

@@ -5,6 +5,7 @@
 //! A `button` or an `a.button` may be `primary`, `danger` or `quiet`.
 
 pub mod chart;
+mod data;
 pub mod form;
 pub mod graph;
 mod list;
@@ -12,7 +13,7 @@ mod text;
 
 use maud::{Markup, Render, html};
 
-pub use self::{list::*, text::*};
+pub use self::{data::data, list::*, text::*};
 use crate::link;
 
 /// The most rows of a list on one page.

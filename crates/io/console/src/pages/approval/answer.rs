@@ -1,7 +1,7 @@
 //! The form that answers a request. It signs with the same code as the command.
 
 use axum::extract::{Path, State};
-use certs::Identity;
+use certs::{Identity, Role};
 use client::{
     Api,
     approvals::{self, signing},
@@ -21,6 +21,8 @@ use crate::{
     ui::{self, Tone, form},
 };
 
+/// The audit's reason for an approval that took one tap.
+const NO_REASON: &str = "approved in the console, without a reason";
 /// The most of a statement that stands in the form. A longer one has a page of its own.
 const STATEMENT_CHARS_MAX: usize = 8_000;
 
@@ -33,8 +35,11 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_min
         "question" => ("answer", "Answer", "Deny"),
         "review" => ("approve", "Accept", "Object"),
         _ if to_sign.is_some() => ("approve", "Sign and approve", "Deny"),
+        _ if !digest.is_empty() => ("approve", "Approve without signing", "Deny"),
         _ => ("approve", "Approve", "Deny"),
     };
+    let can_agree = to_sign.is_some() || !approval.needs_signatures;
+    let is_reason_optional = is_mine && can_agree && approval.kind == "gate";
     let fields = html! {
         (form::hidden("binding", &approval.binding))
         (form::hidden("digest", digest))
@@ -44,15 +49,15 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_min
                 p { "Its hosts demand " (plural(approval.signatures, "signature")) "." }
                 (statement_box(approval.id, digest, &statement.in_words()))
             } @else if !digest.is_empty() {
-                (ui::notice(Tone::Warn, html! { p { "Its hosts demand signatures, and your certificate cannot sign." } }))
+                (cannot_sign(approval, identity))
             }
             @if approval.kind == "review" { p { "It is done already. Neither answer undoes it." } }
         }
         // A text area, because Enter in a line would send the form with its first button.
-        (form::field("Your reason", "", html! { textarea name="reason" rows="2" required {} }))
+        (form::field(if is_reason_optional { "Your reason (needed to deny)" } else { "Your reason" }, "", html! { textarea name="reason" rows="1" required {} }))
         div.actions {
             @if is_mine {
-                button.primary name="verdict" value=(verdict) { (yes) }
+                @if can_agree { button.primary name="verdict" value=(verdict) formnovalidate[is_reason_optional] { (yes) } }
                 button name="verdict" value="deny" { (no) }
             }
             @if is_own { button name="verdict" value="withdraw" { "Withdraw my request" } }
@@ -68,6 +73,21 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_min
         @if is_mine || is_own { (form::post(&link::approval(approval.id), fields)) }
     };
     Ok(ui::card("Your answer", body))
+}
+
+fn cannot_sign(approval: &view::Approval, identity: &Identity) -> Markup {
+    let body = html! {
+        p { strong {
+            "Its hosts demand signatures, and "
+            @if identity.spiffe().role() == Role::Login { "this session never signs." } @else { "your certificate cannot sign." }
+        } }
+        p {
+            @if !approval.needs_signatures { "Your approval counts, but the hosts still wait. " }
+            "Signing takes an approver's own key:"
+        }
+        (ui::command(&format!("cordon approval approve {} --reason REASON", approval.id)))
+    };
+    ui::notice(Tone::Warn, body)
 }
 
 fn statement_box(id: u64, digest: &str, statement: &str) -> Markup {
@@ -123,7 +143,12 @@ fn control(field: &view::FormField) -> Markup {
 
 pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Params) -> Result<SeeOther> {
     let mut client = console.client();
-    let (verdict, reason) = (form.required("verdict")?, form.required("reason")?.to_owned());
+    let verdict = form.required("verdict")?;
+    let reason = match verdict == "approve" && !form.has("reason") {
+        true => NO_REASON,
+        false => form.required("reason")?,
+    }
+    .to_owned();
     let (request_id, next) = (form::request_id(&form), SeeOther(link::approval(id)));
     if verdict == "withdraw" {
         let request = WithdrawApprovalRequest {

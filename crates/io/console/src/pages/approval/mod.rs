@@ -61,9 +61,10 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         .any(|answer| answer.yes && answer.operator_id == me);
     let body = html! {
         @if !approval.sentence.is_empty() { p.lead { (lead(&approval)) } }
+        @if let Some(why) = &grounds.headline { p { span.muted { "Why: " } q { (why) } } }
         @if has_approved { (ui::warnings(&signing::shortfalls(&approval, identity))) }
+        (subject(&approval, from_item))
         div.columns {
-            (ui::card("Request", facts(&approval)))
             @if has_changed {
                 (ui::notice(Tone::Warn, html! {
                     p { strong { "This request has changed since you opened it." } }
@@ -72,10 +73,10 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
             } @else if is_waiting {
                 (answer::card(&approval, identity, &digest, is_mine)?)
             }
+            (ui::card("Request", facts(&approval)))
         }
         (answers(&approval))
-        (subject(&approval, from_item))
-        (grounds)
+        (grounds.cards)
     };
     let command = format!("cordon approval show {id}");
     let page = Page::new(Section::Approvals, format!("Approval {id}"), command, body)
@@ -142,7 +143,7 @@ fn subject(approval: &view::Approval, from_item: u32) -> Markup {
             p.lines { (approval.text) }
             // Approvers must see all of it, however long it is.
             @if !approval.document_text.is_empty() { pre tabindex="0" { (approval.document_text) } }
-            @if !approval.output.text.is_empty() { (ui::json(&approval.output.text)) }
+            @if !approval.output.text.is_empty() { (ui::data("", &approval.output.value())) }
         };
         return ui::card(
             if approval.kind == "question" {
@@ -166,47 +167,50 @@ fn subject(approval: &view::Approval, from_item: u32) -> Markup {
         .map(|task| task.item + 1);
     let page = |from: u32| format!("{}?from={from}", link::approval(approval.id));
     let body = html! {
-        (ui::table(&["On", "Labels", "With"], rows))
+        @if let Some(action) = catalogue::find(&approval.action) {
+            p {
+                (ui::prose(action.summary))
+                @if action.impact == catalogue::Impact::Destroy && action.inverse.is_none() { " " strong { "It cannot be undone." } }
+            }
+        }
+        (rows)
         (ui::paging((from_item > 0).then(|| page(0)), next.map(page)))
     };
-    ui::card(
-        &format!("What it covers: {}", words::describe_subject(approval)),
-        body,
-    )
+    ui::card(&words::describe_subject(approval), body)
 }
 
-/// The rows of the first tasks, and their number.
+/// The first tasks, and their number. Tasks with the same parameters stand together above them.
 fn task_rows(tasks: &[view::GatedTask]) -> (Markup, usize) {
-    let (mut rows, mut count) = (html! {}, 0);
-    while let Some(task) = tasks.get(count)
-        && count < ui::ROWS as usize
-        && rows.0.len() < TASKS_BYTES_MAX
+    let (mut shown, mut count) = (html! {}, 0);
+    let page = &tasks[..tasks.len().min(ui::ROWS as usize)];
+    for alike in
+        page.chunk_by(|one, next| one.parameters == next.parameters && one.item_value == next.item_value)
     {
-        let row = html! {
-            tr {
-                td.nowrap {
-                    @if task.agent_id.is_empty() { "the coordinator" } @else {
-                        (ui::host(&task.agent_id)) @if !task.online { " " (ui::status("offline")) }
+        if shown.0.len() >= TASKS_BYTES_MAX {
+            break;
+        }
+        let view::GatedTask {
+            parameters,
+            item_value,
+            ..
+        } = &alike[0];
+        let group = html! {
+            div.task {
+                @for task in alike.iter().filter(|task| !task.agent_id.is_empty()) {
+                    p {
+                        "On " strong { (ui::host(&task.agent_id)) } " "
+                        @if !task.online { (ui::status("offline")) " " }
+                        (ui::labels(&task.labels))
                     }
                 }
-                td { (ui::labels(&task.labels)) }
-                td.wide.prose {
-                    @if !task.item_value.text.is_empty() { div.mono { span.muted { "for " } (task.item_value.text) } }
-                    @if count > 0 && tasks[count - 1].parameters == task.parameters {
-                        span.muted { "the same" }
-                    } @else {
-                        @let parameters = task.parameters.value();
-                        @for (name, value) in parameters.as_object().into_iter().flatten() {
-                            div.mono { span.muted { (name) ": " } (value.to_string()) }
-                        }
-                    }
-                }
+                @if !item_value.text.is_empty() { (ui::facts(&[("for", ui::data("", &item_value.value()))])) }
+                (ui::data("", &parameters.value()))
             }
         };
-        rows.0 += &row.0;
-        count += 1;
+        shown.0 += &group.0;
+        count += alike.len();
     }
-    (rows, count)
+    (shown, count)
 }
 
 fn answers(approval: &view::Approval) -> Markup {
