@@ -3,7 +3,7 @@
 use client::{
     Api, Client, ErrorKind,
     view::{self, StepStatus},
-    words::size,
+    words::{plural, size},
 };
 use maud::{Markup, html};
 use proto::v1;
@@ -12,21 +12,34 @@ use serde_json::Value;
 use crate::{
     error::{Error, Result},
     link,
+    pages::evidence::mail,
     ui::{self, graph},
 };
 
 /// The most steps, files and fields that are listed.
 const LISTED_MAX: usize = 20;
 
-pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Markup> {
+#[derive(Default)]
+pub struct Grounds {
+    /// The alert or the requester's reason. A phone shows it above the buttons.
+    pub headline: Option<String>,
+    pub cards: Markup,
+}
+
+pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Grounds> {
     if approval.run_id.is_empty() {
-        return Ok(Markup::default());
+        return Ok(Grounds::default());
     }
     let run = match client.run_without_targets(&approval.run_id).await {
         Ok(run) => run,
         Err(error) if error.kind == ErrorKind::Unavailable => return Err(error.into()),
         // The request can be read although its run was pruned, or reaches beyond the person's scope.
-        Err(error) => return Ok(Error(error).notice()),
+        Err(error) => {
+            return Ok(Grounds {
+                headline: None,
+                cards: Error(error).notice(),
+            });
+        }
     };
     let request = v1::ListEvidenceRequest {
         run_id: run.id.clone(),
@@ -38,6 +51,7 @@ pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Mark
     };
     let evidence = client.call(Api::list_evidence, &request).await.map_err(Error);
     let first = first_run(client, &run).await?;
+    let mails = mails(client, &run).await.unwrap_or_else(|error| error.notice());
     let found = html! {
         (steps(&run))
         @match &evidence {
@@ -45,7 +59,35 @@ pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Mark
             Err(error) => { (error.notice()) }
         }
     };
-    Ok(html! { (ui::card("Why", cause(&run, first.as_ref()))) (ui::card("The evidence so far", found)) })
+    let reason = view::Json::new(&run.inputs_json).value().get("reason").cloned();
+    let headline = alert_of(first.as_ref().unwrap_or(&run)).or(reason);
+    Ok(Grounds {
+        headline: headline
+            .map(|text| ui::value(&text, 120))
+            .filter(|text| !text.is_empty()),
+        cards: html! { (ui::card("Why", cause(&run, first.as_ref()))) (mails) (ui::card("The evidence so far", found)) },
+    })
+}
+
+/// The mails that the run has read. An approver may lack the role for the files, and can still see this much.
+async fn mails(client: &mut Client, run: &v1::Run) -> Result<Markup> {
+    let mut cards = html! {};
+    let has_read = |step: &&v1::Step| {
+        step.action == "email.parse" && StepStatus::of(&step.status) == StepStatus::Succeeded
+    };
+    for step in run.steps.iter().filter(has_read).take(LISTED_MAX) {
+        let request = v1::GetTaskRequest {
+            run_id: run.id.clone(),
+            step: step.name.clone(),
+            item: 0,
+        };
+        let reply = client.call(Api::get_task, &request).await?;
+        let parameters = view::Json::new(&reply.parameters_json).value();
+        let open = html! { @if let Some(sha256) = parameters["message"].as_str() { a.button href=(link::evidence(sha256)) { "Read it" } } };
+        let summary = mail::summary(&reply.task.unwrap_or_default().output_json)?;
+        cards.0 += &ui::card_with("The reported mail", open, summary).0;
+    }
+    Ok(cards)
 }
 
 /// The highest run above this one that the person may see. It has the alert.
@@ -64,16 +106,23 @@ async fn first_run(client: &mut Client, run: &v1::Run) -> Result<Option<v1::Run>
     Ok(first)
 }
 
+fn alert_of(run: &v1::Run) -> Option<Value> {
+    let event = view::Json::new(&run.event_json).value();
+    event
+        .pointer("/finding_info/title")
+        .or(event.get("message"))
+        .cloned()
+}
+
 fn cause(run: &v1::Run, first: Option<&v1::Run>) -> Markup {
     let root = first.unwrap_or(run);
-    let event = view::Json::new(&root.event_json).value();
-    let alert = event.pointer("/finding_info/title").or(event.get("message"));
+    let alert = alert_of(root);
     let inputs = view::Json::new(&run.inputs_json).value();
     let mut facts = vec![(
         "Started by",
         html! { (run.requester) ", " (ui::time(run.created_at_ms)) },
     )];
-    facts.extend(alert.map(|title| ("Alert", html! { strong { (ui::value(title, 300)) } })));
+    facts.extend(alert.map(|title| ("Alert", html! { strong { (ui::value(&title, 300)) } })));
     facts.extend(first.map(|first| {
         (
             "Part of",
@@ -125,7 +174,7 @@ fn steps(run: &v1::Run) -> Markup {
                     }
                     @if let Value::Object(output) = view::Json::new(&step.output_json).value() {
                         @for (name, value) in output.iter().take(6) {
-                            div { span.muted { (name) ": " } (ui::value(value, 160)) }
+                            div { span.muted { (name) ": " } (in_short(value)) }
                         }
                     }
                 }
@@ -135,6 +184,15 @@ fn steps(run: &v1::Run) -> Markup {
     match done.is_empty() {
         true => html! { p.muted { "No step has ended yet." } },
         false => ui::table(&["Step", "Status", "Result"], rows),
+    }
+}
+
+/// The page of the step has what a list or an object holds.
+fn in_short(value: &Value) -> String {
+    match value {
+        Value::Array(items) => plural(items.len() as u32, "item"),
+        Value::Object(fields) => plural(fields.len() as u32, "field"),
+        value => ui::value(value, 160),
     }
 }
 

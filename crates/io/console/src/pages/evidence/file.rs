@@ -7,6 +7,7 @@ use client::{Api, Client, evidence::records, view::Verification, words::size};
 use maud::{Markup, html};
 use proto::v1::{EvidenceRecord, GetEvidenceRequest, ListEvidenceRequest, VerifyEvidenceRequest};
 
+use super::mail;
 use crate::{
     error::{Error, Result},
     link,
@@ -94,6 +95,16 @@ async fn preview(client: &mut Client, file: &EvidenceRecord, query: &Params) -> 
         link::evidence(&file.sha256),
         query.number::<u64>("offset")?.min(file.size_bytes),
     );
+    let is_mail = mail::is_mail(&file.media);
+    let tabs = |shown: &str| {
+        let all = [("Mail", "mail"), ("Text", "text"), ("Hex", "hex")]
+            .map(|(words, form)| (words, query.link(&path, "as", form), form == shown));
+        ui::tabs(&all[usize::from(!is_mail)..])
+    };
+    if is_mail && matches!(query.text("as"), "" | "mail") {
+        let mail = mail::read(client, &file.sha256).await;
+        return Ok(html! { (tabs("mail")) (mail.unwrap_or_else(|error| error.notice())) });
+    }
     let request = GetEvidenceRequest {
         sha256: file.sha256.clone(),
         offset_bytes: offset,
@@ -123,7 +134,7 @@ async fn preview(client: &mut Client, file: &EvidenceRecord, query: &Params) -> 
         String::new()
     };
     Ok(html! {
-        (ui::tabs(&[("Text", query.link(&path, "as", "text"), !is_hex), ("Hex", query.link(&path, "as", "hex"), is_hex)]))
+        (tabs(if is_hex { "hex" } else { "text" }))
         @if file.size_bytes == 0 { p.muted { "The file is empty." } }
         @else if is_hex { pre.unwrapped tabindex="0" { (hex_dump(offset, &bytes)) } }
         @else { pre tabindex="0" { (String::from_utf8_lossy(&bytes).replace("\r\n", "\n")) } }

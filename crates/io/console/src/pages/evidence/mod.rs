@@ -2,6 +2,7 @@
 
 mod download;
 mod file;
+pub(super) mod mail;
 
 use axum::{
     Router,
