@@ -62,6 +62,20 @@ impl Inputs {
         Ok(())
     }
 
+    /// Makes an input of the type `artifact` name this file as evidence, and returns its hash. The cluster finds out
+    /// whether it is a mail.
+    pub fn set_artifact(&mut self, name: &str, file: String, content: Bytes) -> String {
+        let sha256 = hex::encode(Sha256::digest(&content));
+        self.values.insert(name.to_owned(), sha256.as_str().into());
+        self.uploads.push(Upload {
+            submission: "input",
+            file,
+            media: "",
+            content,
+        });
+        sha256
+    }
+
     /// The inputs as they are sent beside this playbook.
     ///
     /// # Errors

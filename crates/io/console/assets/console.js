@@ -121,7 +121,8 @@ const requests = new Map();
 addEventListener("pageshow", () => requests.clear());
 document.addEventListener("formdata", ({ target, formData }) => {
   if (target.getAttribute("method") !== "post") return;
-  const fields = JSON.stringify([target.getAttribute("action"), ...formData]);
+  const fields = JSON.stringify([target.getAttribute("action"), ...formData], (_, value) =>
+    value instanceof File ? [value.name, value.size] : value);
   if (!requests.has(fields) && crypto.randomUUID) requests.set(fields, crypto.randomUUID());
   if (requests.has(fields)) formData.set("request_id", requests.get(fields));
 }, true);

@@ -1,30 +1,89 @@
 //! The fields of a query or a form.
 
-use std::str::FromStr;
+use std::{str::FromStr, time::Duration};
 
 use axum::{
+    body::{Body, Bytes},
     extract::{FromRequest, Request},
-    http::Method,
+    http::{Method, header},
 };
+use multer::{Constraints, Multipart, SizeLimit};
+use tokio::{sync::Semaphore, time::timeout};
 
 use crate::error::{Error, Result};
 
 /// The largest form.
 const FORM_BYTES_MAX: usize = 4 << 20;
+/// The largest form with files, and how long it may take to arrive.
+const UPLOAD_BYTES_MAX: u64 = 50 << 20;
+const UPLOAD_TIMEOUT: Duration = Duration::from_secs(300);
+/// Such forms that are read into memory at once. It is more than one session can send.
+static UPLOADS: Semaphore = Semaphore::const_new(16);
 
 /// The query of a `GET`, or the form of a `POST`. It must be a handler's last argument.
 #[derive(Clone, Debug, Default)]
-pub struct Params(Vec<(String, String)>);
+pub struct Params {
+    fields: Vec<(String, String)>,
+    files: Vec<(String, Upload)>,
+}
+
+/// A file that came with a form.
+#[derive(Clone, Debug)]
+pub struct Upload {
+    /// The sender's name for it. Never use it as a path.
+    pub name: String,
+    pub content: Bytes,
+}
 
 impl Params {
     pub fn parse(encoded: &[u8]) -> Params {
+        let mut params = Params::default();
+        for (name, value) in url::form_urlencoded::parse(encoded) {
+            params.push(&name, &value);
+        }
+        params
+    }
+
+    async fn parse_multipart(body: Body, boundary: String) -> multer::Result<Params> {
+        let limit = Constraints::new().size_limit(SizeLimit::new().whole_stream(UPLOAD_BYTES_MAX));
+        let mut parts = Multipart::with_constraints(body.into_data_stream(), boundary, limit);
+        let mut params = Params::default();
+        while let Some(part) = parts.next_field().await? {
+            let field = part.name().unwrap_or_default().to_owned();
+            let (name, content) = (part.file_name().map(str::to_owned), part.bytes().await?);
+            match name {
+                None => params.push(&field, &String::from_utf8_lossy(&content)),
+                // No file was chosen.
+                Some(name) if name.is_empty() => {}
+                Some(name) => params.files.push((field, Upload { name, content })),
+            }
+        }
+        Ok(params)
+    }
+
+    fn push(&mut self, name: &str, value: &str) {
         // Browsers send the line breaks of a text area as CR LF.
-        let fields = url::form_urlencoded::parse(encoded);
-        Params(
-            fields
-                .map(|(name, value)| (name.into_owned(), value.replace("\r\n", "\n")))
-                .collect(),
-        )
+        self.fields.push((name.to_owned(), value.replace("\r\n", "\n")));
+    }
+
+    /// The file that was chosen in place of the field's text.
+    pub fn file(&self, name: &str) -> Result<Option<&Upload>> {
+        match self
+            .files
+            .iter()
+            .find(|(field, _)| field == name)
+            .map(|(_, file)| file)
+        {
+            Some(file) if file.content.is_empty() => Err(Error::invalid(
+                format!("{} is empty", file.name),
+                "check the export or the download",
+            )),
+            Some(file) if self.has(name) => Err(Error::invalid(
+                format!("`{name}` has both a text and the file {}", file.name),
+                "go back and give only one",
+            )),
+            file => Ok(file),
+        }
     }
 
     /// The field without the blanks around it. A missing field is empty.
@@ -34,7 +93,7 @@ impl Params {
 
     /// Every value of the field, as it was sent.
     pub fn all<'a>(&'a self, name: &str) -> impl Iterator<Item = &'a str> {
-        let named = self.0.iter().filter(move |(key, _)| key == name);
+        let named = self.fields.iter().filter(move |(key, _)| key == name);
         named.map(|(_, value)| value.as_str())
     }
 
@@ -81,7 +140,7 @@ impl Params {
 
     /// `path` with these fields as its query, and `name` set to `value`. Empty fields are left out.
     pub fn link(&self, path: &str, name: &str, value: &str) -> String {
-        let kept = self.0.iter().filter(|(key, _)| key != name);
+        let kept = self.fields.iter().filter(|(key, _)| key != name);
         let mut fields: Vec<_> = kept.map(|(key, value)| (key.as_str(), value.as_str())).collect();
         fields.push((name, value));
         crate::link::with(path, &fields)
@@ -97,15 +156,26 @@ impl<S: Sync> FromRequest<S> for Params {
                 request.uri().query().unwrap_or_default().as_bytes(),
             ));
         }
-        let body = axum::body::to_bytes(request.into_body(), FORM_BYTES_MAX).await;
-        let body = body.map_err(|error| {
+        let unreadable = |error: &dyn std::error::Error, bytes_max: u64| {
             Error::invalid(
                 format!("the form cannot be read: {error}"),
-                format!(
-                    "a form has at most {FORM_BYTES_MAX} bytes; the command takes larger inputs from files"
-                ),
+                format!("a form has at most {bytes_max} bytes; the command takes larger inputs from files"),
             )
-        })?;
-        Ok(Params::parse(&body))
+        };
+        let media = request.headers().get(header::CONTENT_TYPE);
+        if let Some(boundary) = media.and_then(|media| multer::parse_boundary(media.to_str().ok()?).ok()) {
+            let _place = UPLOADS.acquire().await;
+            let read = timeout(
+                UPLOAD_TIMEOUT,
+                Params::parse_multipart(request.into_body(), boundary),
+            )
+            .await;
+            let read = read.map_err(|error| unreadable(&error, UPLOAD_BYTES_MAX))?;
+            return read.map_err(|error| unreadable(&error, UPLOAD_BYTES_MAX));
+        }
+        let body = axum::body::to_bytes(request.into_body(), FORM_BYTES_MAX).await;
+        Ok(Params::parse(
+            &body.map_err(|error| unreadable(&error, FORM_BYTES_MAX as u64))?,
+        ))
     }
 }

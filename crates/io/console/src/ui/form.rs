@@ -10,6 +10,11 @@ pub fn post(address: &str, body: Markup) -> Markup {
     html! { form.form method="post" action=(address) { (body) } }
 }
 
+/// Like [`post`], for a form with a [`file()`].
+pub fn post_files(address: &str, body: Markup) -> Markup {
+    html! { form.form method="post" action=(address) enctype="multipart/form-data" { (body) } }
+}
+
 /// A form that is only a button.
 pub fn button(address: &str, class: &str, words: &str, fields: &[(&str, &str)]) -> Markup {
     html! {
@@ -65,6 +70,11 @@ pub fn area(label: &str, name: &str, value: &str, hint: &str) -> Markup {
         hint,
         html! { textarea name=(name) rows="3" spellcheck="false" { (value) } },
     )
+}
+
+/// A file in place of the text field of the same name.
+pub fn file(label: &str, name: &str) -> Markup {
+    field(label, "", html! { input type="file" name=(name); })
 }
 
 /// `options` are values with their words.

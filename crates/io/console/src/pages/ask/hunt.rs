@@ -38,12 +38,13 @@ type Match<'a> = (&'a str, &'a Found);
 
 pub(super) fn form(query: &Params, hosts: &Markup) -> Markup {
     let hint = "Hashes, addresses, domains, URLs or paths: one on each line, or paste CSV, STIX or MISP.";
-    form::post(
+    form::post_files(
         "ask/hunt",
         html! {
             (form::field("Indicators", hint, html! {
-                textarea.mono name="indicators" rows="6" required spellcheck="false" { (query.text("indicators")) }
+                textarea.mono name="indicators" rows="6" spellcheck="false" { (query.text("indicators")) }
             }))
+            (form::file("Or a file of indicators", "indicators"))
             (hosts)
             (form::select("Search", "only", "", &PLACES))
             (form::text("Folders", "root", "", "Empty: the usual folders of users, services and programs."))
@@ -54,13 +55,11 @@ pub(super) fn form(query: &Params, hosts: &Markup) -> Markup {
 
 pub(super) async fn start(State(console): State<Console>, form: Params) -> Result<SeeOther> {
     let (mut list, mut notes) = (List::default(), Vec::new());
-    let read = lists::add(
-        &mut list,
-        "the list",
-        form.required("indicators")?.as_bytes(),
-        &[],
-        &mut notes,
-    )?;
+    let (name, content) = match form.file("indicators")? {
+        Some(file) => (file.name.as_str(), &file.content[..]),
+        None => ("the list", form.required("indicators")?.as_bytes()),
+    };
+    let read = lists::add(&mut list, name, content, &[], &mut notes)?;
     let client = &mut *console.client();
     let (chosen, flags) = super::choose(client, &form).await?;
     let mut job = Job::library(hunt::PLAYBOOK)?;

@@ -15,10 +15,10 @@ use serde_json::Value;
 
 use super::playbook::Source;
 use crate::{
-    error::Result,
+    error::{Error, Result},
     link,
     page::SeeOther,
-    params::Params,
+    params::{Params, Upload},
     start::{self, Proposal},
     state::Console,
     ui::{self, form},
@@ -37,7 +37,7 @@ pub(super) fn form(source: &Source, manifest: &Manifest, query: &Params, inciden
     let controls = |inputs: &[(&String, &Input)]| {
         html! { @for (name, input) in inputs { (control(manifest, name, input, query.text(&field_of(name)))) } }
     };
-    let form = form::post(
+    let form = form::post_files(
         &format!("{}/plan", link::playbook(&source.name)),
         html! {
             (form::hidden("version", &source.version))
@@ -54,15 +54,14 @@ pub(super) fn form(source: &Source, manifest: &Manifest, query: &Params, inciden
 }
 
 fn control(manifest: &Manifest, name: &str, input: &Input, value: &str) -> Markup {
-    let (field, is_needed) = (field_of(name), input.default.is_none());
     let is_set = sets(manifest).contains(&name);
+    let takes_file = is_set || input.kind == Type::Artifact || YaraRules::inputs(manifest).contains(name);
+    let (field, is_needed) = (field_of(name), input.default.is_none() && !takes_file);
     let mut hint = match &input.kind {
         _ if is_set => "Indicators: one on each line, or paste CSV, STIX or MISP.".to_owned(),
         Type::List(item) => format!("One `{}` on each line.", playbook::type_name(item)),
         Type::Bool | Type::Enum(_) => String::new(),
-        Type::Artifact => {
-            "The SHA-256 of evidence. `cordon event send --submission` stores a file.".to_owned()
-        }
+        Type::Artifact => "The SHA-256 of evidence.".to_owned(),
         kind => format!("Type: `{}`.", playbook::type_name(kind)),
     };
     if let Some(default) = input
@@ -93,7 +92,10 @@ fn control(manifest: &Manifest, name: &str, input: &Input, value: &str) -> Marku
             input type="text" name=(field) value=(value) required[is_needed] autocomplete="off" spellcheck="false";
         }
     };
-    form::field(name, hint.trim(), control)
+    html! {
+        (form::field(name, hint.trim(), control))
+        @if takes_file { (form::file(&format!("Or a file as {name}"), &field)) }
+    }
 }
 
 pub(super) async fn plan(
@@ -132,6 +134,11 @@ fn read(manifest: &Manifest, form: &Params) -> Result<(Inputs, Vec<String>)> {
     const SHOWN_BYTES_MAX: usize = 1_000;
     let (mut inputs, mut words) = (Inputs::default(), Vec::new());
     for (name, input) in &manifest.inputs {
+        if let Some(file) = form.file(&field_of(name))? {
+            let shown = read_file(&mut inputs, manifest, name, input, file)?;
+            words.extend(["--input".to_owned(), format!("{name}={shown}")]);
+            continue;
+        }
         let text = form.text(&field_of(name));
         if text.is_empty() {
             continue;
@@ -139,16 +146,13 @@ fn read(manifest: &Manifest, form: &Params) -> Result<(Inputs, Vec<String>)> {
         let is_set = sets(manifest).contains(&name.as_str()) && !text.starts_with("sha256:");
         let value = match &input.kind {
             _ if is_set => {
-                let mut list = List::default();
-                lists::add(
-                    &mut list,
+                set_indicators(
+                    &mut inputs,
+                    manifest,
+                    name,
                     &format!("input `{name}`"),
                     text.as_bytes(),
-                    &[],
-                    &mut inputs.notes,
                 )?;
-                inputs.set_indicators(name, &list)?;
-                inputs.set_unread(manifest, name, list.unread());
                 None
             }
             Type::List(item) => Some(list(name, item, text)?),
@@ -166,6 +170,50 @@ fn read(manifest: &Manifest, form: &Params) -> Result<(Inputs, Vec<String>)> {
         inputs.move_long_rules(name)?;
     }
     Ok((inputs, words))
+}
+
+/// Sets an input from an uploaded file. Returns the value as the command takes it.
+fn read_file(
+    inputs: &mut Inputs,
+    manifest: &Manifest,
+    name: &str,
+    input: &Input,
+    file: &Upload,
+) -> Result<String> {
+    if input.kind == Type::Artifact {
+        if let Some(most) = input.bytes_max.filter(|most| file.content.len() as u64 > *most) {
+            let what = format!(
+                "{} has {} bytes, and input `{name}` takes at most {most}",
+                file.name,
+                file.content.len()
+            );
+            return Err(Error::invalid(what, "choose a smaller file"));
+        }
+        return Ok(inputs.set_artifact(name, file.name.clone(), file.content.clone()));
+    }
+    if sets(manifest).contains(&name) {
+        set_indicators(inputs, manifest, name, &file.name, &file.content)?;
+    } else {
+        let text = values::text::decode(&file.content)
+            .map_err(|error| Error::invalid(format!("{}: {error}", file.name), "save it as UTF-8"))?;
+        inputs.values.insert(name.to_owned(), text.into());
+    }
+    Ok(format!("@{}", file.name))
+}
+
+/// `source` names the content in notes and errors.
+fn set_indicators(
+    inputs: &mut Inputs,
+    manifest: &Manifest,
+    name: &str,
+    source: &str,
+    content: &[u8],
+) -> Result<()> {
+    let mut list = List::default();
+    lists::add(&mut list, source, content, &[], &mut inputs.notes)?;
+    inputs.set_indicators(name, &list)?;
+    inputs.set_unread(manifest, name, list.unread());
+    Ok(())
 }
 
 /// A list in JSON, or with an item on each line. Commas part only items that cannot have one.
