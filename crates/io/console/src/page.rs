@@ -54,6 +54,14 @@ impl Page {
         }
     }
 
+    /// Like [`Page::live`], unless the query searches or sorts a list.
+    pub fn live_list(self, query: &crate::params::Params) -> Page {
+        Page {
+            is_live: !crate::ui::is_arranged(query),
+            ..self
+        }
+    }
+
     /// Like [`Page::live`], for a page that must remember what it first showed.
     pub fn live_at(self, address: String) -> Page {
         Page {

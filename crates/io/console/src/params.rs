@@ -115,12 +115,7 @@ impl Params {
 
     /// The field as a number. An empty field is 0.
     pub fn number<T: FromStr + Default>(&self, name: &str) -> Result<T> {
-        match self.text(name) {
-            "" => Ok(T::default()),
-            text => text
-                .parse()
-                .map_err(|_| Error::invalid(format!("`{name}` is `{text}`"), "give a whole number")),
-        }
+        number(name, self.text(name))
     }
 
     /// The words of a field, between commas or blanks.
@@ -144,6 +139,16 @@ impl Params {
         let mut fields: Vec<_> = kept.map(|(key, value)| (key.as_str(), value.as_str())).collect();
         fields.push((name, value));
         crate::link::with(path, &fields)
+    }
+}
+
+/// The text of the field `name` as a number. An empty text is 0.
+pub fn number<T: FromStr + Default>(name: &str, text: &str) -> Result<T> {
+    match text {
+        "" => Ok(T::default()),
+        text => text
+            .parse()
+            .map_err(|_| Error::invalid(format!("`{name}` is `{text}`"), "give a whole number")),
     }
 }
 

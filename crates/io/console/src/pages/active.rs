@@ -17,6 +17,26 @@ use crate::{
     ui::{self, Tone, form},
 };
 
+const LISTING: ui::Listing<view::Measure> = ui::Listing {
+    path: "active",
+    text: Some(|one| {
+        let place = one
+            .host
+            .as_deref()
+            .or(one.connection.as_deref())
+            .unwrap_or_default();
+        format!("{} {} {place}", words(&one.kind), one.subject)
+    }),
+    usual: "Usual order",
+    orders: &[
+        ("Time left", |a, b| {
+            a.left_ms.unwrap_or(u64::MAX).cmp(&b.left_ms.unwrap_or(u64::MAX))
+        }),
+        ("Host", |a, b| a.host.cmp(&b.host)),
+        ("Kind", |a, b| a.kind.cmp(&b.kind)),
+    ],
+};
+
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/active", get(list))
@@ -92,11 +112,23 @@ async fn read(console: &Console, params: &Params, limit: u32) -> Result<view::Ac
 
 async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
     let skip = params.number::<u32>("skip")?;
-    let active = read(&console, &params, skip.saturating_add(ui::ROWS + 1)).await?;
-    let rest = active.measures.get(skip as usize..).unwrap_or_default();
-    let shown = &rest[..rest.len().min(ui::ROWS as usize)];
-    let next = active.measures.len() - rest.len() + shown.len();
-    let is_narrowed = params.has("kind") || params.has("host");
+    let is_arranged = ui::is_arranged(&params);
+    let limit = if is_arranged {
+        0
+    } else {
+        skip.saturating_add(ui::ROWS + 1)
+    };
+    let active = read(&console, &params, limit).await?;
+    let next = skip as usize + ui::ROWS as usize;
+    let next = (next < active.measures.len()).then(|| next.to_string());
+    let (shown, counted) = LISTING.arrange(active.measures, &params)?;
+    // The total is known only if all were read.
+    let links = if is_arranged {
+        counted
+    } else {
+        ui::cursor("active", &params, ui::SKIP, &next.unwrap_or_default())
+    };
+    let is_narrowed = params.has("kind") || params.has("host") || is_arranged;
     let mut kinds = vec![("", "Any")];
     kinds.extend(Kind::ALL.map(|kind| (kind.as_str(), words(kind.as_str()))));
     let mut warnings = Vec::new();
@@ -114,18 +146,16 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
         (form::filter("active", "Show", html! {
             (form::select("Kind", "kind", params.text("kind"), &kinds))
             (form::text("Host", "host", params.text("host"), ""))
+            (LISTING.controls(&params))
         }))
         @if !shown.is_empty() {
-            (table(shown))
+            (table(&shown))
         } @else if is_narrowed || params.has("skip") {
             div.card { (ui::empty("Nothing fits", html! { a href="active" { "Show all that is in force" } })) }
         } @else {
             div.card { (ui::empty("Nothing is in force", html! { "To isolate a host, open it in " a href="hosts" { "Hosts" } "." })) }
         }
-        (ui::paging(
-            params.has("skip").then(|| params.link("active", "skip", "")),
-            (next < active.measures.len()).then(|| params.link("active", "skip", &next.to_string())),
-        ))
+        (links)
     };
     let mut command = vec!["cordon", "active"];
     for (flag, name) in [("--kind", "kind"), ("--host", "host")] {
@@ -139,7 +169,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
     }
     Ok(Page::new(Section::InForce, "In force", ui::shell(command), body)
         .actions(html! { a.button.danger href="stop" { "Emergency stop…" } })
-        .live())
+        .live_list(&params))
 }
 
 /// The measure that the fields name, if it is still in force.

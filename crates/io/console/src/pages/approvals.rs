@@ -9,9 +9,34 @@ use crate::{
     error::Result,
     link,
     page::{Page, Section},
-    params::Params,
+    params::{Params, number},
     state::Console,
     ui::{self, Tone},
+};
+
+const LISTING: ui::Listing<view::Approval> = ui::Listing {
+    path: "approvals",
+    text: Some(|one| {
+        format!(
+            "{} {} {} {} {}",
+            one.id,
+            words::describe_subject(one),
+            one.sentence,
+            one.playbook,
+            one.status
+        )
+    }),
+    usual: "Newest",
+    orders: &[
+        ("Oldest", |a, b| a.id.cmp(&b.id)),
+        ("Time left", |a, b| {
+            words::left_ms(a)
+                .unwrap_or(u64::MAX)
+                .cmp(&words::left_ms(b).unwrap_or(u64::MAX))
+        }),
+        ("Asked by", |a, b| a.requester.cmp(&b.requester)),
+        ("Status", |a, b| a.status.as_str().cmp(b.status.as_str())),
+    ],
 };
 
 pub fn routes() -> Router<Console> {
@@ -52,38 +77,38 @@ pub fn state(approval: &view::Approval, me: &str) -> Markup {
 }
 
 async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
-    let mut client = console.client();
-    let request = ListApprovalsRequest {
-        limit: ui::ROWS,
-        before_id: params.number("before")?,
-        all: params.has("all"),
-        run_id: String::new(),
-    };
-    let reply = client.call(Api::list_approvals, &request).await?;
-    let page = |before: &str| params.link("approvals", "before", before);
-    let body = html! {
-        (ui::tabs(&[
-            ("Waiting", "approvals".to_owned(), !request.all),
-            ("All", "approvals?all=true".to_owned(), request.all),
-        ]))
-        @if reply.approvals.is_empty() {
-            div.card {
-                (ui::empty("Nobody is asked for anything", html! {
-                    "A request appears here when a " a href="runs" { "run" } " reaches a step that people must approve."
-                }))
-            }
-        } @else {
-            (table(&view::list::<_, view::Approval>(&reply.approvals), client.identity().spiffe().id()))
+    let all = params.has("all");
+    let fetch = |before: String, limit| {
+        let mut client = console.client();
+        async move {
+            let request = ListApprovalsRequest {
+                limit,
+                before_id: number("before", &before)?,
+                all,
+                run_id: String::new(),
+            };
+            let reply = client.call(Api::list_approvals, &request).await?;
+            let next = (reply.next_before_id > 0).then(|| reply.next_before_id.to_string());
+            Ok((view::list(&reply.approvals), next.unwrap_or_default()))
         }
-        (ui::paging(
-            params.has("before").then(|| page("")),
-            (reply.next_before_id > 0).then(|| page(&reply.next_before_id.to_string())),
-        ))
     };
-    let command = if request.all {
+    let (approvals, links) = LISTING.read(&params, "before", fetch).await?;
+    let body = html! {
+        (ui::tabs(&[("Waiting", "approvals".to_owned(), !all), ("All", "approvals?all=true".to_owned(), all)]))
+        (LISTING.form(&params, "all"))
+        @if approvals.is_empty() {
+            (LISTING.empty(&params, ui::empty("Nobody is asked for anything", html! {
+                "A request appears here when a " a href="runs" { "run" } " reaches a step that people must approve."
+            })))
+        } @else {
+            (table(&approvals, console.client().identity().spiffe().id()))
+        }
+        (links)
+    };
+    let command = if all {
         "cordon approval list --all"
     } else {
         "cordon approval list"
     };
-    Ok(Page::new(Section::Approvals, "Approvals", command, body).live())
+    Ok(Page::new(Section::Approvals, "Approvals", command, body).live_list(&params))
 }

@@ -15,6 +15,18 @@ use crate::{
     ui,
 };
 
+const LISTING: ui::Listing<v1::Run> = ui::Listing {
+    path: "runs",
+    text: Some(|run| format!("{} {} {} {}", run.playbook, run.status, run.requester, run.id)),
+    usual: "Newest",
+    orders: &[
+        ("Oldest", |a, b| a.created_at_ms.cmp(&b.created_at_ms)),
+        ("Playbook", |a, b| a.playbook.cmp(&b.playbook)),
+        ("Status", |a, b| a.status.cmp(&b.status)),
+        ("Started by", |a, b| a.requester.cmp(&b.requester)),
+    ],
+};
+
 pub fn routes() -> Router<Console> {
     Router::new().route("/runs", get(list))
 }
@@ -61,11 +73,7 @@ pub fn state(run: &v1::Run) -> Markup {
 
 async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
     let shown = params.text("show");
-    let mut request = v1::ListRunsRequest {
-        limit: ui::ROWS,
-        before_id: params.text("before").to_owned(),
-        ..v1::ListRunsRequest::default()
-    };
+    let mut request = v1::ListRunsRequest::default();
     let command = match shown {
         "active" => {
             request.active_only = true;
@@ -77,24 +85,33 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
         }
         _ => "cordon run list",
     };
-    let reply = console.client().call(Api::list_runs, &request).await?;
+    let fetch = |before_id, limit| {
+        let (mut client, request) = (
+            console.client(),
+            v1::ListRunsRequest {
+                limit,
+                before_id,
+                ..request.clone()
+            },
+        );
+        async move {
+            let reply = client.call(Api::list_runs, &request).await?;
+            Ok((reply.runs, reply.next_before_id))
+        }
+    };
+    let (runs, links) = LISTING.read(&params, "before", fetch).await?;
     let tab = |words, show| (words, link::with("runs", &[("show", show)]), shown == show);
-    let page = |before: &str| params.link("runs", "before", before);
     let body = html! {
         (ui::tabs(&[tab("All", ""), tab("Active", "active"), tab("Failed", "failed")]))
-        @if reply.runs.is_empty() {
-            div.card {
-                (ui::empty("No runs here", html! {
-                    "Start a " a href="playbooks" { "playbook" } ", or " a href="ask" { "ask the fleet" } "."
-                }))
-            }
+        (LISTING.form(&params, "show"))
+        @if runs.is_empty() {
+            (LISTING.empty(&params, ui::empty("No runs here", html! {
+                "Start a " a href="playbooks" { "playbook" } ", or " a href="ask" { "ask the fleet" } "."
+            })))
         } @else {
-            (table(&reply.runs))
+            (table(&runs))
         }
-        (ui::paging(
-            params.has("before").then(|| page("")),
-            (!reply.next_before_id.is_empty()).then(|| page(&reply.next_before_id)),
-        ))
+        (links)
     };
-    Ok(Page::new(Section::Runs, "Runs", command, body).live())
+    Ok(Page::new(Section::Runs, "Runs", command, body).live_list(&params))
 }

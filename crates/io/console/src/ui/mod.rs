@@ -9,11 +9,17 @@ mod data;
 pub mod form;
 pub mod graph;
 mod list;
+mod listing;
 mod text;
 
 use maud::{Markup, Render, html};
 
-pub use self::{data::data, list::*, text::*};
+pub use self::{
+    data::data,
+    list::*,
+    listing::{Listing, fits, is_arranged},
+    text::*,
+};
 use crate::link;
 
 /// The most rows of a list on one page.

@@ -9,7 +9,7 @@ use axum::{
     extract::State,
     routing::{get, post},
 };
-use client::{Api, Client, words::size};
+use client::{Api, words::size};
 use maud::{Markup, html};
 use proto::v1::{EvidenceRecord, EvidenceSearch, ListEvidenceRequest};
 
@@ -18,12 +18,24 @@ use crate::{
     error::Result,
     link,
     page::{Page, Section},
-    params::Params,
+    params::{Params, number},
     state::Console,
     ui::{self, Tone, form},
 };
 
 const PATH: &str = "evidence";
+
+const LISTING: ui::Listing<EvidenceRecord> = ui::Listing {
+    path: PATH,
+    text: None,
+    usual: "Newest",
+    orders: &[
+        ("Oldest", |a, b| a.collected_at_ms.cmp(&b.collected_at_ms)),
+        ("Largest", |a, b| b.size_bytes.cmp(&a.size_bytes)),
+        ("Path", |a, b| a.path.cmp(&b.path)),
+        ("Host", |a, b| a.agent_id.cmp(&b.agent_id)),
+    ],
+};
 
 pub fn routes() -> Router<Console> {
     Router::new()
@@ -40,12 +52,13 @@ pub(super) fn link_to(sha256: &str) -> Markup {
 }
 
 async fn list(State(console): State<Console>, query: Params) -> Page {
-    let found = found(&mut console.client(), &query).await;
+    let found = found(&console, &query).await;
     let body = html! {
         (form::filter(PATH, "Search", html! {
             (form::text("Part of a path, or start of a hash", "text", query.text("text"), ""))
             (form::text("Host", "host", query.text("host"), ""))
             @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
+            (LISTING.controls(&query))
         }))
         (found.unwrap_or_else(|error| error.notice()))
     };
@@ -57,24 +70,37 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
     Page::new(Section::Evidence, "Evidence", command, body).actions(export)
 }
 
-async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
+/// A page of fitting records, and the number of those before the next page.
+async fn search(
+    console: &Console,
+    query: &Params,
+    skip: String,
+    limit: u32,
+) -> Result<(Vec<EvidenceRecord>, String)> {
     let request = ListEvidenceRequest {
         run_id: query.text("run").to_owned(),
         agent_id: query.text("host").to_owned(),
-        skip: query.number(ui::SKIP)?,
+        skip: number(ui::SKIP, &skip)?,
         search: Some(EvidenceSearch {
             text: query.text("text").to_owned(),
-            limit: ui::ROWS,
+            limit,
         }),
     };
-    let page = client.call(Api::list_evidence, &request).await?;
+    let page = console.client().call(Api::list_evidence, &request).await?;
     let next = page
         .more
         .then(|| (request.skip as usize + page.records.len()).to_string());
+    Ok((page.records, next.unwrap_or_default()))
+}
+
+async fn found(console: &Console, query: &Params) -> Result<Markup> {
+    let (records, links) = LISTING
+        .read(query, ui::SKIP, |skip, limit| search(console, query, skip, limit))
+        .await?;
     Ok(html! {
-        @if !page.records.is_empty() {
-            (table(&page.records))
-            (ui::cursor(PATH, query, ui::SKIP, &next.unwrap_or_default()))
+        @if !records.is_empty() {
+            (table(&records))
+            (links)
         }
         @else if ["text", "host", "run", ui::SKIP].iter().any(|field| query.has(field)) {
             (ui::empty("No evidence fits.", html! { "Search for less, or " a href=(PATH) { "show all evidence" } "." }))

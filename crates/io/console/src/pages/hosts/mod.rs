@@ -9,7 +9,7 @@ use axum::{
     extract::State,
     routing::{get, post},
 };
-use client::{Api, Client, view::Agent};
+use client::{Api, view::Agent};
 use maud::{Markup, html};
 use proto::v1;
 
@@ -33,6 +33,21 @@ const STATES: [(&str, &str); 6] = [
     ("revoked", "Revoked"),
 ];
 
+const LISTING: ui::Listing<Agent> = ui::Listing {
+    path: PATH,
+    text: None,
+    usual: "Name",
+    orders: &[
+        ("Offline first", |a, b| a.online.cmp(&b.online)),
+        ("Connected last", |a, b| {
+            b.last_attached_ms.cmp(&a.last_attached_ms)
+        }),
+        ("Connected first", |a, b| {
+            a.last_attached_ms.cmp(&b.last_attached_ms)
+        }),
+    ],
+};
+
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/hosts", get(list))
@@ -41,12 +56,13 @@ pub fn routes() -> Router<Console> {
 }
 
 async fn list(State(console): State<Console>, query: Params) -> Page {
-    let found = found(&mut console.client(), &query).await;
+    let found = found(&console, &query).await;
     let body = html! {
         (form::filter(PATH, "Filter", html! {
             (form::text("Name or address", "name", query.text("name"), ""))
             (form::text("Labels, such as role=web", "select", query.text("select"), ""))
             (form::select("State", "state", query.text("state"), &STATES))
+            (LISTING.controls(&query))
         }))
         (found.unwrap_or_else(|error| error.notice()))
     };
@@ -59,8 +75,12 @@ async fn list(State(console): State<Console>, query: Params) -> Page {
         .actions(html! { a.button href=(ask) { "Ask the fleet" } })
 }
 
-async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
-    let (agents, next) = search(client, query).await?;
+async fn found(console: &Console, query: &Params) -> Result<Markup> {
+    let (agents, links) = LISTING
+        .read(query, "after", |after, limit| {
+            search(console, query, after, limit)
+        })
+        .await?;
     let is_filtered = ["name", "select", "state", "after"]
         .iter()
         .any(|field| query.has(field));
@@ -75,12 +95,17 @@ async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
         } @else {
             (ui::empty("There is no host yet.", html! { code { "cordon agent installer" } " writes a script to run on each host." }))
         }
-        (ui::cursor(PATH, query, "after", &next))
+        (links)
     })
 }
 
 /// A page of fitting hosts, and the id after which the next page begins.
-async fn search(client: &mut Client, query: &Params) -> Result<(Vec<Agent>, String)> {
+async fn search(
+    console: &Console,
+    query: &Params,
+    after_id: String,
+    limit: u32,
+) -> Result<(Vec<Agent>, String)> {
     let tests = match query.text("select") {
         "" => Vec::new(),
         text => LabelTest::parse_all(text)?,
@@ -93,8 +118,8 @@ async fn search(client: &mut Client, query: &Params) -> Result<(Vec<Agent>, Stri
     let state = query.text("state");
     let (online_only, isolated_only) = (state == "online", state == "isolated");
     let request = v1::ListAgentsRequest {
-        after_id: query.text("after").to_owned(),
-        limit: ui::ROWS,
+        after_id,
+        limit,
         online_only,
         isolated_only,
         search: Some(v1::AgentSearch {
@@ -103,7 +128,7 @@ async fn search(client: &mut Client, query: &Params) -> Result<(Vec<Agent>, Stri
             state: if online_only || isolated_only { "" } else { state }.to_owned(),
         }),
     };
-    let page = client.call(Api::list_agents, &request).await?;
+    let page = console.client().call(Api::list_agents, &request).await?;
     Ok((page.agents.iter().map(Agent::new).collect(), page.next_after_id))
 }
 

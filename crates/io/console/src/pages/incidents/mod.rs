@@ -38,6 +38,30 @@ const SEVERITIES: [(&str, &str); 6] = [
     ("fatal", "Fatal"),
 ];
 
+const LISTING: ui::Listing<IncidentSummary> = ui::Listing {
+    path: PATH,
+    text: Some(|one| {
+        let known = [&one.priority, &one.reason, &one.owner, &one.verdict]
+            .map(|text| text.as_deref().unwrap_or_default());
+        format!(
+            "{} {} {} {} {}",
+            one.id,
+            one.title,
+            one.severity,
+            one.status,
+            known.join(" ")
+        )
+    }),
+    usual: "Usual order",
+    orders: &[
+        ("Score", |a, b| b.score.cmp(&a.score)),
+        ("Alerts", |a, b| b.alerts.cmp(&a.alerts)),
+        ("Newest", |a, b| b.opened_at_ms.cmp(&a.opened_at_ms)),
+        ("Oldest", |a, b| a.opened_at_ms.cmp(&b.opened_at_ms)),
+        ("Owner", |a, b| a.owner.cmp(&b.owner)),
+    ],
+};
+
 pub fn routes() -> Router<Console> {
     Router::new()
         .route("/incidents", get(list).post(change::open))
@@ -95,30 +119,38 @@ pub(super) async fn of_runs(client: &mut Client, run_ids: &[&str]) -> Result<Str
 }
 
 async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
-    let request = ListIncidentsRequest {
-        include_closed: query.has("all"),
-        by_priority: !query.has("all"),
-        before: query.text("before").to_owned(),
-        limit: ui::ROWS,
-        ..ListIncidentsRequest::default()
+    let is_all = query.has("all");
+    let fetch = |before, limit| {
+        let request = ListIncidentsRequest {
+            include_closed: is_all,
+            by_priority: !is_all,
+            before,
+            limit,
+            ..ListIncidentsRequest::default()
+        };
+        let mut client = console.client();
+        async move {
+            let page = client.call(Api::list_incidents, &request).await?;
+            let next = page
+                .incidents
+                .last()
+                .filter(|_| page.more)
+                .map(|last| last.id.clone());
+            Ok((page.incidents, next.unwrap_or_default()))
+        }
     };
-    let page = console.client().call(Api::list_incidents, &request).await?;
-    let next = page
-        .incidents
-        .last()
-        .filter(|_| page.more)
-        .map_or("", |last| &last.id);
-    let is_all = request.include_closed;
+    let (incidents, links) = LISTING.read(&query, "before", fetch).await?;
     let body = html! {
         (ui::tabs(&[("Open", PATH.to_owned(), !is_all), ("All", format!("{PATH}?all=true"), is_all)]))
-        @if page.incidents.is_empty() {
-            (ui::empty(if is_all { "There is no incident yet." } else { "No incident is open." }, html! {
+        (LISTING.form(&query, "all"))
+        @if incidents.is_empty() {
+            (LISTING.empty(&query, ui::empty(if is_all { "There is no incident yet." } else { "No incident is open." }, html! {
                 "Triage and playbooks open them from " a href="alerts" { "alerts" } ", or you can " a href="incidents/new" { "open one" } "."
-            }))
+            })))
         } @else {
-            (queue(&page.incidents))
+            (queue(&incidents))
         }
-        (ui::cursor(PATH, &query, "before", next))
+        (links)
     };
     let command = if is_all {
         "cordon incident list --all"
@@ -128,7 +160,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     let open = html! { a.button href="mutes" { "Mutes" } a.button.primary href="incidents/new" { "Open an incident" } };
     Ok(Page::new(Section::Incidents, "Incidents", command, body)
         .actions(open)
-        .live())
+        .live_list(&query))
 }
 
 /// The table of incidents, here and on the first page.

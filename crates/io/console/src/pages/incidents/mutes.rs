@@ -22,6 +22,16 @@ const DAYS: [(&str, &str); 4] = [
     ("90", "90 days"),
 ];
 
+const LISTING: ui::Listing<view::Mute> = ui::Listing {
+    path: "mutes",
+    text: Some(|mute| format!("{} {} {}", mute.alerts(), mute.reason, mute.by)),
+    usual: "Usual order",
+    orders: &[
+        ("Most hidden", |a, b| b.hidden.cmp(&a.hidden)),
+        ("Ends first", |a, b| a.until_ms.cmp(&b.until_ms)),
+    ],
+};
+
 pub(super) fn selector(params: &Params) -> Option<v1::AlertSelector> {
     let [rule, product, host, address, account] = FIELDS.map(|name| params.text(name).to_owned());
     Some(v1::AlertSelector {
@@ -38,9 +48,9 @@ pub(super) async fn list(State(console): State<Console>, query: Params) -> Resul
         .client()
         .call(Api::list_mutes, &v1::ListMutesRequest::default())
         .await?;
-    let (mutes, links) = ui::window(&reply.mutes, "mutes", &query)?;
+    let (mutes, links) = LISTING.arrange(reply.mutes.iter().map(view::Mute::new).collect(), &query)?;
     let rows = html! {
-        @for mute in mutes.iter().map(view::Mute::new) {
+        @for mute in &mutes {
             tr {
                 td.wide { (ui::short(&mute.alerts(), 300)) div.muted { (mute.scope) } }
                 td { (ui::short(&mute.reason, 200)) div.muted { (mute.by) } }
@@ -51,12 +61,16 @@ pub(super) async fn list(State(console): State<Console>, query: Params) -> Resul
         }
     };
     let body = match mutes.is_empty() {
-        true => ui::empty(
-            "No alert is muted",
-            html! { "An incident offers mutes when you close it as a false positive." },
+        true => LISTING.empty(
+            &query,
+            ui::empty(
+                "No alert is muted",
+                html! { "An incident offers mutes when you close it as a false positive." },
+            ),
         ),
         false => html! { (ui::table(&["Alerts", "Reason", "Hidden", "Until", "Actions"], rows)) (links) },
     };
+    let body = html! { (LISTING.form(&query, "")) (body) };
     Ok(Page::new(Section::Incidents, "Mutes", "cordon alert mutes", body).live())
 }
 

@@ -13,7 +13,7 @@ use axum::{
 };
 use client::Api;
 use maud::html;
-use proto::v1::{ListPlaybooksRequest, ListTriggersRequest};
+use proto::v1::{ListPlaybooksRequest, ListTriggersRequest, PublishedPlaybook};
 
 use crate::{
     error::Result,
@@ -39,6 +39,16 @@ static LIBRARY: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
     all.map(|(name, text)| (*name, describe(text).unwrap_or_default()))
         .collect()
 });
+
+const LISTING: ui::Listing<PublishedPlaybook> = ui::Listing {
+    path: PATH,
+    text: Some(|one| format!("{} {}", one.name, one.published_by)),
+    usual: "Name",
+    orders: &[
+        ("Newest", |a, b| b.published_at_ms.cmp(&a.published_at_ms)),
+        ("Published by", |a, b| a.published_by.cmp(&b.published_by)),
+    ],
+};
 
 pub fn routes() -> Router<Console> {
     Router::new()
@@ -69,13 +79,13 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
                 .total,
         )
     };
-    let (shown, links) = ui::window(&published, PATH, &query)?;
+    let (shown, links) = LISTING.arrange(published, &query)?;
     let own = html! {
-        @if published.is_empty() {
-            (ui::empty("No playbook is published.", html! { "Start one of the library, or publish your own: " code { "cordon playbook publish FILE" } }))
+        @if shown.is_empty() {
+            (LISTING.empty(&query, ui::empty("No playbook is published.", html! { "Start one of the library, or publish your own: " code { "cordon playbook publish FILE" } })))
         } @else {
             (ui::table(&["Playbook", "Version", "Starts", "Runs in 30 days", "Median time", "Accuracy", "Published"], html! {
-                @for one in shown {
+                @for one in &shown {
                     @let is_armed = triggers.iter().any(|trigger| trigger.disabled_by.is_empty() && trigger.id.split('/').next() == Some(&one.name));
                     tr {
                         td { strong { a.nowrap href=(link::playbook(&one.name)) { (one.name) } } }
@@ -96,7 +106,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     let library = ui::table(
         &["Playbook", "What it does", "Run it"],
         html! {
-            @for (name, description) in LIBRARY.iter() {
+            @for (name, description) in LIBRARY.iter().filter(|(name, about)| ui::fits(&format!("{name} {about}"), &query)) {
                 @let address = |view| link::with(&link::playbook(name), &[("version", playbook::LIBRARY), ("view", view)]);
                 tr {
                     td { strong { a.nowrap href=(address("")) { (name) } } }
@@ -108,6 +118,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
     );
     let body = html! {
         @if let Err(error) = &report { (error.notice()) }
+        (LISTING.form(&query, ""))
         (ui::card("Published", own))
         (ui::card("Library", library))
     };

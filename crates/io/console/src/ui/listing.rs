@@ -1,0 +1,171 @@
+//! Searches and sorts a list across all its pages.
+
+use std::cmp::Ordering;
+
+use maud::{Markup, html};
+
+use super::{ROWS, form, warnings, window};
+use crate::{error::Result, params::Params};
+
+/// The most rows that are read from the cluster to search or sort them.
+const ARRANGED_ROWS_MAX: usize = 10_000;
+const ROWS_PER_CALL: u32 = 500;
+const SEARCH: &str = "q";
+const SORT: &str = "sort";
+
+/// An order, with its words.
+pub type Order<T> = (&'static str, fn(&T, &T) -> Ordering);
+
+/// How the rows of one list are searched and sorted.
+pub struct Listing<T: 'static> {
+    pub path: &'static str,
+    /// The text of a row in which a search looks. None: the cluster searches this list.
+    pub text: Option<fn(&T) -> String>,
+    /// The words for the order in which the rows come.
+    pub usual: &'static str,
+    pub orders: &'static [Order<T>],
+}
+
+/// Whether the query searches or sorts. Such a page reads the whole list, so it should not be live.
+pub fn is_arranged(query: &Params) -> bool {
+    query.has(SEARCH) || query.has(SORT)
+}
+
+/// Whether the text has every word of the query's search, in upper or lower case.
+pub fn fits(text: &str, query: &Params) -> bool {
+    let (text, words) = (text.to_lowercase(), query.text(SEARCH).to_lowercase());
+    words.split_whitespace().all(|word| text.contains(word))
+}
+
+impl<T> Listing<T> {
+    /// The fields for a [`form::filter`].
+    pub fn controls(&self, query: &Params) -> Markup {
+        let mut options = vec![("", self.usual)];
+        options.extend(self.orders.iter().map(|(words, _)| (*words, *words)));
+        html! {
+            @if self.text.is_some() { (form::text("Search for", SEARCH, query.text(SEARCH), "")) }
+            (form::select("Sort by", SORT, query.text(SORT), &options))
+        }
+    }
+
+    /// A form of only these fields. It keeps the query's field `tab`.
+    pub fn form(&self, query: &Params, tab: &str) -> Markup {
+        let fields =
+            html! { @if query.has(tab) { (form::hidden(tab, query.text(tab))) } (self.controls(query)) };
+        form::filter(self.path, "Show", fields)
+    }
+
+    /// What stands in place of the table if there are no rows: `usual`, unless a search found nothing.
+    pub fn empty(&self, query: &Params, usual: Markup) -> Markup {
+        match query.has(SEARCH) {
+            true => super::empty(
+                "Nothing fits",
+                html! { "Search for less, or " a href=(self.path) { "show all" } "." },
+            ),
+            false => usual,
+        }
+    }
+
+    /// The page of these rows that the query asks for, and the links to other pages.
+    pub fn arrange(&self, mut rows: Vec<T>, query: &Params) -> Result<(Vec<T>, Markup)> {
+        if let Some(text) = self.text.filter(|_| query.has(SEARCH)) {
+            rows.retain(|row| fits(&text(row), query));
+        }
+        if let Some((_, order)) = self.orders.iter().find(|(words, _)| *words == query.text(SORT)) {
+            rows.sort_by(order);
+        }
+        let links = window(&rows, self.path, query)?.1;
+        Ok((
+            rows.into_iter()
+                .skip(query.number(super::SKIP)?)
+                .take(ROWS as usize)
+                .collect(),
+            links,
+        ))
+    }
+
+    /// The same for a list that the cluster sends page by page. `fetch` takes a value of the query's field `cursor`
+    /// and a limit. It returns the rows and the next value, which is empty at the end.
+    pub async fn read<F>(
+        &self,
+        query: &Params,
+        cursor: &str,
+        fetch: impl Fn(String, u32) -> F,
+    ) -> Result<(Vec<T>, Markup)>
+    where
+        F: Future<Output = Result<(Vec<T>, String)>>,
+    {
+        if !is_arranged(query) {
+            let (rows, next) = fetch(query.text(cursor).to_owned(), ROWS).await?;
+            return Ok((rows, super::cursor(self.path, query, cursor, &next)));
+        }
+        let (mut rows, mut next) = fetch(String::new(), ROWS_PER_CALL).await?;
+        while !next.is_empty() && rows.len() < ARRANGED_ROWS_MAX {
+            let (more, after) = fetch(next.clone(), ROWS_PER_CALL).await?;
+            if after == next {
+                break;
+            }
+            rows.extend(more);
+            next = after;
+        }
+        let gap = (!next.is_empty()).then(|| {
+            format!(
+                "only the first {} rows were searched and sorted: narrow the list, or use the command below",
+                rows.len()
+            )
+        });
+        let (rows, links) = self.arrange(rows, query)?;
+        Ok((rows, html! { (warnings(gap.as_slice())) (links) }))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const NUMBERS: Listing<u32> = Listing {
+        path: "numbers",
+        text: Some(|number| format!("Number {number}")),
+        usual: "Smallest",
+        orders: &[("Largest", |a, b| b.cmp(a))],
+    };
+
+    async fn read(total: u32, query: &str) -> (Vec<u32>, String) {
+        let fetch = |from: String, limit| async move {
+            let from: u32 = from.parse().unwrap_or(0);
+            let end = total.min(from + limit);
+            Ok((
+                Vec::from_iter(from..end),
+                if end < total {
+                    end.to_string()
+                } else {
+                    String::new()
+                },
+            ))
+        };
+        let (rows, links) = NUMBERS
+            .read(&Params::parse(query.as_bytes()), "from", fetch)
+            .await
+            .unwrap();
+        (rows, links.0)
+    }
+
+    #[tokio::test]
+    async fn listing_searches_and_sorts_beyond_the_first_page() {
+        assert_eq!(
+            read(2_000, "q=777+NUMBER&sort=Largest").await,
+            (vec![1_777, 777], String::new())
+        );
+        assert_eq!(read(2_000, "sort=Largest&skip=50").await.0[0], 1_949);
+        assert!(read(2_000, "from=50").await.1.contains("numbers?from=100"));
+    }
+
+    #[tokio::test]
+    async fn listing_says_what_it_has_not_searched() {
+        let (rows, links) = read(20_000, "q=19999").await;
+        assert!(
+            rows.is_empty() && links.contains("Only the first 10000 rows"),
+            "{links}"
+        );
+    }
+}
