@@ -7,6 +7,7 @@
 #   PUT or DELETE /blocklist/SHA256  a link; the body of PUT is {"url": "..."}
 #
 # HAProxy's runtime API is on port 9999 and on DIR/haproxy.sock. Requests are logged in DIR/haproxy.out.
+# BACKEND=HOST:PORT also makes it a reverse proxy for that server, with HTTPS on port 443.
 # Debian packages: haproxy
 . "$(dirname "$0")/common.sh"
 
@@ -55,6 +56,12 @@ frontend api
   http-request add-acl($DIR/urls.acl) %[req.body,json_query('\$.url')] if { path_beg /blocklist/ } put
   http-request return status 200 content-type application/json string '{"ok":true}' if put or delete
   http-request return status 404
+CONF
+[ -z "${BACKEND:-}" ] || cat >>haproxy.cfg <<CONF
+listen reverse
+  bind $ADDRESS:443 ssl crt $DIR/bundle.pem
+  option forwardfor
+  server backend $BACKEND
 CONF
 
 background haproxy haproxy -db -f "$DIR/haproxy.cfg"

@@ -115,6 +115,7 @@ fn calls(host: &str, run: &str, evidence: &str, approval: u64) -> Vec<(&'static 
         ("PlanRun", start.clone()),
         ("StartRun", start),
         ("GetEvidence", field(1, evidence)),
+        ("GetMail", field(1, evidence)),
         ("VerifyEvidence", field(1, evidence)),
         ("GetApproval", approval.clone()),
         // The bad request id ends the call once its scope is checked.

@@ -67,6 +67,15 @@ impl Chromium {
         Ok(browser)
     }
 
+    /// A browser with a profile of its own. It takes the certificates of the test's servers, whose CAs it does not know.
+    pub fn of_person(folder: &Path, name: &str) -> Result<Chromium> {
+        let folder = folder.join("browsers").join(name);
+        std::fs::create_dir_all(folder.join("logs"))?;
+        let mut browser = Chromium::start(&folder)?;
+        browser.call("Security.setIgnoreCertificateErrors", json!({"ignore": true}))?;
+        Ok(browser)
+    }
+
     pub fn call(&mut self, method: &str, params: Value) -> Result<Value> {
         self.calls += 1;
         let mut call = json!({"id": self.calls, "method": method, "params": params});
@@ -136,6 +145,39 @@ impl Chromium {
     pub fn press(&mut self, words: &str) -> Result<()> {
         self.until(&format!("probe.focus('a[href], button', {})", json!(words)))?;
         self.leave(|browser| browser.key("Enter", 13, "\r"))
+    }
+
+    /// Touches the link or button with these words on a phone's first screen, and waits for the next page.
+    pub fn tap(&mut self, words: &str) -> Result<()> {
+        self.resize(390)?;
+        self.until(&format!("probe.focus('a[href], button', {})", json!(words)))?;
+        let point = self.eval("probe.centre()")?;
+        ensure!(!point.is_null(), "{words} is not on the first screen");
+        self.leave(|browser| {
+            for (kind, points) in [("touchStart", json!([point])), ("touchEnd", json!([]))] {
+                browser.call(
+                    "Input.dispatchTouchEvent",
+                    json!({"type": kind, "touchPoints": points}),
+                )?;
+            }
+            Ok(())
+        })
+    }
+
+    /// Chooses a file in the field with this label.
+    pub fn upload(&mut self, label: &str, file: &Path) -> Result<()> {
+        self.until(&format!("probe.focus('input', {})", json!(label)))?;
+        let field = self.call(
+            "Runtime.evaluate",
+            json!({"expression": "document.activeElement"}),
+        )?;
+        let files = json!({"objectId": field["result"]["objectId"], "files": [file]});
+        self.call("DOM.setFileInputFiles", files).map(drop)
+    }
+
+    /// Whether the page shows these words now.
+    pub fn shows(&mut self, words: &str) -> Result<bool> {
+        Ok(self.eval(&format!("document.body.innerText.includes({})", json!(words)))? == true)
     }
 
     /// Opens the folded part with these words, by keyboard.

@@ -11,7 +11,7 @@ use super::stage::Served;
 use crate::harness::Cordon;
 use crate::support::{desk::Desk, in_real_world};
 
-const SECRET: &str = "{playbook: secret, version: 1, inputs: {file: {type: path}}, targets: {web: {hosts: [web-1]}}, \
+pub const SECRET: &str = "{playbook: secret, version: 1, inputs: {file: {type: path}}, targets: {web: {hosts: [web-1]}}, \
     steps: {keep: {targets: web, do: file.collect, with: {paths: ['${inputs.file}'], max_bytes: 99}}}}";
 const CONTAIN: &str = r#"playbook: contain
 version: 1

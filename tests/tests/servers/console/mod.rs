@@ -3,7 +3,9 @@
 mod chromium;
 mod controls;
 mod inspector;
+mod pairing;
 mod stage;
+mod team;
 
 use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpStream};
@@ -21,7 +23,8 @@ use crate::support::{self, desk::Desk, in_real_world};
 /// Pages that must be inspected. Links from Home lead to all but an approval that has ended.
 const PAGES: &str = "home approvals approvals-one incidents incidents-one incidents-one-timeline incidents-one-report \
     runs runs-one runs-one-steps-one runs-one-steps-one-one hosts hosts-one ask ask-one active alerts playbooks \
-    playbooks-one playbooks-one-figures playbooks-one-start evidence evidence-one audit cluster";
+    playbooks-one playbooks-one-figures playbooks-one-start evidence evidence-one audit cluster \
+    incidents-new mutes mutes-new mutes-listed";
 /// The fields in which hostile text is planted. Some page must show each as text.
 const FIELDS: &str = "about account answer description file_content file_name hostname indicator label missing note \
     owner process question release stop task title version_note";
@@ -35,6 +38,7 @@ fn console_leads_from_an_alert_to_the_release_by_keyboard() {
         let mut inspector = Inspector::new("response")?.with_axe()?;
         respond(&mut stage, &mut inspector).await?;
         inspector.tour(&mut stage.browser)?;
+        mute(&mut stage.browser, &mut inspector)?;
         release(&mut stage, &mut inspector).await?;
         let missed = Vec::from_iter(PAGES.split(' ').filter(|page| !inspector.pages.contains(*page)));
         inspector.verdict()?;
@@ -146,6 +150,15 @@ async fn respond(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
         browser.sees(words)?;
     }
     browser.leave(|browser| browser.eval("history.back()").map(drop))
+}
+
+fn mute(browser: &mut Chromium, inspector: &mut Inspector) -> Result<()> {
+    browser.open("mutes/new?host=web-1")?;
+    inspector.inspect(browser, "mutes-new")?;
+    browser.fill("Reason", "the host is being rebuilt")?;
+    browser.press("Mute")?;
+    browser.sees("the host is being rebuilt")?;
+    inspector.inspect(browser, "mutes-listed")
 }
 
 async fn release(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {

@@ -11,6 +11,13 @@ window.probe = {
     return document.activeElement === found;
   },
 
+  // The centre of the element with the focus, if a phone shows it between its own bars without scrolling.
+  centre() {
+    scrollTo(0, 0);
+    const { left, right, top, bottom } = document.activeElement.getClientRects()[0];
+    return bottom <= 664 ? { x: (left + right) / 2, y: (top + bottom) / 2 } : null;
+  },
+
   unfold() {
     for (const details of document.querySelectorAll("details")) details.open = true;
   },

@@ -7,7 +7,7 @@ use std::time::UNIX_EPOCH;
 
 use anyhow::{Context as _, Result, ensure};
 use serde_json::json;
-use testbed::{AgentProcess, HookClient, Launch, World, all_online};
+use testbed::{AgentProcess, HookClient, Launch, Node, World, all_online};
 
 use super::chromium::Chromium;
 use crate::harness::{Cordon, eventually};
@@ -54,7 +54,7 @@ steps:
 /// A running `cordon ui` or `cordon demo --ui`.
 pub struct Served {
     process: Child,
-    /// The one-time link.
+    /// The one-time link, or the URL of a team's console.
     pub link: String,
 }
 
@@ -67,10 +67,23 @@ impl Served {
         let mut lines = BufReader::new(served.process.stdout.take().unwrap())
             .lines()
             .map_while(Result::ok);
-        let link = lines.find_map(|line| Some(line[line.find("http://")?..].trim().to_owned()));
+        let link = lines.find_map(|line| Some(line[line.find("http")?..].trim().to_owned()));
         served.link = link.context("the console has ended without a link")?;
         std::thread::spawn(move || lines.count());
         Ok(served)
+    }
+
+    /// Starts `cordon ui --listen` with these further words, on a desk without a configuration or a key.
+    pub fn for_team(admin: &Desk, node: &Node, words: &str) -> Result<Served> {
+        let (endpoint, pin) = (
+            node.enroll_endpoint(),
+            admin.json("auth whoami")["ca_sha256"].take(),
+        );
+        let line = format!(
+            "ui --endpoint {endpoint} --ca-sha256 {} --listen {words}",
+            pin.as_str().unwrap()
+        );
+        Served::start(admin.beside("console").command(&line))
     }
 
     pub fn address(&self) -> SocketAddr {
