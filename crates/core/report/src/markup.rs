@@ -1,6 +1,6 @@
 //! The elements of a page, in Markdown and in HTML.
 
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use crate::text::{Part, Text};
 use crate::{escape, time};
@@ -9,6 +9,13 @@ use crate::{escape, time};
 const PATH_BYTES_MAX: usize = 200;
 /// More milliseconds than these three years are a time, whatever their field is called.
 const TIME_MS_MIN: u64 = 100_000_000_000;
+
+/// A cell with a longer word, such as a hash, may break anywhere. Other cells break only between words.
+const WORD_BYTES_MAX: usize = 24;
+/// A longer value of a record takes the whole width of the page.
+const TILE_BYTES_MAX: usize = 60;
+/// A list of this many objects names the fields that they share only once.
+const LONG_LIST_MIN: usize = 5;
 
 /// Only `text`, `line`, `list`, `facts` and `cell` escape. The other methods take their results, or fixed words.
 #[derive(Clone, Copy)]
@@ -107,8 +114,33 @@ impl Markup {
     pub fn row(self, cells: &[String]) -> String {
         match self {
             Markup::Markdown => format!("| {} |\n", cells.join(" | ")),
-            Markup::Html => format!("<tr><td>{}</td></tr>\n", cells.join("</td><td>")),
+            Markup::Html => {
+                let cells = cells.iter().map(|cell| {
+                    match cell.split([' ', '<']).any(|word| word.len() > WORD_BYTES_MAX) {
+                        true => format!("<td class=\"long\">{cell}</td>"),
+                        false => format!("<td>{cell}</td>"),
+                    }
+                });
+                format!("<tr>{}</tr>\n", Vec::from_iter(cells).concat())
+            }
         }
+    }
+
+    /// The names and values of one thing. In HTML they look like the facts of the first page.
+    pub fn record(self, fields: impl Iterator<Item = [String; 2]>) -> String {
+        if let Markup::Markdown = self {
+            let rows: String = fields.map(|field| self.row(&field)).collect();
+            return self.table(&["field".into(), "value".into()], &rows);
+        }
+        let tiles = fields.map(|[name, value]| {
+            let class = if value.len() > TILE_BYTES_MAX {
+                " class=\"long\""
+            } else {
+                ""
+            };
+            format!("<div{class}><dt>{name}</dt><dd>{value}</dd></div>")
+        });
+        format!("<dl class=\"record\">{}</dl>\n", Vec::from_iter(tiles).concat())
     }
 
     pub fn table(self, header: &[String], rows: &str) -> String {
@@ -169,15 +201,57 @@ fn flatten(path: &str, value: &Value, lines: &mut Vec<String>) {
             }
         }
         Value::Array(items) if !items.is_empty() => {
+            let shared = shared_fields(items);
+            if !shared.is_empty() {
+                let all = format!("all {} have {}", items.len(), one_line(&shared.clone().into()));
+                lines.push(after_path(": ", &all));
+            }
             for item in items {
-                let mut parts = Vec::new();
-                flatten("", item, &mut parts);
-                lines.push(after_path(": ", &parts.join(", ")));
+                let mut own = item.clone();
+                if let Some(fields) = own.as_object_mut() {
+                    fields.retain(|name, _| !shared.contains_key(name));
+                }
+                if shared.is_empty() || !is_blank(&own) {
+                    lines.push(after_path(": ", &one_line(&own)));
+                }
             }
         }
         // A line break in a text stays within its line, so it cannot pose as another field.
         Value::String(text) => lines.push(after_path(": ", text)),
         Value::Bool(_) | Value::Number(_) => lines.push(after_path(": ", &value.to_string())),
         _ => lines.push(after_path(": ", "none")),
+    }
+}
+
+fn one_line(value: &Value) -> String {
+    let mut parts = Vec::new();
+    flatten("", value, &mut parts);
+    parts.join(", ")
+}
+
+/// The fields that are equal in all objects of a long list.
+fn shared_fields(items: &[Value]) -> Map<String, Value> {
+    let first = items
+        .first()
+        .and_then(Value::as_object)
+        .filter(|_| items.len() >= LONG_LIST_MIN);
+    let mut shared = first.cloned().unwrap_or_default();
+    shared.retain(|name, value| items.iter().all(|item| item.get(name) == Some(value)));
+    shared
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn long_list_names_its_shared_fields_once() {
+        let mails = Value::from_iter((1..=40).map(|id| json!({"id": id, "subject": "Pay"})));
+        assert_eq!(
+            Markup::Html.cell("object", &mails, 2),
+            "all 40 have subject: Pay<br>id: 1<br>(39 more lines are in the JSON report)"
+        );
     }
 }

@@ -126,10 +126,7 @@ impl Report {
                 return markup.row(&Vec::from_iter(columns.iter().map(|name| cell(name))));
             }
             let filled = columns.iter().filter(|name| !is_blank(&row[name]));
-            let lines: String = filled
-                .map(|name| markup.row(&[label(name), cell(name)]))
-                .collect();
-            markup.table(&["field".into(), "value".into()], &lines)
+            markup.record(filled.map(|name| [label(name), cell(name)]))
         });
         let mut text = rows.concat();
         if !is_vertical && !rows.is_empty() {
