@@ -48,6 +48,9 @@ impl Inventory {
         self.add("login", "client_id", &login.client_id);
         self.add("login", "client_secret_file", login.client_secret_file.is_some());
         self.add("login", "redirect_port", login.redirect_port);
+        if let Some(id) = &login.device_client_id {
+            self.add("login", "device_client_id", id);
+        }
         let file = login.ca_file.as_ref();
         let dates = file.and_then(|file| expiry::of_file("login", "ca_file", &home.join(file)));
         self.certificates.extend(dates);

@@ -3,6 +3,7 @@
 //! A value with a problem becomes a placeholder, so that the rest is still checked.
 
 use std::collections::BTreeSet;
+use std::io;
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -10,7 +11,7 @@ use std::sync::Arc;
 use connect::http::oidc::{self, Provider};
 use connect::http::otlp::Collector;
 use connect::http::s3::{self, Bucket};
-use connect::{Connection, Connections};
+use connect::{ADDED_FILE, ADDED_FOLDER, Connection, Connections};
 use engine::access::APPROVERS_DEFAULT;
 use engine::command::NodeInfo;
 use engine::id::{AgentId, NodeId};
@@ -262,6 +263,8 @@ fn login(table: &mut Table<'_>, home: &Path, inventory: &mut Inventory) -> Optio
         client_secret_file: table.optional("client_secret_file"),
         // Many providers compare the whole redirect URI, so the port is fixed.
         redirect_port: table.optional("redirect_port").unwrap_or(7404),
+        device_client_id: table.optional("device_client_id"),
+        device_client_secret_file: table.optional("device_client_secret_file"),
         ca_file: table.optional("ca_file"),
         proxy: table.optional("proxy"),
     };
@@ -310,7 +313,7 @@ fn traces(table: &mut Table<'_>, home: &Path) -> Option<Collector> {
 }
 
 fn connections(all: &mut Table<'_>, home: &Path, inventory: &mut Inventory) -> Connections {
-    let mut open = |name: &str, table: &mut Table<'_>| {
+    let mut open = |name: &str, home: &Path, table: &mut Table<'_>| {
         if let Err(problem) = self::name(name.to_owned()) {
             table.refuse(&problem);
         }
@@ -324,13 +327,66 @@ fn connections(all: &mut Table<'_>, home: &Path, inventory: &mut Inventory) -> C
         }
         opened.ok()
     };
-    let names = all.keys().into_iter();
-    names
-        .filter_map(|name| {
-            all.table(&name, |table| open(&name, table))
-                .map(|open| (name, open))
-        })
-        .collect()
+    let (names, mut opened) = (all.keys(), Vec::new());
+    for name in &names {
+        let connection = all.table(name, |table| open(name, home, table));
+        opened.extend(connection.map(|connection| (name.clone(), connection)));
+    }
+    let added = added_connections(&home.join(ADDED_FOLDER)).map_err(|problem| all.refuse(&problem));
+    for (name, text) in added.unwrap_or_default() {
+        let folder = home.join(ADDED_FOLDER).join(&name);
+        if names.contains(&name) {
+            all.refuse_key(
+                &name,
+                &format!("{} has the same name; remove one of them", folder.display()),
+            );
+        }
+        match program::config::read(&text, |table| open(&name, &folder, table)) {
+            Ok(connection) => opened.extend(connection.map(|connection| (name, connection))),
+            Err(problems) => {
+                let file = folder.join(ADDED_FILE);
+                let lines = problems
+                    .iter()
+                    .map(|problem| format!("{}:{}: {}", file.display(), problem.line, problem.text));
+                all.refuse_key(&name, &Vec::from_iter(lines).join("\n"));
+            }
+        }
+    }
+    opened.into_iter().collect()
+}
+
+/// The name and the text of each connection that has a folder of its own. Hidden folders are being written or removed.
+fn added_connections(folder: &Path) -> Result<Vec<(String, String)>, String> {
+    let is_absent = |error: &io::Error| {
+        matches!(
+            error.kind(),
+            io::ErrorKind::NotFound | io::ErrorKind::NotADirectory
+        )
+    };
+    let unreadable = |path: &Path, error| {
+        format!(
+            "cannot read {}: {error}; it must belong to the coordinator's user",
+            path.display()
+        )
+    };
+    let entries = match std::fs::read_dir(folder).and_then(Iterator::collect::<io::Result<Vec<_>>>) {
+        Err(error) if is_absent(&error) => Vec::new(),
+        entries => entries.map_err(|error| unreadable(folder, error))?,
+    };
+    let names = entries
+        .iter()
+        .map(|entry| entry.file_name().to_string_lossy().into_owned());
+    let mut added = Vec::new();
+    for name in names.filter(|name| !name.starts_with('.')) {
+        let file = folder.join(&name).join(ADDED_FILE);
+        let bytes = match std::fs::read(&file) {
+            Err(error) if is_absent(&error) => continue,
+            bytes => bytes.map_err(|error| unreadable(&file, error))?,
+        };
+        let text = values::text::decode(&bytes).map_err(|error| format!("{}: {error}", file.display()))?;
+        added.push((name, text.into_owned()));
+    }
+    Ok(added)
 }
 
 /// Names of all roles have one grammar.

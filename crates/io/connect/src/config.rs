@@ -9,6 +9,11 @@ use toml::Table;
 
 use crate::{Connector, SecretFile, Tls, Transport, http};
 
+/// In a coordinator's home, this has a folder for each connection of `cordon connection add`, with its secrets.
+pub const ADDED_FOLDER: &str = "connections";
+/// The keys of such a connection. Its paths are relative to its own folder.
+pub const ADDED_FILE: &str = "connection.toml";
+
 type Parser = fn(Table) -> Result<Arc<dyn ModuleConfig>, ConfigError>;
 
 /// The kinds that are written in Rust. Every other kind names an integration.

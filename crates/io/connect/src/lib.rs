@@ -36,7 +36,7 @@ mod secret;
 mod smtp;
 mod transport;
 
-pub use config::{ConfigError, ModuleConfig, Setup, is_module};
+pub use config::{ADDED_FILE, ADDED_FOLDER, ConfigError, ModuleConfig, Setup, is_module};
 pub use connections::{Connection, Connections, Integrations};
 pub use connector::{Call, Connector, NOTIFY};
 pub use deadline::ReadDeadline;

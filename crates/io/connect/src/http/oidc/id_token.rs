@@ -53,7 +53,9 @@ pub(super) fn subject(token: &str, expected: Expected<'_>) -> Result<String, Str
         && claims
             .azp
             .map_or(audiences.len() == 1, |party| party == expected.client_id);
-    if claims.iss != expected.issuer {
+    // Google documents both spellings of its name.
+    let is_google = expected.issuer == "https://accounts.google.com" && claims.iss == "accounts.google.com";
+    if claims.iss != expected.issuer && !is_google {
         Err(format!(
             "its issuer is {:.200}, expected {}",
             claims.iss, expected.issuer
@@ -103,6 +105,17 @@ mod tests {
         ] {
             assert_eq!(with(claim, value).as_deref(), Ok("s1"));
         }
+    }
+
+    #[test]
+    fn id_token_may_lack_the_scheme_only_from_google() {
+        let claims =
+            json!({"iss": "accounts.google.com", "sub": "s1", "aud": "cordon", "exp": 2_000, "nonce": "key"});
+        let token = format!("h.{}.s", BASE64_URL_SAFE_NO_PAD.encode(claims.to_string()));
+        let issuer = "https://accounts.google.com";
+        assert!(subject(&token, Expected { issuer, ..EXPECTED }).is_ok());
+        assert!(subject(&token, EXPECTED).is_err());
+        assert!(with("iss", json!("idp.test")).is_err());
     }
 
     #[test]

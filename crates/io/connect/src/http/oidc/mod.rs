@@ -4,32 +4,33 @@
 //! client secret stays on the coordinators.
 
 mod id_token;
+mod registration;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
+use base64::prelude::{BASE64_URL_SAFE_NO_PAD, Engine as _};
 use parking_lot::Mutex;
-use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE};
+use reqwest::header::ACCEPT;
 use reqwest::{Client, RequestBuilder};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
+use sha2::{Digest as _, Sha256};
 use url::Url;
-use url::form_urlencoded::{Serializer, byte_serialize};
-use values::Redactor;
 
-use super::auth::basic;
-use super::call::FORM;
+use self::registration::Registration;
 use super::response::{no_response, read_body, status_error};
-use crate::redact::hide_in_error;
 use crate::transport::is_loopback;
-use crate::{CONNECT_MAX, CallError, ConfigError, SecretFile, Setup, Transport, codes};
+use crate::{CONNECT_MAX, CallError, ConfigError, Setup, Transport, codes};
 
 const PROVIDER_ANSWER_BYTES_MAX: usize = 256 << 10;
 /// How long the provider's endpoints are remembered.
 const DISCOVERY_KEPT: Duration = Duration::from_secs(600);
 /// RFC 8628 sets this for a provider that names no interval.
 const POLL_SECONDS_DEFAULT: u64 = 5;
+/// Separates a device code from its PKCE verifier. The caller keeps both, because any coordinator may redeem the code.
+const VERIFIER_MARK: &str = " code_verifier=";
 
 /// The keys of `[login]`.
 #[derive(Debug, Default)]
@@ -40,6 +41,10 @@ pub struct Config {
     pub client_id: String,
     /// None: the client is public.
     pub client_secret_file: Option<PathBuf>,
+    /// Another client for device codes: at Google, no client has both flows. None: the same client.
+    pub device_client_id: Option<String>,
+    /// The secret of that client.
+    pub device_client_secret_file: Option<PathBuf>,
     /// As [`Provider::redirect_port`].
     pub redirect_port: u16,
     /// The trusted authorities. None: those of the system.
@@ -55,8 +60,8 @@ pub struct Provider {
     pub issuer: String,
     /// The loopback port of the registered redirect URI. 0: any.
     pub redirect_port: u16,
-    client_id: String,
-    secret: Option<SecretFile>,
+    browser: Registration,
+    device: Registration,
     client: Client,
     discovered: Mutex<Option<(Instant, Endpoints)>>,
 }
@@ -132,14 +137,24 @@ impl Provider {
             home,
             transport: &transport,
         };
-        let secret = config
-            .client_secret_file
-            .map(|file| setup.secret("client_secret_file", &file));
+        let open = |key, file: Option<PathBuf>| file.map(|file| setup.secret(key, &file)).transpose();
+        let secret = open("client_secret_file", config.client_secret_file)?;
+        let device_secret = open("device_client_secret_file", config.device_client_secret_file)?;
+        let device = match (config.device_client_id, device_secret) {
+            (None, None) => Registration::new(config.client_id.clone(), secret.clone()),
+            (Some(id), secret) if !id.is_empty() => Registration::new(id, secret),
+            _ => {
+                return Err(ConfigError::new(
+                    "device_client_id",
+                    "give the id of the client for device codes",
+                ));
+            }
+        };
         Ok(Provider {
             issuer: config.issuer,
             redirect_port: config.redirect_port,
-            client_id: config.client_id,
-            secret: secret.transpose()?,
+            browser: Registration::new(config.client_id, secret),
+            device,
             client: super::endpoint::client(&setup, proxy.as_ref(), None)?,
             discovered: Mutex::default(),
         })
@@ -150,7 +165,7 @@ impl Provider {
         let mut url = secure_url(&self.endpoints().await?.authorization_endpoint).map_err(bad_answer)?;
         url.query_pairs_mut()
             .append_pair("response_type", "code")
-            .append_pair("client_id", &self.client_id)
+            .append_pair("client_id", &self.browser.id)
             .append_pair("scope", "openid");
         Ok(url.into())
     }
@@ -167,7 +182,21 @@ impl Provider {
                     "it has no device codes: sign in with a browser",
                 )
             })?;
-        let answer = self.post(&endpoints, url, &[("scope", "openid")]).await?;
+        let (mut form, mut code_suffix) = (vec![("scope", "openid")], String::new());
+        let answer = match self.device.post(&self.client, &endpoints, url, &form).await {
+            // RFC 8628 has no PKCE, but Keycloak demands it in all flows of a client that has it on.
+            Err(error) if error.message.contains("code_challenge") => {
+                let verifier = BASE64_URL_SAFE_NO_PAD.encode(rand::random::<[u8; 32]>());
+                let challenge = BASE64_URL_SAFE_NO_PAD.encode(Sha256::digest(&verifier));
+                form.extend([
+                    ("code_challenge", challenge.as_str()),
+                    ("code_challenge_method", "S256"),
+                ]);
+                code_suffix = format!("{VERIFIER_MARK}{verifier}");
+                self.device.post(&self.client, &endpoints, url, &form).await?
+            }
+            answer => answer?,
+        };
         let text = |names: &[&str]| {
             let found = names.iter().find_map(|name| answer[*name].as_str());
             found
@@ -182,7 +211,7 @@ impl Provider {
         };
         let expires_in = seconds("expires_in").ok_or_else(|| bad_answer("its answer has no expires_in"))?;
         Ok(DeviceLogin {
-            device_code: text(&["device_code"])?,
+            device_code: text(&["device_code"])? + &code_suffix,
             user_code: text(&["user_code"])?,
             // Google has its own name for it.
             verification_url: text(&["verification_uri", "verification_url"])?,
@@ -194,7 +223,7 @@ impl Provider {
     /// Asks the provider who has signed in. `now_ms` is the date in Unix milliseconds.
     pub async fn redeem(&self, grant: Grant<'_>, now_ms: u64) -> Result<Redeemed, CallError> {
         let endpoints = self.endpoints().await?;
-        let (form, nonce) = match grant {
+        let (registration, form, nonce) = match grant {
             Grant::Code {
                 code,
                 verifier,
@@ -207,14 +236,23 @@ impl Provider {
                     ("code_verifier", verifier),
                     ("redirect_uri", redirect_uri),
                 ];
-                (form, Some(nonce))
+                (&self.browser, form, Some(nonce))
             }
             Grant::Device(code) => {
                 let grant_type = "urn:ietf:params:oauth:grant-type:device_code";
-                (vec![("grant_type", grant_type), ("device_code", code)], None)
+                let mut form = vec![("grant_type", grant_type)];
+                form.extend(
+                    ["device_code", "code_verifier"]
+                        .into_iter()
+                        .zip(code.split(VERIFIER_MARK)),
+                );
+                (&self.device, form, None)
             }
         };
-        let answer = match self.post(&endpoints, &endpoints.token_endpoint, &form).await {
+        let answer = match registration
+            .post(&self.client, &endpoints, &endpoints.token_endpoint, &form)
+            .await
+        {
             Err(error) if error.code == PENDING => return Ok(Redeemed::Pending),
             Err(error) if error.code == SLOW_DOWN => return Ok(Redeemed::SlowDown),
             answer => answer?,
@@ -224,7 +262,7 @@ impl Provider {
             .ok_or_else(|| bad_answer("it sent no ID token: allow the scope `openid` for the client"))?;
         let expected = id_token::Expected {
             issuer: &self.issuer,
-            client_id: &self.client_id,
+            client_id: &registration.id,
             nonce,
             now_ms,
         };
@@ -247,40 +285,14 @@ impl Provider {
             ..error
         })?;
         if endpoints.issuer != self.issuer {
-            let own = &endpoints.issuer;
+            // Entra ID's `common` and `organizations` stand for any tenant.
+            let own = endpoints.issuer.replace("{tenantid}", "YOUR-TENANT-ID");
             return Err(bad_answer(format!(
                 "it calls itself {own:.200}: write that as `issuer` in [login]"
             )));
         }
         *self.discovered.lock() = Some((Instant::now(), endpoints.clone()));
         Ok(endpoints)
-    }
-
-    /// Sends a form with the client's credentials.
-    async fn post(
-        &self,
-        endpoints: &Endpoints,
-        url: &str,
-        fields: &[(&str, &str)],
-    ) -> Result<Value, CallError> {
-        let mut redactor = Redactor::default();
-        let mut request = self.client.post(secure_url(url).map_err(bad_answer)?);
-        let mut fields = [fields, &[("client_id", self.client_id.as_str())]].concat();
-        let secret = self.secret.as_ref().map(SecretFile::read_token).transpose()?;
-        if let Some(secret) = &secret {
-            redactor.add(secret);
-            let methods = endpoints.token_endpoint_auth_methods_supported.as_ref();
-            if methods.is_none_or(|methods| methods.iter().any(|method| method == "client_secret_basic")) {
-                let encode = |text: &str| byte_serialize(text.as_bytes()).collect::<String>();
-                let credentials = basic(&encode(&self.client_id), &encode(secret), &mut redactor);
-                request = request.header(AUTHORIZATION, format!("Basic {credentials}"));
-            } else {
-                fields.push(("client_secret", secret));
-            }
-        }
-        let form = Serializer::new(String::new()).extend_pairs(fields).finish();
-        let answer = send(request.header(CONTENT_TYPE, FORM).body(form)).await;
-        answer.map_err(|error| hide_in_error(&redactor, error))
     }
 }
 
