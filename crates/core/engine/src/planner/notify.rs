@@ -68,18 +68,26 @@ impl RunPlanner<'_> {
             }
             _ => {
                 let scope = self.scope(&sources);
-                let tasks = message.to.iter().skip(from as usize).map(|to| {
-                    let (item, parameters) = message
+                let mut messages = Vec::new();
+                for to in message.to {
+                    let rendered = message
                         .render(&scope, to)
                         .map_err(|e| format!("{}: {}", e.code, e.message))?;
-                    Ok(NewTask {
+                    // Two settings may name one recipient, such as the pager and the chat of a small team.
+                    if !messages.contains(&rendered) {
+                        messages.push(rendered);
+                    }
+                }
+                let tasks = messages
+                    .iter()
+                    .skip(from as usize)
+                    .map(|(to, parameters)| NewTask {
                         host: 0,
-                        item: Some(canonical_json(&json!(item)).into()),
-                        parameters: Some(parameters),
+                        item: Some(canonical_json(&json!(to)).into()),
+                        parameters: Some(parameters.clone()),
                         born: None,
-                    })
-                });
-                (message.to.len(), tasks.collect::<Result<_, String>>()?)
+                    });
+                (messages.len(), tasks.collect())
             }
         };
         let shared = Shared {
