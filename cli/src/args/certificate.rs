@@ -67,7 +67,7 @@ pub enum Program {
     /// Answer a program's `cordon auth request` with its first certificate.
     ///
     /// The program takes the answer with `cordon auth install`, and has no role until `cordon user grant`. It can be
-    /// viewer or responder. You cannot approve its runs, because you may hold its key. `cordon operator revoke` ends
+    /// viewer, event-reader or responder. You cannot approve its runs, because you may hold its key. `cordon operator revoke` ends
     /// it. See docs/guides/access.md#programs.
     #[command(after_help = example("cordon program add monitoring request.pem --to signed.pem"))]
     Add(AddProgram),

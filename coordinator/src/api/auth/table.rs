@@ -1,7 +1,7 @@
 //! Who may call which RPC. A path without a row is denied, and an RPC without a row fails the build.
 
 use engine::access::Permission::{
-    self, Administer, Answer, Automate, Connect, Lift, Respond, Stop, Store, View,
+    self, Administer, Answer, Automate, Connect, Lift, Respond, Search, Stop, Store, View,
 };
 
 use Allowed::{Agent, Anyone, Coordinator, Person};
@@ -68,7 +68,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/BacktestPlaybook", Person(Automate)),
     ("/cordon.v1.OperatorService/SendEvents", Person(Automate)),
     // Like evidence, events hold content from hosts.
-    ("/cordon.v1.OperatorService/SearchEvents", Person(Respond)),
+    ("/cordon.v1.OperatorService/SearchEvents", Person(Search)),
     ("/cordon.v1.OperatorService/ListSources", Person(View)),
     // The handler asks for more, by what the file is for.
     ("/cordon.v1.OperatorService/Submit", Person(Store)),

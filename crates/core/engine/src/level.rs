@@ -25,6 +25,8 @@ pub const FIRST_LEVEL: u32 = 1;
 pub(crate) const GUARDS_LEVEL: u32 = 3;
 /// From this level on, the policy names a console, and the state has its sessions.
 const CONSOLE_LEVEL: u32 = 3;
+/// From this level on, a program may have the role `event-reader`.
+pub(crate) const EVENT_READER_LEVEL: u32 = 3;
 /// From this level on, retention pauses, holds follow the files of their runs, and backups are recorded.
 pub const SAFEKEEPING_LEVEL: u32 = 3;
 /// From this level on, the state watches contained hosts, and repeats what a restart of an agent interrupted.

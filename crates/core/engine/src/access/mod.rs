@@ -15,7 +15,7 @@ pub(crate) use guards::normal;
 pub use guards::{Caps, ConnectionRule, Guards, GuardsChange};
 pub use identity::{Account, Program};
 pub use permission::{ADMIN, Denial, Permission};
-pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, RESPONDER, VIEWER};
+pub(crate) use permission::{APPROVER, BUILT_IN_ROLES, EVENT_READER, RESPONDER, VIEWER};
 pub use policy::{APPROVERS_DEFAULT, Policy, PolicyChange};
 pub(crate) use policy::{Footprint, ISOLATE, RELEASE, ends_processes, is_containment, openings};
 pub use retention::{Retention, RetentionChange};

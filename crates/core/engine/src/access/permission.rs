@@ -4,6 +4,8 @@ use serde::{Deserialize, Serialize};
 
 /// Has read-only access.
 pub(crate) const VIEWER: &str = "viewer";
+/// A viewer who also searches events. Logs say much about people, so not every viewer may.
+pub(crate) const EVENT_READER: &str = "event-reader";
 /// Starts and controls runs, and reads evidence.
 pub(crate) const RESPONDER: &str = "responder";
 /// Approves what the policy holds back.
@@ -11,7 +13,7 @@ pub(crate) const APPROVER: &str = "approver";
 /// Manages people, hosts, members and the policy. It includes neither responder nor approver.
 pub const ADMIN: &str = "admin";
 /// The roles of every cluster. Gates may name others, which allow what [`APPROVER`] allows.
-pub(crate) const BUILT_IN_ROLES: [&str; 4] = [VIEWER, RESPONDER, APPROVER, ADMIN];
+pub(crate) const BUILT_IN_ROLES: [&str; 5] = [VIEWER, EVENT_READER, RESPONDER, APPROVER, ADMIN];
 
 /// What a call or a command requires of a person.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,6 +37,8 @@ pub enum Permission {
     Lift,
     /// Manage the cluster.
     Administer,
+    /// Search events. No command of the log needs it.
+    Search,
 }
 
 impl Permission {
@@ -46,6 +50,7 @@ impl Permission {
             Permission::Respond | Permission::Automate => role == RESPONDER,
             Permission::Store | Permission::Stop | Permission::Lift => role == RESPONDER || role == ADMIN,
             Permission::Administer => role == ADMIN,
+            Permission::Search => role == RESPONDER || role == EVENT_READER,
         }
     }
 
@@ -57,6 +62,7 @@ impl Permission {
             | Permission::View
             | Permission::Answer
             | Permission::Respond
+            | Permission::Search
             | Permission::Store
             | Permission::Stop => false,
         }
@@ -71,6 +77,7 @@ impl Permission {
             Permission::Respond | Permission::Automate => "the role responder",
             Permission::Store | Permission::Stop | Permission::Lift => "the role responder or admin",
             Permission::Administer => "the role admin",
+            Permission::Search => "the role responder or event-reader",
         }
     }
 }

@@ -5,9 +5,10 @@
 use serde_json::json;
 
 use super::{acting_person, check_not_person};
-use crate::access::{Certificate, Denial, Program, RESPONDER, VIEWER};
+use crate::access::{Certificate, Denial, EVENT_READER, Program, RESPONDER, VIEWER};
 use crate::error::Refusal;
 use crate::id::Digest;
+use crate::level::EVENT_READER_LEVEL;
 use crate::limits::PEOPLE_MAX;
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::people::roles::is_name;
@@ -125,7 +126,7 @@ impl State {
         let Some(program) = self.roles.program(id) else {
             return Ok(());
         };
-        if ![VIEWER, RESPONDER].contains(&role) {
+        if ![VIEWER, RESPONDER].contains(&role) && !self.is_event_reader(role) {
             return Err(Refusal::Invalid(format!(
                 "{id} is a program, so it can be viewer or responder, but not {role}"
             )));
@@ -136,8 +137,13 @@ impl State {
         }
     }
 
+    fn is_event_reader(&self, role: &str) -> bool {
+        role == EVENT_READER && self.feature_level() >= EVENT_READER_LEVEL
+    }
+
     fn check_no_gain(&self, admin: &str, role: &str) -> Result<(), Refusal> {
-        if role == VIEWER || self.roles.holds(admin, role) {
+        let is_included = self.is_event_reader(role) && self.roles.holds(admin, RESPONDER);
+        if role == VIEWER || is_included || self.roles.holds(admin, role) {
             return Ok(());
         }
         Err(Refusal::State(format!(
