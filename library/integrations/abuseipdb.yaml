@@ -1,7 +1,8 @@
-# url = "https://api.abuseipdb.com"
 integration: abuseipdb
 summary: The reputation of an address at AbuseIPDB
 tried_against: No real server. The examples are model-written after docs.abuseipdb.com, "CHECK Endpoint".
+connection:
+  url: {about: the address of the API, default: "https://api.abuseipdb.com"}
 secrets:
   api_key: {about: a key of the API v2}
 settings:

@@ -1,7 +1,9 @@
-# url = "https://alertmanager.corp.example:9093". Playbooks send to `webhook:CONNECTION`.
+# Playbooks send to `webhook:CONNECTION`.
 integration: alertmanager
 summary: Messages as alerts of Prometheus Alertmanager, which routes them
 tried_against: Alertmanager 0.25. The examples are model-written after its answers.
+connection:
+  url: {about: "the server, as https://HOST:9093"}
 settings:
   labels: {about: more labels for routing, default: {}}
   firing_for: {about: how long an alert fires, default: 1h}

@@ -3,6 +3,11 @@
 integration: crowdstrike
 summary: Network containment by CrowdStrike Falcon
 tried_against: No real server. The examples are model-written after the endpoint descriptions in CrowdStrike's SDK FalconPy.
+connection:
+  url: {about: the API of your cloud, default: "https://api.crowdstrike.com"}
+  oauth.token_url: {about: "its token endpoint, as https://api.crowdstrike.com/oauth2/token"}
+  oauth.client_id: {about: the id of the client}
+  oauth.client_secret_file: {about: its secret}
 calls_per_minute: 3000  # Half of what a customer has for all clients.
 error_message: ${response.json.errors[0].message}
 errors:

@@ -4,6 +4,12 @@
 integration: defender
 summary: Isolation by Microsoft Defender for Endpoint
 tried_against: No real server. The examples are model-written after the pages "Isolate machine", "List machines" and "List MachineActions".
+connection:
+  url: {about: the address of the API, default: "https://api.securitycenter.microsoft.com"}
+  oauth.token_url: {about: "the token endpoint, as https://login.microsoftonline.com/TENANT/oauth2/v2.0/token"}
+  oauth.client_id: {about: the id of the client}
+  oauth.client_secret_file: {about: its secret}
+  oauth.scope: {about: the scope, default: "https://api.securitycenter.microsoft.com/.default"}
 calls_per_minute: 100  # For each of its APIs.
 error_message: "${response.json.error.code}: ${response.json.error.message}"
 

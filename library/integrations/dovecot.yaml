@@ -3,6 +3,10 @@
 integration: dovecot
 summary: Searches all mailboxes and moves messages, by Dovecot's HTTP API
 tried_against: Dovecot 2.3.19. The examples are model-written after its answers.
+connection:
+  url: {about: "the server, as https://HOST:8080"}
+  user: {about: the account, default: doveadm}
+  password_file: {about: its password}
 settings:
   purge_folder: {about: a folder that every mailbox has and its owner does not see, default: Recoverable/purged}
 

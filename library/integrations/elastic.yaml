@@ -3,6 +3,10 @@
 integration: elastic
 summary: Searches logins and alerts in Elasticsearch
 tried_against: No real server. The examples are model-written after Elasticsearch's page "Search API".
+connection:
+  url: {about: "the server, as https://HOST:9200"}
+  user: {about: "an account, unless you have an API key", optional: true}
+  password_file: {about: its password}
 secrets:
   api_key: {about: an encoded API key that may read the indices, optional: true}
 settings:

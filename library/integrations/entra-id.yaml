@@ -1,9 +1,14 @@
-# url = "https://graph.microsoft.com", with `oauth` and the scope "https://graph.microsoft.com/.default".
 # Application permissions: User.Read.All, User.RevokeSessions.All, User.EnableDisableAccount.All.
 # A revocation can take minutes to spread, and access tokens stay valid until they expire.
 integration: entra-id
 summary: Sessions and accounts of Microsoft Entra ID
 tried_against: No real server. The examples are model-written after Graph's page on revokeSignInSessions.
+connection:
+  url: {about: the address of the API, default: "https://graph.microsoft.com"}
+  oauth.token_url: {about: "the token endpoint, as https://login.microsoftonline.com/TENANT/oauth2/v2.0/token"}
+  oauth.client_id: {about: the id of the client}
+  oauth.client_secret_file: {about: its secret}
+  oauth.scope: {about: the scope, default: "https://graph.microsoft.com/.default"}
 settings:
   domain: {about: appended to a user name that has no `@` and is no object id, optional: true}
 error_message: "${response.json.error.code}: ${response.json.error.message}"

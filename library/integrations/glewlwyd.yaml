@@ -1,8 +1,10 @@
-# url = "https://sso.corp.example/api". An API key cannot end the sessions of others, so an administrator signs in.
+# An API key cannot end the sessions of others, so an administrator signs in.
 # Refresh tokens belong to the OAuth plugins and are not revoked.
 integration: glewlwyd
 summary: Sessions and accounts of the identity provider Glewlwyd
 tried_against: Glewlwyd 2.7. The examples are model-written after its answers.
+connection:
+  url: {about: "the server, as https://HOST/api"}
 settings:
   user: {about: an account with the scope g_admin, default: admin}
   cookie: {about: "`session_key` of glewlwyd.conf", default: GLEWLWYD2_SESSION_ID}

@@ -3,6 +3,9 @@
 integration: haproxy
 summary: Blocks clients in HAProxy until a time that HAProxy keeps
 tried_against: HAProxy 2.6. The examples are model-written after its answers.
+connection:
+  url: {about: "the frontend for Cordon, as https://HOST:8443"}
+  token_file: {about: its token}
 
 preflight:
   steps:

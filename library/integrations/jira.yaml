@@ -1,8 +1,11 @@
-# url = "https://corp.atlassian.net", with `user` (a mail address) and `password_file` (an API token).
 # Jira's search lags by seconds. If the leader dies just after it created an issue, the next one can create a second.
 integration: jira
 summary: Incidents as issues of Jira Cloud
 tried_against: No real server. The examples are model-written; the search follows Atlassian's "Run JQL search query".
+connection:
+  url: {about: "https://SITE.atlassian.net, or for a scoped token https://api.atlassian.com/ex/jira/CLOUD-ID"}
+  user: {about: the mail address of the account}
+  password_file: {about: its API token}
 settings:
   project: {about: the key of the project}
   issue_type: {about: the name of the issue type, default: Task}
@@ -37,6 +40,12 @@ actions:
         path: /rest/api/2/search/jql
         query: {jql: "labels = ${toJson(with.dedupe_key)} ORDER BY created ASC", fields: summary, maxResults: 1}
         result: ${response.json.issues}
+      site:  # A scoped token works only at Atlassian's gateway, which serves no pages.
+        method: GET
+        path: /rest/api/2/serverInfo
+        answer: text
+        accept: response.status >= 300  # A ticket without a link is better than none.
+        result: '${coalesce(response.json.baseUrl, call.origin == "https://api.atlassian.com" ? null : call.origin)}'
       text:
         result: |-
           Severity: ${with.severity}
@@ -56,7 +65,7 @@ actions:
         path: /rest/api/2/issue
         json: {fields: "${settings.fields.merge(steps.fields)}"}
       issue: {result: "${coalesce(steps.create, steps.found[0]).key}"}
-    output: {id: "${steps.issue}", url: "${call.origin}/browse/${steps.issue}"}
+    output: {id: "${steps.issue}", url: '${steps.site == null ? null : steps.site + "/browse/" + steps.issue}'}
 
   incident.update:
     steps:
@@ -98,15 +107,18 @@ examples:
     exchanges:
       - request: {method: GET, path: /rest/api/2/search/jql, query: {jql: labels = "cordon-8b6ae1c7-INC-1" ORDER BY created ASC}}
         response: {json: {issues: []}}
+      - {request: {method: GET, path: /rest/api/2/serverInfo}, response: {status: 404, body: <html>}}
       - request: {method: POST, json: {fields: {project: {key: SEC}, summary: "INC-1: Ransomware", labels: [cordon-8b6ae1c7-INC-1, malware]}}}
         response: {status: 201, json: {key: SEC-4821}}
     output: {id: SEC-4821, url: "https://api.example/browse/SEC-4821"}
-  a repeat finds the issue:
+  a repeat finds the issue, and links to the site:
     action: incident.open
     settings: *settings
     with: *incident
-    exchanges: [{request: {method: GET}, response: {json: {issues: [{key: SEC-4821}]}}}]
-    output: {id: SEC-4821}
+    exchanges:
+      - {request: {method: GET}, response: {json: {issues: [{key: SEC-4821}]}}}
+      - {request: {method: GET}, response: {json: {baseUrl: "https://corp.atlassian.net"}}}
+    output: {id: SEC-4821, url: "https://corp.atlassian.net/browse/SEC-4821"}
   an issue is closed:
     action: incident.update
     settings: *settings

@@ -1,9 +1,14 @@
-# url = "https://graph.microsoft.com", with `oauth` and the scope "https://graph.microsoft.com/.default".
 # Application permissions: Mail.ReadWrite, User.Read.All.
 # A batch has 20 requests, each with its own status. Those that a busy mailbox refuses are sent again, up to four times.
 integration: microsoft-365
 summary: Searches the mailboxes of Exchange Online and moves messages, by Microsoft Graph
 tried_against: No real server. The examples are model-written after Graph's pages on moving messages and on immutable ids.
+connection:
+  url: {about: the address of the API, default: "https://graph.microsoft.com"}
+  oauth.token_url: {about: "the token endpoint, as https://login.microsoftonline.com/TENANT/oauth2/v2.0/token"}
+  oauth.client_id: {about: the id of the client}
+  oauth.client_secret_file: {about: its secret}
+  oauth.scope: {about: the scope, default: "https://graph.microsoft.com/.default"}
 headers: {Prefer: &immutable IdType="ImmutableId"}  # Other ids change when a message moves.
 error_message: "${response.json.error.code}: ${response.json.error.message}"
 

@@ -1,7 +1,8 @@
-# url = "https://misp.corp.example"
 integration: misp
 summary: Searches the attributes of a MISP instance
 tried_against: No real server. The examples are model-written after the source of the attribute search in MISP 2.5.1.
+connection:
+  url: {about: "the server, as https://HOST"}
 secrets:
   api_key: {about: an authentication key that may read}
 headers: {Authorization: "${secrets.api_key}"}

@@ -5,6 +5,9 @@
 integration: nftables
 summary: Blocks addresses in an nftables set of a gateway, with a timeout that the kernel keeps
 tried_against: nftables 1.0 behind the service in tests/testbed/servers/firewall.sh. The examples are model-written after its answers.
+connection:
+  url: {about: "the service on the gateway, as https://HOST:PORT"}
+  token_file: {about: its token}
 error_message: ${response.json.error}
 
 preflight:

@@ -1,7 +1,9 @@
-# url = "https://corp.okta.com". Disabling suspends the user, who keeps groups and applications.
+# Disabling suspends the user, who keeps groups and applications.
 integration: okta
 summary: Sessions and accounts of Okta
 tried_against: No real server. The examples are model-written after developer.okta.com, "User Lifecycle" and UserSessionsApi.
+connection:
+  url: {about: "your organization, as https://ORG.okta.com"}
 calls_per_minute: 300
 secrets:
   api_key: {about: an API token of an administrator}

@@ -2,6 +2,8 @@
 integration: pagerduty
 summary: Pages the people on call for a PagerDuty service, by the Events API v2
 tried_against: No real server. The examples are model-written after PagerDuty's page "Send an Alert Event".
+connection:
+  url: {about: the address of the API, default: "https://events.pagerduty.com"}
 calls_per_minute: 120
 secrets:
   routing_key: {about: the integration key of the service}

@@ -2,6 +2,8 @@
 integration: rdap
 summary: When a domain was registered (RFC 9083)
 tried_against: nginx 1.22 that serves RDAP documents; no real registry. The examples are model-written.
+connection:
+  url: {about: "a registry, as https://rdap.verisign.com/com/v1"}
 calls_per_minute: 120
 headers: {Accept: application/rdap+json}
 error_message: ${response.json.title}

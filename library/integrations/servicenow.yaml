@@ -3,6 +3,10 @@
 integration: servicenow
 summary: Incidents as records of ServiceNow
 tried_against: No real server. The examples are model-written after ServiceNow's page "Table API".
+connection:
+  url: {about: "your instance, as https://INSTANCE.service-now.com"}
+  user: {about: the account}
+  password_file: {about: its password}
 settings:
   table: {about: the table of the records, default: incident}
   fields: {about: "more fields of a new record, such as `assignment_group`", default: {}}
@@ -49,7 +53,7 @@ actions:
 
   incident.update:
     steps:
-      found:
+      found: &record
         method: GET
         path: *table
         query: {number: "${with.incident}", sysparm_limit: 1, sysparm_fields: "sys_id,number,work_notes", sysparm_display_value: true}
@@ -67,6 +71,10 @@ actions:
       verify:  # A field that the account may not write is dropped without an error.
         when: with.status == "closed" && steps.write.state != string(settings.closed.state)
         fail: {code: denied, message: "the record stays in the state ${steps.write.state}; check the account's roles"}
+      reread: *record  # Notes are a journal, which only the display value shows.
+      verify_note:
+        when: '!steps.reread.exists(r, coalesce(r.work_notes, "").contains(steps.mark))'
+        fail: {code: denied, message: "${with.incident} does not show the note; the account must write and read `work_notes`"}
 
 examples:
   an ignored condition does not pass for the record:
@@ -89,6 +97,12 @@ examples:
     exchanges:
       - *found
       - {request: {method: PATCH, path: /api/now/table/incident/ee8bc163c82eee18733288c7d4ac636a, json: {state: "6"}}, response: {json: {result: {state: "6"}}}}
+      - {request: {method: GET}, response: {json: {result: [{number: INC0010007, work_notes: "Cordon (Work notes)\ncordon-543f03577d70: Restored"}]}}}
+  the note is silently dropped:
+    action: incident.update
+    with: {incident: INC0010007, note: Isolated, status: open}
+    exchanges: [*found, {request: {method: PATCH}, response: {json: {result: {state: "2"}}}}, *found]
+    error: {code: denied, message: work_notes}
   the state is silently kept:
     action: incident.update
     with: *closing

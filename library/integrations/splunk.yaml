@@ -1,8 +1,10 @@
-# url = "https://splunk.corp.example:8089", with `token_file`.
 # Fields follow the Common Information Model. A playbook's `where` sees only the fields that the step `events` maps.
 integration: splunk
 summary: Searches logins and alerts in Splunk
 tried_against: No real server. The examples are model-written after Splunk's "Creating searches using the REST API".
+connection:
+  url: {about: "the server, as https://HOST:8089"}
+  token_file: {about: its token}
 settings:
   searches:
     about: the search terms for each class of OCSF

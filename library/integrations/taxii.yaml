@@ -1,8 +1,11 @@
-# url = "https://taxii.corp.example/api1": an API root.
 # TAXII 2.1 cannot search by value, so each lookup reads the collection. It suits small ones; use `cache` in playbooks.
 integration: taxii
 summary: Looks a value up among the STIX indicators of a TAXII 2.1 collection
 tried_against: medallion 3.0. The examples are model-written after its answers.
+connection:
+  url: {about: the URL of an API root}
+  user: {about: the account, optional: true}
+  password_file: {about: its password}
 settings:
   collection: {about: the id of the collection}
   accept_unread: {about: "ignores patterns with LIKE or MATCHES, which otherwise make an answer without a match incomplete", default: false}

@@ -2,6 +2,8 @@
 integration: teams
 summary: Messages to a Microsoft Teams channel, by the webhook of a workflow
 tried_against: No real server. The examples are model-written after the page "Create Incoming Webhooks" of Teams; the errors are second-hand.
+connection:
+  url_file: {about: the URL of a workflow's webhook}
 calls_per_minute: 60
 error_message: ${response.json.error.message}
 

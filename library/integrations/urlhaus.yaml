@@ -1,7 +1,8 @@
-# url = "https://urlhaus-api.abuse.ch"
 integration: urlhaus
 summary: Whether URLhaus knows a URL, host or file from the distribution of malware
 tried_against: No real server. The examples are model-written after abuse.ch's scripts for URLs and hashes; hosts and most fields are second-hand.
+connection:
+  url: {about: the address of the API, default: "https://urlhaus-api.abuse.ch"}
 calls_per_minute: 120
 secrets:
   api_key: {about: the Auth-Key of an account at abuse.ch}

@@ -1,7 +1,9 @@
-# url = "https://veeam.corp.example:9419". It overwrites the vSphere VM that is named like the host.
+# It overwrites the vSphere VM that is named like the host.
 integration: veeam
 summary: Restores a whole VM to its original location, by Veeam Backup & Replication
 tried_against: No real server. The examples are model-written after Veeam's OpenAPI description, version 1.1-rev0.
+connection:
+  url: {about: "the server, as https://HOST:9419"}
 settings:
   user: {about: an account that may restore VMs}
   power_up: {about: whether the restored VM is started, default: true}

@@ -1,7 +1,9 @@
-# url = "https://www.virustotal.com". It only reads reports, and submits nothing for analysis.
+# It only reads reports, and submits nothing for analysis.
 integration: virustotal
 summary: What the engines of VirusTotal say about an address, domain, URL or file hash
 tried_against: No real server. The examples are model-written after docs.virustotal.com, "Errors" and "URL identifiers".
+connection:
+  url: {about: the address of the API, default: "https://www.virustotal.com"}
 calls_per_minute: 4  # The public quota. Set the connection's `calls_per_minute` to that of your plan.
 secrets:
   api_key: {about: a key of the API v3}
@@ -27,8 +29,10 @@ actions:
       report:
         method: GET
         path: /api/v3/${steps.names.api[with.type]}/${steps.names.id}
-        accept: response.status == 404 && response.json.error.code == "NotFoundError"
-        result: "${response.status == 404 ? null : response.json.data.attributes}"
+        accept: >-  # A name without a public suffix, such as `wiki.corp`, is invalid there.
+          response.status == 404 && response.json.error.code == "NotFoundError"
+          || response.status == 400 && with.type in ["domain", "url"] && response.json.error.code == "InvalidArgumentError"
+        result: "${response.status >= 400 ? null : response.json.data.attributes}"
       votes:
         result: '${steps.report == null ? {"malicious": 0, "suspicious": 0} : steps.report.last_analysis_stats}'
     output:
@@ -63,6 +67,16 @@ examples:
     with: {type: domain, value: example.org}
     exchanges: [{request: {method: GET}, response: {status: 404, json: {error: {code: NotFoundError}}}}]
     output: {verdict: unknown, score: 0}
+  an internal name:
+    action: intel.lookup
+    with: {type: domain, value: wiki.corp}
+    exchanges: [{request: {method: GET}, response: {status: 400, json: {error: {code: InvalidArgumentError}}}}]
+    output: {verdict: unknown, score: 0}
+  any other bad request is no answer:
+    action: intel.lookup
+    with: {type: domain, value: example.org}
+    exchanges: [{request: {method: GET}, response: {status: 400, json: {error: {code: BadRequestError}}}}]
+    error: refused
   the 404 of a proxy is no answer:
     action: intel.lookup
     with: {type: domain, value: example.org}

@@ -1,8 +1,11 @@
-# url = "https://wazuh-indexer.corp.example:9200", with `user` and `password_file`.
 # The mapping `wazuh` reads the alerts, as it reads those that a hook gets.
 integration: wazuh
 summary: Searches logins and alerts in the indexer of Wazuh 4
 tried_against: No real server. The examples are model-written after Wazuh's indexer API and rules.
+connection:
+  url: {about: "the indexer, as https://HOST:9200"}
+  user: {about: the account}
+  password_file: {about: its password}
 settings:
   index: {about: the indices with alerts, default: wazuh-alerts-*}
 error_message: ${coalesce(response.json.error.root_cause[0].reason, response.json.error.reason)}

@@ -20,6 +20,8 @@ pub struct Integration {
     pub calls_per_minute: Option<u32>,
     /// What a connection can or must configure.
     pub settings: Vec<Setting>,
+    /// The keys of a connection that `cordon connection add` asks for, such as `url` or `oauth.client_id`.
+    pub connection: Vec<Setting>,
     /// Sent with every request but the login.
     pub(crate) headers: NamedTemplates,
     pub(crate) errors: Vec<Rule>,

@@ -20,6 +20,7 @@ const TOP: &[&str] = &[
     "summary",
     "tried_against",
     "calls_per_minute",
+    "connection",
     "settings",
     "secrets",
     "headers",
@@ -92,6 +93,13 @@ impl Compiler {
                 .get("calls_per_minute")
                 .and_then(|node| self.reader.count(node, "`calls_per_minute`", 1, 1_000_000)),
             settings,
+            connection: self
+                .entries(&fields, "connection")
+                .iter()
+                .filter_map(|(key, node)| {
+                    self.setting(key, node, "a key of the connection", key.name.ends_with("_file"))
+                })
+                .collect(),
             headers: self.headers(&fields, &self.with_secrets(&variables)),
             errors: self.rules(&fields, &with_response),
             error_message: self.template(&fields, "error_message", &with_response),
@@ -108,9 +116,9 @@ impl Compiler {
 
     /// Appends the declared settings or secrets to `all`, and returns their schema.
     fn settings(&mut self, node: Option<&Node>, is_secret: bool, all: &mut Vec<Setting>) -> Value {
-        let (table, what, known): (_, _, &[_]) = match is_secret {
-            true => ("`secrets`", "a secret", &["about", "optional"]),
-            false => ("`settings`", "a setting", &["about", "optional", "default"]),
+        let (table, what) = match is_secret {
+            true => ("`secrets`", "a secret"),
+            false => ("`settings`", "a setting"),
         };
         let mut properties = json!({});
         for (key, node) in node.map_or(&[][..], |node| self.reader.entries(node, table)) {
@@ -123,19 +131,25 @@ impl Compiler {
                 );
             }
             properties[&key.name] = if is_secret { text() } else { json!({}) };
-            let Some(fields) = self.reader.fields(node, what, known) else {
-                continue;
-            };
-            let default = fields.get("default").map(Node::to_json);
-            all.push(Setting {
-                name: key.name.clone(),
-                about: self.required_text(&fields, "about").unwrap_or_default(),
-                is_secret,
-                is_required: !self.flag(&fields, "optional") && default.is_none(),
-                default: default.filter(|default| !default.is_null()),
-            });
+            all.extend(self.setting(key, node, what, is_secret));
         }
         object(properties, &[])
+    }
+
+    fn setting(&mut self, key: &Key, node: &Node, what: &'static str, is_secret: bool) -> Option<Setting> {
+        let known: &[_] = match is_secret {
+            true => &["about", "optional"],
+            false => &["about", "optional", "default"],
+        };
+        let fields = self.reader.fields(node, what, known)?;
+        let default = fields.get("default").map(Node::to_json);
+        Some(Setting {
+            name: key.name.clone(),
+            about: self.required_text(&fields, "about").unwrap_or_default(),
+            is_secret,
+            is_required: !self.flag(&fields, "optional") && default.is_none(),
+            default: default.filter(|default| !default.is_null()),
+        })
     }
 
     fn actions(&mut self, fields: &Fields<'_>, variables: &Variables) -> Vec<Action> {
