@@ -253,3 +253,12 @@ cases:
       tell_not_ended: {error: unavailable}
     people: *agree
     expect: {run: failed, asked: [{step: end_sessions, host: bastion, times: 1}], notified: [{text: NOT all sessions are ended}]}
+
+  without a provider, an address is watched and nobody is woken:
+    config: {intel_providers: null}
+    expect: {run: succeeded, steps: {intel: skipped}, notified: [{times: 0}], outputs: {action: watch}}
+
+  without a gateway, every host blocks:
+    config: {intel_providers: null, gateways: "*", ssh_servers: "*"}
+    inputs: {ip: 203.0.113.9, users: [a, b, c, d, e, f, g, h]}
+    expect: {run: succeeded, steps: {block: {tasks: 3}}, outputs: {why: password spraying}}

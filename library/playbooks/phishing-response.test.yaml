@@ -203,3 +203,20 @@ cases:
   the team hears of a report that cannot be read:
     fakes: {parse: {error: too_large}}
     expect: {run: failed, notified: [{to: "webhook:slack", text: parse failed, times: 1}]}
+
+  with only a chat, nothing is called benign:
+    config: &bare {intel_providers: null, antivirus: null, mailboxes: null, web_proxy: null, check_sender: false, answer_reporter: false}
+    fakes: {files_by_rules: {error: unavailable}}
+    expect:
+      run: succeeded
+      steps: {sender: skipped, urls: skipped, files: skipped, block: skipped, tell_reporter: skipped}
+      outputs_exact: {verdict: unknown, score: 10}
+
+  with only a chat, people purge a malicious mail:
+    config: *bare
+    fakes: {files_by_rules: {output: {artifact: *file, matches: [{source: yara, name: maldoc, tags: []}]}}}
+    expect:
+      run: succeeded
+      steps: {campaign: skipped, hand_over: succeeded}
+      notified: [{to: "webhook:slack", text: no copy is purged, times: 1}]
+      outputs: {verdict: malicious}

@@ -210,3 +210,11 @@ cases:
       run: failed
       steps: {block_upstream: {status: succeeded, tasks: 1}, spread: succeeded, restore: skipped}
       notified: [{text: "NOT isolated: a1. The switch has cut off 1"}, {text: the connections of a1 are not all known}]
+
+  with one channel and no backups, hosts are isolated and people are told once:
+    config: {backup_server: null, data_paths: [/srv], pager: slack}
+    expect:
+      run: succeeded
+      steps: {choose_restore: skipped, restore: skipped}
+      asked: [{step: isolate, host: a1, with: {allow: [coordinator, dns]}, times: 1}]
+      notified: [{to: "webhook:slack", times: 1}]

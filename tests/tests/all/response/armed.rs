@@ -18,7 +18,6 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
         let scoped = first.appoint("scoped", "viewer --scope site=elsewhere");
 
         let lacks = [
-            "intel_providers",
             "pagerduty",
             "identity-admin",
             "`gateways` has no host",
@@ -29,6 +28,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
         for said in [published, first.ok("status")] {
             assert!(said.contains("NOT READY: login-response"), "{said}");
             assert!(lacks.iter().all(|lack| said.contains(lack)), "{said}");
+            assert!(!said.contains("intel_providers"), "it is optional: {said}");
             // Without partners, nobody needs this role.
             assert!(!said.contains("network-oncall"), "{said}");
         }
@@ -43,6 +43,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
         assert_eq!(first.json("status")["unready_playbooks"], json!([]));
         first.ok("trigger enable login-response/1");
 
+        first.ok("constant set mailboxes our-mailboxes");
         let said = first.ok("playbook publish library:phishing-response");
         let lacks = [
             "mailboxes",
@@ -82,6 +83,7 @@ fn armed_story_names_what_it_lacks_until_settings_give_it() {
             assert_eq!(first.json("status")["unready_playbooks"], json!([]));
         }
 
+        first.ok("constant set backup_server 192.0.2.5:8000");
         let said = first.ok("playbook publish library:ransomware-response");
         assert!(
             said.contains("data_paths") && said.contains("backup-admin"),
