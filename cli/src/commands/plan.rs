@@ -1,5 +1,7 @@
 //! `playbook plan`: what a run would do.
 
+mod summary;
+
 use std::collections::BTreeSet;
 
 use adhoc::plan::{STEP_COLUMNS, as_written, parameters, people, policy, step_cells, undo};
@@ -18,6 +20,9 @@ use crate::{
     output::{Format, Output, clean},
 };
 
+/// A plan with more lines is summarised.
+const SCREEN_LINES: usize = 36;
+
 /// A playbook that compiles, and its inputs.
 pub struct Request {
     pub yaml: String,
@@ -29,6 +34,8 @@ pub struct Request {
     /// The incident that the run starts in; empty: none.
     pub incident_id: String,
     loops: Loops,
+    /// The names of the inputs that the person gave.
+    given: Vec<String>,
 }
 
 client::view! {
@@ -110,6 +117,7 @@ impl Request {
         }
         let inputs_json = inputs.to_json(&yaml)?;
         let notes = std::mem::take(&mut inputs.notes);
+        let given = inputs.values.keys().cloned().collect();
         inputs.upload(client).await?;
         Ok(Request {
             yaml,
@@ -118,12 +126,18 @@ impl Request {
             break_glass: None,
             incident_id: String::new(),
             loops: checked.loops,
+            given,
         })
     }
 
     /// The plan as escaped text, with the playbook's own names of steps. It ends in the plan's hash.
     pub fn in_words(&self, out: Output, plan: &view::Plan) -> String {
-        in_words(out, &as_written(plan, &self.loops))
+        let plan = as_written(plan, &self.loops);
+        let whole = in_words(out, &plan);
+        match out.wide || whole.lines().count() <= SCREEN_LINES {
+            true => whole,
+            false => summary::in_words(out, &plan, &self.given),
+        }
     }
 }
 
@@ -140,7 +154,8 @@ pub async fn fetch(client: &mut Client, request: &Request) -> Result<view::Plan>
     Ok(view::Plan::new(&client.call(Api::plan_run, &request).await?))
 }
 
-fn in_words(out: Output, plan: &view::Plan) -> String {
+/// The title and the hosts.
+fn head(out: Output, plan: &view::Plan) -> String {
     let mut text = clean(&format!(
         "Plan of {} v{}: {} of {} hosts",
         plan.playbook, plan.version, plan.hosts_total, plan.fleet
@@ -150,7 +165,11 @@ fn in_words(out: Output, plan: &view::Plan) -> String {
         text.push_str(&targets(out, plan));
         text.push('\n');
     }
-    text.push_str(&steps(out, plan));
+    text
+}
+
+fn in_words(out: Output, plan: &view::Plan) -> String {
+    let mut text = head(out, plan) + &steps(out, plan);
     let mut say = |line: String| {
         text.push_str(&clean(&line));
         text.push('\n');
@@ -159,7 +178,13 @@ fn in_words(out: Output, plan: &view::Plan) -> String {
     adhoc::snapshots::say(plan, &mut say);
     people(plan, &mut say);
     policy(plan, &mut say);
-    undo(plan, &mut say);
+    cautions(plan, &mut say);
+    text
+}
+
+/// Says what no form of a plan leaves out, and last its hash.
+fn cautions(plan: &view::Plan, say: &mut impl FnMut(String)) {
+    undo(plan, say);
     for step in plan.steps.iter().filter(|step| !step.left_out.is_empty()) {
         say(String::new());
         say(format!("{}:{}", step.name, left_out_text(&step.left_out)));
@@ -178,7 +203,6 @@ fn in_words(out: Output, plan: &view::Plan) -> String {
     }
     say(String::new());
     say(format!("Plan {}", plan.plan_sha256));
-    text
 }
 
 fn targets(out: Output, plan: &view::Plan) -> String {

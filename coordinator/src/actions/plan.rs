@@ -45,8 +45,9 @@ pub(crate) fn warnings_of(
         other => as_known(other),
     };
     let is_skipped = |step: &&Step| {
-        let when = step.when.clone().map(Template::Expression);
-        when.is_some_and(|when| scope.preview(&when) == Value::Bool(false))
+        step.when
+            .as_ref()
+            .is_some_and(|when| scope.test(when) == Ok(false))
     };
     let steps = manifest.steps.iter().chain(&manifest.finally);
     let mut all = Vec::new();
@@ -150,6 +151,7 @@ steps:
     on_failure: {notify: ["pagerduty:soc"]}
   revoke: {do: identity.revoke_sessions, with: {connection: plain, user: u}}
   read: {do: http.call, with: {connection: plain, method: GET, path: /a}}
+  later: {needs: [read], when: inputs.where == "" && steps.read.output.status == 200, notify: {to: ["webhook:none"], text: x}}
   skipped: {when: inputs.where == "", notify: {to: ["webhook:${inputs.where}"], text: x}}
 "#;
         let plan = plan_of(yaml, &json!({"where": "cmdb"}));
