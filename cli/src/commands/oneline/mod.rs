@@ -72,10 +72,10 @@ pub(super) async fn results(out: Output, client: &mut Client, mut args: args::Re
 async fn carry_out(
     out: Output,
     client: &mut Client,
-    order: Order,
+    mut order: Order,
     hosts: Vec<String>,
 ) -> Result<Option<Results>> {
-    let flags = order.flags.clone();
+    let (flags, seen) = (order.flags.clone(), order.seen.take());
     warn(&order.job.warnings);
     let (yaml, inputs) = order.into_run(hosts);
     let checked = playbook::check("the command's playbook", &yaml)?;
@@ -106,6 +106,9 @@ async fn carry_out(
         print_stderr(clean(&format!("Started run {id}")));
     }
 
+    if let Some(seen) = seen.filter(|_| !flags.no_wait) {
+        Box::pin(kill::sign_if_alone(client, &id, &seen, &flags)).await?;
+    }
     let run = if flags.no_wait {
         runs::get(client, id).await?
     } else {

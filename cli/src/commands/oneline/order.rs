@@ -31,6 +31,8 @@ pub(in crate::commands) struct Order {
     pub(super) flags: RunFlags,
     /// None: the coordinators carry it out.
     pub(in crate::commands) choice: Option<Choice>,
+    /// The task that the person has been shown, and signs at once in a team of one.
+    pub(super) seen: Option<kill::Seen>,
     /// The files that must become evidence first.
     files: Inputs,
 }
@@ -163,6 +165,7 @@ impl Order {
             job,
             flags: flags.clone(),
             choice,
+            seen: None,
             files: Inputs::default(),
         })
     }
