@@ -61,6 +61,42 @@ pub fn add_coordinator(
     Ok((home, member))
 }
 
+/// Gives a member the host and the listen address of `moved`, in its own configuration and in `cluster.toml`. Its ports
+/// stay, and so does whatever people have written into the configuration.
+///
+/// # Errors
+/// When there is no such member, or a file cannot be read or written. Call it again to finish.
+pub fn move_coordinator(folder: &Path, cluster: &mut Cluster, moved: &Member) -> Result<(), InitError> {
+    let name = moved.name.clone();
+    let file = coordinator_home(folder, &name).join("coordinator.toml");
+    let member = cluster.members.iter_mut().find(|member| member.name == name);
+    let member = member.ok_or(InitError::NoSuchMember { name })?;
+    let text = String::from_utf8(files::read_public(&file)?)
+        .map_err(|_| FileError::content(&file, "is not UTF-8: save it as UTF-8 text"))?;
+    let mut section = "";
+    let mut changed = String::new();
+    for line in text.split_inclusive('\n') {
+        if line.trim_start().starts_with('[') {
+            section = line.trim_start();
+        }
+        // On the loopback, an endpoint and a listen address are the same text.
+        let address = match section.starts_with("[listen]") {
+            true => Member::listen_address,
+            false => Member::endpoint,
+        };
+        changed += &member.ports().into_iter().fold(line.to_owned(), |line, port| {
+            line.replace(
+                &format!("{:?}", address(member, port)),
+                &format!("{:?}", address(moved, port)),
+            )
+        });
+    }
+    files::replace(&file, changed.as_bytes(), PUBLIC_MODE)?;
+    member.host.clone_from(&moved.host);
+    member.listen = moved.listen;
+    save_cluster(folder, cluster)
+}
+
 /// A member that replaces another.
 #[derive(Debug)]
 pub struct Replacement {

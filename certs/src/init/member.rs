@@ -28,6 +28,16 @@ pub struct Member {
 }
 
 impl Member {
+    /// The ports for operators, agents, peers and enrolment.
+    pub fn ports(&self) -> [u16; 4] {
+        [
+            self.operator_port,
+            self.agent_port,
+            self.peer_port,
+            self.enroll_port,
+        ]
+    }
+
     /// `host:port` of one of its listeners.
     pub fn endpoint(&self, port: u16) -> String {
         host_and_port(&self.host, port)
@@ -126,23 +136,14 @@ pub(super) fn check_members(members: &[Member]) -> Result<(), InitError> {
                 value: member.name.clone(),
             });
         }
-        let ports = [
-            member.operator_port,
-            member.agent_port,
-            member.peer_port,
-            member.enroll_port,
-        ];
+        let ports = member.ports();
         for (at, port) in ports.into_iter().enumerate() {
             let endpoint = member.endpoint(port);
             let taken_by_other = others.iter().any(|other| {
-                [
-                    other.operator_port,
-                    other.agent_port,
-                    other.peer_port,
-                    other.enroll_port,
-                ]
-                .into_iter()
-                .any(|port| other.endpoint(port) == endpoint)
+                other
+                    .ports()
+                    .into_iter()
+                    .any(|port| other.endpoint(port) == endpoint)
             });
             if taken_by_other || ports[..at].contains(&port) {
                 return Err(InitError::Twice {

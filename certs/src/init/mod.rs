@@ -28,7 +28,7 @@ use self::{
     member::check_members,
 };
 pub use self::{
-    coordinator::{Replacement, add_coordinator, renew_coordinator, replace_coordinator},
+    coordinator::{Replacement, add_coordinator, move_coordinator, renew_coordinator, replace_coordinator},
     error::InitError,
     member::Member,
     next_cas::{adopt_next_cas, continue_rotation, create_next_cas},

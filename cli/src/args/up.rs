@@ -9,7 +9,7 @@ pub struct Up {
     #[command(flatten)]
     pub folder: UpFolder,
     /// The name or address at which hosts reach this computer. With a port, the coordinator uses four ports from
-    /// there on [default: the address of the interface with the default route, and 7400]
+    /// there on. In an existing cluster, it corrects the host [default: this computer's address, and 7400]
     #[arg(long, value_name = "HOST[:PORT]")]
     pub address: Option<String>,
     /// Your name in a new cluster [default: admin]
@@ -42,6 +42,13 @@ pub struct Installer {
     /// for each kind [default: the `cordon-agent` beside this program, if there is one]
     #[arg(long, value_name = "FILE")]
     pub include: Vec<PathBuf>,
+    /// Include no agent, for hosts that get it in another way.
+    #[arg(long, conflicts_with = "include")]
+    pub no_agent: bool,
+    /// Let the hosts send the usual logs: of sshd, sudo, auditd, Suricata, Wazuh and osquery. It also works on enrolled
+    /// hosts. A host that lists its own logs keeps them.
+    #[arg(long)]
+    pub allow_logs: bool,
     /// How many approvers must sign before a new host destroys or hands out secret files; 0 turns that off [default:
     /// the policy's number of approvers, at least 1]
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(0..=i64::from(approval::SIGNATURES_MAX)))]

@@ -240,3 +240,36 @@ fn installer_never_lowers_the_signatures_of_a_host() {
     assert!(install(&computer, "").status.success());
     assert_eq!(policy(), before);
 }
+
+#[test]
+fn kill_shows_signs_and_finishes_in_a_team_of_one() {
+    let mut computer = cluster(0);
+    computer
+        .daemons
+        .push(Command::new("sleep").arg("3600").spawn().unwrap());
+    let kill = format!("kill web-1 {}", computer.daemons.last().unwrap().id());
+    computer.refused(&kill, 6, "no terminal to confirm");
+    assert!(is_alive(&mut computer));
+    computer.refused(&format!("{kill} --confirm"), 0, "You sign 1 task");
+    assert!(!is_alive(&mut computer));
+}
+
+#[test]
+fn installer_allows_the_usual_logs_and_keeps_own_lists() {
+    let computer = cluster(0);
+    let file = computer.home.path().join("agent.toml");
+    let before = std::fs::read_to_string(&file).unwrap();
+    for (table, allowed) in [("[sources]", 1), ("", 1), ("[sources]\nfiles = []", 0)] {
+        std::fs::write(&file, before.replace("[sources]", table)).unwrap();
+        for _ in 0..2 {
+            let output = install(&computer, "--allow-logs");
+            assert!(output.status.success(), "{output:?}");
+        }
+        let after = std::fs::read_to_string(&file).unwrap();
+        assert_eq!(
+            after.matches("[sources]\njournal = [\"sshd\"").count(),
+            allowed,
+            "{after}"
+        );
+    }
+}

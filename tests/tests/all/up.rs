@@ -150,6 +150,20 @@ fn up_survives_a_restart_and_grows_to_three() {
 }
 
 #[test]
+fn up_corrects_its_address_and_keeps_its_ports_and_state() {
+    let computer = Computer::new();
+    let network = &computer.network;
+    computer.ok(&format!("up --address {network}.1:7600"));
+    computer.ok("constant set site berlin");
+    computer.refused("up --address 192.0.2.1", 2, "not an address of this computer");
+    let text = computer.ok(&format!("up --address {network}.2"));
+    assert!(text.contains(&format!("--endpoint {network}.2:7603")), "{text}");
+    assert!(computer.ok("constant list").contains("berlin"));
+    let context = std::fs::read_to_string(computer.home.path().join(".config/cordon/config.toml")).unwrap();
+    assert!(!context.contains(".1:7600"), "{context}");
+}
+
+#[test]
 fn up_never_takes_over_another_cluster() {
     let computer = Computer::new();
     let address = format!("--address {}.1", computer.network);

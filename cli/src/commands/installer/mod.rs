@@ -42,6 +42,13 @@ const BESIDE_PROGRAM: [(&str, &str); 2] = [
     ),
     ("config", include_str!("../../../../packaging/agent.toml")),
 ];
+/// The keys of `[sources]` for `--allow-logs`. A host sends a log only when a log source asks for it.
+const USUAL_LOGS: &str = r#"journal = ["sshd", "sshd-session", "sshd-auth", "sudo", "su"]
+files = [
+  "/var/log/auth.log", "/var/log/secure", "/var/log/audit/audit.log", "/var/log/suricata/eve.json",
+  "/var/ossec/logs/alerts/alerts.json", "/var/log/osquery/osqueryd.results.log",
+]
+"#;
 
 #[derive(Serialize)]
 struct Written {
@@ -55,11 +62,12 @@ struct Written {
 }
 
 pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8> {
-    let paths = match args.include.is_empty() {
+    let paths = match args.include.is_empty() && !args.no_agent {
         true => Vec::from_iter(agent_beside_this_program()),
         false => args.include,
     };
     let mut included = read_included(&paths)?;
+    included.extend(args.allow_logs.then(|| ("logs", USUAL_LOGS.into())));
     let given_root = args
         .operator_root
         .as_deref()

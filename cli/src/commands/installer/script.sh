@@ -65,11 +65,29 @@ demand_signatures() {
   [ -f "$files/signatures" ] || return 0
   install -m 644 "$files/operators" /etc/cordon/operators.pem
   ! has_signatures || return 0
+  { sed 's/^#ttl_max = /ttl_max = /' $config && cat "$files/signatures"; } | replace_config signatures
+}
+
+# A host's own lists stay, also empty ones.
+allow_logs() {
+  [ -f "$files/logs" ] || return 0
+  if grep -Eq '^[[:space:]]*(sources\.)?(files|journal)[[:space:]]*=' $config; then
+    say "$config lists its logs already, and keeps them"
+    return 0
+  fi
+  header='^[[:space:]]*\[[[:space:]]*sources[[:space:]]*\]'
+  { cat $config && echo && { grep -q "$header" $config || echo '[sources]'; }; } |
+    sed "/$header/r $files/logs" | replace_config sources
+  start=restart
+}
+
+# Takes the text from standard input. The argument is the table that it adds.
+replace_config() {
   cp -p $config $config.new
-  { sed 's/^#ttl_max = /ttl_max = /' $config && cat "$files/signatures"; } >$config.new
+  cat >$config.new
   if ! cordon-agent check-config --config $config.new >/dev/null; then
     rm $config.new
-    fail "cannot add [signatures] to $config: mend the file, or upgrade the agent if it does not know that table"
+    fail "cannot add [$1] to $config: mend the file, or upgrade the agent if it does not know that table"
   fi
   mv $config.new $config
 }
@@ -110,6 +128,7 @@ main() {
     # An agent that still runs has an older identity.
     result=enrolled start=restart
   fi
+  allow_logs
   # This warns of what the agent cannot do here, such as isolating without nftables.
   name=$(cordon-agent check | sed 's|.*"agent":"[^"]*/\([^"]*\)".*|\1|')
   [ -n "$name" ] || exit 1

@@ -9,7 +9,12 @@ use crate::{
     exit_codes,
 };
 
-/// The IPv4 address of the interface with the default route, else the only one, else the loopback.
+/// Interfaces with these prefixes lead only to this computer's containers and virtual machines.
+const INNER_INTERFACES: [&str; 9] = [
+    "br-", "cni", "docker", "flannel", "incusbr", "lxcbr", "lxdbr", "podman", "virbr",
+];
+
+/// The IPv4 address of the interface with the default route, else the only one that leads outside, else the loopback.
 pub fn of_this_computer() -> Result<String> {
     let networks = sysinfo::Networks::new_with_refreshed_list().map_err(|error| {
         CliError::new(
@@ -23,22 +28,41 @@ pub fn of_this_computer() -> Result<String> {
             .ip_networks()
             .iter()
             .filter_map(move |network| match network.addr {
-                IpAddr::V4(address) if !address.is_loopback() && !address.is_link_local() => {
-                    Some((interface.to_str()?, address))
-                }
+                IpAddr::V4(address) if is_reachable(address) => Some((interface.to_str()?, address)),
                 _ => None,
             })
     });
     // Only Linux has this file. Elsewhere no interface is preferred.
     let routes = std::fs::read_to_string("/proc/net/route").unwrap_or_default();
-    let address = choose(addresses.collect(), &routes)?;
+    let mut addresses: Vec<_> = addresses.collect();
+    if addresses.is_empty() {
+        // The interfaces come from /sys, which may be missing or show another network namespace.
+        addresses = local_routes(&std::fs::read_to_string("/proc/net/fib_trie").unwrap_or_default());
+    }
+    let address = choose(addresses, &routes)?;
     if address.is_loopback() {
         crate::commands::warn(&[format!(
             "no IPv4 address of this computer was found, so the cluster is made at {address}, where no other host \
-             reaches it: for a fleet, run `cordon up --address HOST --context NAME` with another folder"
+             reaches it: `cordon up --address HOST` corrects that"
         )]);
     }
     Ok(address.to_string())
+}
+
+fn is_reachable(address: Ipv4Addr) -> bool {
+    !address.is_loopback() && !address.is_link_local()
+}
+
+/// The addresses that the kernel routes to itself. The file names no interfaces.
+fn local_routes(fib_trie: &str) -> Vec<(&'static str, Ipv4Addr)> {
+    let leaves = fib_trie
+        .split("|-- ")
+        .filter(|leaf| leaf.contains("/32 host LOCAL"));
+    let addresses = leaves.filter_map(|leaf| leaf.lines().next()?.parse().ok());
+    addresses
+        .filter(|address| is_reachable(*address))
+        .map(|address| ("local", address))
+        .collect()
 }
 
 fn choose(mut addresses: Vec<(&str, Ipv4Addr)>, routes: &str) -> Result<Ipv4Addr> {
@@ -49,7 +73,14 @@ fn choose(mut addresses: Vec<(&str, Ipv4Addr)>, routes: &str) -> Result<Ipv4Addr
     if addresses.iter().any(|(interface, _)| Some(*interface) == default) {
         addresses.retain(|(interface, _)| Some(*interface) == default);
     }
+    let leads_outside = |(interface, _): &(&str, Ipv4Addr)| {
+        !INNER_INTERFACES.iter().any(|inner| interface.starts_with(inner))
+    };
+    if addresses.iter().any(leads_outside) {
+        addresses.retain(leads_outside);
+    }
     addresses.sort_unstable();
+    addresses.dedup();
     match addresses[..] {
         [] => Ok(Ipv4Addr::LOCALHOST),
         [(_, only)] => Ok(only),
@@ -65,8 +96,8 @@ fn choose(mut addresses: Vec<(&str, Ipv4Addr)>, routes: &str) -> Result<Ipv4Addr
     }
 }
 
-/// Fails if the address is not this computer's, or the coordinator could not listen.
-pub fn check(member: &Member) -> Result<()> {
+/// Fails if the address is not this computer's.
+pub fn check_host(member: &Member) -> Result<()> {
     let host = member.host.as_str();
     if member.listen.is_none()
         && let Err(error) = TcpListener::bind((host, 0))
@@ -76,12 +107,12 @@ pub fn check(member: &Member) -> Result<()> {
             "if it is forwarded to this computer, say `--address {host},listen=0.0.0.0`"
         )));
     }
-    for port in [
-        member.operator_port,
-        member.agent_port,
-        member.peer_port,
-        member.enroll_port,
-    ] {
+    Ok(())
+}
+
+/// Fails if the coordinator could not listen.
+pub fn check_ports(member: &Member) -> Result<()> {
+    for port in member.ports() {
         let address = member.listen_address(port);
         TcpListener::bind(&address).map_err(|error| {
             CliError::new(
@@ -105,7 +136,15 @@ mod tests {
         let routes = "docker0\t000011AC\t00000000\t0001\t0\t0\t0\t0000FFFF\t0\t0\t0\n\
                       eth0\t00000000\t010200C0\t0003\t0\t0\t0\t00000000\t0\t0\t0\n";
         assert_eq!(choose(both(), routes).unwrap(), lan);
-        assert!(choose(both(), "").unwrap_err().what.contains("192.0.2.7 (eth0)"));
+        assert_eq!(choose(both(), "").unwrap(), lan);
+        let trie = "|-- 127.0.0.1\n /32 host LOCAL\n|-- 192.0.2.0\n /24 link UNICAST\n|-- 192.0.2.7\n /32 host LOCAL\n";
+        assert_eq!(choose(local_routes(&trie.repeat(2)), "").unwrap(), lan);
+        assert!(
+            choose(vec![("eth1", bridge), ("eth0", lan)], "")
+                .unwrap_err()
+                .what
+                .contains("192.0.2.7 (eth0)")
+        );
         assert_eq!(choose(vec![("eth0", lan)], "").unwrap(), lan);
         assert_eq!(choose(Vec::new(), "").unwrap(), Ipv4Addr::LOCALHOST);
     }

@@ -3,7 +3,8 @@
 //! The folder is that of `cordon init`, so every offline command works on it.
 
 mod address;
-mod process;
+mod moving;
+pub(super) mod process;
 
 use std::{
     env,
@@ -58,10 +59,11 @@ pub fn up(out: Output, global: &Global, args: &Up) -> Result<u8> {
     let dir = folder(&args.folder)?;
     let mut location = IdentityLocation::find(global.config.as_deref(), global.context.as_deref())?;
     refuse_other_cluster(&location, &dir)?;
-    let (cluster, operator) = match dir.join(OPERATOR_FILE).exists() {
+    let (mut cluster, operator) = match dir.join(OPERATOR_FILE).exists() {
         true => open(&dir, args)?,
         false => create(&dir, args)?,
     };
+    moving::correct_address(&dir, &mut cluster, args.address.as_deref(), &mut location)?;
     set_up_operator(&dir, &cluster, &operator, &mut location)?;
     let state = Coordinator::of(&dir).start()?;
 
@@ -76,8 +78,11 @@ pub fn up(out: Output, global: &Global, args: &Up) -> Result<u8> {
         enroll_command: None,
     };
     with_client(global, async |client| {
-        let enroll_command = first_host_command(client).await?;
         let approvers_needed = approvers_needed(client, args).await?;
+        if args.address.is_some() && cluster.members.len() == 1 {
+            moving::announce(client, member).await?;
+        }
+        let enroll_command = first_host_command(client).await?;
         let started = Started {
             enroll_command,
             approvers_needed,
@@ -107,7 +112,7 @@ pub fn down(out: Output, args: &UpFolder) -> Result<u8> {
     Ok(exit_codes::OK)
 }
 
-fn folder(args: &UpFolder) -> Result<PathBuf> {
+pub(super) fn folder(args: &UpFolder) -> Result<PathBuf> {
     let variable = |name| {
         env::var_os(name)
             .filter(|value| !value.is_empty())
@@ -148,7 +153,8 @@ fn create(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
     let approvers = args.approvers.unwrap_or(0);
     let member = format!("{MEMBER}={address}").parse()?;
     // The address is part of the cluster, so a wrong one must be found before the cluster is made.
-    address::check(&member)?;
+    address::check_host(&member)?;
+    address::check_ports(&member)?;
     let cluster = init::create_with_approvers(
         dir,
         init::TRUST_DOMAIN_DEFAULT,
@@ -168,21 +174,14 @@ fn open(dir: &Path, args: &Up) -> Result<(Cluster, String)> {
     let first = cluster.members.first();
     let first =
         first.ok_or_else(|| CliError::invalid(format!("{}/cluster.toml has no member", dir.display())))?;
-    let asked: Option<init::Member> = args
-        .address
-        .as_ref()
-        .map(|at| format!("{MEMBER}={at}").parse())
-        .transpose()?;
     let endpoint = first.endpoint(first.operator_port);
-    if asked.is_some_and(|asked| asked.endpoint(asked.operator_port) != endpoint)
-        || args.operator.as_ref().is_some_and(|asked| *asked != operator)
-    {
+    if args.operator.as_ref().is_some_and(|asked| *asked != operator) {
         let what = format!(
             "the cluster in {} was made at {endpoint} for {operator}",
             dir.display()
         );
         return Err(CliError::new(exit_codes::REFUSED, what)
-            .with_hint("leave out `--address` and `--operator`, or name another folder for a new cluster"));
+            .with_hint("leave out `--operator`, or name another folder for a new cluster"));
     }
     Ok((cluster, operator))
 }

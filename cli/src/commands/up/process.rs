@@ -47,6 +47,29 @@ impl Coordinator {
         }
     }
 
+    pub fn config(&self) -> PathBuf {
+        self.home.join("coordinator.toml")
+    }
+
+    /// Asks the coordinator to read its configuration again. False: it is not running.
+    pub fn reload(&self) -> Result<bool> {
+        let Some(pid) = self.pid()? else { return Ok(false) };
+        kill_process(pid, Signal::HUP)
+            .map_err(|error| refused(format!("cannot signal the coordinator: {error}")))?;
+        Ok(true)
+    }
+
+    /// None: the coordinator is not running.
+    pub fn pid(&self) -> Result<Option<Pid>> {
+        if self.lock()?.is_some() {
+            return Ok(None);
+        }
+        let id = CliError::read("read", &self.pid_file)?;
+        let pid = id.parse().ok().filter(|id| *id > 0).and_then(Pid::from_raw);
+        pid.map(Some)
+            .ok_or_else(|| refused("the coordinator is just starting".to_owned()).with_hint("try again"))
+    }
+
     /// Returns when the coordinator listens.
     pub fn start(&self) -> Result<State> {
         if !self.home.exists() {
@@ -76,18 +99,14 @@ impl Coordinator {
 
     /// Returns when the coordinator has ended. False: it was not running.
     pub fn stop(&self) -> Result<bool> {
-        let refused = |what: String| CliError::new(exit_codes::REFUSED, what);
-        if self.lock()?.is_some() {
+        let Some(pid) = self.pid()? else {
             return match self.home.exists() {
                 true => Ok(false),
                 false => Err(refused("the coordinator is a service now".to_owned())
                     .with_hint("stop it with `systemctl stop cordon-coordinator`")),
             };
-        }
-        let id = CliError::read("read", &self.pid_file)?;
-        let pid = id.parse().ok().filter(|id| *id > 0).and_then(Pid::from_raw);
-        let pid =
-            pid.ok_or_else(|| refused("the coordinator is just starting".to_owned()).with_hint("try again"))?;
+        };
+        let id = pid.as_raw_nonzero();
         // A process that was paused ends only when it continues.
         kill_process(pid, Signal::CONT)
             .and_then(|()| kill_process(pid, Signal::TERM))
@@ -124,7 +143,7 @@ impl Coordinator {
     fn spawn(&self, mut lock: File) -> io::Result<bool> {
         let mut child = program()?
             .arg("--config")
-            .arg(self.home.join("coordinator.toml"))
+            .arg(self.config())
             .current_dir("/")
             .env_remove(crate::commands::passphrase::VARIABLE)
             // The process inherits the lock with its standard input.
@@ -147,11 +166,15 @@ impl Coordinator {
 }
 
 /// A build with the demo contains the coordinator, which is then certain to be of the same version.
-fn program() -> io::Result<Command> {
+pub fn program() -> io::Result<Command> {
     if !cfg!(feature = "demo") {
         return Ok(Command::new("cordon-coordinator"));
     }
     let mut command = Command::new(std::env::current_exe()?);
     command.arg("__coordinator");
     Ok(command)
+}
+
+fn refused(what: String) -> CliError {
+    CliError::new(exit_codes::REFUSED, what)
 }
