@@ -77,5 +77,5 @@ pub fn hidden() -> Option<ExitCode> {
     if let Some(code) = demo::hidden() {
         return Some(code);
     }
-    yara::child::run_if_child()
+    yara::child::run_if_child().or_else(connect::parser::run_if_child)
 }

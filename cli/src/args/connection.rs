@@ -1,12 +1,27 @@
 //! `connection`.
 
-use clap::Subcommand;
+use std::path::PathBuf;
 
-/// The subcommands of `connection`.
+use clap::{Args, Subcommand};
+
 use super::example;
 
 #[derive(Debug, Subcommand)]
 pub enum Connection {
+    /// Ask for what a connection needs, test it, and put it in force on this computer's coordinator.
+    ///
+    /// That is the coordinator of `cordon up`, or with sudo the service. Secrets go into files that only it reads. If the
+    /// test fails, nothing is changed and the exit code is 1. See docs/guides/connections.md.
+    #[command(after_help = example("cordon connection add slack\ncordon connection add slack --set url_file=webhook.txt"))]
+    Add(AddConnection),
+    /// Remove a connection of `connection add`, with its secrets, from this computer's coordinator.
+    #[command(after_help = example("cordon connection remove slack"))]
+    Remove {
+        /// The connection's name.
+        name: String,
+        #[command(flatten)]
+        local: LocalFlags,
+    },
     /// List a coordinator's connections, and the actions that each provides.
     ///
     /// See docs/guides/connections.md.
@@ -25,4 +40,38 @@ pub enum Connection {
     /// show` lists the rules. See docs/guides/access.md#connections.
     #[command(after_help = example(r#"cordon connection restrict okta --role identity --approval --reason "only the identity team""#))]
     Restrict(super::RestrictConnection),
+}
+
+#[derive(Debug, Default, Args)]
+pub struct AddConnection {
+    /// An integration such as slack, or one of smtp, imap, dns, clamd, list, ldap, active-directory, postgres and http.
+    pub kind: String,
+    /// The name that playbooks use [default: the kind]
+    #[arg(long)]
+    pub name: Option<String>,
+    /// A key of the connection, such as url=URL or settings.project=SEC. A secret is copied from a file, as in
+    /// password_file=FILE; `-` is standard input. Can be repeated. Only missing required keys are then asked for.
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub set: Vec<String>,
+    /// Also announce approval requests over it.
+    #[arg(long)]
+    pub approvals: bool,
+    /// Replace the connection that has this name.
+    #[arg(long)]
+    pub replace: bool,
+    /// Check the keys, but do not call the other system.
+    #[arg(long)]
+    pub no_test: bool,
+    /// Write the connection into this folder instead, to copy it to the coordinators.
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["dir", "approvals"])]
+    pub to: Option<PathBuf>,
+    #[command(flatten)]
+    pub local: LocalFlags,
+}
+
+#[derive(Debug, Default, Args)]
+pub struct LocalFlags {
+    /// The folder that was given to `cordon up` [default: ~/.local/share/cordon]
+    #[arg(long, value_name = "DIR")]
+    pub dir: Option<PathBuf>,
 }

@@ -43,6 +43,8 @@ pub enum Playbook {
     },
     /// Show what a run would do, where, who must agree and what can be undone. Nothing is changed.
     ///
+    /// A long plan is summarised, and `-o wide` shows all of it.
+    ///
     /// The plan of a restore starts a run that asks the hosts for their snapshots. Other plans start nothing.
     ///
     /// An input that the playbook declares as `string` is taken as you type it. See docs/guides/approvals.md#plans, and for
@@ -75,6 +77,13 @@ pub enum Playbook {
         #[arg(long, value_name = "TEXT", default_value = "")]
         note: String,
     },
+    /// Ask for what a playbook lacks, set that up, send a test message, and publish the playbook.
+    ///
+    /// It is safe to repeat. Without a terminal it takes the defaults. If the message is not delivered, nothing is
+    /// published and the exit code is 1. It is 10 if the armed playbook still lacks something. Changing settings needs
+    /// an admin. See docs/guides/stories.md.
+    #[command(after_help = example("cordon playbook arm library:login-response\ncordon playbook arm library:login-response --set gateways=role=edge --defaults"))]
+    Arm(Arm),
     /// List the published playbooks, the newest version of each.
     List,
     /// List all versions of a published playbook.
@@ -111,6 +120,24 @@ pub enum Playbook {
     /// With --created-by, --created and --modified, the bytes are the same every time.
     #[command(after_help = example("cordon playbook export --cacao contain.yaml --to contain.json"))]
     Export(Export),
+}
+
+#[derive(Debug, Args)]
+pub struct Arm {
+    /// A file, library:NAME or published:NAME.
+    #[arg(value_name = "FILE|library:NAME|published:NAME")]
+    pub playbook: String,
+    /// Give or change a setting. `none` leaves an optional one out. Can be repeated.
+    #[arg(long, value_name = "NAME=VALUE")]
+    pub set: Vec<String>,
+    /// Take the defaults without asking.
+    #[arg(long)]
+    pub defaults: bool,
+    /// Send no test message.
+    #[arg(long)]
+    pub no_test: bool,
+    #[command(flatten)]
+    pub local: super::LocalFlags,
 }
 
 #[derive(Debug, Args)]

@@ -18,6 +18,27 @@ pub(crate) fn can_ask() -> bool {
 /// # Errors
 /// When the terminal is gone.
 pub fn ask(question: &str) -> Result<String> {
+    Ok(read_answer(question)?.trim().to_owned())
+}
+
+/// Asks for a value. An empty answer takes the default. Ctrl-D ends the command, so that it accepts no defaults.
+pub(super) fn ask_for(name: &str, about: &str, default: &str) -> Result<String> {
+    let offer = if default.is_empty() {
+        String::new()
+    } else {
+        format!(" [{default}]")
+    };
+    match read_answer(&format!("{name}: {about}\n {offer}> "))?.as_str() {
+        "" => Err(CliError::new(
+            exit_codes::REFUSED,
+            format!("`{name}` was not answered"),
+        )),
+        line if line.trim().is_empty() => Ok(default.to_owned()),
+        line => Ok(line.trim().to_owned()),
+    }
+}
+
+fn read_answer(question: &str) -> Result<String> {
     let question: Vec<String> = question.split('\n').map(clean).collect();
     let mut answer = String::new();
     let mut terminal = io::stderr();
@@ -31,5 +52,5 @@ pub fn ask(question: &str) -> Result<String> {
                 format!("cannot read the confirmation: {error}"),
             )
         })?;
-    Ok(answer.trim().to_owned())
+    Ok(answer)
 }

@@ -38,7 +38,7 @@ pub async fn run(out: Output, client: &mut Client, command: Constant) -> Result<
 }
 
 /// Reads JSON, or else plain text as in `set firewall edge-1`.
-fn read_value(text: &str, kind: Option<&Type>) -> std::result::Result<Value, String> {
+pub(super) fn read_value(text: &str, kind: Option<&Type>) -> std::result::Result<Value, String> {
     let is_text = kind.is_some_and(|kind| *kind == Type::String || kind.value_kind().is_some());
     let value = match values::json::parse(text) {
         Ok(value) if value.is_string() || !is_text => value,
@@ -125,7 +125,7 @@ fn spelling_warning(value: &Value) -> Option<String> {
     }
 }
 
-async fn set(client: &mut Client, name: &str, value_json: String) -> Result<view::Constant> {
+pub(super) async fn set(client: &mut Client, name: &str, value_json: String) -> Result<view::Constant> {
     let request = SetConstantRequest {
         name: name.to_owned(),
         value_json,

@@ -161,6 +161,11 @@ async fn fetch(client: &mut Client) -> Result<Vec<view::Hook>> {
     Ok(view::list(&reply.hooks))
 }
 
+/// The prefix lets secret scanners recognise it.
+pub(super) fn new_secret() -> String {
+    format!("cordon_hook_{}", hex::encode(rand::random::<[u8; 24]>()))
+}
+
 impl Credential {
     fn read(args: HookCredential) -> Result<Credential> {
         let mut credential = Credential::default();
@@ -180,8 +185,7 @@ impl Credential {
             let text = CliError::read("read", &file)?;
             credential.secret = values::text::trim_blank_lines(&text).to_owned();
         } else {
-            // The prefix lets secret scanners recognise it.
-            credential.secret = format!("cordon_hook_{}", hex::encode(rand::random::<[u8; 24]>()));
+            credential.secret = new_secret();
             credential.is_new = true;
         }
         Ok(credential)

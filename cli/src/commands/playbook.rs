@@ -87,6 +87,9 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
         Publish { playbook, note } => with_client(global, async |client| {
             published::publish(out, client, &playbook, note).await
         }),
+        Playbook::Arm(args) => with_client(global, async |client| {
+            Box::pin(super::arm::run(out, global, client, &args)).await
+        }),
         List => with_client(global, async |client| published::list(out, client, "").await),
         History { name } => with_client(global, async |client| published::list(out, client, &name).await),
         Show { name } if name.starts_with(LIBRARY) => published::show_offline(out, &name),

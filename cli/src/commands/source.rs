@@ -14,7 +14,7 @@ use crate::{
     output::{Output, clean, column, moment, print_stderr},
 };
 
-const KIND: &str = "source";
+pub(super) const KIND: &str = "source";
 
 pub async fn run(out: Output, client: &mut Client, command: LogSource) -> Result<u8> {
     match command {
@@ -48,7 +48,7 @@ async fn publish(out: Output, client: &mut Client, file: &Path) -> Result<u8> {
     Ok(exit_code)
 }
 
-async fn fetch(client: &mut Client, name: &str) -> Result<Vec<v1::LogSource>> {
+pub(super) async fn fetch(client: &mut Client, name: &str) -> Result<Vec<v1::LogSource>> {
     let request = v1::ListSourcesRequest {
         name: name.to_owned(),
     };

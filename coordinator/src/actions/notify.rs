@@ -161,9 +161,7 @@ fn choose<'a>(connections: &'a Connections, channel: &str, address: &str) -> Res
             all.join(", ")
         ),
         (Some(name), _) | (None, [name]) => return Ok(name),
-        (None, []) => format!(
-            "no connection sends to {channel:?}; add one with kind = {kind:?} to every coordinator.toml"
-        ),
+        (None, []) => format!("no connection sends to {channel:?}; `cordon connection add {kind}` adds one"),
         (None, all) => format!(
             "{} could all send to {channel}:{address}; name one {channel:?} to make it the default",
             all.join(", ")

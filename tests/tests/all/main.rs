@@ -32,6 +32,7 @@ mod refusals;
 mod rejoin;
 mod released_data;
 mod response;
+mod setup;
 mod signed;
 mod simulation;
 mod submissions;

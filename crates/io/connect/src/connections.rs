@@ -223,7 +223,7 @@ impl Connections {
         }
         let problem = match self.providing(action).as_slice() {
             [only] => return Ok(only.clone()),
-            [] => format!("no connection provides {action}; add one to every coordinator.toml"),
+            [] => format!("no connection provides {action}; `cordon connection add` adds one"),
             all => format!("{} provide {action}; name one in `connection`", all.join(", ")),
         };
         Err(CallError::failed(codes::NO_CONNECTION, problem))
@@ -286,8 +286,7 @@ impl Connections {
         self.check_allowed(name)?;
         self.by_name.get(name).ok_or_else(|| {
             CallError::failed(codes::NO_CONNECTION, format!(
-                "this coordinator has no connection {name:?}; add [connections.{name}] to every coordinator.toml, \
-                 and reload the coordinators"
+                "this coordinator has no connection {name:?}; `cordon connection add KIND --name {name}` adds it"
             ))
         })
     }

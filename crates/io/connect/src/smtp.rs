@@ -40,6 +40,7 @@ const SMTP: Protocol = Protocol {
 pub(crate) struct Config {
     url: String,
     from: String,
+    to: Option<String>,
     user: Option<String>,
     password_file: Option<PathBuf>,
     oauth: Option<OAuthConfig>,
@@ -50,6 +51,9 @@ struct Smtp {
     server: MailServer,
     tls: Option<Tls>,
     from: Mailbox,
+    name: String,
+    /// Gets the messages that name this connection and no address, as `webhook:NAME` does.
+    team: Option<String>,
     login: Option<(String, Secret)>,
 }
 
@@ -81,6 +85,11 @@ impl ModuleConfig for Config {
             Secret::check(self.password_file.as_deref(), self.oauth.as_ref(), transport),
             MailServer::parse(&self.url, &SMTP, self.starttls, transport).map(drop),
             self.sender().map(drop),
+            ConfigError::unless(
+                self.to.iter().all(|to| to.parse::<Address>().is_ok()),
+                "to",
+                "expected one address, such as `on-call@example.org`",
+            ),
         ]
     }
 
@@ -93,6 +102,8 @@ impl ModuleConfig for Config {
                 .transpose()?,
             server,
             from: self.sender()?,
+            name: setup.name.to_owned(),
+            team: self.to.clone(),
             login: self.user.clone().zip(secret),
         }))
     }
@@ -150,7 +161,16 @@ impl Smtp {
                 format!("no mail can be written to {to:?}: {why}"),
             )
         };
-        let recipient = to
+        let address = match &self.team {
+            _ if to != self.name => &to,
+            Some(team) => team,
+            None => {
+                return Err(invalid(
+                    "give this connection your team's address in its key `to`".to_owned(),
+                ));
+            }
+        };
+        let recipient = address
             .parse::<Address>()
             .map_err(|error| invalid(error.to_string()))?;
         // SMTP has no idempotency key, but many mail systems drop a second mail with the same Message-ID.

@@ -163,7 +163,7 @@ impl Intel {
         match connections.kind(provider) {
             None => Err(CallError::failed(
                 NOT_CONFIGURED,
-                format!("coordinator.toml has no [connections.{provider}]"),
+                format!("this coordinator has no connection {provider:?}"),
             )),
             // A list is in memory, and a stored answer would hide its refresh.
             Some(list::KIND) => call.await,

@@ -1,4 +1,8 @@
-//! `connection list|test|restrict`: the coordinators' connections to other systems.
+//! `connection add|remove|list|test|restrict`: the coordinators' connections to other systems.
+
+pub(super) mod add;
+mod draft;
+mod form;
 
 use std::time::Duration;
 
@@ -25,11 +29,15 @@ client::view! {
 }
 
 pub fn run(out: Output, global: &Global, command: Connection) -> Result<u8> {
-    with_client(global, async |client| match command {
-        Connection::List => list(out, client).await,
-        Connection::Test { name } => test(out, super::context(global)?, &name).await,
-        Connection::Restrict(args) => super::guards::restrict(out, client, args).await,
-    })
+    match command {
+        Connection::Add(args) => add::run(out, global, &args),
+        Connection::Remove { name, local } => add::remove(out, global, &name, &local),
+        Connection::List => with_client(global, async |client| list(out, client).await),
+        Connection::Test { name } => {
+            with_client(global, async |_| test(out, super::context(global)?, &name).await)
+        }
+        Connection::Restrict(args) => super::online(global, super::guards::restrict, args),
+    }
 }
 
 async fn list(out: Output, client: &mut Client) -> Result<u8> {

@@ -1,0 +1,184 @@
+//! The log source or the hook that feeds a story's triggers.
+
+use std::time::{Duration, Instant};
+
+use client::{Api, request_id, words::named};
+use proto::v1::{CreateHookRequest, ListHooksRequest};
+use serde::Serialize;
+use serde_json::json;
+use tokio::time::sleep;
+
+use super::{
+    Arming,
+    needs::{Kind, Need, SSH_SERVERS},
+    settings::{entries, selects},
+};
+use crate::{
+    commands::{context, documents, hook, local::Local, source},
+    error::Result,
+    output::Format,
+};
+
+pub const JOURNAL: &str = "journal";
+/// Stands for a sender that needs no mapping.
+pub const OCSF: &str = "ocsf";
+/// A host without `[sources]` answers ten seconds after it connects.
+const ANSWER_WITHIN: Duration = Duration::from_secs(20);
+const POLL: Duration = Duration::from_millis(200);
+
+/// A hook that was just made. Its secret is shown only now.
+#[derive(Serialize)]
+pub struct NewHook {
+    url: String,
+    secret: String,
+}
+
+pub fn is_log(answer: &str) -> bool {
+    answer == JOURNAL || answer.starts_with('/')
+}
+
+impl Arming<'_> {
+    /// Sets up what a need's constant names. The log source has the playbook's name, and follows the settings.
+    pub(super) async fn feed(&mut self, need: Need<'_>) -> Result<()> {
+        let feed = self.config[need.name].as_str().unwrap_or_default().to_owned();
+        match need.kind {
+            Kind::Logins if is_log(&feed) => return self.follow(&feed).await,
+            Kind::Logins if self.config.get(need.name).is_some() => self.stop_following().await?,
+            Kind::Alerts => {}
+            _ => return Ok(()),
+        }
+        if feed.is_empty() {
+            Ok(())
+        } else {
+            self.open_hook(&feed).await
+        }
+    }
+
+    async fn follow(&mut self, log: &str) -> Result<()> {
+        let (name, agents) = (self.report.playbook.clone(), self.agents().await?);
+        let servers = entries(&self.config[SSH_SERVERS]);
+        let hosts = match servers[..] {
+            _ if servers.contains(&"*") => json!("all"),
+            [only] if let Some((key, value)) = only.split_once('=') => json!({"labels": {key: value}}),
+            // A source cannot say "any of these labels", so it lists today's hosts.
+            _ => {
+                let chosen = agents
+                    .iter()
+                    .filter(|agent| servers.iter().any(|entry| selects(entry, agent)));
+                json!({"ids": Vec::from_iter(chosen.map(|agent| &agent.id))})
+            }
+        };
+        let log = match log {
+            JOURNAL => "journal: {identifiers: [sshd, sshd-session]}".to_owned(),
+            path => format!("file: {}", json!(path)),
+        };
+        let text = format!(
+            "# `cordon playbook arm` writes this source.\nsource: {name}\nhosts: {hosts}\n{log}\nmapping: sshd\n"
+        );
+        documents::send(self.client, source::KIND, &name, &text).await?;
+
+        let give_up = Instant::now() + ANSWER_WITHIN;
+        let source = loop {
+            let source = source::fetch(self.client, &name).await?.pop().unwrap_or_default();
+            if source.hosts.iter().all(|host| host.state != "waiting") || Instant::now() >= give_up {
+                break source;
+            }
+            sleep(POLL).await;
+        };
+        let silent = Vec::from_iter(
+            source
+                .hosts
+                .iter()
+                .filter(|host| host.state != "following")
+                .map(|host| host.host.clone()),
+        );
+        if !silent.is_empty() {
+            self.report.lacks.push(format!(
+                "no logins come from {}: `cordon source show {name}` says why. The script of `cordon agent installer --allow-logs` lets a host send them",
+                named(&silent)
+            ));
+        }
+        self.say(format!(
+            "{} of {} hosts send their logins.",
+            source.hosts_following, source.hosts_chosen
+        ))
+    }
+
+    async fn stop_following(&mut self) -> Result<()> {
+        let name = self.report.playbook.clone();
+        if source::fetch(self.client, "")
+            .await?
+            .iter()
+            .all(|source| source.name != name)
+        {
+            return Ok(());
+        }
+        let request = proto::v1::RemoveDocumentRequest {
+            kind: source::KIND.to_owned(),
+            name,
+            request_id: request_id(),
+        };
+        self.client.call(Api::remove_document, &request).await?;
+        self.say(format!("The source {} is removed.", request.name))
+    }
+
+    async fn open_hook(&mut self, product: &str) -> Result<()> {
+        // Without a local coordinator, publishing names the missing listener.
+        let mut is_reloading = false;
+        if let Ok(local) = Local::find(self.global, &self.args.local)
+            && let Some(address) = local.listen_for_hooks()?
+        {
+            is_reloading = local.reload()?;
+            self.say(format!(
+                "This computer's coordinator listens for alerts on {address}."
+            ))?;
+        }
+        let is_its_hook = |hook: &proto::v1::Hook| hook.format.trim_start_matches("mapping ") == product;
+        let hooks = self
+            .client
+            .call(Api::list_hooks, &ListHooksRequest {})
+            .await?
+            .hooks;
+        let secret = (!hooks.iter().any(is_its_hook)).then(hook::new_secret);
+        if let Some(secret) = secret.clone() {
+            let request = CreateHookRequest {
+                name: product.to_owned(),
+                mapping: if product == OCSF { "" } else { product }.to_owned(),
+                secret,
+                request_id: request_id(),
+                ..CreateHookRequest::default()
+            };
+            self.client.call(Api::create_hook, &request).await?;
+        }
+        let give_up = Instant::now() + ANSWER_WITHIN;
+        let hook = loop {
+            let hooks = self
+                .client
+                .call(Api::list_hooks, &ListHooksRequest {})
+                .await?
+                .hooks;
+            let hook = hooks.into_iter().find(is_its_hook).unwrap_or_default();
+            if !hook.url.is_empty() || !is_reloading || Instant::now() >= give_up {
+                break hook;
+            }
+            sleep(POLL).await;
+        };
+        let Some(secret) = secret else {
+            return self.say(format!("The hook {} has had {} events.", hook.name, hook.events));
+        };
+        self.say(format!("The hook {product} is made. Let the product post its alerts there; the secret is not shown again."))?;
+        if self.out.format == Format::Table {
+            let authority = context(self.global)?.roots.display().to_string();
+            self.out.print(&self.out.fields(&[
+                ("  url", hook.url.clone()),
+                ("  header", format!("Authorization: Bearer {secret}")),
+                ("  cluster's CA", authority),
+            ]))?;
+        }
+        self.report.hook = Some(NewHook {
+            url: hook.url,
+            secret,
+        });
+        Ok(())
+    }
+}

@@ -1,0 +1,355 @@
+//! `playbook arm`: sets up what a playbook needs, tests the way to its people, and publishes it.
+//!
+//! It makes the calls that a person would make one by one, so roles, approvals and the audit apply as usual. It skips
+//! what is there, so it is safe to repeat. The cluster judges whether the result is ready.
+
+mod feeds;
+mod needs;
+mod settings;
+
+use std::{collections::BTreeSet, ops::ControlFlow};
+
+use client::{
+    Api, Client, request_id,
+    view::{Json, RunStatus},
+};
+use expr::eval::Scope;
+use playbook::manifest::{Kind as StepKind, Manifest};
+use proto::v1;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use self::needs::{Kind, Need};
+use super::{
+    confirm::can_ask, constant, documents, hosts::usage, key_values, local::Local, published, ruleset, watch,
+};
+use crate::{
+    args::{Arm, Global},
+    error::{CliError, Result},
+    exit_codes,
+    output::{Format, Output, clean},
+};
+
+/// Answers the question of `ransomware-response` for the last good backup.
+const BACKUP_ADMIN: &str = "backup-admin";
+
+struct Arming<'a> {
+    out: Output,
+    global: &'a Global,
+    client: &'a mut Client,
+    args: &'a Arm,
+    can_ask: bool,
+    /// The cluster's constants with the answers so far: an object.
+    config: Value,
+    report: Report,
+}
+
+#[derive(Default, Serialize)]
+struct Report {
+    playbook: String,
+    version: u32,
+    /// What was set up, as sentences.
+    done: Vec<String>,
+    /// The optional settings that have no value.
+    left_out: Vec<String>,
+    /// The recipients of the test message.
+    tested: Vec<String>,
+    hook: Option<feeds::NewHook>,
+    lacks: Vec<String>,
+}
+
+pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) -> Result<u8> {
+    let yaml = published::text(client, &args.playbook).await?;
+    let manifest = super::playbook::check(&args.playbook, &yaml)?.manifest;
+    let constants = client
+        .call(Api::list_constants, &v1::ListConstantsRequest {})
+        .await?
+        .constants;
+    let mut arming = Arming {
+        out,
+        global,
+        client,
+        args,
+        can_ask: can_ask() && !args.defaults,
+        config: constants
+            .into_iter()
+            .map(|constant| (constant.name, Json::new(&constant.value_json).value()))
+            .collect(),
+        report: Report {
+            playbook: manifest.playbook.clone(),
+            version: manifest.version,
+            ..Report::default()
+        },
+    };
+    let changes = arming.choose_all(&manifest, &yaml).await?;
+    let recipients = recipients(&manifest, &arming.config);
+    // The playbook may be armed already, so a new recipient is tested before it is put in force.
+    if !args.no_test && !recipients.is_empty() {
+        arming.send_test(&recipients).await?;
+    }
+    for (name, value) in changes {
+        constant::set(arming.client, &name, value.to_string()).await?;
+    }
+    for name in words_after("ruleset://", &yaml) {
+        let outcome = arming.publish_rules(name).await;
+        arming.allow_waiting(outcome)?;
+    }
+    let story = needs::of_story(&manifest.playbook);
+    if let Some(first) = recipients.first().filter(|_| !story.is_empty()) {
+        arming.announce_approvals(first)?;
+    }
+    for need in story {
+        let outcome = match need.name {
+            needs::BACKUP_SERVER => arming.appoint_backup_admin().await,
+            _ => arming.feed(*need).await,
+        };
+        arming.allow_waiting(outcome)?;
+    }
+    arming.publish(yaml, !manifest.triggers.is_empty()).await
+}
+
+impl Arming<'_> {
+    /// Finds and shows all settings. Returns the constants to change.
+    async fn choose_all(&mut self, manifest: &Manifest, yaml: &str) -> Result<Vec<(String, Value)>> {
+        let (given, required) = (key_values(&self.args.set)?, needs::required_constants(manifest));
+        let mut needs: Vec<Need<'_>> = needs::of_story(&manifest.playbook).to_vec();
+        let mut known = words_after("config.", yaml);
+        known.extend(
+            needs
+                .iter()
+                .map(|need| need.name)
+                .chain(required.iter().map(String::as_str)),
+        );
+        for name in BTreeSet::from_iter(required.iter().chain(given.keys())) {
+            if !known.contains(name.as_str()) {
+                return Err(usage(format!("{} has no setting `{name}`", manifest.playbook))
+                    .with_hint(expr::nearest::hint(name, known.iter().copied())));
+            }
+            if needs.iter().all(|need| need.name != name) {
+                needs.push(Need {
+                    name,
+                    about: "a constant that the playbook reads, as JSON or text",
+                    kind: Kind::Any,
+                    without: None,
+                });
+            }
+        }
+        let (mut changes, mut shown) = (Vec::new(), Vec::new());
+        for need in needs {
+            if let Some(value) = self
+                .choose(need, given.get(need.name).map(String::as_str))
+                .await?
+                && self.config.get(need.name) != Some(&value)
+            {
+                self.config[need.name] = value.clone();
+                changes.push((need.name.to_owned(), value));
+            }
+            let value = &self.config[need.name];
+            match need.without.filter(|_| settings::is_left_out(value)) {
+                Some(without) => {
+                    self.report.left_out.push(need.name.to_owned());
+                    shown.push((need.name, format!("none: {without}")));
+                }
+                None => shown.push((
+                    need.name,
+                    value.as_str().map_or_else(|| value.to_string(), str::to_owned),
+                )),
+            }
+        }
+        if self.out.format == Format::Table && !shown.is_empty() {
+            self.out.line(&self.out.fields(&shown))?;
+        }
+        Ok(changes)
+    }
+
+    /// Sends a message as the playbook will: by a run, from the leader, with this person's rights.
+    async fn send_test(&mut self, recipients: &[String]) -> Result<()> {
+        let text = format!(
+            "Test of Cordon: messages of the playbook {} will arrive here. Nothing has happened.",
+            self.report.playbook
+        );
+        let step = json!({"notify": {"to": recipients, "severity": "low", "text": text}});
+        let request = v1::StartRunRequest {
+            playbook_yaml: json!({"playbook": "test-message", "version": 1, "steps": {"tell": step}})
+                .to_string(),
+            inputs_json: "{}".to_owned(),
+            request_id: request_id(),
+            ..Default::default()
+        };
+        let id = self.client.call(Api::start_run, &request).await?.run_id;
+        let run = watch::wait(self.out, self.client, &id, async |_, _, _| {
+            Ok(ControlFlow::Continue(()))
+        })
+        .await?;
+        if run.status != RunStatus::Succeeded {
+            let what = format!(
+                "nothing was set or published, because the test message was not delivered: {}",
+                run.reason
+            );
+            return Err(CliError::new(exit_codes::FAILED, what).with_hint(format!(
+                "see `cordon run show {id} --tasks`; `cordon connection add --replace` corrects a connection"
+            )));
+        }
+        self.report.tested = recipients.to_vec();
+        self.say(format!(
+            "A test message went to {}. Check that it reached a person.",
+            recipients.join(" and ")
+        ))
+    }
+
+    /// A team's own rule set of this name stays.
+    async fn publish_rules(&mut self, name: &str) -> Result<()> {
+        let published = documents::fetch_all(self.client, ruleset::KIND).await?;
+        if published.iter().all(|set| set.name != name)
+            && let Some(rules) = needs::rules(name)?
+        {
+            let (sentence, _) = ruleset::send(self.client, name, "yar", rules.into_bytes()).await?;
+            self.say(sentence.trim_end().to_owned())?;
+        }
+        Ok(())
+    }
+
+    /// A story's gates expire unless somebody hears of them.
+    fn announce_approvals(&mut self, to: &str) -> Result<()> {
+        match Local::find(self.global, &self.args.local) {
+            Ok(local) if !local.approval_recipients()?.is_empty() => Ok(()),
+            Ok(local) if local.is_alone => {
+                local.announce_approvals(to)?;
+                local.reload()?;
+                self.say(format!("Approval requests go to {to}."))
+            }
+            _ => self.say("Not checked: who hears of approval requests. `cordon connection add --approvals` sets that on a coordinator.".to_owned()),
+        }
+    }
+
+    /// Only in a team of one may a person take a role. Elsewhere, publishing names the role that nobody holds.
+    async fn appoint_backup_admin(&mut self) -> Result<()> {
+        let policy = self
+            .client
+            .call(Api::get_policy, &v1::GetPolicyRequest {})
+            .await?
+            .policy;
+        let roles = self
+            .client
+            .call(Api::list_roles, &v1::ListRolesRequest {})
+            .await?
+            .bindings;
+        if self.config[needs::BACKUP_SERVER].is_null()
+            || policy.and_then(|policy| policy.approvers) != Some(0)
+            || roles.iter().any(|binding| binding.role == BACKUP_ADMIN)
+        {
+            return Ok(());
+        }
+        let request = v1::GrantRoleRequest {
+            operator_id: self.client.identity().spiffe().id().to_owned(),
+            role: BACKUP_ADMIN.to_owned(),
+            request_id: request_id(),
+        };
+        self.client.call(Api::grant_role, &request).await?;
+        self.say(format!(
+            "You hold the role {BACKUP_ADMIN} now, so you choose the backup to restore."
+        ))
+    }
+
+    async fn publish(mut self, playbook_yaml: String, has_triggers: bool) -> Result<u8> {
+        let request = v1::PublishPlaybookRequest {
+            playbook_yaml,
+            note: String::new(),
+            request_id: request_id(),
+        };
+        let published = self.client.call(Api::publish_playbook, &request).await?;
+        // The warnings are advice for a playbook's author.
+        if !self.args.playbook.starts_with(super::playbook::LIBRARY) {
+            super::warn(&published.warnings);
+        }
+        let (name, version) = (published.name, published.version);
+        self.report.lacks.extend(published.lacks);
+        let triggers = self
+            .client
+            .call(Api::list_triggers, &v1::ListTriggersRequest::default())
+            .await?
+            .triggers;
+        for trigger in triggers
+            .iter()
+            .filter(|trigger| trigger.id.starts_with(&format!("{name}/")))
+        {
+            let id = &trigger.id;
+            if trigger.version != version {
+                self.report.lacks.push(format!(
+                    "trigger {id} starts version {}: arm published:{name} instead",
+                    trigger.version
+                ));
+            } else if !trigger.disabled_by.is_empty() {
+                self.report.lacks.push(format!(
+                    "trigger {id} is disabled: `cordon trigger enable {id}` enables it"
+                ));
+            }
+        }
+        let (text, exit_code) = match self.report.lacks.as_slice() {
+            [] if has_triggers => (format!("{name} version {version} is armed.\n"), exit_codes::OK),
+            [] => (
+                format!("{name} version {version} is published. It has no trigger.\n"),
+                exit_codes::OK,
+            ),
+            lacks => (published::unready(&name, version, lacks), exit_codes::INCOMPLETE),
+        };
+        self.out.one(&text, &self.report)?;
+        Ok(exit_code)
+    }
+
+    /// A change that waits for approvers holds up nothing else.
+    fn allow_waiting(&mut self, outcome: Result<()>) -> Result<()> {
+        match outcome {
+            Err(error) if error.approval_id.is_some() => {
+                self.report.lacks.push(error.what);
+                Ok(())
+            }
+            outcome => outcome,
+        }
+    }
+
+    /// People read at once what was done, because a later step may fail.
+    fn say(&mut self, sentence: String) -> Result<()> {
+        if self.out.format == Format::Table {
+            self.out.line(&clean(&sentence))?;
+        }
+        self.report.done.push(sentence);
+        Ok(())
+    }
+}
+
+/// The recipients of the playbook's messages that are known before a run, without the log.
+fn recipients(manifest: &Manifest, config: &Value) -> Vec<String> {
+    let mut scope = Scope::new();
+    scope.bind("config", config);
+    let mut all = Vec::new();
+    for step in manifest.steps.iter().chain(&manifest.finally) {
+        let StepKind::Notify { to, .. } = &step.kind else {
+            continue;
+        };
+        if step
+            .when
+            .as_ref()
+            .is_some_and(|when| scope.test(when) == Ok(false))
+        {
+            continue;
+        }
+        for recipient in to {
+            if let Value::String(to) = scope.preview(recipient)
+                && !(to.contains("${") || to.starts_with("log:") || all.contains(&to))
+            {
+                all.push(to);
+            }
+        }
+    }
+    all
+}
+
+/// The names that follow a prefix anywhere in a playbook's text.
+fn words_after<'a>(prefix: &str, yaml: &'a str) -> BTreeSet<&'a str> {
+    let ends_name = |c: char| !c.is_ascii_alphanumeric() && c != '_' && c != '-';
+    yaml.split(prefix)
+        .skip(1)
+        .filter_map(|rest| rest.split(ends_name).next())
+        .collect()
+}

@@ -1,0 +1,296 @@
+//! Finds the value of each need: from a flag, the cluster, a question or a default.
+
+use client::{Api, view};
+use proto::v1::{ConfiguredConnection, ListConnectionsRequest, ListHooksRequest};
+use serde_json::{Value, json};
+
+use super::{
+    Arming, feeds,
+    needs::{Kind, Need, SSH_SERVERS, System},
+};
+use crate::{
+    args::AddConnection,
+    commands::{
+        confirm::ask_for, connection::add, constant, documents, hosts::usage, local::Local, source, warn,
+    },
+    error::Result,
+};
+
+/// The answer that leaves an optional need out.
+const NONE: &str = "none";
+/// The value of a switch that is off only until its connection is added.
+const NO_CONNECTION: &str = "no connection";
+
+impl Arming<'_> {
+    /// The new value of a need's constant. None: it stays as it is.
+    pub(super) async fn choose(&mut self, need: Need<'_>, given: Option<&str>) -> Result<Option<Value>> {
+        match given {
+            Some(NONE | "" | "false") if need.without.is_some() => return Ok(Some(declined(need))),
+            Some(answer) => return self.read(need, answer).await.map(Some),
+            None if self
+                .config
+                .get(need.name)
+                .is_some_and(|value| value != NO_CONNECTION) =>
+            {
+                return Ok(None);
+            }
+            None => {}
+        }
+        let default = self.default(need).await?;
+        let offer = if default.is_empty() && need.without.is_some() {
+            NONE
+        } else {
+            &default
+        };
+        let about = match need.kind {
+            Kind::Connection(system) | Kind::Connections(system) | Kind::Switch(system) => {
+                format!(
+                    "{}\n  a connection, or a kind to add: {}",
+                    need.about,
+                    system.kinds.join(", ")
+                )
+            }
+            Kind::Hosts(_) => format!(
+                "{}\n  hosts or labels as KEY=VALUE, with commas; * is all",
+                need.about
+            ),
+            _ => need.about.to_owned(),
+        };
+        loop {
+            let answer = match self.can_ask {
+                true => ask_for(need.name, &about, offer)?,
+                false => offer.to_owned(),
+            };
+            if answer == NONE && need.without.is_some() {
+                // Only the refusal of something that exists is remembered.
+                return Ok(match default.is_empty() {
+                    true => matches!(need.kind, Kind::Switch(_)).then(|| NO_CONNECTION.into()),
+                    false => Some(declined(need)),
+                });
+            }
+            match self.read(need, &answer).await {
+                Err(error) if self.can_ask => {
+                    warn(&Vec::from_iter([error.what].into_iter().chain(error.hint)));
+                }
+                value => return value.map(Some),
+            }
+        }
+    }
+
+    /// As a person would answer. Empty: there is none.
+    async fn default(&mut self, need: Need<'_>) -> Result<String> {
+        Ok(match need.kind {
+            Kind::Connection(system) | Kind::Switch(system) => {
+                self.offers(system).await?.into_iter().next().unwrap_or_default()
+            }
+            Kind::Connections(system) => self.offers(system).await?.join(", "),
+            Kind::Hosts(label) if self.agents().await?.iter().any(|agent| selects(label, agent)) => {
+                label.to_owned()
+            }
+            Kind::Hosts(_) => self
+                .config
+                .get(SSH_SERVERS)
+                .map_or("*".to_owned(), |hosts| entries(hosts).join(", ")),
+            Kind::Paths(paths) => paths.to_owned(),
+            // A second source would count each failure twice.
+            Kind::Logins
+                if source::fetch(self.client, "")
+                    .await?
+                    .iter()
+                    .all(|source| source.mapping != "sshd") =>
+            {
+                feeds::JOURNAL.to_owned()
+            }
+            Kind::Alerts => {
+                let hooks = self
+                    .client
+                    .call(Api::list_hooks, &ListHooksRequest {})
+                    .await?
+                    .hooks;
+                hooks
+                    .iter()
+                    .find_map(|hook| hook.format.strip_prefix("mapping "))
+                    .unwrap_or_default()
+                    .to_owned()
+            }
+            Kind::Logins | Kind::Endpoint | Kind::Any => String::new(),
+        })
+    }
+
+    /// Checks an answer, and gives the constant's value.
+    async fn read(&mut self, need: Need<'_>, answer: &str) -> Result<Value> {
+        let Need {
+            name, about, kind, ..
+        } = need;
+        let wrong = |why: &str| usage(format!("{name}: {why}"));
+        let items: Vec<String> = serde_json::from_str(answer).unwrap_or_else(|_| {
+            answer
+                .split(',')
+                .map(|item| item.trim().to_owned())
+                .filter(|item| !item.is_empty())
+                .collect()
+        });
+        if answer.is_empty() || (items.is_empty() && !matches!(kind, Kind::Any)) {
+            return Err(
+                usage(format!("`{name}` is required: {about}")).with_hint(match kind {
+                    Kind::Connection(system) => format!(
+                        "`cordon connection add KIND` adds one of {}",
+                        system.kinds.join(", ")
+                    ),
+                    _ => format!("give `--set {name}=VALUE`"),
+                }),
+            );
+        }
+        Ok(match kind {
+            Kind::Connection(system) => self.connection(system, answer).await?.into(),
+            Kind::Switch(_) if answer == "true" => true.into(),
+            Kind::Switch(system) => self.connection(system, answer).await.map(|_| true)?.into(),
+            Kind::Connections(system) => {
+                let mut names = Vec::new();
+                for item in &items {
+                    names.push(self.connection(system, item).await?);
+                }
+                names.into()
+            }
+            Kind::Hosts(_) => {
+                let agents = self.agents().await?;
+                match items
+                    .iter()
+                    .find(|item| *item != "*" && !agents.iter().any(|agent| selects(item, agent)))
+                {
+                    Some(item) => {
+                        return Err(
+                            wrong(&format!("`{item}` selects no host")).with_hint("see `cordon agent list`")
+                        );
+                    }
+                    None => items.into(),
+                }
+            }
+            Kind::Paths(_) if items.iter().all(|path| path.starts_with('/')) => items.into(),
+            Kind::Paths(_) => return Err(wrong("each path must begin with /")),
+            Kind::Endpoint if answer.parse::<std::net::SocketAddr>().is_ok() => answer.into(),
+            Kind::Endpoint => return Err(wrong("expected an address and a port, such as 10.0.0.5:8000")),
+            Kind::Logins if feeds::is_log(answer) => answer.into(),
+            Kind::Logins | Kind::Alerts => {
+                let published = documents::fetch_all(self.client, "mapping").await?;
+                let mut known = Vec::from_iter(published.iter().map(|mapping| mapping.name.as_str()));
+                known.extend(
+                    mapping::library::ALL
+                        .iter()
+                        .map(|(name, _)| *name)
+                        .chain([feeds::OCSF]),
+                );
+                match known.contains(&answer) {
+                    true => answer.into(),
+                    false => return Err(wrong(&format!("`{answer}` is not one of {}", known.join(", ")))),
+                }
+            }
+            Kind::Any => constant::read_value(answer, None).map_err(|why| wrong(&why))?,
+        })
+    }
+
+    /// The connection with this name, or the only one of this kind. In a terminal, a missing one is added.
+    async fn connection(&mut self, system: System, answer: &str) -> Result<String> {
+        let mut found = self.fitting(system).await?;
+        let is_name = found.iter().any(|connection| connection.name == answer);
+        found.retain(|connection| {
+            if is_name {
+                connection.name == answer
+            } else {
+                connection.kind == answer
+            }
+        });
+        if found.is_empty() && self.can_ask && system.kinds.contains(&answer) {
+            let args = AddConnection {
+                kind: answer.to_owned(),
+                name: Some(ask_for("name", "what playbooks call the new connection", answer)?),
+                ..AddConnection::default()
+            };
+            let local = Local::find(self.global, &self.args.local)?;
+            let added = Box::pin(add::add(Some(self.client), Some(&local), &args)).await?;
+            added
+                .text
+                .lines()
+                .try_for_each(|line| self.say(line.to_owned()))?;
+            found = self.fitting(system).await?;
+            found.retain(|connection| connection.name == added.name);
+        }
+        match &found[..] {
+            [only] => Ok(only.name.clone()),
+            [_, ..] => Err(usage(format!(
+                "several connections have the kind {answer}: name one"
+            ))),
+            [] => {
+                let what = if system.action.is_empty() {
+                    system.kinds[0]
+                } else {
+                    system.action
+                };
+                Err(usage(format!("`{answer}` is not a connection that provides {what}"))
+                    .with_hint("`cordon connection list` shows what each provides, and `cordon connection add` adds one"))
+            }
+        }
+    }
+
+    /// The connections to suggest, the best first. What a plain HTTP server does is not known, so it is never suggested.
+    async fn offers(&mut self, system: System) -> Result<Vec<String>> {
+        let mut found = self.fitting(system).await?;
+        found.retain(|connection| connection.kind != "http" && system.action != "http.call");
+        found.sort_by_key(|connection| {
+            system
+                .kinds
+                .iter()
+                .position(|kind| *kind == connection.kind)
+                .unwrap_or(usize::MAX)
+        });
+        Ok(found.into_iter().map(|connection| connection.name).collect())
+    }
+
+    async fn fitting(&mut self, system: System) -> Result<Vec<ConfiguredConnection>> {
+        let mut all = self
+            .client
+            .call(Api::list_connections, &ListConnectionsRequest {})
+            .await?
+            .connections;
+        all.retain(|connection| match system.action {
+            "" => system.kinds.contains(&connection.kind.as_str()),
+            action => connection.actions.iter().any(|provided| provided == action),
+        });
+        Ok(all)
+    }
+
+    pub(super) async fn agents(&mut self) -> Result<Vec<view::Agent>> {
+        let mut agents = adhoc::hosts::agents(self.client, false, false).await?;
+        agents.retain(|agent| !agent.revoked);
+        Ok(agents)
+    }
+}
+
+/// Playbooks take null for a missing constant. A missing switch is on.
+fn declined(need: Need<'_>) -> Value {
+    json!(matches!(need.kind, Kind::Switch(_)).then_some(false))
+}
+
+/// Whether a constant's value leaves its need out.
+pub fn is_left_out(value: &Value) -> bool {
+    value.is_null() || *value == false || value == NO_CONNECTION
+}
+
+/// The texts of a constant that is one text or a list.
+pub fn entries(value: &Value) -> Vec<&str> {
+    let items = value
+        .as_array()
+        .map_or(std::slice::from_ref(value), Vec::as_slice);
+    items.iter().filter_map(Value::as_str).collect()
+}
+
+/// Whether an id or a label selects a host, as in the targets of `login-response`.
+pub fn selects(entry: &str, agent: &view::Agent) -> bool {
+    match entry.split_once('=') {
+        Some((key, value)) => agent
+            .labels
+            .get(key)
+            .is_some_and(|own| own.eq_ignore_ascii_case(value)),
+        None => agent.id.eq_ignore_ascii_case(entry),
+    }
+}

@@ -1,0 +1,155 @@
+//! What `connection add` asks for each kind. Any other key can be given with `--set`.
+
+use integration::{Integration, Setting};
+use serde_json::Value;
+
+/// One key of a connection. Keys of inner tables have a dot.
+pub struct Field {
+    pub key: String,
+    pub about: String,
+    pub default: String,
+    pub is_required: bool,
+    /// The field counts only if this other key has a value.
+    pub only_with: Option<&'static str>,
+}
+
+impl Field {
+    fn required(key: &str, about: &str) -> Field {
+        Field {
+            key: key.to_owned(),
+            about: about.to_owned(),
+            default: String::new(),
+            is_required: true,
+            only_with: (key == "password_file").then_some("user"),
+        }
+    }
+
+    fn optional(key: &str, about: &str) -> Field {
+        Field {
+            is_required: false,
+            ..Field::required(key, about)
+        }
+    }
+
+    fn or(self, default: &str) -> Field {
+        Field {
+            default: default.to_owned(),
+            ..self
+        }
+    }
+
+    fn of(table: &str, setting: &Setting) -> Field {
+        let default = setting
+            .default
+            .as_ref()
+            .and_then(Value::as_str)
+            .unwrap_or_default();
+        let field = Field::required(&format!("{table}{}", setting.name), &setting.about).or(default);
+        Field {
+            is_required: setting.is_required,
+            ..field
+        }
+    }
+}
+
+/// The fields of a kind that is written in Rust.
+pub fn of_module(kind: &str) -> Vec<Field> {
+    let url = |about| Field::required("url", about);
+    let password = Field::required("password_file", "its password");
+    match kind {
+        "smtp" => vec![
+            url("the mail server, as smtp://HOST or smtps://HOST"),
+            Field::required("from", "the address that sends"),
+            Field::optional("to", "your team's address, for pages and approval requests"),
+            Field::optional("user", "the account, if the server needs one"),
+            password,
+            authority(),
+        ],
+        "imap" => vec![
+            url("the mail server, as imaps://HOST"),
+            Field::required("user", "the owner of the report mailbox, or a master user"),
+            password,
+            Field::optional(
+                "report_mailbox",
+                "the mailbox to which people forward suspicious mails",
+            ),
+            Field {
+                only_with: Some("report_mailbox"),
+                ..Field::required("submission", "the name of its mails in triggers").or("phishing-report")
+            },
+            Field::optional(
+                "mailboxes",
+                "the mailboxes that may be searched and purged, with commas",
+            ),
+            authority(),
+        ],
+        "dns" => vec![
+            url("a recursive resolver, as dns://ADDRESS"),
+            Field::optional(
+                "trusted_relays",
+                "the public addresses of your own mail gateways, with commas",
+            ),
+        ],
+        "clamd" => {
+            vec![url("ClamAV's daemon, as unix:///PATH or tcp://HOST").or("unix:///run/clamav/clamd.ctl")]
+        }
+        "list" => vec![url("where the list of indicators is downloaded"), authority()],
+        "ldap" | "active-directory" => vec![
+            url("the directory, as ldaps://HOST"),
+            Field::required("user", "an account that may disable others"),
+            password,
+            Field::required("base", "where accounts are searched, as dc=corp,dc=example"),
+            authority(),
+        ],
+        "postgres" => vec![
+            url("the database, as postgres://HOST/NAME"),
+            Field::optional("user", "an account that may read the events"),
+            Field {
+                is_required: false,
+                ..password
+            },
+            authority(),
+        ],
+        _ => vec![
+            url("the base of all paths"),
+            Field::optional("token_file", "a bearer token"),
+            authority(),
+        ],
+    }
+}
+
+/// The keys that the integration names, or else those of `http`. Then its secrets, and its settings without a default.
+pub fn of_integration(integration: &Integration) -> Vec<Field> {
+    let mut fields = Vec::from_iter(integration.connection.iter().map(|key| Field::of("", key)));
+    // A vendor's own address has a public certificate.
+    if fields
+        .iter()
+        .any(|field| field.key == "url" && field.default.is_empty())
+    {
+        fields.push(authority());
+    } else if fields.is_empty() {
+        fields = of_module("http");
+    }
+    for setting in integration
+        .settings
+        .iter()
+        .filter(|setting| setting.default.is_none())
+    {
+        fields.push(Field::of(
+            if setting.is_secret {
+                "secret_files."
+            } else {
+                "settings."
+            },
+            setting,
+        ));
+    }
+    fields
+}
+
+fn authority() -> Field {
+    Field::optional(
+        "ca_file",
+        "the file of the server's CA, unless this computer trusts it",
+    )
+}

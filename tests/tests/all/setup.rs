@@ -1,0 +1,187 @@
+//! `connection add` and `playbook arm` on the cluster of `cordon up`, and the plan that a newcomer sees first.
+
+use std::fs;
+use std::process::Command;
+
+use serde_json::json;
+use testbed::Receiver;
+
+use crate::signed::{as_json, cluster};
+use crate::up::{Computer, until};
+
+const HOME: &str = ".local/share/cordon/coordinators/c1";
+const SECRET: &str = "T0-very-secret";
+
+/// Answers as a webhook of Slack does. The file `good` has its URL, and `bad` one that it does not know.
+struct Slack {
+    receiver: Receiver,
+    _runtime: tokio::runtime::Runtime,
+}
+
+impl Slack {
+    fn start(computer: &Computer) -> Slack {
+        let runtime = tokio::runtime::Runtime::new().unwrap();
+        let starting = Receiver::answering([127, 0, 0, 1].into(), |request| match request.body.as_str() {
+            _ if !request.path.ends_with(SECRET) => (404, "no_service".to_owned()),
+            "{}" => (400, "no_text".to_owned()),
+            _ => (200, "ok".to_owned()),
+        });
+        let receiver = runtime.block_on(starting).unwrap();
+        for (file, path) in [("good", SECRET), ("bad", "gone")] {
+            fs::write(
+                computer.home.path().join(file),
+                format!("{}/{path}\r\n", receiver.url()),
+            )
+            .unwrap();
+        }
+        Slack {
+            receiver,
+            _runtime: runtime,
+        }
+    }
+
+    fn count(&self, words: &str) -> usize {
+        self.receiver
+            .requests()
+            .iter()
+            .filter(|request| request.body.contains(words))
+            .count()
+    }
+}
+
+#[test]
+fn connection_add_tests_first_and_keeps_the_secret_in_one_file() {
+    let computer = Computer::new();
+    let (_slack, home) = (Slack::start(&computer), computer.home.path());
+    let add = "connection add slack --set url_file";
+    computer.refused(&format!("{add}=good"), 3, "--to DIR");
+    computer.ok(&format!("{add}=good --name copied --to out"));
+    computer.up("");
+    computer.refused("connection add slak", 3, "slack");
+    computer.refused("connection add jira", 2, "--set password_file=FILE");
+    computer.refused("connection add okta --set api_key=x", 2, "is a secret");
+    computer.refused(&format!("{add}=good --name ../x"), 2, "not a valid name");
+    computer.refused(&format!("{add}=good --set colour=red"), 7, "colour");
+    computer.refused(&format!("{add}=bad"), 1, "no_service");
+    assert_eq!(as_json(&computer, "connection list"), json!([]));
+
+    assert_eq!(
+        as_json(&computer, &format!("{add}=good --approvals"))["in_force"],
+        true
+    );
+    computer.refused(&format!("{add}=good"), 6, "--replace");
+    computer.refused(&format!("{add}=bad --replace"), 1, "no_service");
+    computer.ok("connection test slack");
+    let holders = Command::new("grep")
+        .args(["-rl", SECRET, ".local"])
+        .current_dir(home)
+        .output()
+        .unwrap();
+    assert_eq!(
+        String::from_utf8_lossy(&holders.stdout),
+        format!("{HOME}/connections/slack/url_file\n")
+    );
+
+    computer.ok("init other");
+    computer.refused(
+        "connection remove slack --config other/operators/admin/config.toml",
+        3,
+        "another cluster",
+    );
+    fs::rename(
+        home.join("out/copied"),
+        home.join(HOME).join("connections/copied"),
+    )
+    .unwrap();
+    computer.ok("connection remove slack");
+    until("the copy is in force", || {
+        computer.run("connection test copied").status.success()
+    });
+    computer.refused("connection test slack", 3, "slack");
+    assert!(!computer.ok("status").contains("slack"));
+    fs::write(
+        home.join(HOME).join("connections/copied/connection.toml"),
+        "\nurl =",
+    )
+    .unwrap();
+    computer.refused(&format!("{add}=good"), 7, "connection.toml:2");
+}
+
+#[test]
+fn arm_sets_each_story_up_with_only_a_chat() {
+    let computer = cluster(0);
+    let (slack, home) = (Slack::start(&computer), computer.home.path());
+    let arm = "playbook arm library:ransomware-response --set alerts=wazuh";
+    computer.refused(arm, 2, "`pager` is required");
+    computer.ok("connection add slack --set url_file=bad --no-test");
+    computer.refused(arm, 1, "no_service");
+    computer.refused(&format!("{arm} --set pagr=slack"), 2, "pager");
+    for list in ["constant list", "playbook list", "hook list"] {
+        assert_eq!(as_json(&computer, list), json!([]));
+    }
+
+    computer.ok("connection add slack --set url_file=good --replace");
+    let armed = as_json(&computer, arm);
+    assert_eq!(armed["left_out"], json!(["backup_server", "switch"]));
+    assert_eq!(
+        armed["hook"]["url"],
+        format!("https://{}.1:7443/hooks/wazuh", computer.network)
+    );
+    assert_eq!(slack.count("playbook ransomware-response"), 1);
+    assert!(as_json(&computer, &format!("{arm} --set backup_server=127.0.0.1:8000"))["hook"].is_null());
+
+    let unready = |line: &str, lack: &str| {
+        let output = computer.run(line);
+        let said = String::from_utf8_lossy(&output.stdout);
+        assert!(
+            output.status.code() == Some(10) && said.contains(lack),
+            "{output:?}"
+        );
+    };
+    let arm = "playbook arm library:login-response";
+    computer.refused(&format!("{arm} --set gateways=web-9"), 2, "selects no host");
+    unready(arm, "--allow-logs");
+    computer.ok(&format!("{arm} --set logins=wazuh"));
+    assert_eq!(as_json(&computer, "source list"), json!([]));
+    computer.ok("trigger disable login-response/2 --reason noisy");
+    unready(arm, "login-response/2 is disabled");
+
+    unready("playbook arm library:phishing-response", "report mailbox");
+    fs::write(home.join("by.json"), r#"{"reporter": "ann@corp.example"}"#).unwrap();
+    for (verdict, action) in [
+        ("malicious", "/Launch /F (cmd.exe)"),
+        ("unknown", "/GoTo /D (cmd.exe)"),
+    ] {
+        let mail = format!(
+            "From: eve@example.org\nSubject: {verdict}\nMessage-ID: <{verdict}@example.org>\nContent-Type: application/pdf\n\
+             Content-Disposition: attachment; filename=a.pdf\n\n%PDF-1.4 << /S {action} >>\n"
+        );
+        fs::write(home.join("mail.eml"), mail).unwrap();
+        computer.ok("event send --submission phishing-report --file mail.eml --json by.json");
+        until(verdict, || slack.count(&format!("{verdict}, score")) == 1);
+    }
+}
+
+#[test]
+fn plan_of_the_tutorial_fits_a_screen() {
+    let computer = cluster(0);
+    let line = "playbook plan library:ransomware-contain -i hosts=web-1 -i process_exe=/srv/encryptor";
+    let (short, whole) = (computer.ok(line), computer.ok(&format!("{line} -o wide")));
+    assert!(
+        short.lines().count() <= 30 && whole.contains("only when"),
+        "{short}"
+    );
+    assert!(!whole.contains("no_connection"), "{whole}");
+    let is_kept = |line: &&str| {
+        ["warning", "Cannot be undone", "Plan "]
+            .iter()
+            .any(|start| line.starts_with(start))
+    };
+    for words in whole
+        .lines()
+        .filter(is_kept)
+        .chain(["host.isolate", "/srv/encryptor", "-o wide"])
+    {
+        assert!(short.contains(words), "{words}: {short}");
+    }
+}
