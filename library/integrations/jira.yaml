@@ -35,17 +35,17 @@ preflight:
 actions:
   incident.open:
     steps:
-      found:
-        method: GET
-        path: /rest/api/2/search/jql
-        query: {jql: "labels = ${toJson(with.dedupe_key)} ORDER BY created ASC", fields: summary, maxResults: 1}
-        result: ${response.json.issues}
       site:  # A scoped token works only at Atlassian's gateway, which serves no pages.
         method: GET
         path: /rest/api/2/serverInfo
         answer: text
         accept: response.status >= 300  # A ticket without a link is better than none.
         result: '${coalesce(response.json.baseUrl, call.origin == "https://api.atlassian.com" ? null : call.origin)}'
+      found:
+        method: GET
+        path: /rest/api/2/search/jql
+        query: {jql: "labels = ${toJson(with.dedupe_key)} ORDER BY created ASC", fields: summary, maxResults: 1}
+        result: ${response.json.issues}
       text:
         result: |-
           Severity: ${with.severity}
@@ -105,9 +105,9 @@ examples:
     settings: &settings {project: SEC}
     with: &incident {incident: INC-1, dedupe_key: cordon-8b6ae1c7-INC-1, title: Ransomware, category: malware, severity: high}
     exchanges:
+      - {request: {method: GET, path: /rest/api/2/serverInfo}, response: {status: 404, body: <html>}}
       - request: {method: GET, path: /rest/api/2/search/jql, query: {jql: labels = "cordon-8b6ae1c7-INC-1" ORDER BY created ASC}}
         response: {json: {issues: []}}
-      - {request: {method: GET, path: /rest/api/2/serverInfo}, response: {status: 404, body: <html>}}
       - request: {method: POST, json: {fields: {project: {key: SEC}, summary: "INC-1: Ransomware", labels: [cordon-8b6ae1c7-INC-1, malware]}}}
         response: {status: 201, json: {key: SEC-4821}}
     output: {id: SEC-4821, url: "https://api.example/browse/SEC-4821"}
@@ -116,8 +116,8 @@ examples:
     settings: *settings
     with: *incident
     exchanges:
+      - &site {request: {method: GET}, response: {json: {baseUrl: "https://corp.atlassian.net"}}}
       - {request: {method: GET}, response: {json: {issues: [{key: SEC-4821}]}}}
-      - {request: {method: GET}, response: {json: {baseUrl: "https://corp.atlassian.net"}}}
     output: {id: SEC-4821, url: "https://corp.atlassian.net/browse/SEC-4821"}
   an issue is closed:
     action: incident.update
@@ -149,5 +149,5 @@ examples:
     action: incident.open
     settings: *settings
     with: *incident
-    exchanges: [{request: {method: GET}, response: {headers: {X-Seraph-LoginReason: AUTHENTICATED_FAILED}, json: {issues: []}}}]
+    exchanges: [*site, {request: {method: GET}, response: {headers: {X-Seraph-LoginReason: AUTHENTICATED_FAILED}, json: {issues: []}}}]
     error: unauthorized
