@@ -134,3 +134,11 @@ fn logins_in_two_histories_hide_no_second_login() {
     );
     assert_eq!(cells(&system.rows(read), "time"), ["10", "10", "15"]);
 }
+
+#[test]
+fn logins_miss_their_history_unless_nothing_lets_people_in() {
+    let system = System::new();
+    assert_eq!(ask(read, &system.query()).1, [""; 0]);
+    system.write("/etc/pam.d/login", "");
+    assert_eq!(ask(read, &system.query()).1, ["/var/log/wtmp not_found"]);
+}

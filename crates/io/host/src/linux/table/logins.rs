@@ -74,7 +74,7 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Login>) -> Result<(), Stop> {
         };
         let mut endings = Endings::default();
         let files = histories(query, &["var/log/wtmp*", "var/lib/wtmpdb/wtmp*"], rows.gaps());
-        if files.is_empty() {
+        if files.is_empty() && (has_logs || may_take_logins(query)) {
             rows.gap("/var/log/wtmp", "not_found");
         }
         for (path, opened) in files {
@@ -114,6 +114,21 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Login>) -> Result<(), Stop> {
             .try_for_each(|row| push(rows, row))?;
     }
     Ok(())
+}
+
+/// A bare system has nothing that lets people in, and so no history of logins that could be missing.
+fn may_take_logins(query: &Query<'_>) -> bool {
+    [
+        "pam.d",
+        "pam.conf",
+        "shadow",
+        "login.defs",
+        "inittab",
+        "ssh",
+        "dropbear",
+    ]
+    .iter()
+    .any(|name| query.fence.resolve(&Path::new("/etc").join(name)) != Err("not_found"))
 }
 
 /// The sessions of utmp, and those that only logind knows.
