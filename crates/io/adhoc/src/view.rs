@@ -82,17 +82,9 @@ impl Filter {
     /// # Errors
     /// The message lists the right values.
     pub fn check_values(&self, table: &Table) -> Result<()> {
-        for (name, values) in &self.compared {
-            let Some(column) = table.column(name) else {
-                continue;
-            };
-            for text in values.iter().filter_map(Value::as_str) {
-                column
-                    .check_value(text)
-                    .map_err(|why| invalid(why, "write one of these in the condition"))?;
-            }
-        }
-        Ok(())
+        table
+            .check_sought(&self.compared)
+            .map_err(|why| invalid(why, "write one of these in the condition"))
     }
 
     /// Columns with the values of which a fitting row must have one.
@@ -284,6 +276,14 @@ mod tests {
         ] {
             let error = of_table(table, condition).unwrap_err();
             assert!(error.message.contains(listed), "{error}");
+        }
+    }
+
+    #[test]
+    fn filter_takes_impossible_values_that_lose_no_row() {
+        for condition in ["state != ''", "state == 'LISTEN' || state == 'listen'"] {
+            let filter = of_table("sockets", condition).unwrap();
+            assert_eq!(filter.holds(&row(json!({"state": "listen"}))), Ok(true));
         }
     }
 

@@ -107,6 +107,26 @@ impl Table {
             .collect()
     }
 
+    /// Checks the values that a condition seeks, each list with its column's name.
+    ///
+    /// A condition loses no row by a test for an empty cell, or by a second spelling beside the right one.
+    ///
+    /// # Errors
+    /// See [`Column::check_value`].
+    pub fn check_sought(&self, sought: &[(String, Vec<Value>)]) -> Result<(), String> {
+        for column in self.columns {
+            let lists = sought.iter().filter(|(name, _)| name == column.name);
+            let texts = Vec::from_iter(lists.flat_map(|(_, values)| values).filter_map(Value::as_str));
+            for text in texts.iter().filter(|text| !text.is_empty()) {
+                let is_meant = |right: &&str| right.eq_ignore_ascii_case(text) && texts.contains(right);
+                if !column.values.iter().any(is_meant) {
+                    column.check_value(text)?;
+                }
+            }
+        }
+        Ok(())
+    }
+
     /// Finds a column by its name.
     pub fn column(&self, name: &str) -> Option<&'static Column> {
         self.columns.iter().find(|column| column.name == name)

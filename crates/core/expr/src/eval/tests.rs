@@ -393,7 +393,21 @@ fn versions_of_packages_compare_as_their_manager_compares_them() {
             Some(true),
         ),
         ("deb", "1:9.2p1-2", "row.version < '1:9.8'", Some(true)),
-        ("deb", "1:9.2p1-2", "row.version < '9.8'", None),
+        ("deb", "1:9.2p1-2", "row.version < '9.8'", Some(true)),
+        ("deb", "1:10.0p1-2", "row.version < '9.8'", Some(false)),
+        ("deb", "2:1.2-2", "row.version < '1.8'", None),
+        (
+            "deb",
+            "1.2-2",
+            "row.version >= '' && !(row.version < '')",
+            Some(true),
+        ),
+        (
+            "deb",
+            "1.2-2",
+            "[{'kind': 'deb', 'version': '1.2'}].exists(other, row.version == other.version)",
+            Some(false),
+        ),
         ("deb", "5.6.1-1", "row.version == '5.6.1'", None),
         ("npm", "latest", "row.version < '2'", None),
         (

@@ -36,6 +36,10 @@ impl<'p> Machine<'p, '_> {
         let Some((scheme, Cel::Text(own))) = package else {
             return Ok(None);
         };
+        // Another package's version is whole: nobody has left out its epoch or its revision.
+        let is_whole = self.package(other, frame).is_some();
+        // A query names a doubtful row as a gap. A playbook, which writes `ROW.version`, can only fail.
+        let is_in_playbook = matches!((if is_reversed { right } else { left }).expr, Expr::Select(_));
         let other = self.eval(other, frame)?;
         let others = match (&other, call.func_name == operators::IN) {
             (Cel::List(items), true) if !is_reversed => &items[..],
@@ -52,16 +56,25 @@ impl<'p> Machine<'p, '_> {
                     .map(|order| holds(if is_reversed { order.reverse() } else { order }))
             };
             // What is not a version has no order, but can be equal as text.
-            let as_text = (holds(Ordering::Less) == holds(Ordering::Greater)).then(|| holds(own.cmp(other)));
-            let why = match test(&own).or(as_text) {
+            let needs_no_order = holds(Ordering::Less) == holds(Ordering::Greater) || other.is_empty();
+            let as_text = holds(if is_reversed {
+                other.cmp(&own)
+            } else {
+                own.cmp(other)
+            });
+            let why = match test(&own).or(needs_no_order.then_some(as_text)) {
                 Some(true) => return Ok(Some(true)),
                 None => "one of them is not a valid version for this kind of package",
                 // For dpkg, 1:9.2 is not before 9.8. Who asks so must not read the answer as "not affected".
-                Some(false) if test(scheme.shorten_like(&own, other)) == Some(true) => {
+                Some(false) if !is_whole && test(scheme.shorten_like(&own, other)) == Some(true) => {
                     "the epoch or the revision decides, so write it too"
                 }
                 Some(false) => continue,
             };
+            // Earlier releases compared text. A playbook keeps the doubtful rows that it found then.
+            if is_in_playbook && as_text {
+                return Ok(Some(true));
+            }
             let (own, other) = (values::first_chars(&own, 64), values::first_chars(other, 64));
             doubt = Some(format!("{VERSION_IN_DOUBT} `{own}` with `{other}`: {why}"));
         }
