@@ -15,6 +15,7 @@ fakes:
   scan:
     - {host: b2, output: {matches: [{path: /opt/k, rule: miner_program, sha256: *bad}], scanned: 9}}
     - {output: &nothing {matches: [], scanned: 9, skipped: [{path: /opt, code: not_found}, {path: /var/lib/x/run, code: link_outside}]}}
+  startup: [{host: b2, output: {table: startup, rows: [{path: /etc/cron.d/k, sha256: *bad}, {path: /etc/shadow}]}}, {error: unsupported}]
   find_persistence: {output: {matches: [{path: /etc/cron.d/k}]}}
   programs:
     - {host: a1, output: {files: [{path: /tmp/xmrig, sha256: *rig, copies: 2}]}}
@@ -168,3 +169,9 @@ cases:
     inputs: {hosts: [a1, b2]}
     fakes: {check: {error: unsupported}}
     expect: {run: succeeded, steps: {check: failed}, outputs: {findings: [], not_checked: [a1, b2]}}
+
+  starters come from the table, and from a search where it fails:
+    expect:
+      run: succeeded
+      steps: {find_persistence: {hosts: {a1: succeeded, b2: skipped, c3: skipped}}}
+      outputs: {starters: [{host: b2, path: /etc/cron.d/k}, {host: b2, path: /etc/shadow}, {host: a1}], starters_total: 3}

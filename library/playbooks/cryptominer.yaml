@@ -123,10 +123,19 @@ steps:
     needs: [miners]
     decide:
       - else: {exe: "${steps.miners.output.processes.map(m, m.exe).distinct()}"}
-  find_persistence:                         # what may bring it back: removing it is for people
+  startup:                                  # what may bring it back: removing it is for people
     needs: [verdict]
     targets: all
     when: target.id in steps.verdict.output.hosts
+    do: host.query
+    with: {table: startup, changed_since: "${inputs.since}", equals: {entry: [1]}}
+    strategy: {fail_when: failed + unknown == total}
+    timeout: {queue: 10m, attempt: 15m}
+    on_failure: continue
+  find_persistence:                         # where the agent is too old for tables, or its policy forbids them
+    needs: [startup.done]
+    targets: all
+    when: '!(steps.startup.here.status in ["succeeded", "skipped"])'
     do: file.find
     with:
       roots: [/etc, /root, /home, /var/spool, /usr/lib/systemd]
@@ -153,16 +162,18 @@ steps:
     timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
   evidence:
-    needs: [verdict, scan.done, find_persistence.done]
+    needs: [verdict, scan.done, startup.done, find_persistence.done]
     targets: all
     when: >-
       (steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches) > 0)
+      || (steps.startup.here.status == "succeeded" && steps.startup.here.output.rows.exists(r, has(r.sha256)))
       || (steps.find_persistence.here.status == "succeeded" && size(steps.find_persistence.here.output.matches) > 0)
     do: file.collect
     with:
       paths: >-
         ${((steps.scan.here.status == "succeeded" ? steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])
-        + (steps.find_persistence.here.status == "succeeded" ? steps.find_persistence.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])).distinct()}
+        + (steps.startup.here.status == "succeeded" ? steps.startup.here.output.rows.filter(r, has(r.sha256)).map(r, has(r.path), has(r.real_path) ? r.real_path : has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path).distinct().take(500, 125000)
+        : steps.find_persistence.here.status == "succeeded" ? steps.find_persistence.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(500, 125000) : [])).distinct()}
       max_bytes: 512MiB
       max_files: 1000
     strategy: {fail_when: failed + unknown == total}
@@ -249,8 +260,10 @@ outputs:
   running_on: "${steps.miners.output.processes.map(m, m.host).distinct()}"
   files: "${steps.scan.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path, 'rule': m.rule, 'sha256': m.sha256})).flatten().take(10000, 450000)}"
   files_total: "${size(steps.scan.ok.map(i, i.output.matches).flatten())}"
-  starters: "${steps.find_persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path})).flatten().take(10000, 300000)}"
-  starters_total: "${size(steps.find_persistence.ok.map(i, i.output.matches).flatten())}"
+  starters: >-
+    ${(steps.startup.ok.map(i, i.output.rows.map(r, has(r.path), {'host': i.target.id, 'path': r.path}))
+    + steps.find_persistence.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path}))).flatten().take(10000, 300000)}
+  starters_total: "${size(steps.startup.ok.map(i, i.output.rows).flatten()) + size(steps.find_persistence.ok.map(i, i.output.matches).flatten())}"
   not_kept: >-
     ${steps.programs.items.filter(i, i.status != 'skipped' && (!has(i.output.skipped) || size(i.output.skipped) > 0)).map(i,
     {'host': i.target.id, 'programs': has(i.output.skipped) ? i.output.skipped.map(s, s.path)
@@ -263,6 +276,8 @@ outputs:
   nowhere: "${steps.coverage.output.nowhere}"
   collected_in_part: >-
     ${((steps.scan.ok + steps.find_persistence.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
+    .exists(paths, size(paths.take(500, 125000)) < size(paths)))
+    + steps.startup.ok.filter(i, [i.output.rows.filter(r, has(r.sha256)).map(r, has(r.path), has(r.real_path) ? r.real_path : has(r.path_base64) ? {'path': r.path, 'path_base64': r.path_base64} : r.path).distinct()]
     .exists(paths, size(paths.take(500, 125000)) < size(paths)))
     + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}
   findings: >-

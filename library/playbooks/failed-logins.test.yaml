@@ -8,6 +8,7 @@ fakes:
     - host: [a1, b2]
       output: {matches: [{path: /var/log/auth.log, rule: some_failed, sha256: &log "2222222222222222222222222222222222222222222222222222222222222222"}, {path: /var/log/auth.log, rule: succeeded, sha256: *log}, &read {path: /var/log/auth.log, rule: has_logins, sha256: *log}]}
     - {output: {matches: [{path: /var/log/auth.log, rule: some_failed, sha256: *log}, {path: /var/log/auth.log, rule: many_failed, sha256: *log}, *read]}}
+  logins: {error: unsupported}
   isolate: {output: {isolated: true, ruleset_sha256: "1111111111111111111111111111111111111111111111111111111111111111"}}
   logs: {output: {files: []}}
   sessions: {output: {hostname: x, users_logged_in: [eve]}}
@@ -94,3 +95,19 @@ cases:
     inputs: {hosts: [a1, b2]}
     fakes: {check: {error: unsupported}}
     expect: {run: succeeded, steps: {check: failed}, outputs: {findings: [], not_checked: [a1, b2]}}
+
+  logins that only the journal has are judged:
+    fakes:
+      scan: {output: {matches: []}}
+      logins:
+        - {host: a1, output: {table: logins, complete: true, rows: [{kind: login}, &f {kind: failed}]}}
+        - {host: b2, output: {table: logins, complete: true, rows: [*f, *f, *f, *f, *f, *f, *f, *f, *f, *f]}}
+        - {output: {table: logins, rows: [], gaps: [{path: /var/log/btmp, code: not_found}]}}
+    expect:
+      run: succeeded
+      asked: [{step: logins, host: a1, with: {equals: {remote_host: [203.0.113.9]}}}]
+      outputs: {verdict: entered, entered: [a1], succeeded: [a1], attacked: [b2], not_looked_at: [c3]}
+
+  hosts without text logs and without tables are no answer:
+    fakes: {scan: {output: {matches: []}}}
+    expect: {run: succeeded, steps: {logins: failed}, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}

@@ -1,5 +1,5 @@
 # What hosts themselves know of logins from one address: how many failed, whether one succeeded, and since when. Keeps the logs and, where
-# so asked, isolates hosts that were entered. It reads the logs of sshd and PAM as text.
+# so asked, isolates hosts that were entered. It reads the text logs of sshd and PAM, or else the table `logins`.
 playbook: failed-logins
 version: 6
 info: {attack: [T1110, T1110.003, T1078], category: credential_access, impact: 40, owner: soc, description: Failed and successful logins from one address}
@@ -65,17 +65,34 @@ steps:
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 10m, attempt: 15m}
     on_failure: continue
-  classify_hosts:
+  logins:                                   # where sshd writes only to the journal; other `roots` ask for those logs alone
     needs: [scan.done]
+    targets: all
+    when: >-
+      "/var/log" in inputs.roots && steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches) == 0
+    do: host.query
+    with: {table: logins, equals: {kind: [login, failed], remote_host: ["${inputs.ip}"]}}
+    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
+    timeout: {queue: 10m, attempt: 15m}
+    on_failure: continue
+  classify_hosts:
+    needs: [scan.done, logins.done]
     decide:
       - else:
-          entered: "${steps.scan.ok.filter(i, i.output.matches.exists(m, m.rule == 'succeeded') && i.output.matches.exists(m, m.rule == 'some_failed')).map(i, i.target.id)}"
-          succeeded: "${steps.scan.ok.filter(i, i.output.matches.exists(m, m.rule == 'succeeded')).map(i, i.target.id)}"
-          attacked: "${steps.scan.ok.filter(i, i.output.matches.exists(m, m.rule == 'many_failed')).map(i, i.target.id)}"
-          # A host that writes its logins to the journal alone has no log that could be read.
-          unread: >-
-            ${steps.scan.items.filter(i, i.status != "succeeded" || !i.output.matches.exists(m, m.rule == "has_logins")
-            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)).map(i, i.target.id)}
+          entered: >-
+            ${steps.scan.ok.filter(i, i.output.matches.exists(m, m.rule == 'succeeded') && i.output.matches.exists(m, m.rule == 'some_failed')).map(i, i.target.id)
+            + steps.logins.ok.filter(i, ['login', 'failed'].all(k, i.output.rows.exists(r, has(r.kind) && r.kind == k))).map(i, i.target.id)}
+          succeeded: >-
+            ${steps.scan.ok.filter(i, i.output.matches.exists(m, m.rule == 'succeeded')).map(i, i.target.id)
+            + steps.logins.ok.filter(i, i.output.rows.exists(r, has(r.kind) && r.kind == 'login')).map(i, i.target.id)}
+          attacked: >-
+            ${steps.scan.ok.filter(i, i.output.matches.exists(m, m.rule == 'many_failed')).map(i, i.target.id)
+            + steps.logins.ok.filter(i, size(i.output.rows.filter(r, has(r.kind) && r.kind == 'failed')) >= 10).map(i, i.target.id)}
+          unread: >-                        # neither a text log of sshd nor the table was read whole
+            ${(steps.scan.items.filter(i, i.status != "succeeded" || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps)
+            || !(i.output.matches.exists(m, m.rule == "has_logins") || ("/var/log" in inputs.roots && size(i.output.matches) == 0))).map(i, i.target.id)
+            + steps.logins.items.filter(i, i.status != "skipped"
+            && (i.status != "succeeded" || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id)).distinct()}
           nowhere: >-                       # folders that no host has
             ${size(steps.scan.ok) == 0 ? [] : inputs.roots.map(r, "/" + r.split("/").filter(p, !(p in ["", "."])).join("/"))
             .filter(r, steps.scan.ok.all(i, i.output.skipped.exists(s, s.path == r && s.code == "not_found")))}
