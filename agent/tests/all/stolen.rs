@@ -248,6 +248,37 @@ async fn stolen_coordinator_cannot_quarantine_system_files() {
 }
 
 #[tokio::test]
+async fn stolen_coordinator_cannot_take_a_setting_or_a_trait_of_the_system() {
+    let host = Host::new();
+    let mut session = host.start().await;
+    let path = "/etc/pam.d/cordon-test-absent";
+    let orders = [
+        (
+            "service.disable",
+            json!({"path": path, "text": "a"}),
+            "not_a_crontab",
+        ),
+        (
+            "service.disable",
+            json!({"path": path, "text": "a", "secrets": true}),
+            "unsigned",
+        ),
+        (
+            "file.quarantine",
+            json!({"path": path, "sha256": "0".repeat(64), "only": "setuid"}),
+            "unsigned",
+        ),
+    ];
+    for (item, (action, with, code)) in (0..).zip(orders) {
+        assert_eq!(
+            session.order(unsigned(item, action, &with)).await.error_code,
+            code,
+            "{with}"
+        );
+    }
+}
+
+#[tokio::test]
 async fn stolen_coordinator_cannot_change_the_hosts_policy() {
     let host = Host::new();
     let mut session = host.start().await;

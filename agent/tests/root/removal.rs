@@ -26,6 +26,9 @@ pub const TESTS: &[Test] = tests![
     pause_freezes_a_process_that_another_one_continues,
     restore_returns_what_release_39196341_quarantined,
     restore_waits_for_every_run_and_replaces_nothing,
+    traits_leave_and_return_one_by_one,
+    trait_returns_only_to_the_same_file,
+    setting_loses_a_line_only_on_request,
     cron_lines_return_in_any_order,
     cron_confirms_no_line_of_a_secret_file,
     protected_user_keeps_the_units_of_their_logins,
@@ -33,6 +36,8 @@ pub const TESTS: &[Test] = tests![
 ];
 
 const IMPLANT: &str = "implant\n";
+/// CAP_NET_RAW, permitted and effective.
+const CAPABILITY: [u8; 20] = [1, 0, 0, 2, 0, 32, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
 
 /// A folder of files, and an agent's surroundings.
 struct Host {
@@ -117,8 +122,6 @@ fn extended(file: &Path, name: &str) -> Vec<u8> {
 }
 
 fn quarantine_and_undo_keep_bytes_and_every_attribute() {
-    // CAP_NET_RAW, permitted and effective.
-    const CAPABILITY: [u8; 20] = [1, 0, 0, 2, 0, 32, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0, 0];
     for other_name in ["true", "ln d/x twin"] {
         let host = Host::new();
         let (file, with) = (host.path("d/x"), host.file("d/x"));
@@ -391,6 +394,79 @@ fn protected_user_keeps_the_units_of_their_logins() {
                 "protected"
             );
         }
+    });
+}
+
+fn only(host: &Host, which: &str) -> Value {
+    let mut with = host.file("d/x");
+    with["only"] = which.into();
+    with
+}
+
+fn traits_leave_and_return_one_by_one() {
+    let host = Host::new();
+    host.shell("chmod 6757 d/x");
+    let is_set = setxattr(
+        host.path("d/x"),
+        "security.capability",
+        &CAPABILITY,
+        XattrFlags::empty(),
+    )
+    .is_ok();
+    require(is_set, "extended attributes in the temporary folder");
+    let look = "stat -c '%a %y' d/x; lsattr d/x; cat d/x";
+    let plain = host.shell(look).replacen("6757", "755", 1);
+    let before = host.shell(&format!("chattr +ia d/x; {look}"));
+    assert_eq!(host.refusal("file.quarantine", &only(&host, "setuid")), "denied");
+    let all = [
+        "world_writable",
+        "setuid",
+        "capabilities",
+        "append_only",
+        "immutable",
+        "setgid",
+    ];
+    for with in all.map(|which| only(&host, which)) {
+        for is_repeated in [false, true] {
+            let output = host.run("file.quarantine", &with);
+            assert_eq!(output["was_quarantined"], is_repeated);
+            assert_eq!(output["evidence"], with["sha256"]);
+        }
+    }
+    assert_eq!((host.shell(look), host.observed()), (plain, vec![true; 6]));
+    for which in all.iter().rev().flat_map(|which| [which; 2]) {
+        assert_eq!(host.run("file.restore", &only(&host, which))["restored"], true);
+    }
+    assert_eq!((host.shell(look), host.observed()), (before, vec![]));
+    assert_eq!(extended(&host.path("d/x"), "security.capability"), CAPABILITY);
+}
+
+fn trait_returns_only_to_the_same_file() {
+    for change in ["echo other >d/x", "chgrp 4002 d/x"] {
+        let host = Host::new();
+        host.shell("chmod 2755 d/x");
+        assert_eq!(host.refusal("file.restore", &only(&host, "setuid")), "not_found");
+        host.run("file.quarantine", &only(&host, "setgid"));
+        host.shell(change);
+        assert_eq!(host.refusal("file.restore", &only(&host, "setgid")), "changed");
+        assert_eq!(host.shell("stat -c %a d/x"), "755\n");
+    }
+}
+
+fn setting_loses_a_line_only_on_request() {
+    with_own_mounts(|| {
+        let host = Host::new();
+        let before = host.shell("printf 'a\\nb\\nc\\n' | tee d/hosts d/passwd");
+        rustix::mount::mount_bind(host.path("d"), "/etc").unwrap();
+        let line = |path, secrets| json!({"path": path, "text": "b", "secrets": secrets});
+        for refused in [line("/etc/hosts", false), line("/etc/passwd", true)] {
+            assert_eq!(host.refusal("service.disable", &refused), "not_a_crontab");
+        }
+        host.run("service.disable", &line("/etc/hosts", true));
+        assert_eq!(host.shell("cat d/hosts"), "a\nc\n");
+        let measures = agent::measures::observe(&host.environment.state_dir, &HostStatus::default()).unwrap();
+        host.run("service.enable", &measures[0].inverse);
+        assert_eq!(host.shell("cat d/hosts"), before);
     });
 }
 

@@ -1,10 +1,10 @@
-//! `service.disable` and `service.enable` for a line of a crontab or of a shell's profile.
+//! `service.disable` and `service.enable` for a line of a crontab, of a shell's profile, or of a file of settings.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use approval::secrets::covers;
-use catalogue::removal::{COMMAND_FILES, Restored, ServiceDisabled};
+use catalogue::removal::{COMMAND_FILES, Restored, SETTING_FILES, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
 use host::place::refusal_at;
@@ -49,14 +49,16 @@ pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Re
 }
 
 fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
-    if !COMMAND_FILES
-        .iter()
-        .any(|pattern| covers(pattern, bytes_of(path)))
-    {
+    let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, bytes_of(path)));
+    // With this parameter, the guard has checked the signatures that the host demands.
+    let is_allowed =
+        is_among(COMMAND_FILES) || (context.parameters["secrets"] == true && is_among(SETTING_FILES));
+    if !is_allowed {
         let message = format!(
-            "{} is not a crontab or a profile: lines are only taken out of {}. Quarantine the file",
+            "{} is not a crontab or a profile: lines are only taken out of {}, and with `secrets: true` out of {}. Quarantine the file",
             path.display(),
-            COMMAND_FILES.join(", ")
+            COMMAND_FILES.join(", "),
+            SETTING_FILES.join(", ")
         );
         return Err(ActionError::new("not_a_crontab", message));
     }

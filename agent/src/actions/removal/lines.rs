@@ -4,8 +4,9 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
 
+use approval::secrets::covers;
 use catalogue::measure::Kind;
-use catalogue::removal::RemovedLine;
+use catalogue::removal::{RemovedLine, SETTING_FILES};
 use host::confined::Fence;
 use host::place::{Found, Place, follow_trusted_links};
 use host::table::ssh_keys::{fingerprint_of, paths_of};
@@ -252,7 +253,14 @@ impl Removed for Lines {
         match &self.wanted {
             Wanted::Text(text) => {
                 let given = subject.strip_suffix(&format!(": {text}"));
-                json!({"path": path_parameter(given, &self.path), "text": text})
+                let path = path_parameter(given, &self.path);
+                match SETTING_FILES
+                    .iter()
+                    .any(|pattern| covers(pattern, path.path.as_bytes()))
+                {
+                    true => json!({"path": path, "text": text, "secrets": true}),
+                    false => json!({"path": path, "text": text}),
+                }
             }
             Wanted::Key { user, fingerprint } => json!({"user": user, "fingerprint": fingerprint}),
         }

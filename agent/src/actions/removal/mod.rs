@@ -8,6 +8,7 @@ pub(super) mod keys;
 mod lines;
 pub(super) mod pause;
 pub(super) mod quarantine;
+mod traits;
 mod units;
 mod vault;
 
@@ -157,6 +158,7 @@ pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
     all.extend(of::<units::Masked>(state_dir, &fence)?);
     all.extend(of::<lines::Lines>(state_dir, &fence)?);
     all.extend(of::<quarantine::Quarantined>(state_dir, &fence)?);
+    all.extend(of::<traits::Taken>(state_dir, &fence)?);
     Ok(all)
 }
 
@@ -172,6 +174,7 @@ fn service(context: &Context) -> Result<Named, ActionError> {
         sha256,
         path,
         text,
+        ..
     } = parameters::parse(context.parameters.clone())?;
     match (unit, sha256, path, text) {
         (Some(unit), sha256, None, None) => Ok(Named::Unit(unit, sha256)),

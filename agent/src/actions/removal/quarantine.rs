@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use approval::system::is_system_file;
 use catalogue::measure::Kind;
-use catalogue::removal::{self, Restored};
+use catalogue::removal::{self, Restored, Trait};
 use host::attributes::Attributes;
 use host::confined::Fence;
 use host::hashing::hash;
@@ -21,6 +21,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 use sha2::{Digest, Sha256};
 
+use super::traits::Taken;
 use super::vault::{FILE_BYTES_MAX, Slot};
 use super::{Records, Removed, bytes_of, keys, path_of, path_parameter, restored, subject};
 use crate::actions::parameters::{self, FilePath};
@@ -39,11 +40,11 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct Quarantined {
     /// See [`Place::full_path`]. Older agents left the container out.
-    path: Vec<u8>,
-    sha256: String,
-    size_bytes: u64,
+    pub path: Vec<u8>,
+    pub sha256: String,
+    pub size_bytes: u64,
     other_links: u64,
-    attributes: Attributes,
+    pub attributes: Attributes,
 }
 
 /// # Errors
@@ -51,18 +52,26 @@ pub(super) struct Quarantined {
 /// the file may be in quarantine.
 pub(in crate::actions) async fn quarantine(context: Context) -> Result<removal::Quarantined, ActionError> {
     let removal::Quarantine::<FilePath> {
-        path, sha256, target, ..
+        path,
+        sha256,
+        target,
+        only,
+        ..
     } = parameters::parse(context.parameters.clone())?;
     let sha256 = wanted_hash(sha256, target)?;
     let protected = users::protected(&context).await?;
     let mut records = Records::open(&context).await?;
+    let traits = open_traits(&context, only).await?;
     let (file, copy, was_quarantined) = blocking({
         let context = context.clone();
         move || {
             let fence = Fence::new(&context.environment.roots);
             let place = Place::open(&fence, &path.0)?;
             keys::refuse_files_of(&protected, &place.path, &fence)?;
-            take(&context, &mut records, &fence, &place, &sha256)
+            match traits {
+                Some((mut traits, which)) => traits.take(&context, &fence, &place, &sha256, which),
+                None => take(&context, &mut records, &fence, &place, &sha256),
+            }
         }
     })
     .await?;
@@ -95,10 +104,15 @@ pub(in crate::actions) async fn quarantine(context: Context) -> Result<removal::
 /// # Errors
 /// `occupied`, `not_found`, `damaged`, and those of the path. The file then stays in quarantine.
 pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, ActionError> {
-    let removal::Restore::<FilePath> { path, sha256, target } =
-        parameters::parse(context.parameters.clone())?;
+    let removal::Restore::<FilePath> {
+        path,
+        sha256,
+        target,
+        only,
+    } = parameters::parse(context.parameters.clone())?;
     let sha256 = wanted_hash(sha256, target)?;
     let mut records = Records::<Quarantined>::open(&context).await?;
+    let traits = open_traits(&context, only).await?;
     let work = move || {
         let place = match Place::open(&Fence::new(&context.environment.roots), &path.0) {
             Err(error) if error.code == "not_found" => {
@@ -107,6 +121,9 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, Ac
             }
             place => place?,
         };
+        if let Some((mut traits, which)) = traits {
+            return traits.give_back(&context, &place, &sha256, which);
+        }
         // A container that was made anew has another id, and an older agent recorded none.
         let by_name = || {
             let named =
@@ -141,6 +158,17 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, Ac
     URGENT.run(work).await?
 }
 
+/// The records of traits, if the task is about one.
+async fn open_traits(
+    context: &Context,
+    only: Option<Trait>,
+) -> Result<Option<(Records<Taken>, Trait)>, ActionError> {
+    match only {
+        Some(which) => Ok(Some((Records::open(context).await?, which))),
+        None => Ok(None),
+    }
+}
+
 /// Returns the record, the copy, and whether the file was out of reach before.
 fn take(
     context: &Context,
@@ -170,17 +198,7 @@ fn take(
         // The first record stays: a crash may have left the file without its immutable flag.
         (Some(at), Some(found)) => slot.fill(found, &place.path, &context.cancel).map(|()| at)?,
         (None, Some(found)) => {
-            let stat = found
-                .file
-                .metadata()
-                .map_err(|error| ActionError::io("reading the file", &error))?;
-            let file = Quarantined {
-                path: bytes_of(&place.full_path()).to_vec(),
-                sha256: sha256.to_owned(),
-                size_bytes: stat.len(),
-                other_links: std::os::unix::fs::MetadataExt::nlink(&stat).saturating_sub(1),
-                attributes: found.attributes.clone(),
-            };
+            let file = Quarantined::of(place, found, sha256)?;
             let at = records.add(Kind::File, subject(Kind::File, context), file)?;
             slot.fill(found, &place.path, &context.cancel)?;
             at
@@ -203,7 +221,7 @@ fn take(
     ))
 }
 
-fn check_policy(
+pub(super) fn check_policy(
     context: &Context,
     fence: &Fence,
     place: &Place,
@@ -261,7 +279,7 @@ fn dispose(aside: &Place, found: &Found, link: &Place) -> Result<(), ActionError
     aside.delete(found)
 }
 
-fn refuse_writers(place: &Place, found: &Found) -> Result<(), ActionError> {
+pub(super) fn refuse_writers(place: &Place, found: &Found) -> Result<(), ActionError> {
     let deadline = Instant::now() + CLOSED_WITHIN;
     while let Some(writers) = writers::of(found)? {
         if Instant::now() >= deadline {
@@ -311,7 +329,7 @@ fn put_back(context: &Context, place: &Place, file: &Quarantined, slot: &Slot) -
     }
 }
 
-fn has_hash(found: &Found, sha256: &str, context: &Context) -> Result<bool, ActionError> {
+pub(super) fn has_hash(found: &Found, sha256: &str, context: &Context) -> Result<bool, ActionError> {
     if let Some(target) = &found.target {
         return Ok(hex::encode(Sha256::digest(target)) == sha256);
     }
@@ -338,7 +356,21 @@ fn wanted_hash(sha256: Option<String>, target: Option<String>) -> Result<String,
 }
 
 impl Quarantined {
-    fn is(&self, place: &Place, sha256: &str) -> bool {
+    pub fn of(place: &Place, found: &Found, sha256: &str) -> Result<Quarantined, ActionError> {
+        let stat = found
+            .file
+            .metadata()
+            .map_err(|error| ActionError::io("reading the file", &error))?;
+        Ok(Quarantined {
+            path: bytes_of(&place.full_path()).to_vec(),
+            sha256: sha256.to_owned(),
+            size_bytes: stat.len(),
+            other_links: std::os::unix::fs::MetadataExt::nlink(&stat).saturating_sub(1),
+            attributes: found.attributes.clone(),
+        })
+    }
+
+    pub fn is(&self, place: &Place, sha256: &str) -> bool {
         self.path == bytes_of(&place.full_path()) && self.sha256 == sha256
     }
 

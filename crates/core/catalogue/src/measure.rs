@@ -79,6 +79,7 @@ impl Kind {
             Kind::Service if parameters["unit"].is_string() => text("unit").to_owned(),
             Kind::Service => format!("{}: {}", text("path"), text("text").trim()),
             Kind::Key => format!("{} {}", text("user"), text("fingerprint")),
+            Kind::File if parameters["only"].is_string() => format!("{}: {}", text("path"), text("only")),
             Kind::File => text("path").to_owned(),
             Kind::Block => text("address").to_owned(),
             Kind::Process => {

@@ -5,7 +5,7 @@ use std::sync::OnceLock;
 use serde_json::{Value, json};
 
 use crate::output::{ExactPath, Returns, Schema, outputs, returns};
-use crate::parameters::parameters;
+use crate::parameters::{choice, parameters};
 use crate::process::{Gone, Refused, Target};
 use crate::schema::{
     PATH_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, boolean, filled_text, given_file, list, pid, sha256,
@@ -41,6 +41,38 @@ pub const COMMAND_FILES: &[&str] = &[
     ".zshrc",
 ];
 
+/// The files from which `service.disable` takes a line only with `secrets: true`, which signatures cover.
+pub const SETTING_FILES: &[&str] = &[
+    "/etc/aliases",
+    "/etc/environment",
+    "/etc/hosts",
+    "/etc/hosts.allow",
+    "/etc/hosts.deny",
+    "/etc/inetd.conf",
+    "/etc/ld.so.conf",
+    "/etc/modules",
+    "/etc/network/interfaces",
+    "/etc/pam.d",
+    "/etc/security/pam_env.conf",
+    "/etc/ssh/ssh*_config",
+    "/etc/sudo.conf",
+    "/etc/sudoers",
+    "/etc/sudoers.d",
+    "/etc/sysctl.conf",
+];
+
+choice! {
+    /// What can be taken from a file that must stay. The table `files` has the same names in `traits`.
+    pub enum Trait {
+        Setuid = "setuid",
+        Setgid = "setgid",
+        Capabilities = "capabilities",
+        WorldWritable = "world_writable",
+        Immutable = "immutable",
+        AppendOnly = "append_only",
+    }
+}
+
 /// All of these actions contain, on Linux hosts, and may be repeated.
 const fn action(
     (name, inverse): (&'static str, Option<&'static str>),
@@ -72,7 +104,7 @@ pub(crate) const fn quarantine_file() -> Action {
     let mut quarantine = action(
         ("file.quarantine", Some("file.restore")),
         "Takes a file or a link out of reach, if it is still the same, and keeps it as evidence.",
-        "The path is gone. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
+        "The path is gone, or with `only` that trait. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
         900_000,
         || any_of(Quarantine::schema(), &[&["sha256"], &["target"]]),
         returns::<Quarantined>(),
@@ -165,6 +197,8 @@ parameters! {
         path: File => file(),
         sha256: Option<String> = None => content(),
         target: Option<String> = None => target(),
+        /// Leave the file in its place, and take only this from it.
+        only: Option<Trait> = None => Trait::schema(),
         /// Also take a secret file, such as a key. On a host that demands signatures, the task then waits for them.
         /// Default: false.
         secrets: bool = false => boolean(),
@@ -175,6 +209,8 @@ parameters! {
         path: File => file(),
         sha256: Option<String> = None => content(),
         target: Option<String> = None => target(),
+        /// The trait, if only that was taken.
+        only: Option<Trait> = None => Trait::schema(),
     }
 
     /// The parameters of `service.disable` and `service.enable`.
@@ -187,6 +223,9 @@ parameters! {
         path: Option<File> = None => given_file(),
         /// With `path`: the line, as it is written there.
         text: Option<String> = None => filled_text(64 * TEXT_LENGTH_MAX),
+        /// Let `path` also be a file that decides about access, such as those of PAM, `sudoers` and `/etc/hosts`. On a host
+        /// that demands signatures, the task then waits for them. Default: false.
+        secrets: bool = false => boolean(),
     }
 
     /// The parameters of `ssh_key.remove` and `ssh_key.restore`.

@@ -4,6 +4,7 @@
 
 use std::os::fd::{AsRawFd, BorrowedFd};
 
+use catalogue::removal::Trait;
 use rustix::fs::{
     AtFlags, CWD, FileType, Gid, IFlags, Mode, Stat, Timespec, Timestamps, Uid, XattrFlags, chmod, chownat,
     fstat, getxattr, ioctl_getflags, ioctl_setflags, listxattr, removexattr, setxattr, utimensat,
@@ -29,6 +30,15 @@ const KEPT_FLAGS: IFlags = LOCKS
 const ACL: &[u8] = b"system.posix_acl_access";
 /// The kernel computes this for each inode, and refuses a copy.
 const EVM: &[u8] = b"security.evm";
+
+const CAPABILITIES: &[u8] = b"security.capability";
+
+/// Where a file keeps a trait.
+enum Storage {
+    Mode(u32),
+    Flag(IFlags),
+    Capabilities,
+}
 
 /// The attributes of a file or a symbolic link.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -74,6 +84,20 @@ impl Attributes {
             .saturating_add(nanoseconds / 1_000_000)
     }
 
+    /// Whether the file has this trait.
+    pub fn has(&self, which: Trait) -> bool {
+        match storage(which) {
+            Storage::Mode(bit) => self.mode & bit != 0,
+            Storage::Flag(flag) => self.flags & flag.bits() != 0,
+            Storage::Capabilities => self.capabilities().is_some(),
+        }
+    }
+
+    fn capabilities(&self) -> Option<&[u8]> {
+        let (_, value) = self.extended.iter().find(|(name, _)| name == CAPABILITIES)?;
+        Some(value)
+    }
+
     /// Gives a new file the owner, the extended attributes and the mode.
     pub(super) fn apply_access(&self, handle: BorrowedFd<'_>) -> Result<(), Errno> {
         // A change of the owner clears capabilities and the setuid bit, so it comes first.
@@ -113,6 +137,46 @@ impl Attributes {
             true => Ok(()),
             false => ioctl_setflags(handle, wanted),
         }
+    }
+}
+
+/// Gives a regular file one trait as `model` has it. Without a model, the file loses the trait.
+pub(super) fn set_trait(
+    handle: BorrowedFd<'_>,
+    which: Trait,
+    model: Option<&Attributes>,
+) -> Result<(), Errno> {
+    let (file, is_set) = (name_of(handle), model.is_some_and(|model| model.has(which)));
+    match storage(which) {
+        Storage::Flag(flag) => {
+            let mut wanted = flags(handle);
+            wanted.set(flag, is_set);
+            // No other flag changes while the file is immutable.
+            ioctl_setflags(handle, wanted.difference(IFlags::IMMUTABLE))?;
+            ioctl_setflags(handle, wanted)
+        }
+        Storage::Mode(bit) => while_unlocked(handle, || {
+            let mode = fstat(handle)?.st_mode;
+            chmod(
+                &file,
+                Mode::from_raw_mode(if is_set { mode | bit } else { mode & !bit }),
+            )
+        }),
+        Storage::Capabilities => while_unlocked(handle, || match model.and_then(Attributes::capabilities) {
+            Some(value) => setxattr(&file, CAPABILITIES, value, XattrFlags::empty()),
+            None => removexattr(&file, CAPABILITIES),
+        }),
+    }
+}
+
+fn storage(which: Trait) -> Storage {
+    match which {
+        Trait::Setuid => Storage::Mode(0o4000),
+        Trait::Setgid => Storage::Mode(0o2000),
+        Trait::WorldWritable => Storage::Mode(0o002),
+        Trait::Immutable => Storage::Flag(IFlags::IMMUTABLE),
+        Trait::AppendOnly => Storage::Flag(IFlags::APPEND),
+        Trait::Capabilities => Storage::Capabilities,
     }
 }
 

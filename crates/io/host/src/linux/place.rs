@@ -11,6 +11,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
+use catalogue::removal::Trait;
 use rustix::fs::{
     AtFlags, FileType, Mode, OFlags, RenameFlags, Stat, fstat, fsync, linkat, openat, readlinkat, renameat,
     renameat_with, statat, symlinkat, unlinkat,
@@ -18,7 +19,7 @@ use rustix::fs::{
 use rustix::io::Errno;
 use sha2::{Digest, Sha256};
 
-use super::attributes::{Attributes, name_of, while_unlocked};
+use super::attributes::{Attributes, name_of, set_trait, while_unlocked};
 use super::confined::{Fence, code, regular};
 use crate::error::{ActionError, Refusal};
 
@@ -245,6 +246,21 @@ impl Place {
         attributes
             .apply_flags(found.file.as_fd())
             .map_err(|error| self.failed("setting the flags of", error))
+    }
+
+    /// Gives the file that was found one trait as `model` has it. Without a model, the file loses the trait.
+    ///
+    /// # Errors
+    /// The system's, as a code. The file may have changed.
+    pub fn set_trait(
+        &self,
+        found: &Found,
+        which: Trait,
+        model: Option<&Attributes>,
+    ) -> Result<(), ActionError> {
+        set_trait(found.file.as_fd(), which, model)
+            .and_then(|()| fsync(&found.file))
+            .map_err(|error| self.failed("changing", error).uncertain())
     }
 
     /// Writes a file under a temporary name, and lets `publish` rename it.
