@@ -6,6 +6,6 @@ why: "`ps` and `top` no longer show the process."
 table: mounts
 where: >-
   path.matches(r'^/proc/\d+(/|$)')
-advice: Unmount it with `umount`, and check again.
+advice: On the host, run `umount ${path}`. Then check again.
 fires: {path: /proc/4711}
 passes: {path: /proc/sys}

@@ -8,6 +8,7 @@ with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable
 where: >-
   "immutable" in traits || "append_only" in traits && !path.startsWith("/var/log/")
 identity: [path, traits]
-advice: Clear the flag with `chattr -ia`.
+remove_traits: [immutable, append_only]
+advice: On the host, run `chattr -ia ${path}`.
 fires: {traits: [immutable], path: /etc/cron.d/x}
 passes: {traits: [append_only], path: /var/log/a}

@@ -9,6 +9,6 @@ where: >-
   filename == "hostconfig.json"
 contains: >-
   "Privileged":true|"/:/|docker\.sock:
-advice: Remove the container with `docker rm -f`. Its id is in the path.
+advice: On the host, run `docker rm -f "$(basename "$(dirname ${path})")"`.
 fires: {filename: hostconfig.json, content: '"Privileged":true'}
 passes: {filename: hostconfig.json, content: '"Privileged":false'}

@@ -10,6 +10,7 @@ where: >-
   && filename.matches(r'^((ba|da|z|k)?sh|busybox|(python|perl|ruby|php|lua)[\d.]*|node|find|env|[gm]?awk|sed|vim?(\..*)?|nano|less|more|cp|mv|dd|tee|cat|tar|chmod|chown|gdb|xargs)$')
 identity: [path, traits]
 remove: true
+remove_traits: [setuid, setgid, capabilities]
 advice: Take the privilege away with `chmod ug-s` or `setcap -r`.
 fires: {traits: [setuid], filename: find}
 passes: {traits: [setuid], filename: sudo}

@@ -8,6 +8,6 @@ with: {paths: [/etc/shadow, /etc/gshadow]}
 where: >-
   uid != 0 || !mode.endsWith("0")
 identity: [path, mode, uid]
-advice: Give the file to root with the mode 0640, and change the passwords.
+advice: On the host, run `chown root ${path} && chmod o= ${path}`. Then change the passwords.
 fires: {uid: 0, mode: "0644"}
 passes: {uid: 0, mode: "0640"}

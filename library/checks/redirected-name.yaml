@@ -7,5 +7,6 @@ table: network
 where: >-
   kind == "host" && hostnames.exists(name,
   name.matches(r'(debian|ubuntu|redhat|fedoraproject|suse|github|pypi|npmjs|docker|virustotal|clamav|crowdstrike|microsoft|google)\.(com|org|net|io)$'))
+remove: true
 fires: {kind: host, hostnames: [security.debian.org]}
 passes: {kind: host, hostnames: [localhost]}

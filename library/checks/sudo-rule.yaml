@@ -7,6 +7,7 @@ table: accounts
 where: >-
   kind == "sudo" && provenance != "packaged" && !path.endsWith("/90-cloud-init-users")
   && !header.matches('^(Defaults.*|root|%(sudo|wheel|admin)|.*_Alias)$')
-advice: Delete the rule with `visudo`.
+remove: true
+advice: Delete the rule with `visudo -f ${path}`.
 fires: {kind: sudo, path: /etc/sudoers, header: ann}
 passes: {kind: sudo, path: /etc/sudoers, header: root}

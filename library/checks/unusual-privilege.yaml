@@ -12,6 +12,7 @@ where: >-
   && !filename.matches(r'^(exim4?|post(drop|queue|log)|procmail|(dot)?lockfile|.*dotlock.*|snap-confine|chrome-sandbox|Xorg\.wrap|pppd|suexec|\w+_child|grub2-set-bootflag)$'))
 identity: [path, traits]
 remove: true
+remove_traits: [setuid, setgid, capabilities]
 advice: Take the privilege away with `chmod ug-s` or `setcap -r`.
 fires: {traits: [capabilities], filename: sleep}
 passes: {traits: [capabilities], filename: ping}

@@ -8,6 +8,7 @@ with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable
 where: >-
   "world_writable" in traits && !mode.startsWith("1") && path.matches(r'^/(etc|boot|usr/(local/)?s?bin|usr/lib|root/\.ssh|var/spool/cron)(/|$)')
 identity: [path, mode]
-advice: Take the right away with `chmod o-w`, and review the content.
+remove_traits: [world_writable]
+advice: On the host, run `chmod o-w ${path}`, and review the content.
 fires: {traits: [world_writable], mode: "0666", path: /etc/passwd}
 passes: {traits: [world_writable], mode: "0666", path: /tmp/a}

@@ -5,7 +5,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use catalogue::findings::Match;
-use checks::{Check, Inventory, Source};
+use checks::{Check, INSTALLERS, Installer, Inventory, Source};
 use host::confined::code_of_io;
 use host::table::{Gaps, Query, Sink, Tracer, exact_path, files};
 use host::{ActionError, Refusal};
@@ -28,6 +28,7 @@ pub struct Tested {
 struct Tester<'a> {
     query: &'a Query<'a>,
     own_program: PathBuf,
+    installer: Option<&'static Installer>,
     /// The checks of the source that is being read.
     checks: Vec<&'a Check>,
     /// By check and digest.
@@ -42,6 +43,9 @@ pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
         query: base,
         // Without it the agent only reports itself.
         own_program: std::env::current_exe().unwrap_or_else(|_| "/proc/self/exe".into()),
+        installer: INSTALLERS
+            .iter()
+            .find(|one| base.fence.resolve(one.path.as_ref()).is_ok()),
         checks: Vec::new(),
         matches: BTreeMap::new(),
         tested: Tested::default(),
@@ -128,7 +132,10 @@ impl<'a> Tester<'a> {
         if check.table.name == "files" && !self.examine_file(check, row) {
             return Ok(());
         }
-        let (found, matches) = (check.describe(row), self.matches.entry(check.name()).or_default());
+        let (found, matches) = (
+            check.describe(row, self.installer),
+            self.matches.entry(check.name()).or_default(),
+        );
         if let Some(same) = matches.get_mut(&found.digest) {
             checks::merge(same, found);
         } else {

@@ -7,6 +7,7 @@ use serde_json::Value;
 use crate::output::{Gap, WholeList, outputs, returns};
 use crate::parameters::{choice, parameters};
 use crate::query::table_name;
+use crate::removal::Trait;
 use crate::schema::{
     boolean, code, filled_text, found_path, host, list, listing, name, path_base64, pid, ruleset, sha256,
     text, truncated, whole_list,
@@ -163,6 +164,7 @@ outputs! {
         path_base64: Option<String> => path_base64(),
         sha256: Option<String> => sha256(),
         target: Option<String> => found_path(),
+        only: Option<Trait>,
         unit: Option<String> => text(TEXT_BYTES_MAX as u64),
         text: Option<String> => text(TEXT_BYTES_MAX as u64),
         user: Option<String> => text(TEXT_BYTES_MAX as u64),

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::findings::{Match, Severity, Signal, TEXT_CHARS_MAX};
+use catalogue::removal::Trait;
 use catalogue::table::{self, Table};
 use expr::eval::{self, Scope};
 use expr::{Expression, nearest};
@@ -10,7 +11,7 @@ use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::{digest, remedy, short, subject};
+use crate::{Installer, advice, digest, remedy, short, subject};
 
 /// The key of an example that stands for the content of its file.
 const CONTENT: &str = "content";
@@ -67,6 +68,8 @@ struct Document {
     identity: Vec<String>,
     #[serde(default)]
     remove: bool,
+    #[serde(default)]
+    remove_traits: Vec<Trait>,
     advice: Option<String>,
     fires: Map<String, Value>,
     passes: Map<String, Value>,
@@ -99,6 +102,9 @@ impl Check {
         }
         let condition =
             eval::parse(&document.r#where.0).map_err(|error| format!("`where`: {}", error.message))?;
+        table
+            .check_sought(&eval::compared_values(&condition))
+            .map_err(|why| format!("`where`: {why}"))?;
         let compile = |pattern| {
             RegexBuilder::new(&eval::from_re2(pattern))
                 .unicode(false)
@@ -151,6 +157,7 @@ impl Check {
             .chain(self.document.with.equals.keys())
             .chain(identity);
         let columns = columns.map(String::as_str).chain(["provenance"]);
+        let columns = columns.chain(self.document.remove_traits.first().map(|_| "traits"));
         columns.flat_map(|column| self.table.includes_for(column))
     }
 
@@ -178,18 +185,21 @@ impl Check {
     }
 
     /// Describes a row for which the check holds.
-    pub fn describe(&self, row: &Value) -> Match {
+    pub fn describe(&self, row: &Value, installer: Option<&Installer>) -> Match {
         let (document, table) = (&self.document, self.table);
         let identity: BTreeMap<_, _> = document
             .identity
             .iter()
             .map(|column| (column, &row[column]))
             .collect();
-        let remedies = if document.remove {
+        let mut remedies = if document.remove {
             remedy::of_row(table.name, row)
         } else {
             Vec::new()
         };
+        if remedies.is_empty() {
+            remedies = remedy::of_traits(row, &document.remove_traits);
+        }
         Match {
             severity: document.severity,
             check: document.check.clone(),
@@ -207,12 +217,9 @@ impl Check {
                 .map(short),
             only_if: document.only_if.clone(),
             links: subject::links(table, row, document.remove),
-            advice: remedies.is_empty().then(|| {
-                document
-                    .advice
-                    .clone()
-                    .unwrap_or_else(|| short(&remedy::advice(row)))
-            }),
+            advice: remedies
+                .is_empty()
+                .then(|| advice::of_row(document.advice.as_deref(), row, installer)),
             remedies,
         }
     }
@@ -224,7 +231,10 @@ impl Check {
             .keys()
             .chain(document.passes.keys())
             .filter(|key| *key != CONTENT);
-        let mut named = self.columns.iter().chain(&document.identity).chain(of_examples);
+        let named = self.columns.iter().chain(&document.identity).chain(of_examples);
+        let mut named = named
+            .map(String::as_str)
+            .chain(advice::columns(document.advice.as_deref().unwrap_or_default()));
         if let Some(name) = named.find(|name| table.column(name).is_none()) {
             let hint = nearest::hint(name, table.columns.iter().map(|column| column.name));
             return Err(format!(
@@ -239,6 +249,9 @@ impl Check {
         }
         if self.contains.is_some() && table.name != "files" {
             return Err("`contains` needs `table: files`".into());
+        }
+        if !document.remove_traits.is_empty() && table.name != "files" {
+            return Err("`remove_traits` needs `table: files`".into());
         }
         Ok(())
     }
@@ -325,6 +338,17 @@ mod tests {
             ("why: B", "why: B\nwith: {depth: 1}", "does not take it"),
             ("why: B", "why: B\ncontains: a", "needs `table: files`"),
             ("why: B", "why: B\nonly_if: []", "`only_if` takes"),
+            (
+                "why: B",
+                "why: B\nremove_traits: [setuid]",
+                "needs `table: files`",
+            ),
+            ("why: B", "why: B\nadvice: kill ${pdi}", "has no column `pdi`"),
+            (
+                "'x'",
+                "'x' || provenance == 'foreign'",
+                "its values are \"packaged\"",
+            ),
             ("why: B", "wy: B", "unknown field `wy`"),
         ] {
             let error = Check::parse(&TEXT.replace(from, to)).unwrap_err();
@@ -335,7 +359,7 @@ mod tests {
     #[test]
     fn digest_covers_only_stable_columns() {
         let check = Check::parse(TEXT).unwrap();
-        let digest = |exe, pid| check.describe(&json!({"exe": exe, "pid": pid})).digest;
+        let digest = |exe, pid| check.describe(&json!({"exe": exe, "pid": pid}), None).digest;
         assert_eq!(digest("/a", 7), digest("/a", 8));
         assert_ne!(digest("/a", 7), digest("/b", 7));
     }

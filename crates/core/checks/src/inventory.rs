@@ -9,8 +9,7 @@ use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 
-use crate::digest;
-use crate::remedy::GENERAL_ADVICE;
+use crate::{advice, digest};
 
 /// The most bytes of an inventory's JSON.
 const UNPACKED_BYTES_MAX: u64 = 32 << 20;
@@ -79,7 +78,7 @@ pub fn merge(kept: &mut Match, other: Match) {
     unite(&mut kept.links, other.links);
     unite(&mut kept.remedies, other.remedies);
     kept.advice
-        .take_if(|advice| advice == GENERAL_ADVICE && !kept.remedies.is_empty());
+        .take_if(|text| text == advice::GENERAL && !kept.remedies.is_empty());
 }
 
 pub(crate) fn check_digest(name: &str) -> String {

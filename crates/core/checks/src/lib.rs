@@ -5,6 +5,7 @@
 //! | `check`, [`library`] | a [`Check`], and those that ship | hosts |
 //! | `subject` | what a row is about: its place, its stable columns, its links | hosts |
 //! | [`remedy`] | the actions that remove what a row is about, and their commands | hosts, clients |
+//! | `advice` | what a person does on the host instead | hosts |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
 //! | `baseline` | the inventories that a person accepted: a [`Baseline`] | clients, the leader |
 //! | [`judge`] | rarity, change, groups and rank | the leader |
@@ -14,6 +15,7 @@
 //! - The crate is pure. The agent reads the tables, and the leader reads the evidence.
 //! - A host may lie. Nothing that it sends changes the findings of another host, except by one count towards rarity.
 
+mod advice;
 pub mod alerts;
 mod baseline;
 mod check;
@@ -26,6 +28,7 @@ mod subject;
 use catalogue::findings::TEXT_CHARS_MAX;
 use sha2::{Digest as _, Sha256};
 
+pub use self::advice::{INSTALLERS, Installer};
 pub use self::baseline::Baseline;
 pub use self::check::{Check, Source};
 pub use self::inventory::{Inventory, merge};

@@ -3,11 +3,8 @@
 use approval::secrets::covers;
 use catalogue::Json;
 use catalogue::findings::{Finding, Remedy, Removal};
-use catalogue::removal::COMMAND_FILES;
+use catalogue::removal::{COMMAND_FILES, SETTING_FILES, Trait};
 use serde_json::{Map, Value, json};
-
-/// The advice if nothing better is known.
-pub(crate) const GENERAL_ADVICE: &str = "Unless an administrator made this change, undo it on the host.";
 
 /// Files that often belong to no package, and without which a host does not boot or lets nobody in.
 const VITAL: &[&str] = &[
@@ -57,6 +54,13 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
     let is_one_line = row["text"]
         .as_str()
         .is_some_and(|text| !text.trim().contains('\n'));
+    let has_own_line = is_one_line && (is_among(COMMAND_FILES) || is_among(SETTING_FILES));
+    let line = || {
+        vec![remedy(
+            Removal::DisableService,
+            &[("path", "path"), ("text", "text")],
+        )]
+    };
     let remedies = match (table, row["kind"].as_str().unwrap_or_default()) {
         ("accounts", "user") if row["username"] != "root" => {
             vec![remedy(Removal::DisableAccount, &[("user", "username")])]
@@ -71,12 +75,11 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
                 &[("pid", "pid"), ("start_ticks", "start_ticks")],
             )]
         }
-        ("startup", kind) if (kind == "cron" || is_shared) && is_one_line && is_among(COMMAND_FILES) => {
-            vec![remedy(
-                Removal::DisableService,
-                &[("path", "path"), ("text", "text")],
-            )]
+        ("startup", kind) if (kind == "cron" || is_shared) && has_own_line && !is_needed_by_pam(row) => {
+            line()
         }
+        // The file of a rule in `sudoers.d` is quarantined.
+        ("accounts", "sudo") | ("network", "host") if is_shared && has_own_line => line(),
         ("startup", "systemd_unit" | "systemd_timer") if row["per_user"] == false && can_be_stopped(row) => {
             // systemd deletes the file of a transient unit when it stops.
             let file = quarantine().filter(|_| !is_among(&["/run/systemd/transient"]));
@@ -88,6 +91,19 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
     remedies.into_iter().flatten().collect()
 }
 
+/// Without one of its ordinary lines, PAM may let in anybody or nobody.
+fn is_needed_by_pam(row: &Value) -> bool {
+    let (module, text) = (
+        row["command"].as_str().unwrap_or_default(),
+        row["text"].as_str().unwrap_or_default(),
+    );
+    let is_extra = ["pam_exec.so", "pam_script.so", "pam_python.so", "/"]
+        .iter()
+        .any(|start| module.starts_with(start));
+    let is_bypass = module.starts_with("pam_permit.so") && text.contains("sufficient");
+    row["kind"] == "pam" && row["added"] != true && !is_extra && !is_bypass
+}
+
 fn can_be_stopped(unit: &Value) -> bool {
     let name = unit["name"].as_str().and_then(|name| name.rsplit_once('.'));
     name.is_some_and(|(stem, suffix)| {
@@ -95,20 +111,24 @@ fn can_be_stopped(unit: &Value) -> bool {
     })
 }
 
-/// What to do about a row without a remedy, if its check gives no advice.
-pub(crate) fn advice(row: &Value) -> String {
-    let package = row["package"]
-        .as_str()
-        .filter(|_| row["provenance"] == "modified");
-    match package
-        .or(row["package_name"].as_str())
-        .and_then(|package| package.split('=').next())
-    {
-        Some(name) => format!(
-            "Keep the file with `cordon get`. Then compare it with the package {name}, and restore it from there."
-        ),
-        None => GENERAL_ADVICE.to_owned(),
-    }
+pub(crate) fn is_vital(path: &str) -> bool {
+    VITAL.iter().any(|pattern| covers(pattern, path.as_bytes()))
+}
+
+/// The actions that take these traits from a row's file, as far as it has them.
+pub(crate) fn of_traits(row: &Value, traits: &[Trait]) -> Vec<Remedy> {
+    let present = row["traits"].as_array().into_iter().flatten();
+    let remedies = present
+        .filter(|name| row["sha256"].is_string() && traits.iter().any(|one| *name == one.as_str()))
+        .map(|only| {
+            json!({
+                "action": Removal::Quarantine, "only": only,
+                "path": row["path"], "path_base64": row["path_base64"], "sha256": row["sha256"],
+            })
+        });
+    remedies
+        .filter_map(|remedy| Remedy::from_json(&remedy).ok())
+        .collect()
 }
 
 /// The remedies of findings about one implant, each once, in the order of use.
@@ -125,8 +145,22 @@ pub fn of_group(group: &[Finding]) -> Vec<&Remedy> {
             .filter(|remedy| remedy.text.is_some())
             .map(|remedy| &remedy.path),
     );
-    all.retain(|remedy| remedy.action != Removal::Quarantine || !edited.contains(&&remedy.path));
-    all.sort_by_key(|remedy| remedy.action);
+    let takes_file = |remedy: &Remedy| remedy.action == Removal::Quarantine && remedy.only.is_none();
+    all.retain(|remedy| !takes_file(remedy) || !edited.contains(&&remedy.path));
+    let taken = Vec::from_iter(
+        all.iter()
+            .filter(|remedy| takes_file(remedy))
+            .map(|remedy| &remedy.path),
+    );
+    all.retain(|remedy| remedy.only.is_none() || !taken.contains(&&remedy.path));
+    // Traits go while the hash still fits. A privilege is only taken from a file that others cannot write.
+    all.sort_by_key(|remedy| {
+        (
+            remedy.only.is_none(),
+            remedy.only != Some(Trait::WorldWritable),
+            remedy.action,
+        )
+    });
     all
 }
 
@@ -140,6 +174,10 @@ pub fn parameters(remedy: &Remedy) -> Map<String, Value> {
     };
     if let (Some(path), Some(bytes)) = (&remedy.path, &remedy.path_base64) {
         with["path"] = json!({"path": path, "path_base64": bytes});
+    }
+    let path = remedy.path.as_deref().unwrap_or_default().as_bytes();
+    if remedy.text.is_some() && SETTING_FILES.iter().any(|pattern| covers(pattern, path)) {
+        with["secrets"] = true.into();
     }
     let mut with = with.as_object().cloned().unwrap_or_default();
     with.retain(|key, _| key != "action" && key != "path_base64");
@@ -202,6 +240,32 @@ mod tests {
             "sockets",
             row,
             &[r#"process.kill h -- signal=KILL 'processes=[{"pid":7,"start_ticks":9}]'"#],
+        );
+    }
+
+    #[test]
+    fn remedy_asks_for_signatures_for_a_line_of_settings() {
+        for (table, kind, path) in [
+            ("startup", "pam", "/etc/pam.d/common-auth"),
+            ("accounts", "sudo", "/etc/sudoers"),
+            ("network", "host", "/etc/hosts"),
+        ] {
+            let row = json!({"kind": kind, "path": path, "text": "a", "command": "pam_exec.so"});
+            check(
+                table,
+                row,
+                &[&format!("service.disable h -- path={path} text=a secrets=true")],
+            );
+        }
+    }
+
+    #[test]
+    fn remedy_takes_only_the_traits_that_its_check_names() {
+        let row = json!({"path": "/usr/bin/su", "sha256": "a".repeat(64), "traits": ["setuid", "immutable"]});
+        let remedies = of_traits(&row, &[Trait::Immutable, Trait::AppendOnly]);
+        assert_eq!(
+            Vec::from_iter(remedies.iter().map(|remedy| remedy.only)),
+            [Some(Trait::Immutable)]
         );
     }
 

@@ -33,6 +33,8 @@ super::table! {
         header: Option<String>,
         /// The rest of the rule.
         rule_details: Option<String> = shown,
+        /// A sudo rule as it is written.
+        text: Option<String>,
         /// The file that has the entry.
         path: String,
         /// The number of its line, from 1.

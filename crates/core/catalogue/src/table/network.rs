@@ -32,5 +32,7 @@ super::table! {
         metric: Option<u32>,
         /// Of a resolver or a host: the file that names it.
         path: Option<String>,
+        /// Of a host: its line as it is written.
+        text: Option<String>,
     }
 }

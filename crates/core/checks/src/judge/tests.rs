@@ -15,7 +15,7 @@ fn host(rows: &[(&str, Value)]) -> Inventory {
             .iter()
             .find(|check| check.name() == *name)
             .unwrap()
-            .describe(row)
+            .describe(row, None)
     };
     let matches = Vec::from_iter(rows.iter().map(describe));
     Inventory {

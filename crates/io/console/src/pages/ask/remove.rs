@@ -65,7 +65,10 @@ fn words(remedy: &Remedy) -> String {
         Removal::RemoveKey => format!("Remove the key of {name}"),
         Removal::DisableService if remedy.text.is_some() => format!("Take the line out of {name}"),
         Removal::DisableService | Removal::DisableAccount => format!("Disable {name}"),
-        Removal::Quarantine => format!("Quarantine {name}"),
+        Removal::Quarantine => match remedy.only {
+            Some(which) => format!("Take {} from {name}", which.as_str()),
+            None => format!("Quarantine {name}"),
+        },
         Removal::Kill => format!("End process {}", remedy.pid.unwrap_or_default()),
     }
 }

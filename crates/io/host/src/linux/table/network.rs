@@ -231,6 +231,7 @@ fn host(line: &str) -> Option<Row> {
         address: words.next()?.to_owned(),
         hostnames: Some(words.map(str::to_owned).collect()),
         path: Some(HOSTS_FILE.to_owned()),
+        text: Some(line.to_owned()),
         ..Row::default()
     })
 }

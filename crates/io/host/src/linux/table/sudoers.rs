@@ -248,6 +248,7 @@ fn parse(line: &lines::Line<'_>, path: &Path) -> Rule {
     let header = line.content[..line.content.len() - details.len()].trim_ascii_end();
     let row = Account {
         kind: "sudo",
+        text: Some(line.written.to_owned()),
         header: Some(header.to_owned()),
         rule_details: Some(details.to_owned()),
         path: shown(path),
