@@ -6,6 +6,7 @@ why: Its holder is root without a password, and under no name.
 table: ssh_keys
 where: >-
   uid == 0 && !options.contains("command=")
+  && (user == "root" || !coalesce(path, "").startsWith("/root/"))
 remove: true
 fires: {uid: 0, options: ""}
 passes: {uid: 1000, options: ""}

@@ -6,6 +6,7 @@ why: Few hosts of this kind have it, or the baseline lacks it.
 table: ssh_keys
 where: >-
   fingerprint != ""
+  && (user == "root" || !coalesce(path, "").startsWith("/root/"))
 only_if: [rare, new]
 remove: true
 fires: {fingerprint: "SHA256:a"}

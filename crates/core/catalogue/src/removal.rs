@@ -44,6 +44,7 @@ pub const COMMAND_FILES: &[&str] = &[
 /// The files from which `service.disable` takes a line only with `secrets: true`, which signatures cover.
 pub const SETTING_FILES: &[&str] = &[
     "/etc/aliases",
+    "/etc/default",
     "/etc/environment",
     "/etc/hosts",
     "/etc/hosts.allow",
@@ -58,7 +59,9 @@ pub const SETTING_FILES: &[&str] = &[
     "/etc/sudo.conf",
     "/etc/sudoers",
     "/etc/sudoers.d",
+    "/etc/sysconfig",
     "/etc/sysctl.conf",
+    "postgresql*.conf",
 ];
 
 choice! {

@@ -12,6 +12,7 @@ macro_rules! library {
 library![
     "added-authority",
     "at-job",
+    "audit-exemption",
     "backdoor-script",
     "changed-root-password",
     "command-in-defaults",

@@ -26,6 +26,7 @@ const VITAL: &[&str] = &[
     "/etc/ssh/sshd_config",
     "/etc/sudoers",
     ".ssh/authorized_keys*",
+    "postgresql*.conf",
 ];
 
 /// The actions for a row. Empty: none is safe, or the row lacks a cell that makes it exact.

@@ -44,6 +44,10 @@ const POSTGRES: Format = Settings(&[
     "shared_preload_libraries",
     "session_preload_libraries",
     "local_preload_libraries",
+    "archive_command",
+    "archive_library",
+    "restore_command",
+    "ssl_passphrase_command",
 ]);
 const EXEC: Format = Settings(&["Exec"]);
 
@@ -79,7 +83,7 @@ pub(super) const OF_THE_SYSTEM: &[Place] = &[
     ("init", Program, "{etc/{sv,service,runit/runsvdir/*},var/service}/*/{run,finish,log/run}"),
     ("init", Lines, "etc/inittab"),
     ("init", Containing("init="), "etc/default/grub"),
-    ("init", Listed, "etc/{init/*.conf,default/*,sysconfig/*,conf.d/*}"),
+    ("init", Containing("LD_PRELOAD"), "etc/{init/*.conf,default/*,sysconfig/*,conf.d/*}"),
     ("init", Settings(&["command"]), "etc/{{,supervisor/}supervisord.conf,{supervisor/conf.d,supervisord.d}/*}"),
     ("init", Containing("program"), "etc/{monitrc,monit.d/*,monit/{monitrc,conf.d/*,conf-enabled/*}}"),
     ("inetd", Lines, "etc/inetd.conf"),
