@@ -198,6 +198,9 @@ fn queue_holds_scopes_while_runs_join() {
         desk.ok(&format!("incident detach 2 {}", run.as_str().unwrap()));
         send(&desk, &["near", "far"].map(|host| alert(1, "worm", 5, host)));
         listed(&desk, "incident list", "alerts runs", json!([[3, 1], [1, 1]])).await?;
+        let run = desk.json("incident show 1")["runs"][0]["id"].clone();
+        desk.ok(&format!("incident detach 1 {}", run.as_str().unwrap()));
+        assert!(!scoped.check("incident show 1", 0, "near").contains("rebuild far"));
         desk.check("incident merge 1 2", 0, "outside the scope of scoped");
         Ok(())
     });

@@ -13,6 +13,7 @@ mod limits;
 mod long_lists;
 mod plan_metadata;
 mod properties;
+mod queue;
 mod replay;
 mod restore;
 mod rollback;
