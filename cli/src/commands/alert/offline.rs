@@ -39,6 +39,7 @@ struct Tally {
     repeated: u64,
     /// Alerts that came too late to be sorted.
     unsorted: u64,
+    undated: u64,
     /// Records that are no alerts.
     ignored: u64,
     refused: u64,
@@ -58,6 +59,7 @@ pub(super) fn run(out: Output, args: &TriageFiles) -> Result<u8> {
     let (mut triage, mut tally) = (Triage::new(args.threshold), Tally::default());
     // Each alert's id, with that of its row.
     let mut members = Vec::<(Option<String>, u64)>::new();
+    let began_ms = program::now_ms();
     std::thread::scope(|scope| {
         let (readers, streams): (Vec<_>, Vec<_>) = (files.into_iter().zip(&args.files))
             .map(|(file, path)| {
@@ -68,6 +70,7 @@ pub(super) fn run(out: Output, args: &TriageFiles) -> Result<u8> {
         let mut newest_ms = 0;
         for mut alert in by_time(streams) {
             tally.alerts += 1;
+            tally.undated += u64::from(alert.time_ms >= began_ms);
             tally.unsorted += u64::from(alert.time_ms < newest_ms);
             (alert.position, newest_ms) = (tally.alerts, newest_ms.max(alert.time_ms));
             match triage.add(&alert) {
@@ -187,6 +190,7 @@ impl Tally {
             routine,
             repeated,
             unsorted,
+            undated,
             ignored,
             refused,
         } = *self;
@@ -198,6 +202,10 @@ impl Tally {
         for (count, what) in [
             (refused, "records that could not be read"),
             (ignored, "records that are no alerts"),
+            (
+                undated,
+                "alerts whose time is missing, unreadable or in the future, and so judged as if they came now",
+            ),
             (
                 unsorted,
                 "alerts too far out of order to be sorted, and so judged as late ones",

@@ -32,6 +32,8 @@ pub(super) struct Alerts<'a> {
     pub raised: Raised,
     context: &'a Context,
     run: RunId,
+    /// An incident has asked. A standing finding counts in each incident on its host.
+    is_answer: bool,
     before: Stored,
     batch: Vec<Event>,
     count: u64,
@@ -56,6 +58,9 @@ impl<'a> Alerts<'a> {
             raised: before.raised.clone(),
             context,
             run,
+            is_answer: state
+                .run(&run)
+                .is_some_and(|run| triage::incident_of_event(&run.event).is_some()),
             before,
             batch: Vec::new(),
             count: 0,
@@ -65,7 +70,7 @@ impl<'a> Alerts<'a> {
 
     pub async fn raise(&mut self, findings: &[Finding]) -> Result<(), CallError> {
         for finding in findings {
-            if !self.raised.insert(finding) {
+            if !self.raised.insert(finding) && !self.is_answer {
                 continue;
             }
             let text = event(finding, &self.run.to_string(), self.now().0).to_string();

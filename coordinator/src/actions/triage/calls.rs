@@ -232,6 +232,12 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
             )),
         }
     }
+    // The title may be older, or a person's.
+    let critical = incident
+        .rows()
+        .iter()
+        .rfind(|row| row.severity >= triage::CRITICAL && call.round > 1);
+    lines.extend(critical.map(|row| format!("Newest critical alert: {} ({})", row.title, row.place())));
     let reasons = incident
         .alerts
         .iter()

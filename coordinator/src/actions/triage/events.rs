@@ -19,7 +19,7 @@ use crate::intake::{Batch, Intake, Sender};
 /// The items of each list in an incident's event.
 const LISTED_MAX: usize = 50;
 
-/// Sends an event for each opening and each rise of a priority. Never returns.
+/// Sends an event for each opening, and each time that an incident gets worse. Never returns.
 pub(super) async fn keep_announced(context: &Context) {
     loop {
         sleep(2 * PAUSE).await;

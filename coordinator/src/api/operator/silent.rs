@@ -63,6 +63,13 @@ impl Operators {
                     trigger.id
                 ));
             }
+            // Triage sends these itself.
+            TriggerOn::Event { class, .. } | TriggerOn::Threshold { class, .. }
+                if class == "incident_finding"
+                    && self.control.local(|state| state.triage().settings.is_on) =>
+            {
+                return None;
+            }
             TriggerOn::Event { class, .. } | TriggerOn::Threshold { class, .. } => (
                 format!("events of the class {class}"),
                 "`cordon hook create` or `cordon source publish` connects a product",

@@ -27,6 +27,25 @@ const LOCAL_ACCOUNTS: [&str; 14] = [
     "apache", "nginx", "ubuntu", "ec2-user", "unknown",
 ];
 
+/// MD5, SHA-1 and SHA-256.
+const HASHES_OF_EMPTY_FILE: [&str; 3] = [
+    "d41d8cd98f00b204e9800998ecf8427e",
+    "da39a3ee5e6b4b0d3255bfef95601890afd80709",
+    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
+];
+/// What products write for a value that they lack.
+const PLACEHOLDERS: [&str; 9] = [
+    "",
+    "-",
+    "?",
+    "n/a",
+    "null",
+    "(null)",
+    "(none)",
+    "(unknown)",
+    "unset",
+];
+
 /// Something that an alert names.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -116,13 +135,13 @@ impl Entity {
         name
     }
 
-    /// Products write hosts and accounts with and without their domains.
-    fn short_name(&self) -> &str {
+    /// Products write hosts and accounts with and without their domains. PAM writes `root(uid=0)`.
+    pub(crate) fn short_name(&self) -> &str {
         match self {
             Entity::Host(name) => name.split('.').next().unwrap_or(name),
             Entity::Account(name) => {
                 let name = name.rsplit('\\').next().unwrap_or(name);
-                name.split('@').next().unwrap_or(name)
+                name.split(['@', '(']).next().unwrap_or(name)
             }
             Entity::Address(name) | Entity::Hash(name) => name,
         }
@@ -243,7 +262,12 @@ impl Alert {
             ] {
                 let hashes =
                     items(&file["hashes"]).filter_map(|hash| first_text([&hash["value"]], NAME_BYTES_MAX));
-                others.extend(hashes.map(|hash| Entity::Hash(hash.to_ascii_lowercase())));
+                let hashes = hashes.map(|hash| hash.to_ascii_lowercase());
+                others.extend(
+                    hashes
+                        .filter(|hash| !HASHES_OF_EMPTY_FILE.contains(&hash.as_str()))
+                        .map(Entity::Hash),
+                );
             }
         }
         if devices.is_empty() {
@@ -311,7 +335,11 @@ fn items(list: &Value) -> impl Iterator<Item = &Value> {
 
 fn first_text<const N: usize>(fields: [&Value; N], bytes_max: usize) -> Option<String> {
     fields.into_iter().find_map(|field| match field {
-        Value::String(text) if !matches!(text.trim(), "" | "-") => {
+        Value::String(text)
+            if !PLACEHOLDERS
+                .iter()
+                .any(|none| none.eq_ignore_ascii_case(text.trim())) =>
+        {
             Some(first_bytes(text.trim(), bytes_max).to_owned())
         }
         Value::Number(number) => Some(number.to_string()),

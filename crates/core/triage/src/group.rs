@@ -62,6 +62,9 @@ pub struct Row {
     pub(crate) is_on_critical_host: bool,
     pub(crate) rarity: Rarity,
     pub(crate) audience: u64,
+    /// The score of its group together with related groups of other audiences.
+    #[serde(default)]
+    pub(crate) joint_score: u32,
     /// The keys by which other alerts find it.
     pub(crate) ties: Vec<u64>,
 }

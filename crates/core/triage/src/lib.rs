@@ -41,12 +41,16 @@ const HIGH: u8 = 4;
 const MEDIUM: u8 = 3;
 const HOUR_MS: u64 = 3_600_000;
 
-/// An event's `severity_id`, if it is on OCSF's scale.
+/// An event's `severity_id`, if it is on OCSF's scale. Some products only write the word.
 pub fn severity_of(event: &serde_json::Value) -> Option<u8> {
     event["severity_id"]
         .as_u64()
         .filter(|id| *id <= 6)
         .map(|id| id as u8)
+        .or_else(|| {
+            let word = event["severity"].as_str()?;
+            (0..=6).find(|id| severity_name(*id).eq_ignore_ascii_case(word))
+        })
 }
 
 /// The word for OCSF's `severity_id`.

@@ -1,5 +1,7 @@
 //! Puts each alert into a group.
 
+mod scopes;
+
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -45,6 +47,8 @@ pub struct Triage {
     incidents: OrdSet<GroupId>,
     /// Has each tie of each row.
     by_tie: OrdSet<(u64, GroupId)>,
+    /// Of all rows so far. With only one, no scope keeps groups apart.
+    audiences: OrdSet<u64>,
     lower_rows: usize,
     forgotten: u64,
     /// The changed incidents, each with the ids under which the caller knows its parts.
@@ -111,6 +115,7 @@ impl Triage {
         self.changed_rows.clear();
         for (group, assessment) in open {
             self.remove(group.id);
+            self.audiences.extend(group.rows.iter().map(|row| row.audience));
             self.insert(group.clone(), true);
             if group.assess() != *assessment {
                 self.changed.insert(group.id, BTreeSet::from([group.id]));
@@ -202,7 +207,6 @@ impl Triage {
         // The same critical rule on several hosts is one outbreak.
         ties.extend((alert.severity >= CRITICAL).then_some(rule));
         ties.extend(self.entity_ties(alert, subject));
-        ties.iter_mut().for_each(|tie| *tie ^= alert.audience);
         let may_be_routine = match alert.severity {
             CRITICAL.. => false,
             HIGH => here.age_hours >= 24,
@@ -249,7 +253,7 @@ impl Triage {
 
     /// Returns the id of the alert's row.
     fn place(&mut self, alert: &Alert, sighting: &Sighting) -> u64 {
-        let near = self.groups_near(alert, &sighting.ties);
+        let near = self.groups_near(alert, &sighting.ties, |row| row.audience == alert.audience);
         let home = near
             .iter()
             .find_map(|id| Some((*id, row_for(&self.groups[id], alert)?)));
@@ -266,10 +270,12 @@ impl Triage {
         if at == group.rows.len() {
             group.rows.push(Row::new(alert, sighting.rarity));
             self.lower_rows += usize::from(!is_incident);
+            self.audiences.insert(alert.audience);
         }
         let row = &mut group.rows[at];
         let (row_id, ties_before) = (row.id, row.ties.len());
         let mut may_open = row.add(alert, &sighting.ties);
+        let has_new_ties = row.ties.len() > ties_before;
         self.by_tie
             .extend(row.ties[ties_before..].iter().map(|tie| (*tie, id)));
         if is_incident {
@@ -290,15 +296,18 @@ impl Triage {
         {
             self.combine(&[id], true);
         }
+        if (may_open || has_new_ties) && self.audiences.len() > 1 {
+            self.score_across_scopes(id, alert);
+        }
         if self.lower_rows > LOWER_ROWS_MAX {
             self.forget_half();
         }
         row_id
     }
 
-    /// The groups that the alert belongs with, by the strongest tie first.
-    fn groups_near(&self, alert: &Alert, ties: &[u64]) -> Vec<GroupId> {
-        let may_answer = |group: &Arc<Group>| group.rows.iter().any(|row| row.audience == alert.audience);
+    /// The groups that the alert belongs with by one of the rows that `count`, by the strongest tie first.
+    fn groups_near(&self, alert: &Alert, ties: &[u64], count: impl Fn(&Row) -> bool) -> Vec<GroupId> {
+        let may_answer = |group: &Arc<Group>| group.rows.iter().any(&count);
         let mut near = Vec::from_iter(
             alert
                 .answers
@@ -316,7 +325,7 @@ impl Triage {
                     && self.groups[id]
                         .rows
                         .iter()
-                        .any(|row| is_in_reach(row) && row.ties.contains(tie))
+                        .any(|row| count(row) && is_in_reach(row) && row.ties.contains(tie))
                 {
                     near.push(*id);
                 }

@@ -55,6 +55,11 @@ impl Group {
         let (mut reasons, further) = self.rule_reasons();
         reasons.extend(self.breadth_reasons());
         reasons.extend(self.context_reasons());
+        let own: u32 = reasons.iter().chain([&further]).map(|reason| reason.points).sum();
+        reasons.push(Reason {
+            points: self.joint_score().saturating_sub(own),
+            text: "related alerts on hosts in other people's scopes, which are listed apart".to_owned(),
+        });
         reasons.sort_by_key(|reason| Reverse(reason.points));
         reasons.push(further);
         reasons.retain(|reason| reason.points > 0);
@@ -75,6 +80,13 @@ impl Group {
             priority: format!("P{}", 1 + missed.count()),
             reasons,
         }
+    }
+
+    /// It no longer counts once a person has merged the parts, or split this one.
+    fn joint_score(&self) -> u32 {
+        let is_merged = self.rows.iter().any(|row| row.audience != self.rows[0].audience);
+        let highest = self.rows.iter().map(|row| row.joint_score).max();
+        highest.filter(|_| !is_merged && !self.is_split).unwrap_or(0)
     }
 
     /// A scan is loud, and still the least that an attacker does. Rules with one tactic say most clearly what happened.

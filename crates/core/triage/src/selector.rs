@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Alert, Entity, Row, Rule};
 
-/// Each field that is not empty must match as a whole. Case is ignored.
+/// Each field that is not empty must match as a whole. Case is ignored, and an account may lack its domain.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Selector {
     /// A rule's id, or an alert's title.
@@ -35,7 +35,7 @@ impl Selector {
                 || entities
                     .iter()
                     .chain(subject)
-                    .any(|one| one.kind() == kind && is(wanted, one.name()))
+                    .any(|one| one.kind() == kind && (is(wanted, one.name()) || is(wanted, one.short_name())))
         };
         (is(&self.rule, &rule.id) || is(&self.rule, title))
             && is(&self.product, &rule.product)

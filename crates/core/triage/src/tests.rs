@@ -137,6 +137,9 @@ fn hubs_tie_nothing_together() {
         peer("10.0.0.1"),
         resolver,
         json!({"user": {"name": "root"}}),
+        json!({"user": {"name": "root(uid=0)"}}),
+        json!({"user": {"name": "N/A"}}),
+        json!({"file": {"hashes": [{"value": "D41D8CD98F00B204E9800998ECF8427E"}]}}),
         json!({"device": {"ip": "10.9.9.9"}}),
     ] {
         let mut site = Site::settled();
@@ -175,6 +178,44 @@ fn outbreak_is_one_incident_for_each_audience() {
         [title, category, priority],
         ["ransom on h0 and over 249 more", "ransomware", "P1"]
     );
+}
+
+#[test]
+fn attack_across_scopes_has_its_whole_score_in_each() {
+    let scores = |hosts: [&str; 2]| {
+        let mut site = Site::settled();
+        for host in hosts {
+            site.send(2 * DAY, &format!("login to {host}"), 4, host, peer("203.0.113.5"));
+            site.send(2 * DAY, &format!("shell on {host}"), 4, host, json!({}));
+        }
+        Vec::from_iter(
+            site.triage
+                .take_changes()
+                .iter()
+                .map(|change| change.assessment.score),
+        )
+    };
+    let whole = scores(["b-1", "b-2"])[0];
+    assert_eq!(scores(["b-1", "p-1"]), [whole, whole]);
+}
+
+#[test]
+fn answer_about_another_scope_opens_an_incident_there() {
+    let mut site = Site::new();
+    site.send(0, "ransom", 5, "b-1", json!({}));
+    site.send(
+        DAY,
+        "has it too",
+        3,
+        "p-1",
+        json!({"metadata": {"product": {"name": PRODUCT}}, "unmapped": {"run": "1"}}),
+    );
+    assert_eq!(Vec::from_iter(site.incidents().iter().map(Group::count)), [1, 1]);
+}
+
+#[test]
+fn severity_may_be_a_word() {
+    assert_eq!(severity_of(&json!({"severity": "Critical"})), Some(CRITICAL));
 }
 
 #[test]

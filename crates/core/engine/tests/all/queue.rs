@@ -34,6 +34,46 @@ fn alerts_in_incidents(state: &State) -> u64 {
     all.flat_map(|one| one.rows()).map(|row| row.count).sum()
 }
 
+fn person() -> Actor {
+    Actor::Operator("alice".into())
+}
+
+fn with_triage() -> (World, Triage) {
+    let mut world = World::with_agents(0);
+    world.line("level 3");
+    let on = SettingsChange {
+        is_on: Some(true),
+        ..SettingsChange::default()
+    };
+    assert_eq!(
+        world.apply(person(), TriageCommand::Configure(on).into()),
+        Reply::Done
+    );
+    (world, Triage::new(THRESHOLD_DEFAULT))
+}
+
+#[test]
+fn growing_outbreak_tells_playbooks_and_whoever_acknowledged_it() {
+    let (mut world, mut triage) = with_triage();
+    for (hosts, events, is_acknowledged) in [(0..1, 1, false), (1..3, 3, true), (3..20, 8, false)] {
+        for host in hosts {
+            let decision = decide(&world.state, &mut triage, 1, host);
+            world.apply(Actor::Leader, decision.into());
+        }
+        let attention = world
+            .state
+            .incidents()
+            .open()
+            .find_map(|one| one.attention.clone())
+            .unwrap();
+        assert_eq!(
+            (attention.events_due, attention.acknowledged_by.is_some()),
+            (events, is_acknowledged)
+        );
+        world.apply(person(), TriageCommand::Acknowledge(IncidentId(1)).into());
+    }
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
 
@@ -41,11 +81,7 @@ proptest! {
     fn each_critical_alert_stays_in_one_incident_also_across_snapshots(
         script in proptest::collection::vec((0..10u8, 1..8u64, 1..8u64), 1..60),
     ) {
-        let (mut world, mut triage, mut sent) = (World::with_agents(0), Triage::new(THRESHOLD_DEFAULT), 0);
-        let person = || Actor::Operator("alice".into());
-        world.line("level 3");
-        let on = SettingsChange { is_on: Some(true), ..SettingsChange::default() };
-        prop_assert_eq!(world.apply(person(), TriageCommand::Configure(on).into()), Reply::Done);
+        let ((mut world, mut triage), mut sent) = (with_triage(), 0);
         for (what, a, b) in script {
             let (id, host) = (IncidentId(a), Selector { host: format!("h{b}"), ..Selector::default() });
             match what {

@@ -14,9 +14,12 @@ use crate::state::people::access::acting_person;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
 
+/// Each new host or critical rule is an event up to this many. Beyond it, each doubling is.
+const EXTENT_EXACT: usize = 8;
+
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Attention {
-    /// One for the opening, and one for each rise of the priority.
+    /// One for the opening, and one for each time that it got worse.
     pub events_due: u32,
     pub events_sent: u32,
     /// The people who opened it or raised its priority.
@@ -49,6 +52,14 @@ impl Incident {
         }
     }
 
+    /// The number of its subjects and critical rules. What its own runs found does not count, or they would start again.
+    fn extent(&self) -> usize {
+        let reported = self.rows().iter().filter(|row| !row.is_answer);
+        let critical = reported.clone().filter(|row| row.severity >= triage::CRITICAL);
+        BTreeSet::from_iter(reported.map(|row| &row.subject)).len()
+            + BTreeSet::from_iter(critical.map(|row| &row.rule)).len()
+    }
+
     pub fn acknowledged_by(&self) -> Option<&String> {
         self.attention.as_ref()?.acknowledged_by.as_ref()
     }
@@ -67,7 +78,21 @@ impl State {
     /// Notes the events and calls that a changed incident causes.
     pub(super) fn draw_attention(&self, incident: &mut Incident, ctx: &ApplyContext<'_>) {
         let before = self.incidents.get(incident.id);
-        if !self.triage().settings.is_on || before.is_some_and(|old| old.urgency() <= incident.urgency()) {
+        if !self.triage().settings.is_on {
+            return;
+        }
+        if let Some(before) = before.filter(|old| old.urgency() <= incident.urgency()) {
+            let (old, new) = (before.extent().max(1), incident.extent());
+            if new > old
+                && let Some(attention) = &mut incident.attention
+            {
+                attention.events_due += u32::from(new <= EXTENT_EXACT || new.ilog2() > old.ilog2());
+                attention.raised_by.extend(ctx.actor.person());
+                // Whoever acknowledged one host must hear that it is an outbreak now.
+                if new.ilog10() > old.ilog10() && attention.acknowledged_by.is_some() {
+                    attention.call_again();
+                }
+            }
             return;
         }
         let attention = incident.attention.get_or_insert_default();

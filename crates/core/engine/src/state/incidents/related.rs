@@ -92,7 +92,7 @@ impl State {
         let period = incident.period_of_related_runs();
         self.runs_newest_first()
             .filter(|run| period.contains(&run.created_at))
-            .filter(|run| !members.contains(&run.id))
+            .filter(|run| !members.contains(&run.id) && triage::incident_of_event(&run.event).is_none())
             .filter(|run| run.involved_hosts().iter().any(|host| hosts.contains(host)))
             .filter(|run| reader.is_none_or(|reader| self.view_of(reader).has_run(run)))
             .collect()

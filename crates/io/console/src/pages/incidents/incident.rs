@@ -202,7 +202,8 @@ fn manage(incident: &Overview, path: &str) -> Markup {
             details #close .quick {
                 summary { (close) }
                 (form::post(path, html! {
-                    (form::select("Verdict", "verdict", incident.verdict.map_or("", |verdict| verdict.as_str()), &VERDICTS))
+                    // A link to something inside a fold opens it.
+                    div #verdict { (form::select("Verdict", "verdict", incident.verdict.map_or("inconclusive", |verdict| verdict.as_str()), &VERDICTS)) }
                     (form::area("Reason", "note", "", "Closing lifts nothing that is in force."))
                     button.primary { (close) }
                 }))

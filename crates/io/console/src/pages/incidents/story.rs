@@ -98,7 +98,7 @@ fn next_actions(incident: &Overview, story: &Story) -> Markup {
                     a.button href=(link::with(&link::host(host.as_str()), &[("incident", &incident.id)])) { "Examine or isolate " (host.as_str()) }
                 }
                 a.button href=(link::with("ask", &[("incident", &incident.id)])) { "Ask the fleet" }
-                a.button href={ (link::incident(&incident.id)) "#close" } { "Give a verdict" }
+                a.button href={ (link::incident(&incident.id)) "#verdict" } { "Give a verdict" }
             }
             @if incident.hosts.is_empty() { p.muted { "None of its hosts has an agent, so Cordon cannot examine or isolate them." } }
         },
