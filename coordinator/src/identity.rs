@@ -254,22 +254,23 @@ impl Credentials {
         // Peers would reject a misdated certificate and could then no longer supply the right date. Until a
         // majority confirms the date, renew only an unusable certificate.
         let is_confirmed = raft.status().clock_ahead_ms.is_some();
-        if self.has_ended(date) || self.is_revoked(raft) || (is_confirmed && self.should_be_renewed(date)) {
+        if !self.is_valid(date) || self.is_revoked(raft) || (is_confirmed && self.should_be_renewed(date)) {
             self.renew(&self.authorities.get(), date)?;
             tracing::info!("renewed this node's certificate");
         }
         Ok(())
     }
 
-    fn has_ended(&self, date: SystemTime) -> bool {
-        self.identity.not_after() <= date
+    /// A clock that was ahead leaves a certificate that is not valid yet.
+    fn is_valid(&self, date: SystemTime) -> bool {
+        (self.identity.not_before()..self.identity.not_after()).contains(&date)
     }
 
-    /// Whether the certificate is past half its lifetime, or was issued by a clock that was ahead.
+    /// Whether the certificate is past half its lifetime.
     fn should_be_renewed(&self, date: SystemTime) -> bool {
         let (from, until) = (self.identity.not_before(), self.identity.not_after());
         let half = until.duration_since(from).unwrap_or_default() / 2;
-        date < from || date >= from + half
+        date >= from + half
     }
 
     /// Enters a stage of the rotation to `ca`. After an error, call it again.

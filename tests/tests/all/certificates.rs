@@ -57,6 +57,31 @@ fn logins_and_programs_pass_for_neither_agents_nor_coordinators() {
 }
 
 #[test]
+fn cluster_comes_back_from_certificates_that_a_wrong_clock_issued() {
+    crate::support::in_world(async |mut world| {
+        let cluster = Cluster::start(&mut world, 3).await?;
+        let (authorities, day) = (cluster.init_folder().join("ca"), Duration::from_secs(86_400));
+        let future = Validity::lasting_from(SystemTime::now() + 5 * day, day);
+        for node in &cluster.nodes {
+            node.stop().await?;
+            let early = issue(
+                &authorities,
+                Role::Coordinator,
+                &cluster.info().trust_domain,
+                node.name(),
+                future,
+            )?;
+            early.save(&node.home().join("identity"))?;
+        }
+        for node in &cluster.nodes {
+            node.start().await?;
+        }
+        cluster.leader(None).await?;
+        Ok(cluster.shut_down().await?)
+    });
+}
+
+#[test]
 fn each_port_takes_its_own_role_only() {
     crate::support::in_world(async |mut world| {
         let cluster = Cluster::start(&mut world, 1).await?;
