@@ -74,6 +74,10 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
             "upgrade the coordinators and restart an upgraded agent, or run `cordon-agent lift` on the host",
         )
     })?;
+    if lift.kind == Kind::File && measure.run_ids().len() > 1 {
+        crate::commands::warn(&["several runs have quarantined this path. If the contents differed, only one comes back, and the row stays: \
+            `cordon run rollback` chooses one by its run".to_owned()]);
+    }
     Order::new(job, row.host, &lift.run)
 }
 

@@ -178,6 +178,12 @@ impl Health {
             diagnosis.warnings.extend(state.notable_retention_pause().map(|pause| {
                 format!("retention is paused, because {}: see `cordon retention show`, then `cordon retention resume`", pause.reason())
             }));
+            let view = state.view_of(operator);
+            let alarms = state.agents().filter(|agent| agent.revoked.is_none()).filter_map(|agent| {
+                let alarm = agent.alarms(state.now()).into_iter().next()?;
+                view.has_host(&agent.id).then(|| format!("ALARM on {}: {alarm}", agent.id))
+            });
+            diagnosis.warnings.extend(limited(alarms.collect()));
             let next = state.feature_level() + 1;
             if next <= FEATURE_LEVEL {
                 diagnosis
