@@ -74,6 +74,21 @@ fn growing_outbreak_tells_playbooks_and_whoever_acknowledged_it() {
     }
 }
 
+#[test]
+fn whoever_merges_incidents_has_chosen_their_hosts() {
+    let (mut world, mut triage) = with_triage();
+    for number in [1, 2] {
+        let decision = decide(&world.state, &mut triage, number, number);
+        world.apply(Actor::Leader, decision.into());
+    }
+    world.apply(
+        person(),
+        TriageCommand::Merge(IncidentId(1), vec![IncidentId(2)]).into(),
+    );
+    let incident = world.state.incidents().open().next().unwrap();
+    assert!(world.state.people_behind_incident(incident).contains("alice"));
+}
+
 proptest! {
     #![proptest_config(ProptestConfig { cases: 32, failure_persistence: None, ..ProptestConfig::default() })]
 

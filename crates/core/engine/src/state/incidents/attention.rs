@@ -22,7 +22,7 @@ pub struct Attention {
     /// One for the opening, and one for each time that it got worse.
     pub events_due: u32,
     pub events_sent: u32,
-    /// The people who opened it or raised its priority.
+    /// The people who opened it, raised its priority, or changed which runs and alerts it has.
     pub raised_by: BTreeSet<String>,
     pub acknowledged_by: Option<String>,
     pub next_call: Call,
@@ -82,12 +82,18 @@ impl State {
             return;
         }
         if let Some(before) = before.filter(|old| old.urgency() <= incident.urgency()) {
+            // That chooses the hosts of its next event.
+            let is_regrouped = before.runs != incident.runs
+                || before.hosts != incident.hosts
+                || before.rows().len() != incident.rows().len();
+            if let Some(attention) = incident.attention.as_mut().filter(|_| is_regrouped) {
+                attention.raised_by.extend(ctx.actor.person());
+            }
             let (old, new) = (before.extent().max(1), incident.extent());
             if new > old
                 && let Some(attention) = &mut incident.attention
             {
                 attention.events_due += u32::from(new <= EXTENT_EXACT || new.ilog2() > old.ilog2());
-                attention.raised_by.extend(ctx.actor.person());
                 // Whoever acknowledged one host must hear that it is an outbreak now.
                 if new.ilog10() > old.ilog10() && attention.acknowledged_by.is_some() {
                     attention.call_again();

@@ -60,7 +60,7 @@ impl World {
     pub fn use_hook(&mut self, person: &str, text: &str) {
         let (name, credential) = ("edr".to_owned(), HookCredential::Token(digest(person)));
         let settings = HookSettings {
-            format: HookFormat::Ocsf(None),
+            format: HookFormat::Mapping(name.clone()),
             signature: None,
             events_per_second: 1,
             retry_window_ms: 0,

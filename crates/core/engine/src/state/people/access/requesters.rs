@@ -11,9 +11,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::json;
 
 use crate::access::Permission;
-use crate::command::{Actor, GiveAnswer, StartRun, TakeEvents};
+use crate::command::{Actor, DocumentKind, GiveAnswer, HookFormat, StartRun, TakeEvents};
 use crate::id::{AgentId, RunId};
 use crate::level::GUARDS_LEVEL;
+use crate::state::events::hooks::Hook;
 use crate::state::incidents::Incident;
 use crate::state::outbox::RunContext;
 use crate::state::people::approvals::{Approval, Quorum};
@@ -79,35 +80,54 @@ impl State {
         Some(program.map_or(id, |program| program.added_by.clone()))
     }
 
-    /// The people who may have written these events: their sender, or all who have held a key of their hook.
+    /// The people who may have written these events: their sender, or those behind their hook or log source.
     pub(in crate::state) fn senders_of(&self, taken: &TakeEvents, actor: &Actor) -> BTreeSet<String> {
         let delivery = taken.delivery.as_ref().filter(|_| self.records_choices());
         match delivery.and_then(|delivery| self.hooks.get(&delivery.hook)) {
-            Some(hook) => hook
-                .rotated_by
-                .iter()
-                .chain([&hook.created_by])
-                .cloned()
-                .collect(),
+            Some(hook) => self.people_of_hook(hook),
             None => {
                 let relayed = taken
                     .people
                     .iter()
                     .filter_map(|id| self.chooser(&Actor::Operator(id.clone())));
-                relayed.chain(self.chooser(actor)).collect()
+                let source = taken.progress.iter().filter(|_| self.records_choices());
+                let publishers = source.flat_map(|progress| self.people_of_source(&progress.source));
+                relayed.chain(publishers).chain(self.chooser(actor)).collect()
             }
         }
+    }
+
+    /// All who have held one of its keys, and the publisher of its mapping, which can name any host.
+    fn people_of_hook(&self, hook: &Hook) -> BTreeSet<String> {
+        let mapping = match &hook.settings.format {
+            HookFormat::Mapping(name) => self.document(DocumentKind::Mapping, name),
+            _ => None,
+        };
+        let holders = hook.rotated_by.iter().chain([&hook.created_by]);
+        holders
+            .chain(mapping.map(|mapping| &mapping.published_by))
+            .cloned()
+            .collect()
+    }
+
+    /// The publishers of a source, and of each mapping whose name is in its text. The engine parses no documents.
+    fn people_of_source(&self, name: &str) -> Vec<String> {
+        let Some(source) = self.document(DocumentKind::Source, name) else {
+            return Vec::new();
+        };
+        let mappings = self
+            .documents(DocumentKind::Mapping)
+            .filter(|mapping| source.text.contains(&mapping.name));
+        mappings
+            .chain([source])
+            .map(|document| document.published_by.clone())
+            .collect()
     }
 
     /// The people behind the sender of a stored block: `hook/NAME`, or `operator/NAME` for each, with commas between.
     pub fn people_behind(&self, sender: &str) -> BTreeSet<String> {
         match sender.strip_prefix("hook/").and_then(|name| self.hooks.get(name)) {
-            Some(hook) => hook
-                .rotated_by
-                .iter()
-                .chain([&hook.created_by])
-                .cloned()
-                .collect(),
+            Some(hook) => self.people_of_hook(hook),
             None => sender
                 .split(',')
                 .filter_map(|one| one.strip_prefix("operator/"))
