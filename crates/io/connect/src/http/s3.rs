@@ -210,11 +210,15 @@ impl Bucket {
     /// spite of an object lock.
     pub async fn delete(&self, name: &str) -> Result<(), BucketError> {
         let key = self.key(name);
-        for _ in 0..VERSIONS_MAX {
+        for round in 0..VERSIONS_MAX {
             let Some(version) = self.any_version(&key).await? else {
                 return Ok(());
             };
-            let query = version.as_deref().map(|version| ("versionId", version));
+            // MinIO names no version for an object that is older than the bucket's versioning.
+            let query = version
+                .as_deref()
+                .or((round > 0).then_some("null"))
+                .map(|version| ("versionId", version));
             successful(self.send(Method::DELETE, Some(&key), query.as_slice()).await?)?;
         }
         Err(BucketError(format!(
@@ -238,7 +242,7 @@ impl Bucket {
         let list = self
             .send(Method::GET, None, &[("versions", ""), ("prefix", key.as_ref())])
             .await?;
-        if !is_marker && matches!(list.status(), StatusCode::FORBIDDEN | StatusCode::NOT_IMPLEMENTED) {
+        if !is_marker && list.status() == StatusCode::NOT_IMPLEMENTED {
             return Ok(None);
         }
         Ok(first_version(&successful(list)?, key.as_ref()).map(|version| Some(version.to_owned())))
