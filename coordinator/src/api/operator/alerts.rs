@@ -14,6 +14,7 @@ use triage::{Group, Rule, Selector, Story};
 use super::{Operators, fill, is_filled, page};
 use crate::error::ApiError;
 use crate::events::alerts::{Membership, REPLAY_MS, StoredAlert};
+use crate::history::EVER;
 
 /// The newest archived incidents that are looked at.
 const ARCHIVED_MAX: usize = 2_000;
@@ -168,6 +169,7 @@ impl Operators {
                 store.find_incidents(IncidentId(u64::MAX), ARCHIVED_MAX)
             })
             .await?;
+        history.depend_on(EVER);
         let recalled = history.recall(state, move |recall| {
             recall.incidents(&ids)?;
             if has_scope { recall.runs_of(&ids) } else { Ok(()) }

@@ -10,6 +10,7 @@ use proto::v1;
 use super::{Operators, not_found, parse};
 use crate::actions::incident::records::add_runs;
 use crate::error::{ApiError, invalid};
+use crate::history::EVER;
 
 impl Operators {
     pub(super) async fn add_hold(
@@ -64,6 +65,7 @@ impl Operators {
                 })
             });
             state = recalled.await?;
+            self.history().depend_on(EVER);
         }
         let view = state.view_of(&operator);
         let is_visible = |hold: &&Hold| match hold.on {

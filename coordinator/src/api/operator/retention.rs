@@ -10,6 +10,7 @@ use proto::v1;
 use super::Operators;
 use crate::api::convert::path_for_people;
 use crate::error::ApiError;
+use crate::history::EVER;
 
 /// The most archived custody records that one preview reads.
 const RECORDS_READ_MAX: usize = 100_000;
@@ -32,6 +33,7 @@ impl Operators {
             .history()
             .search(last, move |store| preview(store, State::clone(&state), now))
             .await?;
+        self.history().depend_on(EVER);
         let events_ms = self.actions.config.borrow().events.retention_days * 86_400_000;
         reply.events_before_ms = now.0.saturating_sub(events_ms);
         Ok(reply)

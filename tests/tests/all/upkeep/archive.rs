@@ -360,6 +360,7 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
         .await?;
         admin.check("evidence export --incident INC-1", 1, "INCOMPLETE");
         for line in [
+            "retention show",
             "run list",
             "evidence list",
             "incident show INC-1",
