@@ -74,7 +74,7 @@ impl Group {
             .or_else(|| self.rows.iter().rev().find_map(|row| row.category.clone()));
         Assessment {
             score,
-            title: self.title(worst),
+            title: self.title(worst) + &self.sequel(worst).unwrap_or_default(),
             category: category.unwrap_or_else(|| "other".to_owned()),
             severity,
             priority: format!("P{}", 1 + missed.count()),
@@ -120,6 +120,26 @@ impl Group {
             (Some(subject), 0) => format!("{title} on {}", subject.name()),
             (Some(subject), more) => format!("{title} on {} and {over}{more} more", subject.name()),
         }
+    }
+
+    /// A rule without a tactic may be a mere scan, so the title also says what rare thing followed inside a host.
+    fn sequel(&self, worst: &Row) -> Option<String> {
+        if !worst.tactics.is_empty() || worst.severity >= CRITICAL {
+            return None;
+        }
+        let later = self
+            .rows
+            .iter()
+            .filter(|row| row.first_ms > worst.first_ms && rarity_points(row) > 0);
+        let (row, tactic) = later
+            .filter_map(|row| Some((row, row.tactics.first()?)))
+            .filter(|(_, tactic)| attack::stage(tactic) >= attack::stage("execution"))
+            .max_by_key(|(row, _)| row.first_ms)?;
+        Some(format!(
+            ", then {} on {}",
+            tactic.replace('_', " "),
+            row.subject.as_ref()?.name()
+        ))
     }
 
     /// The reasons of the weightiest rules, and one for the rest. Rules often describe the same act, so the second

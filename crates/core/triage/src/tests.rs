@@ -214,6 +214,23 @@ fn answer_about_another_scope_opens_an_incident_there() {
 }
 
 #[test]
+fn title_says_what_followed_a_rule_without_a_tactic() {
+    let mut site = Site::settled();
+    site.send(2 * DAY, "scan", 4, "web", json!({}));
+    site.send(
+        2 * DAY + 9,
+        "sudo",
+        1,
+        "web",
+        json!({"attacks": [{"technique": {"uid": "T1548"}}]}),
+    );
+    assert_eq!(
+        site.group_with("scan").assess().title,
+        "scan on web, then privilege escalation on web"
+    );
+}
+
+#[test]
 fn severity_may_be_a_word() {
     assert_eq!(severity_of(&json!({"severity": "Critical"})), Some(CRITICAL));
 }
