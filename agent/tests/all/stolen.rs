@@ -276,6 +276,13 @@ async fn stolen_coordinator_cannot_take_a_setting_or_a_trait_of_the_system() {
             "{with}"
         );
     }
+    let mut disguised = unsigned(
+        9,
+        "service.disable",
+        &json!({"path": path, "text": "a", "secrets": true}),
+    );
+    disguised.parameters_json = disguised.parameters_json.replace("secrets", r"\u0073ecrets");
+    assert_eq!(session.order(disguised).await.error_code, "not_a_crontab");
 }
 
 #[tokio::test]

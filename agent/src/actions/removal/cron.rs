@@ -50,9 +50,9 @@ pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Re
 
 fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
     let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, bytes_of(path)));
-    // With this parameter, the guard has checked the signatures that the host demands.
-    let is_allowed =
-        is_among(COMMAND_FILES) || (context.parameters["secrets"] == true && is_among(SETTING_FILES));
+    // The parameter alone proves no signature: JSON can spell its key so that the guard does not see it.
+    let is_signed = context.parameters["secrets"] == true && context.environment.secret_paths.is_none();
+    let is_allowed = is_among(COMMAND_FILES) || (is_signed && is_among(SETTING_FILES));
     if !is_allowed {
         let message = format!(
             "{} is not a crontab or a profile: lines are only taken out of {}, and with `secrets: true` out of {}. Quarantine the file",
