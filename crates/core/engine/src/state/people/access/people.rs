@@ -5,8 +5,9 @@ use std::collections::BTreeSet;
 use serde_json::json;
 
 use super::{acting_person, unknown};
-use crate::access::{ADMIN, BUILT_IN_ROLES, Party, Policy, RESPONDER, Scope};
+use crate::access::{ADMIN, BUILT_IN_ROLES, EVENT_READER, Party, Policy, RESPONDER, Scope};
 use crate::error::Refusal;
+use crate::level::EVENT_READER_LEVEL;
 use crate::limits::{PEOPLE_MAX, ROLE_BINDINGS_MAX};
 use crate::state::fleet::enrolment::{check_labels, not_found, within};
 use crate::state::people::roles::is_name;
@@ -174,6 +175,10 @@ impl State {
         let default = Policy::default();
         let approvers = &self.policy().unwrap_or(&default).approver_roles;
         let mut known = BTreeSet::from(BUILT_IN_ROLES);
+        // Older members refuse it, and all must agree.
+        if self.feature_level() < EVENT_READER_LEVEL {
+            known.remove(EVENT_READER);
+        }
         known.extend(approvers.iter().map(String::as_str));
         known.extend(self.roles.iter().map(|(_, role)| role));
         match known.contains(role) {
