@@ -93,7 +93,8 @@ async fn carry_out(
         return out.one(&request.in_words(out, &plan), &plan).map(|()| None);
     }
     let (changes, is_grave) = (adhoc::plan::changes(&plan), adhoc::plan::is_grave(&plan));
-    let asks = is_grave && !flags.confirm;
+    // A kill may be signed below, so the coordinator's plan must not decide whether the person is asked.
+    let asks = (is_grave || seen.is_some()) && !flags.confirm;
     match asks || (is_grave && out.format == Format::Table) {
         true => print_stderr(request.in_words(out, &plan).trim_end()),
         false => warn(&plan.warnings),

@@ -117,7 +117,8 @@ service! {
 
     submit(api, request: Streaming<v1::SubmitChunk>) -> v1::SubmitReply {
         let operator = auth::operator(&request)?;
-        api.take_submission(operator, request.into_inner()).await?
+        let leaf = auth::certificate(&request)?;
+        api.take_submission(operator, &leaf, request.into_inner()).await?
     }
 
     get_evidence(api, request: v1::GetEvidenceRequest) -> Stream<v1::EvidenceData> {

@@ -35,6 +35,7 @@ impl Operators {
     pub(super) async fn take_submission(
         &self,
         operator: String,
+        leaf: &certs::Leaf,
         mut chunks: Streaming<v1::SubmitChunk>,
     ) -> Result<v1::SubmitReply, Status> {
         let first = chunks.message().await?;
@@ -47,8 +48,8 @@ impl Operators {
             false => Permission::Automate,
         };
         let check_role = || {
-            let checked = self.control.local(|state| state.permits(&operator, needed));
-            checked.map_err(|denial| self.audited(&operator, "Submit", denial.into()))
+            let checked = self.authorizer.check_person(leaf, needed);
+            checked.map_err(|error| self.audited(&operator, "Submit", error))
         };
         check_role()?;
         let fields = fields(&header.json)?;
