@@ -44,7 +44,7 @@ impl Slack {
         self.receiver
             .requests()
             .iter()
-            .filter(|request| request.body.contains(words))
+            .filter(|request| request.path.ends_with(SECRET) && request.body.contains(words))
             .count()
     }
 }

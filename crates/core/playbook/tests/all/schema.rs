@@ -99,9 +99,9 @@ fn slips_are_refused() {
     let validator = validator();
     for (text, good, bad) in [
         (RANSOMWARE, "do: host.isolate", "do: host.isolat"),
-        (RANSOMWARE, "mode: network,", "mode: net,"),
-        (RANSOMWARE, ", ttl: 24h}", "}"),
-        (RANSOMWARE, "mode: network,", "connection: edr,"),
+        (RANSOMWARE, "mode: network", "mode: net"),
+        (RANSOMWARE, "      ttl: 24h\n", ""),
+        (RANSOMWARE, "mode: network", "connection: edr"),
         (RANSOMWARE, "ttl: 24h", "ttl: a day"),
         (RANSOMWARE, "max_cpu: 30%", "max_cpu: 300%"),
         (RANSOMWARE, "max_parallel: 50", "canary: 0"),
