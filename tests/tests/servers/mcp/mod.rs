@@ -147,13 +147,13 @@ fn mcp_reads_plans_and_starts_under_the_policy_and_never_approves() {
         let start = reader.plan(LOOK);
         assert!(reader.call("start_run", &start)["protocol_error"].is_string());
 
-        let mut reader = Assistant::connect(
+        let mut searcher = Assistant::connect(
             &admin.add_program("reader", "event-reader"),
             "auto",
             "mcp --allow-start",
         );
-        reader.ok("search_events", json!({"class": "detection_finding"}));
-        reader.refused("start_run", start.clone(), "responder");
+        searcher.ok("search_events", json!({"class": "detection_finding"}));
+        searcher.refused("start_run", start.clone(), "responder");
         let mut viewer = Assistant::connect(&admin.add_program("bot", "viewer"), "auto", "mcp --allow-start");
         viewer.refused("start_run", start, "responder");
         assert_eq!(admin.json("run list").as_array().unwrap().len(), 2);
