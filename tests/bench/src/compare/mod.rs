@@ -2,7 +2,7 @@
 //!
 //! Cordon's side is always one of the other benchmarks, in a process of its own. Those fail if a task is lost or repeated.
 
-mod line;
+pub mod rounds;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -16,7 +16,7 @@ use testbed::{IsolationSupport, namespace};
 
 use crate::peers::restate::{self, Restate};
 use crate::peers::{etcd, find_program, grpc, tls};
-use line::{Measured, Row};
+use rounds::{Measured, Rounds};
 
 /// The name of the peer that `--earlier` gives.
 const EARLIER: &str = "an earlier build";
@@ -38,8 +38,11 @@ pub struct Options {
     #[arg(long, value_name = "FILE")]
     earlier: Option<PathBuf>,
     /// For how long each rate is measured.
-    #[arg(long, default_value_t = 8, value_parser = clap::value_parser!(u64).range(1..))]
+    #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
+    /// Times that each side is measured. A published figure needs at least five.
+    #[arg(long, default_value_t = 5, value_parser = clap::value_parser!(u16).range(1..))]
+    rounds: u16,
 }
 
 #[derive(Clone, Copy, PartialEq, ValueEnum)]
@@ -54,25 +57,26 @@ enum Part {
     Memory,
 }
 
-/// Prints each line as soon as it is measured.
+/// Prints the lines of each part as soon as it is measured.
 pub async fn run(options: Options) -> anyhow::Result<()> {
+    let count = options.rounds;
     let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
     for part in Part::value_variants().iter().filter(is_wanted) {
         match part {
-            Part::Steps => steps(&options).await?,
-            Part::Growth => growth().await?,
-            Part::Commits => commits(&options).await?,
-            Part::Fleet => fleet(&options).await?,
-            Part::Alert => alert(&options).await?,
-            Part::Scan => scan().await?,
-            Part::Collect => collect().await?,
-            Part::Memory => memory(&options).await?,
+            Part::Steps => Rounds::alternate(count, async |rounds| steps(&options, rounds).await).await?,
+            Part::Growth => Rounds::alternate(count, async |rounds| growth(rounds).await).await?,
+            Part::Commits => Rounds::alternate(count, async |rounds| commits(&options, rounds).await).await?,
+            Part::Fleet => Rounds::alternate(count, async |rounds| fleet(&options, rounds).await).await?,
+            Part::Alert => Rounds::alternate(count, async |rounds| alert(&options, rounds).await).await?,
+            Part::Scan => Rounds::alternate(count, async |rounds| scan(rounds).await).await?,
+            Part::Collect => Rounds::alternate(count, async |rounds| collect(rounds).await).await?,
+            Part::Memory => Rounds::alternate(count, async |rounds| memory(&options, rounds).await).await?,
         }
     }
     Ok(())
 }
 
-async fn steps(options: &Options) -> anyhow::Result<()> {
+async fn steps(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
     let (their_many, their_chain) = match restate::find(&options.restate) {
         Some(installed) => {
             let restate = Restate::start(&installed).await?;
@@ -97,21 +101,21 @@ async fn steps(options: &Options) -> anyhow::Result<()> {
     ])
     .await?;
     let [chain] = cordon(&["step", "--steps", "500"]).await?;
-    print(
+    rounds.record(
         "100 runs of five steps at once",
         "Restate",
         "per_s",
         &many,
         &their_many,
     )?;
-    print(
+    rounds.record(
         "one step after another",
         "Restate",
         "p50_us",
         &chain,
         &their_chain,
     )?;
-    print(
+    rounds.record(
         "100 runs over one host each",
         "one run over 100 hosts",
         "per_s",
@@ -120,16 +124,16 @@ async fn steps(options: &Options) -> anyhow::Result<()> {
     )
 }
 
-async fn growth() -> anyhow::Result<()> {
+async fn growth(rounds: &mut Rounds) -> anyhow::Result<()> {
     let [few, more @ ..]: [Value; 3] = cordon(&["runs", "--runs", "100,1000,10000"]).await?;
     for line in more {
         let work = format!("a step among {} active runs", line["runs_at_once"]);
-        print(&work, "a step among 100", "processor_us", &line, &Ok(few.clone()))?;
+        rounds.record(&work, "a step among 100", "processor_us", &line, &Ok(few.clone()))?;
     }
     Ok(())
 }
 
-async fn commits(options: &Options) -> anyhow::Result<()> {
+async fn commits(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
     let theirs: Vec<Measured> = match find_program("etcd") {
         Some(program) => {
             let lines = etcd::commits(&program, &[64, 1_024], options.seconds).await?;
@@ -141,30 +145,30 @@ async fn commits(options: &Options) -> anyhow::Result<()> {
     let ours: [Value; 2] = cordon(&["commit", "--clients", "64,1024", "--seconds", &seconds]).await?;
     for (ours, theirs) in ours.iter().zip(&theirs) {
         let work = format!("commits with {} clients", ours["clients"]);
-        print(&work, "etcd", "per_s", ours, theirs)?;
+        rounds.record(&work, "etcd", "per_s", ours, theirs)?;
     }
     Ok(())
 }
 
-async fn fleet(options: &Options) -> anyhow::Result<()> {
+async fn fleet(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
     let handshakes = tls::measure(5_000).await?;
     let [attach] = cordon(&["attach", "--agents", "5000"]).await?;
     let work = "5000 agents attach at once";
-    print(work, "bare TLS handshakes", "per_s", &attach, &Ok(handshakes))?;
+    rounds.record(work, "bare TLS handshakes", "per_s", &attach, &Ok(handshakes))?;
     let bare = json!({"per_s": grpc::measure(5_000, 1).await?["sessions_per_s"]});
-    print(work, BARE_GRPC, "per_s", &attach, &Ok(bare))?;
+    rounds.record(work, BARE_GRPC, "per_s", &attach, &Ok(bare))?;
     let (work, arguments) = (
         "one task on each of 10000 agents",
         ["fanout", "--agents", "10000", "--rounds", "9"],
     );
     let before = earlier(options, &arguments).await?;
     let [fanout] = cordon(&arguments).await?;
-    print(work, EARLIER, "tasks_per_s", &fanout, &before)?;
+    rounds.record(work, EARLIER, "tasks_per_s", &fanout, &before)?;
     let bare = grpc::measure(10_000, 9).await?;
-    print(work, BARE_GRPC, "tasks_per_s", &fanout, &Ok(bare))
+    rounds.record(work, BARE_GRPC, "tasks_per_s", &fanout, &Ok(bare))
 }
 
-async fn alert(options: &Options) -> anyhow::Result<()> {
+async fn alert(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
     if let IsolationSupport::Loopback { why, .. } = namespace::survey_with(&std::env::current_exe()?, false) {
         let missing = format!("isolation needs root, namespaces and nft: {why}");
         println!(
@@ -182,10 +186,10 @@ async fn alert(options: &Options) -> anyhow::Result<()> {
         ("the cluster knows", "reported_p50_us"),
     ] {
         let work = format!("an alert until {until}");
-        print(&work, EARLIER, figure, &idle, &before)?;
+        rounds.record(&work, EARLIER, figure, &idle, &before)?;
         let work = format!("{work}, during a fleet-wide scan");
-        print(&work, "without a scan", figure, &busy, &Ok(idle.clone()))?;
-        print(
+        rounds.record(&work, "without a scan", figure, &busy, &Ok(idle.clone()))?;
+        rounds.record(
             &work,
             &format!("{EARLIER}, without a scan"),
             figure,
@@ -196,7 +200,7 @@ async fn alert(options: &Options) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn scan() -> anyhow::Result<()> {
+async fn scan(rounds: &mut Rounds) -> anyhow::Result<()> {
     for kind @ (name, count, size_bytes) in [LARGE_FILES, SMALL_FILES] {
         let folder = files(kind)?;
         let path = folder.path().to_string_lossy();
@@ -211,9 +215,9 @@ async fn scan() -> anyhow::Result<()> {
         let ours = rate(&ours).context("the scan has no time")?;
         let theirs = rate(&theirs).ok_or_else(|| "install the package yara".to_owned());
         let work = format!("scan.yara over {name} files");
-        print(&work, "yara", "mib_per_s", &ours, &theirs)?;
+        rounds.record(&work, "yara", "mib_per_s", &ours, &theirs)?;
         let reading = rate(&json!({"p50_us": read_all(folder.path())?.as_micros() as u64}));
-        print(
+        rounds.record(
             &work,
             "only reading them",
             "mib_per_s",
@@ -224,17 +228,17 @@ async fn scan() -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn collect() -> anyhow::Result<()> {
+async fn collect(rounds: &mut Rounds) -> anyhow::Result<()> {
     let [one, two, cluster] = cordon(&["collect", "--hosts", "10", "--mib", "64"]).await?;
     let work = "collecting 64 MiB from each of ten hosts";
-    print(
+    rounds.record(
         work,
         "writing and hashing locally",
         "mib_per_s",
         &cluster,
         &Ok(one),
     )?;
-    print(
+    rounds.record(
         work,
         "writing and hashing two copies locally",
         "mib_per_s",
@@ -243,19 +247,14 @@ async fn collect() -> anyhow::Result<()> {
     )
 }
 
-async fn memory(options: &Options) -> anyhow::Result<()> {
+async fn memory(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
     let arguments = ["memory", "--agents", "5000", "--settle-s", "12"];
     let before = earlier(options, &arguments).await?;
     let [_agent, coordinator] = cordon(&arguments).await?;
     let work = "a coordinator's memory for an agent";
-    print(work, EARLIER, "per_agent_kib", &coordinator, &before)?;
+    rounds.record(work, EARLIER, "per_agent_kib", &coordinator, &before)?;
     let bare = grpc::measure(5_000, 1).await?;
-    print(work, BARE_GRPC, "per_agent_kib", &coordinator, &Ok(bare))
-}
-
-fn print(work: &str, peer: &str, figure: &str, ours: &Value, theirs: &Measured) -> anyhow::Result<()> {
-    println!("{}", Row { work, peer, figure }.line(ours, theirs)?);
-    Ok(())
+    rounds.record(work, BARE_GRPC, "per_agent_kib", &coordinator, &Ok(bare))
 }
 
 /// The lines of a benchmark of this build.
