@@ -9,8 +9,9 @@
 //! beyond 1,024 outcomes or 8 MiB). Once a file reaches 4 MiB and more than half is forgotten, the live records are
 //! compacted into the next file. The folder stays below about 30 MiB.
 //!
-//! Blocks are preallocated past the end of the file, so that records can be written on a full disk. This does not
-//! change the file's length, so older agents can still read it.
+//! Blocks are preallocated past the end of the file, so that records can be written on a full disk. The first of them
+//! are filled with zeros, so that most syncs need not write the file's length and extents. Older agents take the zeros
+//! for a torn frame, and cut them off.
 
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
@@ -29,6 +30,8 @@ const FRAME_HEAD_BYTES: usize = 8;
 const FRAME_BYTES_MAX: usize = 16 * 1024 * 1024;
 /// The space preallocated past the end: enough for thousands of small outcomes or dozens of the largest.
 const ROOM_BYTES: u64 = 2 * 1024 * 1024;
+/// The zeros that are written ahead at once: enough for dozens of small tasks.
+const ZEROS_BYTES: u64 = 64 * 1024;
 /// Files smaller than this are not worth compacting.
 const COMPACT_BYTES_MIN: u64 = 4 * 1024 * 1024;
 
@@ -83,6 +86,8 @@ pub struct FileJournal {
     compact_bytes_min: u64,
     /// The end of the preallocated space.
     room_end: u64,
+    /// The end of the zeros that follow the last frame.
+    zeros_end: u64,
     _lock: File,
 }
 
@@ -165,13 +170,14 @@ impl FileJournal {
             live_bytes: 0,
             compact_bytes_min: COMPACT_BYTES_MIN,
             room_end: 0,
+            zeros_end: 0,
             _lock: lock,
         };
         let (frames, good) = frames(&bytes, &path)?;
         for (offset, size, records) in frames {
             journal.take_in(offset, size, &records);
         }
-        if good < bytes.len() as u64 {
+        if bytes[good as usize..].iter().any(|byte| *byte != 0) {
             tracing::warn!(
                 at_byte = good,
                 "truncated an incomplete last write of the journal"
@@ -204,8 +210,9 @@ impl FileJournal {
         let offset = self.end;
         self.file
             .write_all_at(&frame, offset)
-            .and_then(|()| self.file.sync_data())
             .map_err(|source| self.io("write", source))?;
+        self.zero_tail(offset + frame.len() as u64);
+        self.file.sync_data().map_err(|source| self.io("write", source))?;
         self.end += frame.len() as u64;
         self.take_in(offset, frame.len() as u64, records);
         if self.end > self.compact_bytes_min && self.end > 2 * self.live_bytes {
@@ -220,6 +227,15 @@ impl FileJournal {
         }
         self.preallocate_tail();
         Ok(())
+    }
+
+    /// Writes zeros into the preallocated space after a frame that has used up the earlier ones.
+    fn zero_tail(&mut self, from: u64) {
+        if from > self.zeros_end && from + ZEROS_BYTES <= self.room_end {
+            // Without the zeros, syncs are only slower.
+            let _ = self.file.write_all_at(&vec![0; ZEROS_BYTES as usize], from);
+            self.zeros_end = from + ZEROS_BYTES;
+        }
     }
 
     /// Preallocates blocks past the end. Best effort: the disk may be full, or the file system may lack support.
@@ -404,7 +420,8 @@ impl FileJournal {
             self.take_in(*offset, *size, records);
         }
         (self.file, self.path, self.number, self.end) = (file, path, number, end);
-        (self.room_end, self.compact_bytes_min) = (0, self.compact_bytes_min.min(COMPACT_BYTES_MIN));
+        (self.room_end, self.zeros_end) = (0, 0);
+        self.compact_bytes_min = self.compact_bytes_min.min(COMPACT_BYTES_MIN);
         Ok(())
     }
 
@@ -422,6 +439,7 @@ impl FileJournal {
 /// # Errors
 /// When it is damaged or cannot be read.
 pub(crate) fn read_records(folder: &Path) -> Result<Vec<Record>, JournalError> {
+    let mut damaged_at = None;
     loop {
         let Some(number) = numbers(folder)?.last().copied() else {
             return Ok(Vec::new());
@@ -442,8 +460,13 @@ pub(crate) fn read_records(folder: &Path) -> Result<Vec<Record>, JournalError> {
         if bytes.len() < MAGIC.len() {
             return Ok(Vec::new());
         }
-        let (frames, _) = frames(&bytes, &path)?;
-        return Ok(frames.into_iter().flat_map(|(_, _, records)| records).collect());
+        match frames(&bytes, &path) {
+            // The agent may have overtaken this read, and filled in what was read as zeros. Real damage stays in place.
+            Err(JournalError::Damaged { offset, .. }) if damaged_at != Some(offset) => {
+                damaged_at = Some(offset);
+            }
+            read => return Ok(read?.0.into_iter().flat_map(|(_, _, records)| records).collect()),
+        }
     }
 }
 
@@ -590,6 +613,46 @@ mod tests {
         path_of(folder, numbers(folder).unwrap()[0])
     }
 
+    /// Closes the journal, and returns its bytes without the zeros.
+    fn frames_of(FileJournal { path, end, .. }: FileJournal) -> Vec<u8> {
+        fs::read(path).unwrap()[..end as usize].to_vec()
+    }
+
+    #[test]
+    fn append_succeeds_only_after_a_sync() {
+        use seccompiler::{BpfProgram, SeccompAction, SeccompFilter};
+        let (_root, folder) = folder();
+        let mut journal = FileJournal::open(&folder).unwrap();
+        journal.append(&[intent(0)]).unwrap();
+        let without_syncs = std::thread::spawn(move || {
+            let calls = [(libc::SYS_fdatasync, Vec::new())].into();
+            let fail = SeccompAction::Errno(libc::EIO.unsigned_abs());
+            let arch = std::env::consts::ARCH.try_into().unwrap();
+            let filter = SeccompFilter::new(calls, SeccompAction::Allow, fail, arch).unwrap();
+            seccompiler::apply_filter(&BpfProgram::try_from(filter).unwrap()).unwrap();
+            for record in [intent(1), outcome(0, "{}"), outcome(0, &"x".repeat(100_000))] {
+                assert!(matches!(journal.append(&[record]), Err(JournalError::Io { .. })));
+            }
+        });
+        without_syncs.join().unwrap();
+    }
+
+    #[test]
+    fn append_goes_on_after_a_frame_that_was_torn_among_zeros() {
+        let (_root, folder) = folder();
+        let mut journal = FileJournal::open(&folder).unwrap();
+        journal.append(&[intent(0)]).unwrap();
+        let (path, first) = (only_file(&folder), frames_of(journal));
+        let frame = encode(&[outcome(0, &"x".repeat(1_000))]).unwrap();
+        for lost in [0..frame.len(), 0..512, 512..frame.len()] {
+            let mut torn = frame.clone();
+            torn[lost].fill(0);
+            fs::write(&path, [&first[..], &torn, &[0; 4_096]].concat()).unwrap();
+            FileJournal::open(&folder).unwrap().append(&[intent(1)]).unwrap();
+            assert_eq!(read_records(&folder).unwrap(), [intent(0), intent(1)]);
+        }
+    }
+
     #[test]
     fn what_was_written_is_there_after_a_restart() {
         let (_root, folder) = folder();
@@ -627,9 +690,8 @@ mod tests {
             journal.append(&[intent(n)]).unwrap();
             journal.append(&[outcome(n, "{}")]).unwrap();
         }
-        drop(journal);
         let path = only_file(&folder);
-        let whole = fs::read(&path).unwrap();
+        let whole = frames_of(journal);
         let all = read_records(&folder).unwrap();
         for length in 0..whole.len() {
             fs::write(&path, &whole[..length]).unwrap();
@@ -646,16 +708,15 @@ mod tests {
         for n in 0..4 {
             journal.append(&[intent(n)]).unwrap();
         }
-        drop(journal);
         let path = only_file(&folder);
-        let whole = fs::read(&path).unwrap();
+        let whole = frames_of(journal);
         let all = read_records(&folder).unwrap();
         for at in 0..whole.len() {
             let mut bytes = whole.clone();
             bytes[at] ^= 0x40;
             fs::write(&path, &bytes).unwrap();
             match FileJournal::open(&folder) {
-                Err(JournalError::Damaged { .. }) => {}
+                Err(JournalError::Damaged { .. }) => assert!(read_records(&folder).is_err()),
                 Err(error) => panic!("{error}"),
                 Ok(_) => assert_eq!(read_records(&folder).unwrap(), all[..3], "byte {at}"),
             }
