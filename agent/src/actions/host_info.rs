@@ -1,17 +1,19 @@
 //! `host.info`: reports the host's operating system, hardware, interfaces and disks.
 
+use std::fs::File;
+use std::io::{self, BufRead as _, BufReader};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::Gap;
 use catalogue::host::{Disk, Info, Interface};
 use host::ActionError;
+use host::boot;
 use host::mounts::{self, Mount, Mounts};
-use host::threads::blocking;
-use sysinfo::{MemoryRefreshKind, Networks, RefreshKind, System};
+use host::table::network;
+use sysinfo::System;
 
 use super::output::Listing;
-use crate::context::Context;
 
 /// Interfaces and disks in one answer, at most (containers make many).
 const ITEMS_MAX: usize = 128;
@@ -19,38 +21,20 @@ const ITEMS_MAX: usize = 128;
 /// Addresses of one interface, at most.
 const ADDRESSES_MAX: usize = 32;
 
-/// Runs the action.
-pub async fn run(_context: Context) -> Result<Info, ActionError> {
-    blocking(host_info).await
-}
+/// Stands for the address of a link that is not like Ethernet, such as a tunnel.
+const NO_MAC: &str = "00:00:00:00:00:00";
 
-fn host_info() -> Result<Info, ActionError> {
-    let failed = |what: &str| {
-        let what = format!("cannot read the system's {what}");
-        move |error: sysinfo::Error| ActionError::new("io", format!("{what}: {error}"))
-    };
-    let memory = RefreshKind::nothing().with_memory(MemoryRefreshKind::nothing().with_ram());
-    let system = System::new_with_specifics(memory).map_err(failed("memory"))?;
-    let boot_id = std::fs::read_to_string("/proc/sys/kernel/random/boot_id")
-        .map_err(|error| ActionError::io("reading /proc/sys/kernel/random/boot_id", &error))?;
-
+/// Runs the action. It blocks the calling thread, which in a child has nothing else to do.
+pub fn run() -> Result<Info, ActionError> {
+    let failed = |doing| move |error| ActionError::io(doing, &error);
     let mut interfaces = Listing::new(ITEMS_MAX, 24 * 1024);
-    let networks = Networks::new_with_refreshed_list().map_err(failed("network interfaces"))?;
-    let mut sorted: Vec<_> = networks.iter().collect();
-    sorted.sort_by_key(|(name, _)| *name);
-    for (name, network) in sorted {
-        let mut addresses: Vec<String> = network
-            .ip_networks()
-            .iter()
-            .map(|network| format!("{}/{}", network.addr, network.prefix))
-            .collect();
-        addresses.sort();
-        addresses.truncate(ADDRESSES_MAX);
-        let name = name.to_string_lossy().into_owned();
+    for mut interface in network::interfaces().map_err(failed("listing the network interfaces"))? {
+        interface.addresses.sort();
+        interface.addresses.truncate(ADDRESSES_MAX);
+        let mac = interface.mac.filter(|mac| mac.len() == NO_MAC.len());
         interfaces.push(Interface {
-            name,
-            mac: Some(network.mac_address().to_string()),
-            addresses,
+            mac: mac.or_else(|| Some(NO_MAC.to_owned())),
+            ..interface
         });
     }
 
@@ -61,10 +45,11 @@ fn host_info() -> Result<Info, ActionError> {
         os_version: System::os_version().unwrap_or_default(),
         kernel: System::kernel_version().unwrap_or_default(),
         arch: std::env::consts::ARCH.to_owned(),
-        boot_id: boot_id.trim().to_owned(),
-        uptime_s: System::uptime().map_err(failed("uptime"))?,
+        boot_id: boot::boot_id().map_err(failed("reading the id of this boot"))?,
+        uptime_s: System::uptime()
+            .map_err(|error| ActionError::new("io", format!("cannot read the uptime: {error}")))?,
         cpus: std::thread::available_parallelism().map_or(1, |cpus| cpus.get() as u64),
-        memory_bytes: system.total_memory(),
+        memory_bytes: memory_bytes().map_err(failed("reading /proc/meminfo"))?,
         users_logged_in: None,
         truncated: Some(interfaces.truncated() || disks.truncated() || errors.truncated()),
         interfaces: interfaces.into_items(),
@@ -73,16 +58,31 @@ fn host_info() -> Result<Info, ActionError> {
     })
 }
 
+/// The host's memory. In a container, `/proc` may show its limit, which sysinfo(2) does not.
+fn memory_bytes() -> io::Result<u64> {
+    let mut line = String::new();
+    BufReader::new(File::open("/proc/meminfo")?).read_line(&mut line)?;
+    let kib = line
+        .strip_prefix("MemTotal:")
+        .and_then(|rest| rest.split_whitespace().next());
+    let kib = kib.and_then(|kib| kib.parse::<u64>().ok());
+    Ok(kib.ok_or(io::ErrorKind::InvalidData)? * 1024)
+}
+
 /// Lists mounted file systems with their sizes. Remote mounts are only named, because querying one can hang.
 fn disks() -> (Listing<Disk>, Listing<Gap>) {
     let (mut disks, mut errors) = (Listing::new(ITEMS_MAX, 20 * 1024), Listing::of_problems());
-    for mount in Mounts::read().all().iter().filter(|mount| holds_data(mount)) {
+    let all = Mounts::read();
+    let listed = all.all().iter().filter(|mount| holds_data(mount));
+    let local = listed.clone().filter(|mount| !mount.is_remote());
+    let mut sizes = mounts::sizes(local.map(|mount| mount.point.clone())).into_iter();
+    for mount in listed {
         let path = mount.point.as_os_str().as_bytes();
         if mount.is_remote() {
             errors.push(Gap::new(path, "remote_mount"));
             continue;
         }
-        match mounts::size(&mount.point) {
+        match sizes.next().flatten() {
             Some(size) => {
                 disks.push(Disk {
                     mount: mount.point.to_string_lossy().into_owned(),
@@ -121,4 +121,33 @@ fn holds_data(mount: &Mount) -> bool {
     let within = |folder: &str| mount.point.starts_with(Path::new(folder));
     let made_up = within("/sys") || within("/proc") || (within("/run") && !within("/run/media"));
     !made_up && !WITHOUT.contains(&mount.kind.as_str())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn host_info_agrees_with_sysinfo() {
+        let info = run().unwrap();
+        let memory = sysinfo::RefreshKind::nothing().with_memory(sysinfo::MemoryRefreshKind::everything());
+        assert_eq!(
+            info.memory_bytes,
+            System::new_with_specifics(memory).unwrap().total_memory()
+        );
+        let networks = sysinfo::Networks::new_with_refreshed_list().unwrap();
+        let mut compared = 0;
+        for (name, network) in networks.iter() {
+            for address in network.ip_networks() {
+                let own = info.interfaces.iter().find(|own| *name == *own.name).unwrap();
+                assert!(
+                    own.addresses
+                        .contains(&format!("{}/{}", address.addr, address.prefix))
+                );
+                assert_eq!(own.mac, Some(network.mac_address().to_string()));
+                compared += 1;
+            }
+        }
+        assert!(compared > 0);
+    }
 }

@@ -109,7 +109,7 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "file.restore" => removal::quarantine::restore(context).await?.to_json(),
         "host.check" => host_check::run(context).await?.to_json(),
         "host.collect" => host_collect::run(context).await?.to_json(),
-        "host.info" => host_info::run(context).await?.to_json(),
+        "host.info" => host_info::run()?.to_json(),
         "host.isolate" => host_isolate::run(context).await?.to_json(),
         "host.query" => host_query::run(context).await?.to_json(),
         "host.release" => host_release::run(context).await?.to_json(),

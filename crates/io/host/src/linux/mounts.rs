@@ -153,12 +153,11 @@ impl Mounts {
     }
 }
 
-/// The size of a file system. None: it does not answer.
-pub fn size(point: &Path) -> Option<StatVfs> {
-    let point = point.to_owned();
-    FILES
-        .run_within(ANSWER_WITHIN, move || rustix::fs::statvfs(&point).ok())
-        .flatten()
+/// The size of each file system. None: it does not answer.
+pub fn sizes(points: impl IntoIterator<Item = PathBuf>) -> Vec<Option<StatVfs>> {
+    let points = Arc::from_iter(points);
+    let sizes = FILES.each_within(ANSWER_WITHIN, &points, |point| rustix::fs::statvfs(point).ok());
+    sizes.into_iter().map(Option::flatten).collect()
 }
 
 /// Whether opening and listing the mount point returns in time. An error counts as a response.
@@ -247,6 +246,9 @@ mod tests {
         let mounts = Mounts::read();
         assert!(mounts.all().iter().any(|mount| mount.point == Path::new("/")));
         assert_eq!(mounts.check(Path::new("/proc/self")), Ok(()));
-        assert!(size(Path::new("/")).is_some());
+        assert!(matches!(
+            sizes(["/nonexistent".into(), "/".into()])[..],
+            [None, Some(_)]
+        ));
     }
 }

@@ -5,6 +5,7 @@ use std::io::Read;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr};
 use std::path::Path;
 
+use catalogue::host::Interface;
 use catalogue::table::network::NetworkItem as Row;
 
 use super::{Gaps, Query, Rows, Stop, text};
@@ -98,6 +99,43 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
     }
     let lines = read_file(query, HOSTS_FILE, rows.gaps());
     lines.lines().filter_map(host).try_for_each(|row| rows.push(row))
+}
+
+/// The interfaces with their addresses, sorted by name.
+///
+/// # Errors
+/// The kernel refuses, or its answer is malformed.
+pub fn interfaces() -> std::io::Result<Vec<Interface>> {
+    let socket = netlink::open(None, 0)?;
+    let (mut found, mut is_whole) = (BTreeMap::new(), true);
+    for list @ (_, request, header_bytes) in [LINKS, ADDRESSES] {
+        let mut add = |body: &[u8]| {
+            let (header, rest) = body.split_at_checked(header_bytes)?;
+            let (index, fields) = (word(header, 4)?, attributes(rest));
+            if list == LINKS {
+                let Row {
+                    interface: name, mac, ..
+                } = interface(header, &fields)?;
+                let addresses = Vec::new();
+                found.insert(index, Interface { name, mac, addresses });
+            } else if let Some(interface) = found.get_mut(&index) {
+                let rows = address(header, &fields, &Names::new())?;
+                interface
+                    .addresses
+                    .extend(rows.into_iter().map(|row| row.address));
+            }
+            Some(())
+        };
+        netlink::list(&socket, request, &vec![0; header_bytes], |_, body| {
+            is_whole &= add(body).is_some();
+        })?;
+    }
+    if !is_whole {
+        return Err(std::io::ErrorKind::InvalidData.into());
+    }
+    let mut found = Vec::from_iter(found.into_values());
+    found.sort_by(|one, other| one.name.cmp(&other.name));
+    Ok(found)
 }
 
 /// Asks the kernel for a list. `parse` gives the rows of one message, or none if it is malformed.
