@@ -8,6 +8,8 @@
 
 pub mod action;
 pub(crate) mod arguments;
+pub(crate) mod pool;
+mod process;
 
 use std::io::Write as _;
 use std::process::ExitCode;
@@ -29,7 +31,7 @@ pub fn run_if_child() -> Option<ExitCode> {
     }
     let kind = arguments.next().unwrap_or_default();
     if kind == ACTION {
-        return Some(confine::child::exit(action::main()));
+        return Some(confine::child::exit(action::main(arguments.next())));
     }
     // Standard error may be closed.
     let _ = writeln!(

@@ -270,7 +270,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         addresses: Addresses::in_folder(&config.state_dir),
         settings: Settings::new(config.coordinators.len()),
         journal: Journal::File(Box::new(journal)),
-        executor: Arc::new(Actions),
+        executor: Arc::new(Actions::default()),
         facts: Facts::Host(Arc::default()),
         status: status.clone(),
         seed,

@@ -29,14 +29,17 @@ pub trait Executor: Send + Sync {
 }
 
 /// The actions of this build.
-#[derive(Clone, Copy, Debug, Default)]
-pub struct Actions;
+#[derive(Default)]
+pub struct Actions {
+    children: child::pool::Pool,
+}
 
 impl Executor for Actions {
     fn run(&self, action: String, context: Context) -> BoxFuture<'static, Result<Value, ActionError>> {
+        let children = self.children.clone();
         Box::pin(async move {
             if child::action::runs_in_child(&action) {
-                return child::action::run(&action, context).await;
+                return child::action::run(&children, &action, context).await;
             }
             trial::run(&action, context).await
         })

@@ -64,7 +64,7 @@ fn list(
             format!("/proc/stat does not say when the host started ({refusal})"),
         )
     })?;
-    // This process exists only to produce the list.
+    // This process exists only to look at the host.
     let own = is_child().then(|| rustix::process::getpid().as_raw_pid());
     let (mut unseen, mut unread) = (0, 0);
     let all = running::all()?

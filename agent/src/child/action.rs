@@ -1,40 +1,40 @@
-//! Runs each read-only action in its own process.
+//! Runs read-only actions in a child process.
 //!
 //! Reading files and processes can block in the kernel forever, for example on an unreachable share or a failed disk. A
 //! stuck process can be abandoned. A stuck thread would stop the agent from exiting and releasing the journal lock for
 //! its successor. The agent therefore starts a copy of itself, sends the request over a socket, and reads lines of
-//! JSON. Closing the socket ends the child.
+//! JSON. The child then waits for the next request.
 //!
 //! The child parses files that an intruder may have written, so it confines itself to reading.
 
 use std::collections::BTreeSet;
+use std::ffi::OsString;
 use std::fs::File;
-use std::io::{self, BufRead, BufReader, Read, Write};
+use std::io::{self, Read, Write};
 use std::os::fd::AsFd;
 use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
-use std::pin::pin;
-use std::process::ChildStdout;
-use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use confine::child::{self, Child, ExitReason};
+use anyhow::Context as _;
+use confine::child::ExitReason;
 use confine::handover::{receive_item, send_item};
 use confine::sandbox::{self, Limits};
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use host::ActionError;
+use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use tokio::sync::{Semaphore, SemaphorePermit, mpsc, oneshot};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio_util::sync::CancellationToken;
 
 use crate::actions;
 use crate::attempt::AttemptKey;
-use crate::child::arguments::{ACTION, CHILD_ARGUMENT, EXIT_FAILED};
+use crate::child::pool::{Pool, Rights};
+use crate::child::process::Process;
 use crate::context::{Context, CoordinatorProbe, Environment, EvidenceSink, Receipt};
-use crate::status::HostStatus;
 
 /// The actions that run in a child. They change nothing.
 const IN_A_CHILD: &[&str] = &[
@@ -47,19 +47,7 @@ const IN_A_CHILD: &[&str] = &[
     "scan.indicators",
 ];
 
-/// The limit on concurrent children, including those stuck in the kernel.
-const CHILDREN_MAX: usize = 24;
-static PLACES: Semaphore = Semaphore::const_new(CHILDREN_MAX);
-
-/// Children that were left behind and have not ended.
-static HELD: AtomicUsize = AtomicUsize::new(0);
-/// The problem code for stuck children in the host's status.
-const HELD_PROBLEM: &str = "files_do_not_answer";
-
-/// How long a child may take to be gone once it was killed.
-const GONE_WITHIN: Duration = Duration::from_secs(1);
-
-/// The limit on a child's total output: an escaped 64 KiB result plus its upload requests.
+/// The limit on a child's output for one task: an escaped 64 KiB result plus its upload requests.
 const ANSWERS_BYTES_MAX: u64 = 4 << 20;
 /// The limit on a child's private memory. The largest set of indicators has 100 MiB.
 const MEMORY_BYTES_MAX: u64 = 2 << 30;
@@ -82,6 +70,8 @@ struct ChildRequest {
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 enum Message {
+    /// The child is confined, and will die with the agent.
+    Confined,
     /// The action has ended.
     Ended(Result<Value, Problem>),
     /// The child has sent a file to upload as evidence. The parent replies with a receipt on one line.
@@ -94,9 +84,6 @@ struct EvidenceMetadata {
     path: Vec<u8>,
     size_bytes_max: u64,
 }
-
-/// A file to upload, and where its receipt goes.
-type Upload = (File, EvidenceMetadata, oneshot::Sender<Result<Receipt, Problem>>);
 
 /// The serialisable form of an action's error.
 #[derive(Serialize, Deserialize)]
@@ -138,13 +125,7 @@ pub(crate) fn runs_in_child(action: &str) -> bool {
 ///
 /// # Errors
 /// The action's own; `not_responding` when the kernel holds too many children already.
-pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
-    let place = PLACES.try_acquire().map_err(|_| {
-        let message = format!(
-            "{CHILDREN_MAX} earlier read-only tasks on this host are stuck: a network share or a disk does not answer"
-        );
-        ActionError::new("not_responding", message)
-    })?;
+pub(crate) async fn run(pool: &Pool, action: &str, context: Context) -> Result<Value, ActionError> {
     // A child has no connection to the cluster.
     let evidence = match action {
         "host.check" => actions::host_check::fetch_checks(&context).await?,
@@ -160,102 +141,72 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
         roots: context.environment.roots.clone(),
         secret_paths: context.environment.secret_paths.clone(),
     };
-    let broken = |error: io::Error| ActionError::io("starting the action's child process", &error);
-    let mut order = serde_json::to_vec(&order).map_err(|error| broken(error.into()))?;
-    order.push(b'\n');
-    let mut command = child::command("cordon-agent-child");
-    command.args([CHILD_ARGUMENT, ACTION]);
-    let (uploads, wanted) = mpsc::channel(1);
-    let (answer, reaped) = child::supervise(command, move |child, stdout| {
-        talk(child, stdout, [order, evidence], &uploads)
-    });
-    let over = CancellationToken::new();
-    let _guard = over.clone().drop_guard();
-    tokio::spawn(hold_place(
-        place,
-        over,
-        reaped,
-        context.environment.status.clone(),
-    ));
-    let session = async { tokio::join!(answer, upload_all(wanted, &context)).0 };
+    let broken = |error: io::Error| ActionError::io("talking to the action's child process", &error);
+    let order = to_line(&order).map_err(broken)?;
+    let session = async {
+        let rights = Rights::of(action, &context);
+        let mut process = match pool.take(&rights, context.timeout) {
+            Some(process) => process,
+            None => Process::start(context.timeout, context.environment.status.clone()).await?,
+        };
+        let began = Instant::now();
+        let Some(answer) = talk(&mut process, [order, evidence], &context)
+            .await
+            .map_err(broken)?
+        else {
+            let ended = process.end().await.map_err(broken)?;
+            let code = match ended.reason {
+                ExitReason::Crash => "panicked",
+                limit => limit.code(),
+            };
+            let message = format!("the action's child process crashed: {}", ended.message);
+            return Err(ActionError::new(code, message));
+        };
+        // A slower task may have given up on a thread that is stuck in the kernel.
+        if answer.is_ok() && began.elapsed() < host::process::ANSWER_WITHIN {
+            pool.keep(process, rights);
+        }
+        answer
+    };
     let answer = context.cancel.run_until_cancelled(session).await;
-    answer
-        .ok_or_else(ActionError::cancelled)?
-        .flatten()
-        .map_err(broken)?
+    answer.ok_or_else(ActionError::cancelled)?
 }
 
-/// Sends the request, and serves the child until its action has ended.
-fn talk(
-    child: &mut Child,
-    stdout: ChildStdout,
+/// Sends the request, and serves the child until its action has ended. None: the child gave no valid answer.
+async fn talk(
+    process: &mut Process,
     input: [Vec<u8>; 2],
-    uploads: &mpsc::Sender<Upload>,
-) -> io::Result<Result<Value, ActionError>> {
+    context: &Context,
+) -> io::Result<Option<Result<Value, ActionError>>> {
     for part in input {
-        // If the child has ended already, its error is read below.
-        let _ = child.socket.write_all(&part);
+        // If the child has ended already, its output ends too.
+        let _ = process.input.write_all(&part).await;
     }
-    // Do not read to EOF: a child thread stuck in the kernel keeps the pipe open.
-    for line in BufReader::new(stdout.take(ANSWERS_BYTES_MAX)).split(b'\n') {
-        match serde_json::from_slice(&line?) {
-            Ok(Message::Ended(ended)) => return Ok(ended.map_err(ActionError::from)),
+    let mut lines = (&mut process.output).take(ANSWERS_BYTES_MAX).split(b'\n');
+    while let Some(line) = lines.next_segment().await? {
+        match serde_json::from_slice(&line) {
+            Ok(Message::Confined) => {}
+            Ok(Message::Ended(ended)) => return Ok(Some(ended.map_err(ActionError::from))),
             Ok(Message::Keep) => {
-                let (metadata, mut sent) =
-                    receive_item(&child.socket)?.ok_or(io::ErrorKind::UnexpectedEof)?;
+                let (EvidenceMetadata { path, size_bytes_max }, mut sent) =
+                    receive_item(&process.socket)?.ok_or(io::ErrorKind::UnexpectedEof)?;
                 let file = sent.pop().ok_or(io::ErrorKind::InvalidData)?;
-                let (reply, kept) = oneshot::channel();
-                uploads
-                    .blocking_send((file, metadata, reply))
-                    .map_err(io::Error::other)?;
-                let receipt = serde_json::to_string(&kept.blocking_recv().map_err(io::Error::other)?)?;
-                writeln!(child.socket, "{receipt}")?;
+                let (key, cancel) = (context.key.clone(), context.cancel.clone());
+                let evidence = &context.environment.evidence;
+                let kept = evidence.put(key, file, path, size_bytes_max, cancel).await;
+                let receipt = to_line(&kept.map_err(Problem::from))?;
+                process.input.write_all(&receipt).await?;
             }
             Err(_) => break,
         }
     }
-    let ended = child.end();
-    let code = match ended.reason {
-        ExitReason::Crash => "panicked",
-        limit => limit.code(),
-    };
-    let message = format!("the action's child process crashed: {}", ended.message);
-    Ok(Err(ActionError::new(code, message)))
+    Ok(None)
 }
 
-async fn upload_all(mut wanted: mpsc::Receiver<Upload>, context: &Context) {
-    while let Some((file, EvidenceMetadata { path, size_bytes_max }, reply)) = wanted.recv().await {
-        let (key, cancel) = (context.key.clone(), context.cancel.clone());
-        let evidence = &context.environment.evidence;
-        let kept = evidence.put(key, file, path, size_bytes_max, cancel).await;
-        // The receiver waits until this is sent or dropped.
-        let _ = reply.send(kept.map_err(Problem::from));
-    }
-}
-
-/// Keeps a child's place until it is reaped, and reports a child that outlasts its action.
-async fn hold_place(
-    _place: SemaphorePermit<'static>,
-    over: CancellationToken,
-    reaped: impl Future<Output = ()>,
-    status: HostStatus,
-) {
-    over.cancelled().await;
-    let mut reaped = pin!(reaped);
-    if tokio::time::timeout(GONE_WITHIN, &mut reaped).await.is_err() {
-        report_held(&status, HELD.fetch_add(1, Ordering::SeqCst) + 1);
-        reaped.await;
-        report_held(&status, HELD.fetch_sub(1, Ordering::SeqCst) - 1);
-    }
-}
-
-fn report_held(status: &HostStatus, held: usize) {
-    if held == 0 {
-        return status.clear(HELD_PROBLEM);
-    }
-    let message = "file access on this host hangs: a network share or a disk does not answer. \
-         Unmount it (umount -f -l), or check the disk";
-    status.raise(HELD_PROBLEM, message);
+fn to_line(message: &impl Serialize) -> io::Result<Vec<u8>> {
+    let mut line = serde_json::to_vec(message)?;
+    line.push(b'\n');
+    Ok(line)
 }
 
 /// Interns an error code. There are few codes, so leaking each once is cheap.
@@ -273,52 +224,49 @@ fn known(code: String) -> &'static str {
     code
 }
 
-/// The child's entry point: reads the request, runs the action and writes the result.
+/// The child's entry point: answers one request after another, until the agent ends it.
 ///
 /// # Errors
 /// It was not started by an agent, or could not be confined.
-pub fn main() -> anyhow::Result<()> {
-    let socket = UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?);
-    let mut line = Vec::new();
-    io::stdin().lock().read_until(b'\n', &mut line)?;
-    let order: ChildRequest = serde_json::from_slice(&line)?;
+pub fn main(lifetime_s: Option<OsString>) -> anyhow::Result<()> {
+    let lifetime_s = lifetime_s.and_then(|text| text.to_str()?.parse::<u64>().ok());
+    let lifetime_s = lifetime_s.context("expected the child's lifetime in seconds")?;
     let processors = std::thread::available_parallelism().map_or(1, usize::from) as u64;
     sandbox::allow_no_seccomp(sandbox::enter_read_only(Limits {
         memory_bytes_max: MEMORY_BYTES_MAX,
-        // The agent ends the child at its deadline, before it can have used this.
-        cpu_s_max: (order.timeout_ms / 1000 + 1) * processors,
+        // The agent ends the child before it can have used this.
+        cpu_s_max: lifetime_s * processors,
     }))?;
-    let mut evidence = vec![0; order.evidence_bytes];
-    io::stdin().lock().read_exact(&mut evidence)?;
-    let (receipt, receipts) = mpsc::unbounded_channel();
-    // The agent keeps the socket open while it waits for the result, so exit on EOF.
-    std::thread::spawn(move || {
-        for line in io::stdin().lock().lines().map_while(Result::ok) {
-            // The receiver is gone once the action has ended.
-            let _ = receipt.send(line);
-        }
-        std::process::exit(i32::from(EXIT_FAILED));
-    });
-    let agent = Arc::new(Agent {
-        socket,
-        evidence: Mutex::new(evidence),
-        receipts: tokio::sync::Mutex::new(receipts),
-    });
+    // This fails if the agent has died already.
+    send(&Message::Confined)?;
+    let socket = Arc::new(UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?));
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .build()?;
-    let action = order.action.clone();
-    let ended = runtime.block_on(actions::run(&action, order.into_context(agent)));
-    // A stuck thread must not delay the result.
-    runtime.shutdown_background();
-    send(&Message::Ended(ended.map_err(Problem::from)))?;
+    while let Some(order) = receive::<ChildRequest>()? {
+        let mut evidence = vec![0; order.evidence_bytes];
+        io::stdin().read_exact(&mut evidence)?;
+        let agent = Arc::new(Agent {
+            socket: socket.clone(),
+            evidence: Mutex::new(evidence),
+        });
+        let action = order.action.clone();
+        let ended = runtime.block_on(actions::run(&action, order.into_context(agent)));
+        send(&Message::Ended(ended.map_err(Problem::from)))?;
+    }
     Ok(())
 }
 
 fn send(said: &Message) -> io::Result<()> {
     let mut stdout = io::stdout().lock();
-    writeln!(stdout, "{}", serde_json::to_string(said)?)?;
+    stdout.write_all(&to_line(said)?)?;
     stdout.flush()
+}
+
+/// The agent's next line. None: it has closed the socket.
+fn receive<T: DeserializeOwned>() -> io::Result<Option<T>> {
+    let line = io::stdin().lines().next().transpose()?;
+    Ok(line.map(|line| serde_json::from_str(&line)).transpose()?)
 }
 
 impl ChildRequest {
@@ -350,8 +298,7 @@ impl ChildRequest {
 struct Agent {
     /// The evidence that came with the order, until the action takes it.
     evidence: Mutex<Vec<u8>>,
-    socket: UnixStream,
-    receipts: tokio::sync::Mutex<mpsc::UnboundedReceiver<String>>,
+    socket: Arc<UnixStream>,
 }
 
 impl EvidenceSink for Agent {
@@ -376,14 +323,12 @@ impl EvidenceSink for Agent {
     ) -> BoxFuture<'_, Result<Receipt, ActionError>> {
         async move {
             let broken = |error: io::Error| ActionError::io("handing evidence to the agent", &error);
-            // Upload one file at a time, so that receipts cannot be mixed up.
-            let mut receipts = self.receipts.lock().await;
             let kept = EvidenceMetadata { path, size_bytes_max };
             send_item(&self.socket, &kept, &[&file]).map_err(broken)?;
             send(&Message::Keep).map_err(broken)?;
-            let receipt = receipts.recv().await.unwrap_or_default();
-            let kept: Result<Receipt, Problem> =
-                serde_json::from_str(&receipt).map_err(|error| broken(error.into()))?;
+            // This blocks the child's runtime, so receipts cannot be mixed up.
+            let kept: Option<Result<Receipt, Problem>> = receive().map_err(broken)?;
+            let kept = kept.ok_or_else(ActionError::cancelled)?;
             kept.map_err(ActionError::from)
         }
         .boxed()

@@ -1,13 +1,10 @@
-//! How a child is started, and how it ends.
+//! How a child is started.
 
 /// The first argument of a child. The second is its kind.
 pub(crate) const CHILD_ARGUMENT: &str = "__agent-child";
 
-/// The kind that runs a read-only action.
+/// The kind that runs read-only actions. The third argument is its lifetime in seconds.
 pub(crate) const ACTION: &str = "action";
-
-/// Exit code of a child that failed.
-pub(crate) const EXIT_FAILED: u8 = 1;
 
 /// Whether this process is a child.
 pub(crate) fn is_child() -> bool {

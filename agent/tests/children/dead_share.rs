@@ -139,7 +139,7 @@ fn a_long_list_becomes_evidence() {
     let context = context(environment(&[], &shelf), json!({"roots": [folder.path()]}));
     let runtime = tokio::runtime::Runtime::new().expect("a runtime");
     let output = runtime
-        .block_on(Actions.run("file.find".to_owned(), context))
+        .block_on(Actions::default().run("file.find".to_owned(), context))
         .expect("finds");
     assert_eq!(output["whole_list"]["entries"], 600);
     let taken = shelf.taken.lock().expect("not poisoned");
@@ -151,7 +151,7 @@ async fn act(action: &str, parameters: Value) -> Result<Value, ActionError> {
     let described = catalogue::find(action).expect("in the catalogue");
     assert_eq!(described.check_parameters(&parameters), Vec::<String>::new());
     let context = context(environment(&[], &Arc::new(Shelf::default())), parameters);
-    let output = Actions.run(action.to_owned(), context).await?;
+    let output = Actions::default().run(action.to_owned(), context).await?;
     assert_eq!(
         described.check_output(&output),
         Vec::<String>::new(),

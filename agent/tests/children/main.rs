@@ -11,6 +11,7 @@ mod dead_share;
 #[cfg(feature = "yara")]
 mod library_rules;
 mod read_only;
+mod reuse;
 #[cfg(feature = "yara")]
 mod scan_yara;
 
@@ -30,6 +31,7 @@ fn main() -> ExitCode {
     let modules = [
         dead_share::TESTS,
         read_only::TESTS,
+        reuse::TESTS,
         #[cfg(feature = "yara")]
         library_rules::TESTS,
         #[cfg(feature = "yara")]

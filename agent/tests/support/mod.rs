@@ -146,7 +146,10 @@ pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
 
 /// As [`run`], but a read-only action gets its confined child. The test's `main` must call `run_if_child`.
 pub async fn run_confined(action: &str, context: Context) -> Result<Value, ActionError> {
-    run_checked(action, context, |context| Actions.run(action.to_owned(), context)).await
+    run_checked(action, context, |context| {
+        Actions::default().run(action.to_owned(), context)
+    })
+    .await
 }
 
 async fn run_checked<F: Future<Output = Result<Value, ActionError>>>(
