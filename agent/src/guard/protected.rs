@@ -47,6 +47,7 @@ const LIBRARIES: &[&str] = &[
 /// names that begin with `systemd-`, so each is listed.
 const UNITS: &[&str] = &[
     "cordon-agent.service",
+    "cordon-console.service",
     "cordon-coordinator.service",
     "cordon-isolation.service",
     "dbus.service",

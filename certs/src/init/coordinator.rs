@@ -79,17 +79,26 @@ pub fn move_coordinator(folder: &Path, cluster: &mut Cluster, moved: &Member) ->
         if line.trim_start().starts_with('[') {
             section = line.trim_start();
         }
+        let hook_port = line
+            .split('"')
+            .nth(1)
+            .filter(|_| section.starts_with("[hooks]"))
+            .and_then(|text| Some(text.parse::<std::net::SocketAddr>().ok()?.port()));
         // On the loopback, an endpoint and a listen address are the same text.
-        let address = match section.starts_with("[listen]") {
+        let address = match section.starts_with("[listen]") || hook_port.is_some() {
             true => Member::listen_address,
             false => Member::endpoint,
         };
-        changed += &member.ports().into_iter().fold(line.to_owned(), |line, port| {
-            line.replace(
-                &format!("{:?}", address(member, port)),
-                &format!("{:?}", address(moved, port)),
-            )
-        });
+        changed += &member
+            .ports()
+            .into_iter()
+            .chain(hook_port)
+            .fold(line.to_owned(), |line, port| {
+                line.replace(
+                    &format!("{:?}", address(member, port)),
+                    &format!("{:?}", address(moved, port)),
+                )
+            });
     }
     files::replace(&file, changed.as_bytes(), PUBLIC_MODE)?;
     member.host.clone_from(&moved.host);

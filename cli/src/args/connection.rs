@@ -56,6 +56,9 @@ pub struct AddConnection {
     /// Also announce approval requests over it.
     #[arg(long)]
     pub approvals: bool,
+    /// `playbook arm` adds it as a pager or a chat.
+    #[arg(skip)]
+    pub is_for_messages: bool,
     /// Replace the connection that has this name.
     #[arg(long)]
     pub replace: bool,

@@ -156,7 +156,7 @@ fn local(name: &str) -> Result<String> {
 }
 
 /// Fetches `NAME` or `NAME@VERSION`. The prefix that [`text`] takes is also accepted.
-async fn get(client: &mut Client, name: &str) -> Result<v1::PublishedPlaybook> {
+pub(super) async fn get(client: &mut Client, name: &str) -> Result<v1::PublishedPlaybook> {
     let name = name.strip_prefix(PUBLISHED).unwrap_or(name);
     let (name, version) = match name.split_once('@') {
         None => (name, 0),

@@ -44,7 +44,7 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
         (channel, _) => channel,
     };
     let readers = match kind {
-        "slack" | "teams" | "pagerduty" => Readers::Chat,
+        "slack" | "teams" | "pagerduty" | "alertmanager" => Readers::Chat,
         "email" | "smtp" if context.config.borrow().approvals.notify.contains(&message.to) => {
             Readers::Approvers
         }

@@ -34,6 +34,8 @@ pub struct Config {
     pub home: PathBuf,
     /// Whether the file has changed since, and could not be reloaded.
     pub has_failed_reload: bool,
+    /// How many reloads have led to this configuration.
+    pub reloads: u64,
     /// The data folder.
     pub data: PathBuf,
     /// This node's raft id.

@@ -59,6 +59,7 @@ pub(super) fn config(top: &mut Table<'_>, folder: &Path) -> Config {
     let mut inventory = Inventory::default();
     Config {
         has_failed_reload: false,
+        reloads: 0,
         data,
         node,
         name,

@@ -16,6 +16,7 @@ impl Config {
         let Config {
             home,
             has_failed_reload,
+            reloads: _,
             data,
             node,
             name,
@@ -73,6 +74,7 @@ impl Config {
             .filter_map(|(key, is_changed)| is_changed.then_some(key));
         let config = Config {
             has_failed_reload,
+            reloads: self.reloads + 1,
             hooks,
             login,
             traces,

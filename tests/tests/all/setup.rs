@@ -143,6 +143,39 @@ fn arm_sets_each_story_up_with_only_a_chat() {
     unready(arm, "--allow-logs");
     computer.ok(&format!("{arm} --set logins=wazuh"));
     assert_eq!(as_json(&computer, "source list"), json!([]));
+    fs::write(
+        home.join("own.yaml"),
+        "source: own\nhosts: all\nfile: /var/log/secure\nmapping: sshd\n",
+    )
+    .unwrap();
+    computer.ok("source publish own.yaml");
+    assert!(
+        computer
+            .ok(&format!("{arm} --set logins=journal"))
+            .contains("Your own sources")
+    );
+    assert!(!computer.ok("source list").contains("login-response"));
+
+    computer.refused(
+        &format!("{arm} --set partner_addresses=acme"),
+        2,
+        "neither an address",
+    );
+    computer.ok("connection add slack --name night --set url_file=good");
+    let said = computer.ok(&format!(
+        "{arm} --set pager=night --set partner_addresses=192.0.2.0/24,::1"
+    ));
+    for words in [
+        r#"["192.0.2.0/24","::1"]"#,
+        "also applies to ransomware-response",
+        "requests go to webhook:night.",
+    ] {
+        assert!(said.contains(words), "{said}");
+    }
+    let edited = playbook::library::find("login-response").unwrap().to_owned() + "# ours\n";
+    fs::write(home.join("edited.yaml"), edited).unwrap();
+    computer.refused("playbook arm edited.yaml --set block_ttl=1h", 6, "another text");
+    assert!(!computer.ok("constant list").contains("block_ttl"));
     computer.ok("trigger disable login-response/2 --reason noisy");
     unready(arm, "login-response/2 is disabled");
 

@@ -156,7 +156,15 @@ fn up_corrects_its_address_and_keeps_its_ports_and_state() {
     computer.ok(&format!("up --address {network}.1:7600"));
     computer.ok("constant set site berlin");
     computer.refused("up --address 192.0.2.1", 2, "not an address of this computer");
-    let text = computer.ok(&format!("up --address {network}.2"));
+    let config = computer
+        .home
+        .path()
+        .join(".local/share/cordon/coordinators/c1/coordinator.toml");
+    let hooks = format!("\n[hooks]\nlisten = \"{network}.1:7643\"\n");
+    std::fs::write(&config, std::fs::read_to_string(&config).unwrap() + &hooks).unwrap();
+    let text = computer.ok(&format!("up --address {network}.2,listen={network}.2"));
+    std::net::TcpStream::connect(format!("{network}.2:7643")).unwrap();
+    computer.refused(&format!("up --address {network}.3"), 6, "listens only on");
     assert!(text.contains(&format!("--endpoint {network}.2:7603")), "{text}");
     assert!(computer.ok("constant list").contains("berlin"));
     let context = std::fs::read_to_string(computer.home.path().join(".config/cordon/config.toml")).unwrap();

@@ -1,6 +1,9 @@
 //! The log source or the hook that feeds a story's triggers.
 
-use std::time::{Duration, Instant};
+use std::{
+    collections::BTreeSet,
+    time::{Duration, Instant},
+};
 
 use client::{Api, request_id, words::named};
 use proto::v1::{CreateHookRequest, ListHooksRequest};
@@ -57,17 +60,42 @@ impl Arming<'_> {
     async fn follow(&mut self, log: &str) -> Result<()> {
         let (name, agents) = (self.report.playbook.clone(), self.agents().await?);
         let servers = entries(&self.config[SSH_SERVERS]);
-        let hosts = match servers[..] {
-            _ if servers.contains(&"*") => json!("all"),
-            [only] if let Some((key, value)) = only.split_once('=') => json!({"labels": {key: value}}),
-            // A source cannot say "any of these labels", so it lists today's hosts.
-            _ => {
-                let chosen = agents
-                    .iter()
-                    .filter(|agent| servers.iter().any(|entry| selects(entry, agent)));
-                json!({"ids": Vec::from_iter(chosen.map(|agent| &agent.id))})
+        // A second source would count each failure twice.
+        let mut covered = BTreeSet::new();
+        for other in source::fetch(self.client, "").await? {
+            if other.mapping == "sshd" && other.name != name {
+                let hosts = source::fetch(self.client, &other.name)
+                    .await?
+                    .into_iter()
+                    .flat_map(|source| source.hosts);
+                covered.extend(hosts.map(|host| host.host));
             }
+        }
+        let (others, rest): (Vec<_>, Vec<_>) = agents
+            .iter()
+            .filter(|agent| servers.iter().any(|entry| *entry == "*" || selects(entry, agent)))
+            .map(|agent| agent.id.clone())
+            .partition(|id| covered.contains(id));
+        let hosts = match servers[..] {
+            _ if others.is_empty() && servers.contains(&"*") => json!("all"),
+            [only]
+                if others.is_empty()
+                    && let Some((key, value)) = only.split_once('=') =>
+            {
+                json!({"labels": {key: value}})
+            }
+            // A source cannot say "any of these labels" or "except these", so it lists today's hosts.
+            _ => json!({"ids": rest}),
         };
+        if !others.is_empty() {
+            self.say(format!(
+                "Your own sources follow the logins of {}. Arm again when other hosts enrol.",
+                named(&others)
+            ))?;
+            if rest.is_empty() {
+                return self.stop_following().await;
+            }
+        }
         let log = match log {
             JOURNAL => "journal: {identifiers: [sshd, sshd-session]}".to_owned(),
             path => format!("file: {}", json!(path)),
@@ -128,7 +156,7 @@ impl Arming<'_> {
         if let Ok(local) = Local::find(self.global, &self.args.local)
             && let Some(address) = local.listen_for_hooks()?
         {
-            is_reloading = local.reload()?;
+            is_reloading = local.reload_and_wait(Some(self.client)).await?;
             self.say(format!(
                 "This computer's coordinator listens for alerts on {address}."
             ))?;
@@ -164,7 +192,7 @@ impl Arming<'_> {
             sleep(POLL).await;
         };
         let Some(secret) = secret else {
-            return self.say(format!("The hook {} has had {} events.", hook.name, hook.events));
+            return self.say(format!("The hook {0} has had {1} events. If its secret is lost, `cordon hook rotate {0}` makes a new one.", hook.name, hook.events));
         };
         self.say(format!("The hook {product} is made. Let the product post its alerts there; the secret is not shown again."))?;
         if self.out.format == Format::Table {

@@ -61,6 +61,7 @@ struct Report {
 pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) -> Result<u8> {
     let yaml = published::text(client, &args.playbook).await?;
     let manifest = super::playbook::check(&args.playbook, &yaml)?.manifest;
+    refuse_other_text(client, &manifest, &yaml).await?;
     let constants = client
         .call(Api::list_constants, &v1::ListConstantsRequest {})
         .await?
@@ -81,7 +82,9 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
             ..Report::default()
         },
     };
+    let before = arming.config.clone();
     let changes = arming.choose_all(&manifest, &yaml).await?;
+    let earlier_recipients = recipients(&manifest, &before);
     let recipients = recipients(&manifest, &arming.config);
     // The playbook may be armed already, so a new recipient is tested before it is put in force.
     if !args.no_test && !recipients.is_empty() {
@@ -89,6 +92,9 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
     }
     for (name, value) in changes {
         constant::set(arming.client, &name, value.to_string()).await?;
+        if before.get(&name).is_some() {
+            arming.name_other_readers(&name).await?;
+        }
     }
     for name in words_after("ruleset://", &yaml) {
         let outcome = arming.publish_rules(name).await;
@@ -96,7 +102,9 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
     }
     let story = needs::of_story(&manifest.playbook);
     if let Some(first) = recipients.first().filter(|_| !story.is_empty()) {
-        arming.announce_approvals(first)?;
+        arming
+            .announce_approvals(first, earlier_recipients.first())
+            .await?;
     }
     for need in story {
         let outcome = match need.name {
@@ -130,7 +138,7 @@ impl Arming<'_> {
                     name,
                     about: "a constant that the playbook reads, as JSON or text",
                     kind: Kind::Any,
-                    without: None,
+                    without: (!required.contains(name)).then_some("the playbook's default applies"),
                 });
             }
         }
@@ -209,17 +217,42 @@ impl Arming<'_> {
         Ok(())
     }
 
-    /// A story's gates expire unless somebody hears of them.
-    fn announce_approvals(&mut self, to: &str) -> Result<()> {
-        match Local::find(self.global, &self.args.local) {
-            Ok(local) if !local.approval_recipients()?.is_empty() => Ok(()),
-            Ok(local) if local.is_alone => {
-                local.announce_approvals(to)?;
-                local.reload()?;
-                self.say(format!("Approval requests go to {to}."))
+    /// Constants belong to the cluster, so a change reaches every playbook that reads them.
+    async fn name_other_readers(&mut self, constant: &str) -> Result<()> {
+        let all = self
+            .client
+            .call(Api::list_playbooks, &v1::ListPlaybooksRequest::default())
+            .await?;
+        for name in all.playbooks.into_iter().map(|other| other.name) {
+            let yaml = published::get(self.client, &name).await?.playbook_yaml;
+            if name != self.report.playbook && words_after("config.", &yaml).contains(constant) {
+                self.say(format!("The new `{constant}` also applies to {name}."))?;
             }
-            _ => self.say("Not checked: who hears of approval requests. `cordon connection add --approvals` sets that on a coordinator.".to_owned()),
         }
+        Ok(())
+    }
+
+    /// A story's gates expire unless somebody hears of them. They follow its first recipient, unless a person chose others.
+    async fn announce_approvals(&mut self, to: &String, earlier: Option<&String>) -> Result<()> {
+        let mut told = self
+            .client
+            .call(Api::list_connections, &v1::ListConnectionsRequest {})
+            .await?
+            .approval_recipients;
+        if told.iter().all(|one| Some(one) == earlier && one != to)
+            && let Ok(local) = Local::find(self.global, &self.args.local)
+            && local.is_alone
+        {
+            local.announce_approvals(to)?;
+            told.iter().try_for_each(|one| local.stop_announcing(one))?;
+            local.reload_and_wait(Some(self.client)).await?;
+            told = vec![to.clone()];
+        }
+        if told.is_empty() {
+            self.report.lacks.push("nobody hears of approval requests: run `cordon connection add KIND --approvals` on each coordinator".to_owned());
+            return Ok(());
+        }
+        self.say(format!("Approval requests go to {}.", told.join(" and ")))
     }
 
     /// Only in a team of one may a person take a role. Elsewhere, publishing names the role that nobody holds.
@@ -274,12 +307,7 @@ impl Arming<'_> {
             .filter(|trigger| trigger.id.starts_with(&format!("{name}/")))
         {
             let id = &trigger.id;
-            if trigger.version != version {
-                self.report.lacks.push(format!(
-                    "trigger {id} starts version {}: arm published:{name} instead",
-                    trigger.version
-                ));
-            } else if !trigger.disabled_by.is_empty() {
+            if !trigger.disabled_by.is_empty() {
                 self.report.lacks.push(format!(
                     "trigger {id} is disabled: `cordon trigger enable {id}` enables it"
                 ));
@@ -315,6 +343,24 @@ impl Arming<'_> {
         }
         self.report.done.push(sentence);
         Ok(())
+    }
+}
+
+/// Publishing comes last. If it were refused then, the armed text would run with settings that are not meant for it.
+async fn refuse_other_text(client: &mut Client, manifest: &Manifest, yaml: &str) -> Result<()> {
+    let (name, version) = (&manifest.playbook, manifest.version);
+    match published::get(client, name).await {
+        Ok(newest) if newest.version >= version && newest.playbook_yaml != yaml => {
+            let what = format!(
+                "nothing was changed, because another text is published as {name} version {}",
+                newest.version
+            );
+            Err(CliError::new(exit_codes::REFUSED, what).with_hint(format!(
+                "arm published:{name}, or a copy of this text with a greater version"
+            )))
+        }
+        Err(error) if error.exit_code != exit_codes::NOT_FOUND => Err(error),
+        _ => Ok(()),
     }
 }
 

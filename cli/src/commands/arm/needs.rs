@@ -28,6 +28,8 @@ pub enum Kind {
     Paths(&'static str),
     /// `ADDRESS:PORT`.
     Endpoint,
+    /// Addresses and networks.
+    Networks,
     /// Where sshd logs, for a log source. Or else as [`Kind::Alerts`].
     Logins,
     /// The mapping of a product, for a hook.
@@ -120,6 +122,12 @@ const LOGINS: &[Need<'_>] = &[
         "only your own log sources and hooks feed it",
     ),
     INTEL,
+    optional(
+        "partner_addresses",
+        Kind::Networks,
+        "addresses and networks that are blocked only after an approval",
+        "no address is a partner's",
+    ),
 ];
 
 const PHISHING: &[Need<'_>] = &[

@@ -1,6 +1,9 @@
 //! Finds the value of each need: from a flag, the cluster, a question or a default.
 
+use std::net::{IpAddr, SocketAddr};
+
 use client::{Api, view};
+use ipnet::IpNet;
 use proto::v1::{ConfiguredConnection, ListConnectionsRequest, ListHooksRequest};
 use serde_json::{Value, json};
 
@@ -10,9 +13,7 @@ use super::{
 };
 use crate::{
     args::AddConnection,
-    commands::{
-        confirm::ask_for, connection::add, constant, documents, hosts::usage, local::Local, source, warn,
-    },
+    commands::{confirm::ask_for, connection::add, constant, documents, hosts::usage, local::Local, warn},
     error::Result,
 };
 
@@ -25,6 +26,7 @@ impl Arming<'_> {
     /// The new value of a need's constant. None: it stays as it is.
     pub(super) async fn choose(&mut self, need: Need<'_>, given: Option<&str>) -> Result<Option<Value>> {
         match given {
+            Some("false") if matches!(need.kind, Kind::Any) => return Ok(Some(false.into())),
             Some(NONE | "" | "false") if need.without.is_some() => return Ok(Some(declined(need))),
             Some(answer) => return self.read(need, answer).await.map(Some),
             None if self
@@ -92,15 +94,7 @@ impl Arming<'_> {
                 .get(SSH_SERVERS)
                 .map_or("*".to_owned(), |hosts| entries(hosts).join(", ")),
             Kind::Paths(paths) => paths.to_owned(),
-            // A second source would count each failure twice.
-            Kind::Logins
-                if source::fetch(self.client, "")
-                    .await?
-                    .iter()
-                    .all(|source| source.mapping != "sshd") =>
-            {
-                feeds::JOURNAL.to_owned()
-            }
+            Kind::Logins => feeds::JOURNAL.to_owned(),
             Kind::Alerts => {
                 let hooks = self
                     .client
@@ -113,7 +107,7 @@ impl Arming<'_> {
                     .unwrap_or_default()
                     .to_owned()
             }
-            Kind::Logins | Kind::Endpoint | Kind::Any => String::new(),
+            Kind::Networks | Kind::Endpoint | Kind::Any => String::new(),
         })
     }
 
@@ -168,8 +162,15 @@ impl Arming<'_> {
             }
             Kind::Paths(_) if items.iter().all(|path| path.starts_with('/')) => items.into(),
             Kind::Paths(_) => return Err(wrong("each path must begin with /")),
-            Kind::Endpoint if answer.parse::<std::net::SocketAddr>().is_ok() => answer.into(),
+            Kind::Endpoint if answer.parse::<SocketAddr>().is_ok() => answer.into(),
             Kind::Endpoint => return Err(wrong("expected an address and a port, such as 10.0.0.5:8000")),
+            Kind::Networks => match items
+                .iter()
+                .find(|item| item.parse::<IpNet>().is_err() && item.parse::<IpAddr>().is_err())
+            {
+                Some(item) => return Err(wrong(&format!("`{item}` is neither an address nor a network"))),
+                None => items.into(),
+            },
             Kind::Logins if feeds::is_log(answer) => answer.into(),
             Kind::Logins | Kind::Alerts => {
                 let published = documents::fetch_all(self.client, "mapping").await?;
@@ -204,6 +205,7 @@ impl Arming<'_> {
             let args = AddConnection {
                 kind: answer.to_owned(),
                 name: Some(ask_for("name", "what playbooks call the new connection", answer)?),
+                is_for_messages: system.action == connect::NOTIFY,
                 ..AddConnection::default()
             };
             let local = Local::find(self.global, &self.args.local)?;

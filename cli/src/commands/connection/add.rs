@@ -1,13 +1,12 @@
 //! `connection add|remove`. A connection is a folder in the coordinator's home, so no call and no log entry has a secret.
 
-use std::{fs, path::Path, sync::Arc, time::Duration};
+use std::{fs, path::Path, sync::Arc};
 
-use client::{Api, Client};
+use client::Client;
 use connect::{ADDED_FILE, ADDED_FOLDER, Connection, Connections};
 use integration::Integration;
-use proto::v1::ListConnectionsRequest;
 use serde::Serialize;
-use tokio::time::{sleep, timeout};
+use tokio::time::timeout;
 
 use super::{TEST_TIMEOUT, draft::Draft, form};
 use crate::{
@@ -85,9 +84,9 @@ pub async fn add(
     let mut form = integration
         .as_deref()
         .map_or_else(|| form::of_module(&kind), form::of_integration);
-    // An announcement by mail names no address of its own.
+    // Announcements and the messages of stories name no address of their own.
     for field in form.iter_mut().filter(|field| field.key == "to") {
-        field.is_required = args.approvals;
+        field.is_required = args.approvals || args.is_for_messages;
     }
     let draft = Draft::fill(&kind, &form, &key_values(&args.set)?, can_ask())?;
     let tested = test(&name, &draft, integration, args).await?;
@@ -103,10 +102,7 @@ pub async fn add(
         if args.approvals {
             local.announce_approvals(&format!("webhook:{name}"))?;
         }
-        in_force = local.reload()?;
-        if let Some(client) = client.filter(|_| in_force && local.is_alone) {
-            wait_until_listed(client, &name).await?;
-        }
+        in_force = local.reload_and_wait(client).await?;
         text += &match in_force {
             true => format!("The connection {name} is in force on this computer's coordinator.\n"),
             false => format!("The connection {name} is saved, but the coordinator is not running.\n"),
@@ -262,26 +258,4 @@ fn place(draft: &Draft, folder: &Path) -> Result<()> {
     fs::File::open(&parent)
         .and_then(|parent| parent.sync_all())
         .map_err(failed)
-}
-
-/// A signal has no answer, so the coordinator is asked whether it has reloaded.
-async fn wait_until_listed(client: &mut Client, name: &str) -> Result<()> {
-    let listed = async {
-        loop {
-            let reply = client
-                .call(Api::list_connections, &ListConnectionsRequest {})
-                .await?;
-            if reply.connections.iter().any(|connection| connection.name == name) {
-                return Ok(());
-            }
-            sleep(Duration::from_millis(50)).await;
-        }
-    };
-    timeout(TEST_TIMEOUT, listed).await.map_err(|_| {
-        CliError::new(
-            exit_codes::FAILED,
-            format!("{name} is saved, but the coordinator has not taken it"),
-        )
-        .with_hint("its log says why. One that is older than this command needs an upgrade")
-    })?
 }

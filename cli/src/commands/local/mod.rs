@@ -10,9 +10,13 @@ use std::{
     os::unix::{fs::MetadataExt as _, process::CommandExt as _},
     path::{Path, PathBuf},
     process::Command,
+    time::Duration,
 };
 
 use certs::Roots;
+use client::{Api, Client};
+use proto::v1::ListConnectionsRequest;
+use tokio::time::{sleep, timeout};
 use toml::{Table, Value};
 
 use super::up::{self, process::Coordinator};
@@ -28,6 +32,7 @@ const SERVICE_CONFIG: &str = "/etc/cordon/coordinator.toml";
 const SERVICE: &str = "cordon-coordinator";
 /// Hooks get the port this far above the operators': 7443 for 7400.
 const HOOK_PORT_OFFSET: u16 = 43;
+const RELOAD_WITHIN: Duration = Duration::from_secs(30);
 
 pub struct Local {
     pub home: PathBuf,
@@ -130,6 +135,33 @@ impl Local {
         }
     }
 
+    /// Like [`Local::reload`]. A signal has no answer, so this asks until the reload is over, if the client can reach
+    /// no other coordinator than this one.
+    pub async fn reload_and_wait(&self, client: Option<&mut Client>) -> Result<bool> {
+        let Some(client) = client.filter(|_| self.is_alone && self.may_run()) else {
+            return self.reload();
+        };
+        let request = ListConnectionsRequest {};
+        let before = client.call(Api::list_connections, &request).await;
+        if !self.reload()? {
+            return Ok(false);
+        }
+        let before = before?.reloads;
+        let reloaded = async {
+            while client.call(Api::list_connections, &request).await?.reloads == before {
+                sleep(Duration::from_millis(50)).await;
+            }
+            Ok(true)
+        };
+        timeout(RELOAD_WITHIN, reloaded).await.map_err(|_| {
+            CliError::new(
+                exit_codes::FAILED,
+                "the change is saved, but the coordinator has not taken it",
+            )
+            .with_hint("its log says why. One that is older than this command needs an upgrade")
+        })?
+    }
+
     /// Does work in the home folder as its owner. As root, it would follow any link that a stolen coordinator left there.
     pub fn as_owner(&self, work: impl FnOnce() -> Result<()> + Send) -> Result<()> {
         let owner = self.owner()?;
@@ -154,7 +186,7 @@ impl Local {
     }
 
     /// Who is told of approval requests.
-    pub fn approval_recipients(&self) -> Result<Vec<Value>> {
+    fn approval_recipients(&self) -> Result<Vec<Value>> {
         let notify = self.get("approvals", "notify")?;
         Ok(notify
             .and_then(|list| list.as_array().cloned())

@@ -79,7 +79,8 @@ pub fn up(out: Output, global: &Global, args: &Up) -> Result<u8> {
     };
     with_client(global, async |client| {
         let approvers_needed = approvers_needed(client, args).await?;
-        if args.address.is_some() && cluster.members.len() == 1 {
+        // Also without `--address`, to finish a correction that was interrupted.
+        if cluster.members.len() == 1 {
             moving::announce(client, member).await?;
         }
         let enroll_command = first_host_command(client).await?;

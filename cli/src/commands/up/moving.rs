@@ -37,7 +37,19 @@ pub fn correct_address(
                 .iter()
                 .any(|mark| text.contains(&format!("{mark}{new}")))
     });
-    let listen = asked.listen.or(old.listen.filter(|_| asked.host == old.host));
+    if let Some(only) = old
+        .listen
+        .filter(|only| !only.is_unspecified() && asked.listen.is_none() && asked.host != old.host)
+    {
+        return Err(CliError::new(
+            exit_codes::REFUSED,
+            format!("the coordinator listens only on {only}"),
+        )
+        .with_hint(format!(
+            "say where it listens from now on: `--address {text},listen=ADDRESS`"
+        )));
+    }
+    let listen = asked.listen.or(old.listen);
     let moved = Member {
         host: asked.host,
         listen,
@@ -64,7 +76,7 @@ pub fn correct_address(
     init::move_coordinator(dir, cluster, &moved)?;
     location.endpoints.retain(|known| *known != endpoint);
     warn(&[format!(
-        "the address was {}: write installers again. Enrolled hosts keep calling that address. If it is gone, they need `coordinators = [\"{}\"]` in agent.toml",
+        "the address was {}: write installers again, and see `cordon hook list` for new URLs. Enrolled hosts keep calling that address. If it is gone, they need `coordinators = [\"{}\"]` in agent.toml",
         old.host,
         moved.endpoint(moved.agent_port)
     )]);

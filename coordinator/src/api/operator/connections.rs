@@ -14,6 +14,7 @@ impl Operators {
         _: String,
         _: v1::ListConnectionsRequest,
     ) -> Result<v1::ListConnectionsReply, ApiError> {
+        let config = self.actions.config.borrow().clone();
         let connections = self.actions.connections();
         let describe = |name: &str| {
             let connector = connections.get(name);
@@ -36,6 +37,8 @@ impl Operators {
         Ok(v1::ListConnectionsReply {
             coordinator: self.about.node_name.clone(),
             connections: connections.names().map(describe).collect(),
+            reloads: config.reloads,
+            approval_recipients: config.approvals.notify.clone(),
         })
     }
 

@@ -18,6 +18,16 @@ use crate::{
 };
 
 const PATH: &str = "alerts";
+const TRIGGERS: ui::Listing<view::Trigger> = ui::Listing {
+    path: PATH,
+    text: Some(|trigger| format!("{} {} {}", trigger.id, trigger.on, trigger.what)),
+    usual: "Name",
+    orders: &[
+        ("Most matches", |a, b| b.matched.cmp(&a.matched)),
+        ("Most runs", |a, b| b.fired.cmp(&a.fired)),
+        ("Disabled first", |a, b| a.armed.cmp(&b.armed)),
+    ],
+};
 
 pub fn routes() -> Router<Console> {
     Router::new().route("/alerts", get(show))
@@ -38,7 +48,7 @@ async fn show(State(console): State<Console>, query: Params) -> Result<Page> {
             "cordon audit list --action trigger.fire".to_owned(),
         ),
         "triggers" => (
-            trigger_table(&triggers, &query)?,
+            html! { (TRIGGERS.form(&query, "view")) (trigger_table(&triggers, &query)?) },
             "cordon trigger list".to_owned(),
         ),
         "senders" => (
@@ -54,7 +64,7 @@ async fn show(State(console): State<Console>, query: Params) -> Result<Page> {
     };
     let mut page = Page::new(Section::Alerts, "Alerts", command, body);
     // A search of the events is too much work to repeat.
-    page.is_live = !view.is_empty();
+    page.is_live = !view.is_empty() && !ui::is_arranged(&query);
     Ok(page)
 }
 
@@ -72,7 +82,10 @@ pub(super) fn trigger_table(triggers: &[view::Trigger], query: &Params) -> Resul
             },
         ));
     }
-    let (shown, links) = ui::window(triggers, PATH, query)?;
+    let (shown, links) = TRIGGERS.arrange(triggers.to_vec(), query)?;
+    if shown.is_empty() {
+        return Ok(TRIGGERS.empty(query, links));
+    }
     let rows = html! {
         @for trigger in shown {
             tr {

@@ -36,7 +36,7 @@ pub async fn read(client: &mut Client, sha256: &str) -> Result<Markup> {
 
 /// Who wrote what to whom, from the output of `email.parse`.
 pub fn summary(parsed_json: &str) -> Result<Markup> {
-    let mail = Parsed::from_json(&view::Json::new(parsed_json).value()).map_err(|error| {
+    let mut mail = Parsed::from_json(&view::Json::new(parsed_json).value()).map_err(|error| {
         Error::new(
             ErrorKind::Internal,
             format!("the mail cannot be shown: {error}"),
@@ -46,6 +46,8 @@ pub fn summary(parsed_json: &str) -> Result<Markup> {
     let addresses =
         |all: Option<Vec<String>>| html! { (ui::short(&all.unwrap_or_default().join(", "), 1_000)) };
     let deceptive = mail.deceptive_urls.unwrap_or_default();
+    // Harmless links must not push a disguised one out of sight.
+    mail.urls.sort_by_key(|url| !deceptive.contains(url));
     let links = html! {
         @for url in mail.urls.iter().take(LINKS_SHOWN) {
             // Phones make a link of any text that looks like one.
