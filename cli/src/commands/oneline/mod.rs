@@ -8,6 +8,7 @@ mod order;
 mod places;
 mod restore;
 mod show;
+mod sign;
 
 use std::{
     ops::ControlFlow,
@@ -43,6 +44,7 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
             OneLine::Do { action, .. } if action == adhoc::snapshots::RESTORE => {
                 Box::pin(restore::aim(out, client, order, &hosts)).await?
             }
+            OneLine::Do { action, .. } => order.signing_removal(action, &hosts),
             OneLine::Get { to, .. } => {
                 files::check_destination(&order, &hosts, to)?;
                 order
@@ -93,7 +95,7 @@ async fn carry_out(
         return out.one(&request.in_words(out, &plan), &plan).map(|()| None);
     }
     let (changes, is_grave) = (adhoc::plan::changes(&plan), adhoc::plan::is_grave(&plan));
-    // A kill may be signed below, so the coordinator's plan must not decide whether the person is asked.
+    // The task may be signed below, so the coordinator's plan must not decide whether the person is asked.
     let asks = (is_grave || seen.is_some()) && !flags.confirm;
     match asks || (is_grave && out.format == Format::Table) {
         true => print_stderr(request.in_words(out, &plan).trim_end()),
@@ -108,7 +110,7 @@ async fn carry_out(
     }
 
     if let Some(seen) = seen.filter(|_| !flags.no_wait) {
-        Box::pin(kill::sign_if_alone(client, &id, &seen, &flags)).await?;
+        Box::pin(sign::sign_if_alone(client, &id, &seen, &flags)).await?;
     }
     let run = if flags.no_wait {
         runs::get(client, id).await?

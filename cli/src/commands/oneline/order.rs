@@ -7,14 +7,15 @@ use adhoc::{
     parameters,
     view::View,
 };
-use catalogue::Impact;
+use catalogue::{Impact, findings::Removal};
 use client::Client;
 use serde_json::{Map, Value, json};
 
-use super::{kill, lift, places::Places};
+use super::{kill, lift, places::Places, sign::Seen};
 use crate::{
     args::{CollectFlags, OneLine, RunFlags, ViewFlags},
     commands::{
+        confirm::can_ask,
         hosts::{self, Choice, usage},
         inputs::{self, Inputs},
     },
@@ -32,7 +33,7 @@ pub(in crate::commands) struct Order {
     /// None: the coordinators carry it out.
     pub(in crate::commands) choice: Option<Choice>,
     /// The task that the person has been shown, and signs at once in a team of one.
-    pub(super) seen: Option<kill::Seen>,
+    pub(super) seen: Option<Seen>,
     /// The files that must become evidence first.
     files: Inputs,
 }
@@ -168,6 +169,22 @@ impl Order {
             seen: None,
             files: Inputs::default(),
         })
+    }
+
+    /// Lets a person sign a command that `cordon check` prints by confirming it. Scripts still answer the request.
+    pub(super) fn signing_removal(mut self, action: &str, hosts: &[String]) -> Order {
+        if let [host] = hosts
+            && !self.flags.confirm
+            && can_ask()
+            && serde_json::from_value::<Removal>(action.into()).is_ok()
+        {
+            self.seen = Some(Seen {
+                action: action.to_owned(),
+                host: host.clone(),
+                parameters: self.files.values.clone().into(),
+            });
+        }
+        self
     }
 
     /// Empty for an action of the coordinators.

@@ -1,0 +1,126 @@
+//! In a team of one, the confirmation of a command is also its signed approval.
+
+use std::time::{Duration, Instant};
+
+use client::{
+    Api, Client,
+    approvals::{self, signing},
+    request_id,
+    view::{Approval, RunStatus},
+};
+use proto::v1::{AnswerApprovalRequest, GetPolicyRequest};
+use serde_json::Value;
+
+use crate::{
+    args::RunFlags,
+    commands::{run as runs, warn},
+    error::Result,
+    output::print_stderr,
+};
+
+const POLL: Duration = Duration::from_millis(100);
+
+/// The one task that this command has made of what it showed.
+pub(super) struct Seen {
+    pub action: String,
+    pub host: String,
+    pub parameters: Value,
+}
+
+impl Seen {
+    /// The coordinator may be stolen, so nothing else is signed without a question.
+    fn is_all_of(&self, request: &Approval) -> bool {
+        let is_same = |text: &str| values::json::parse(text).is_ok_and(|asked| asked == self.parameters);
+        request.action == self.action
+            && matches!(&request.tasks[..], [task] if task.agent_id == self.host && is_same(&task.parameters.text))
+    }
+}
+
+/// In a team of one, answers the run's request: the person has just confirmed exactly that task.
+pub(super) async fn sign_if_alone(
+    client: &mut Client,
+    run_id: &str,
+    seen: &Seen,
+    flags: &RunFlags,
+) -> Result<()> {
+    let policy = client.call(Api::get_policy, &GetPolicyRequest {}).await?.policy;
+    if policy.and_then(|policy| policy.approvers) != Some(0) {
+        return Ok(());
+    }
+    let began = Instant::now();
+    let request = loop {
+        let run = runs::get(client, run_id.to_owned()).await?;
+        if let Some(request) = run.waits.first() {
+            break approvals::whole(client, request.id).await?;
+        }
+        if run.status.is_end()
+            || run.status == RunStatus::Paused
+            || super::stop_if_only_offline(client, &run, began).await?.is_break()
+        {
+            return Ok(());
+        }
+        tokio::time::sleep(POLL).await;
+    };
+    let can_answer = request
+        .can_answer
+        .iter()
+        .any(|person| person == client.identity().spiffe().id());
+    if !can_answer || request.run_id != run_id || !seen.is_all_of(&request) {
+        return Ok(());
+    }
+    let Some(unsigned) = signing::prepare(&request, client.identity(), None)? else {
+        return Ok(());
+    };
+    print_stderr(unsigned.in_words());
+    let answer = AnswerApprovalRequest {
+        id: request.id,
+        binding: request.binding.clone(),
+        verdict: "approve".to_owned(),
+        reason: flags
+            .reason
+            .clone()
+            .unwrap_or_else(|| "confirmed in the command that started it".to_owned()),
+        signature: Some(unsigned.sign()?),
+        request_id: request_id(),
+        ..AnswerApprovalRequest::default()
+    };
+    let answered = Approval::new(&client.call(Api::answer_approval, &answer).await?);
+    warn(&signing::shortfalls(&answered, client.identity()));
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use proto::v1;
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn kill_signs_only_the_task_that_it_showed() {
+        const ACTION: &str = "process.kill";
+        let seen = Seen {
+            action: ACTION.to_owned(),
+            host: "web-1".to_owned(),
+            parameters: json!({"pid": 7}),
+        };
+        let signs = |action: &str, host: &str, parameters: &str, count| {
+            let task = v1::ApprovalTask {
+                agent_id: host.into(),
+                parameters_json: parameters.into(),
+                ..Default::default()
+            };
+            seen.is_all_of(&Approval::new(&v1::Approval {
+                action: action.into(),
+                tasks: vec![task; count],
+                ..Default::default()
+            }))
+        };
+        assert!(signs(ACTION, "web-1", r#"{"pid":7}"#, 1));
+        assert!(!signs(ACTION, "web-1", r#"{"pid":7}"#, 2));
+        assert!(!signs(ACTION, "db-1", r#"{"pid":7}"#, 1));
+        assert!(!signs("host.run", "web-1", r#"{"pid":7}"#, 1));
+        assert!(!signs(ACTION, "web-1", r#"{"pid":1}"#, 1));
+        assert!(!signs(ACTION, "web-1", r#"{"pid":1,"pid":7}"#, 1));
+    }
+}
