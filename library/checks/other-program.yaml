@@ -6,7 +6,8 @@ why: Few hosts of this kind have it, or the baseline lacks it.
 table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
-  provenance == "unowned" && type == "regular" && ("executable" in traits || filename.matches(r'\.(so|ko|sh|php|jsp)$'))
+  provenance == "unowned" && type == "regular" && ("executable" in traits || filename.matches(r'\.(so|ko|sh|php|jsp)$')
+  || filename.matches(r'\.(py|pl|rb)$') && !path.matches(r'/(lib\d*|share|gems|vendor)/'))
   && !path.matches('^/(home|root|tmp|mnt|media|boot|var/(tmp|lib/dpkg))/|/node_modules/')
 only_if: [rare, new, related]
 remove: true

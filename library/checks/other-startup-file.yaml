@@ -9,6 +9,7 @@ where: >-
   && !path.matches(r'^/run/(user/\d+/systemd/generator|tmpfiles\.d/static-nodes)|\.(scope|slice|mount)(\.d/.*)?$|^/var/lib/dpkg/info/linux-')
   && !(target == "/dev/null" && path.startsWith("/etc/systemd/system.control/"))
   && (!path.startsWith("/run/systemd/generator") || command != null && copy_of == null)
+  && !coalesce(copy_of, "").startsWith("/etc/skel/")
 only_if: [rare, new]
 fires: {entry: 1, kind: init, path: /etc/init.d/x}
 passes: {entry: 1, kind: systemd_unit, path: /run/systemd/transient/session-4.scope}

@@ -4,11 +4,11 @@ severity: medium
 technique: T1098.007
 why: Its members can read the disks or the passwords, or a service's account can become root.
 table: accounts
+# A disabled account keeps its groups, and its services still run.
 where: >-
-  kind == "user" && uid != 0 && expire != 1
+  kind == "user" && uid != 0 && (expire != 1 || uid < 1000 || uid == 65534)
   && groups.exists(g, g in ["root", "shadow", "disk", "kmem"] || g in ["sudo", "wheel", "admin", "docker", "lxd"] && (uid < 1000 || uid == 65534))
 identity: [username, groups]
-remove: true
-advice: Take the account out of the group with `gpasswd -d`.
-fires: {kind: user, uid: 33, groups: [sudo]}
+advice: On the host, run `gpasswd -d ${username} GROUP`, and restart the account's services.
+fires: {kind: user, uid: 33, expire: 1, groups: [sudo]}
 passes: {kind: user, uid: 1000, groups: [sudo]}

@@ -4,10 +4,10 @@ severity: high
 technique: T1003.008
 why: They can be cracked, or replaced.
 table: files
-with: {paths: [/etc/shadow, /etc/gshadow]}
+with: {paths: [/etc/shadow, /etc/shadow-, /etc/gshadow, /etc/gshadow-]}
 where: >-
   uid != 0 || !mode.endsWith("0")
 identity: [path, mode, uid]
-advice: On the host, run `chown root ${path} && chmod o= ${path}`. Then change the passwords.
+advice: On the host, run `chown root ${path} && chmod g-w,o= ${path}`. Then change the passwords.
 fires: {uid: 0, mode: "0644"}
 passes: {uid: 0, mode: "0640"}

@@ -14,8 +14,8 @@ use serde_json::{Value, json};
 
 /// The most matches of one check.
 const MATCHES_MAX: usize = 10_000;
-/// How much of a file's start `contains` searches.
-const SEARCHED_BYTES_MAX: u64 = 1 << 20;
+/// How much of a file's start `contains` searches. The rest is a gap.
+const SEARCHED_BYTES_MAX: u64 = 16 << 20;
 
 /// What the checks saw.
 #[derive(Default)]
@@ -80,6 +80,14 @@ pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
             .flat_map(BTreeMap::into_values)
             .collect(),
     };
+    if tracer.lacks_owners {
+        tester
+            .tested
+            .inventory
+            .matches
+            .iter_mut()
+            .for_each(checks::remedy::withhold_from_system);
+    }
     Ok(tester.tested)
 }
 
@@ -163,6 +171,9 @@ impl<'a> Tester<'a> {
                 .map_err(&mut note)
                 .is_ok_and(|start| pattern.is_match(&start))
         {
+            if row["size"].as_u64() > Some(SEARCHED_BYTES_MAX) {
+                note("too_large");
+            }
             return false;
         }
         if row["sha256"].is_null() {

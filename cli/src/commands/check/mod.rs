@@ -113,6 +113,12 @@ async fn accept(out: Output, client: &mut Client, id: String, chosen: &HostFlags
         run.id,
         named(&accepted.hosts)
     )) + "\n";
+    if accepted.high > 0 {
+        warn(&[format!(
+            "the baseline has {} of high severity, which `--since-baseline` now hides. Accept a later run once the hosts are clean",
+            plural(accepted.high, "finding")
+        )]);
+    }
     let is_whole = accepted.left_out.is_empty();
     if !is_whole {
         text += &(clean(&format!(

@@ -211,10 +211,7 @@ impl Check {
             table: table.name.to_owned(),
             digest: digest(&json!([table.name, identity]).to_string()),
             provenance: row["provenance"].as_str().map(short),
-            package: row["package"]
-                .as_str()
-                .filter(|_| row["provenance"] != "modified")
-                .map(short),
+            package: subject::package(table, row, &document.identity),
             only_if: document.only_if.clone(),
             links: subject::links(table, row, document.remove),
             advice: remedies

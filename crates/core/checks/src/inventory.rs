@@ -67,7 +67,7 @@ impl Inventory {
 }
 
 /// Adds the links and remedies of another match about the same thing, such as a second process of one program.
-pub fn merge(kept: &mut Match, other: Match) {
+pub fn merge(kept: &mut Match, mut other: Match) {
     fn unite<T: PartialEq>(kept: &mut Vec<T>, other: Vec<T>) {
         for item in other {
             if kept.len() < PARTS_MAX && !kept.contains(&item) {
@@ -76,6 +76,10 @@ pub fn merge(kept: &mut Match, other: Match) {
         }
     }
     unite(&mut kept.links, other.links);
+    // Accounts that share a home share the line of a key.
+    other.remedies.retain(|new| {
+        new.fingerprint.is_none() || kept.remedies.iter().all(|old| old.fingerprint != new.fingerprint)
+    });
     unite(&mut kept.remedies, other.remedies);
     kept.advice
         .take_if(|text| text == advice::GENERAL && !kept.remedies.is_empty());

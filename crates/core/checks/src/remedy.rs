@@ -2,7 +2,7 @@
 
 use approval::secrets::covers;
 use catalogue::Json;
-use catalogue::findings::{Finding, Remedy, Removal};
+use catalogue::findings::{Finding, Match, Remedy, Removal};
 use catalogue::removal::{COMMAND_FILES, SETTING_FILES, Trait};
 use serde_json::{Map, Value, json};
 
@@ -27,6 +27,26 @@ const VITAL: &[&str] = &[
     "/etc/sudoers",
     ".ssh/authorized_keys*",
     "postgresql*.conf",
+];
+
+/// The agent changes nothing of these files by a path, not even their mode.
+const PROTECTED: &[&str] = &[
+    "/etc/*shadow",
+    "/etc/fstab",
+    "/etc/group",
+    "/etc/nsswitch.conf",
+    "/etc/passwd",
+];
+/// Where packages put what runs.
+const PACKAGES_PLACES: &[&str] = &[
+    "/bin",
+    "/boot",
+    "/etc",
+    "/lib*",
+    "/opt",
+    "/sbin",
+    "/usr",
+    "/var/lib/dpkg",
 ];
 
 /// The actions for a row. Empty: none is safe, or the row lacks a cell that makes it exact.
@@ -55,7 +75,9 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
     let is_one_line = row["text"]
         .as_str()
         .is_some_and(|text| !text.trim().contains('\n'));
-    let has_own_line = is_one_line && (is_among(COMMAND_FILES) || is_among(SETTING_FILES));
+    let is_script = is_among(COMMAND_FILES) && !matches!(row["kind"].as_str(), Some("cron" | "anacron"));
+    let breaks_script = is_script && row["text"].as_str().is_some_and(is_part_of_block);
+    let has_own_line = is_one_line && !breaks_script && (is_among(COMMAND_FILES) || is_among(SETTING_FILES));
     let line = || {
         vec![remedy(
             Removal::DisableService,
@@ -92,6 +114,36 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
     remedies.into_iter().flatten().collect()
 }
 
+/// Whether a shell's line seems to open, continue or close a command of several lines. Without it, the rest may not parse.
+fn is_part_of_block(line: &str) -> bool {
+    let code = line.split(" #").next().unwrap_or(line).trim_end();
+    let words = Vec::from_iter(code.split([' ', '\t', ';', '&', '(', ')']));
+    let count = |wanted: &[&str]| words.iter().filter(|word| wanted.contains(word)).count();
+    let opened = count(&["if", "case", "for", "while", "until", "{"]);
+    line.starts_with([' ', '\t'])
+        || opened != count(&["fi", "esac", "done", "}"])
+        || (opened == 0 && count(&["then", "else", "elif", "do"]) > 0)
+        || ["\\", "|", "&&", "(", "()", ";;"]
+            .iter()
+            .any(|end| code.ends_with(end))
+        || code.contains("<<")
+}
+
+/// For a host whose package database is damaged. Its own files then seem to come from no package. The match stays,
+/// because an intruder can do that damage.
+pub fn withhold_from_system(found: &mut Match) {
+    let mut files = found.links.iter().filter_map(|link| link.strip_prefix("file:"));
+    if found.provenance.is_some()
+        && files.any(|path| PACKAGES_PLACES.iter().any(|place| covers(place, path.as_bytes())))
+    {
+        if found.provenance.as_deref() == Some("unowned") {
+            found.provenance = Some("unknown".to_owned());
+        }
+        found.remedies.clear();
+        found.advice = Some("The package database was not read whole, so this may be a part of the system. Mend what the gaps name, and check again.".to_owned());
+    }
+}
+
 /// Without one of its ordinary lines, PAM may let in anybody or nobody.
 fn is_needed_by_pam(row: &Value) -> bool {
     let (module, text) = (
@@ -118,6 +170,10 @@ pub(crate) fn is_vital(path: &str) -> bool {
 
 /// The actions that take these traits from a row's file, as far as it has them.
 pub(crate) fn of_traits(row: &Value, traits: &[Trait]) -> Vec<Remedy> {
+    let path = row["path"].as_str().unwrap_or_default().as_bytes();
+    if PROTECTED.iter().any(|pattern| covers(pattern, path)) {
+        return Vec::new();
+    }
     let present = row["traits"].as_array().into_iter().flatten();
     let remedies = present
         .filter(|name| row["sha256"].is_string() && traits.iter().any(|one| *name == one.as_str()))
@@ -268,6 +324,22 @@ mod tests {
             Vec::from_iter(remedies.iter().map(|remedy| remedy.only)),
             [Some(Trait::Immutable)]
         );
+    }
+
+    #[test]
+    fn remedy_takes_no_line_out_of_a_block_of_a_shell() {
+        let count = |text: &str| {
+            of_row(
+                "startup",
+                &json!({"kind": "shell", "path": "/root/.profile", "added": true, "text": text}),
+            )
+            .len()
+        };
+        assert_eq!(
+            ["if a; then", "  b", "else", "fi # c", "sudo(){", "}", "a |"].map(count),
+            [0; 7]
+        );
+        assert_eq!(["a &", "if a; then b; fi", "sudo() { ${a}; }"].map(count), [1; 3]);
     }
 
     #[test]

@@ -78,6 +78,21 @@ pub fn detail(table: &Table, row: &Value, identity: &[String]) -> String {
     cells(row, columns.iter().copied())
 }
 
+/// The package that vouches for the row's content, as `NAME=VERSION`.
+pub fn package(table: &Table, row: &Value, identity: &[String]) -> Option<String> {
+    if table.name == "packages" && identity.iter().any(|column| column == "sha256") {
+        return Some(short(&format!(
+            "{}={}",
+            text(&row["name"]),
+            text(&row["version"])
+        )));
+    }
+    row["package"]
+        .as_str()
+        .filter(|_| row["provenance"] != "modified")
+        .map(short)
+}
+
 /// The things that tie the row to others. What a package ships ties nothing: many implants use the same shell.
 ///
 /// `is_removed`: the check calls the row's process an implant, and not its victim.

@@ -2,7 +2,7 @@
 
 super::table! {
     /// Installed software. npm and Python packages are looked for on all local disks, or beneath `paths`.
-    pub struct Package in "packages" takes ["paths", "depth", "container"] {
+    pub struct Package in "packages" takes ["paths", "depth", "container", "hash"] {
         /// `deb`, `rpm`, `npm` or `python`.
         kind: &'static str = shown => ["deb", "rpm", "npm", "python"],
         /// The package's name.
@@ -21,5 +21,7 @@ super::table! {
         installed_ms: Option<i64>,
         /// The database of a deb or rpm package, or the folder of another.
         path: String = shown,
+        /// With `include: [hash]`: one hash of the digests that a deb or rpm package records, without its configuration.
+        sha256: Option<String>,
     }
 }

@@ -39,7 +39,8 @@ impl Census {
         self.counts.get(digest).copied().unwrap_or(0)
     }
 
-    pub fn is_rare(&self, found: &Match) -> bool {
+    /// `is_upgrade`: the host's baseline has another version of the match's package.
+    pub fn is_rare(&self, found: &Match, is_upgrade: bool) -> bool {
         let count = self.count(&found.digest);
         if !is_few(count, self.hosts) {
             return false;
@@ -47,7 +48,7 @@ impl Census {
         let mut peers = self.count(&check_digest(&found.check));
         // Hosts upgrade at different times. A common package's file is compared among those with the same version.
         if let Some([any, same]) = found.package.as_deref().map(package_digests)
-            && !is_few(self.count(&any), peers)
+            && (is_upgrade || super::own_version(found).is_some() || !is_few(self.count(&any), peers))
         {
             peers = peers.min(self.count(&same));
         }

@@ -149,12 +149,14 @@ impl Judge {
             self.accepted += u64::from(found.only_if.is_none());
             return None;
         }
+        let is_upgrade = !is_accepted && self.note_upgrade(host, &found);
         // A check that is younger than the baseline cannot tell what is new.
         let is_new = !is_accepted
+            && !is_upgrade
             && self.baseline.has(host, &check_digest(&found.check))
-            && !self.note_upgrade(host, &found);
+            && own_version(&found).is_none_or(|version| self.baseline.has(host, &version));
         let census = &self.kinds[kind];
-        let is_rare = census.is_rare(&found);
+        let is_rare = census.is_rare(&found, is_upgrade);
         let is_foreign = matches!(
             found.provenance.as_deref(),
             Some("unowned" | "modified" | "missing")
@@ -215,6 +217,12 @@ impl Judge {
         });
         self.is_cut |= count > LISTING_LENGTH_MAX;
     }
+}
+
+/// The digest of a package's version, if the match is that package's content. Only equal versions must be equal.
+fn own_version(found: &Match) -> Option<String> {
+    let [_, version] = package_digests(found.package.as_deref().filter(|_| found.table == "packages")?);
+    Some(version)
 }
 
 /// The findings of a result, implant by implant.

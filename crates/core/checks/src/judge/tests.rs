@@ -107,6 +107,43 @@ fn change_is_excused_only_by_an_upgrade_which_is_named() {
 }
 
 #[test]
+fn digests_of_a_package_are_compared_only_within_its_version() {
+    let with = |name: &str, version: &str, sha256: &str| {
+        host(&[(
+            "rewritten-package",
+            json!({"name": name, "version": version, "sha256": sha256}),
+        )])
+    };
+    let stock = vec![with("p", "1", "a"); 5];
+    let after = |odd| lines(&judge(&stock, &[vec![odd], stock.clone()].concat(), false));
+    assert_eq!(after(with("p", "1", "b")), ["h0 [Rare, New] 1/6"]);
+    assert_eq!(after(with("p", "2", "b")), [""; 0]);
+    assert_eq!(after(with("q", "1", "b")), [""; 0]);
+}
+
+#[test]
+fn upgrade_of_an_accepted_package_is_not_rare() {
+    let fleet = [vec![with_file("b", "p=2")], vec![host(&[]); 5]].concat();
+    assert_eq!(lines(&judge(&[with_file("a", "p=1")], &fleet, false)), [""; 0]);
+}
+
+#[test]
+fn damaged_database_leaves_no_command_against_the_system() {
+    let file = |path| {
+        (
+            "unowned-setuid",
+            json!({"path": path, "provenance": "unowned", "sha256": "a".repeat(64)}),
+        )
+    };
+    let mut matches = host(&[file("/usr/bin/sudo"), file("/tmp/sh")]).matches;
+    matches.iter_mut().for_each(remedy::withhold_from_system);
+    let seen = matches
+        .iter()
+        .map(|found| (found.remedies.len(), found.provenance.as_deref()));
+    assert_eq!(Vec::from_iter(seen), [(0, Some("unknown")), (1, Some("unowned"))]);
+}
+
+#[test]
 fn change_is_unknown_without_a_baseline() {
     let judged = judge(&[], &[with_file("a", "p=1")], true);
     assert_eq!(

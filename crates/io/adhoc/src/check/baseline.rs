@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use catalogue::Json;
-use catalogue::findings::{CHECK, Checked};
+use catalogue::findings::{CHECK, Checked, Severity};
 use checks::{Baseline, Inventory};
 use client::view::Run;
 use client::{Api, Client, ErrorKind, Result};
@@ -18,6 +18,8 @@ pub struct Accepted {
     pub hosts: Vec<String>,
     /// The hosts of which the run has no inventory. Their baseline stays.
     pub left_out: Vec<String>,
+    /// How many findings of high severity it accepts.
+    pub high: u32,
 }
 
 /// Accepts what a run saw on the chosen hosts, or on all its hosts. No host is asked again.
@@ -43,6 +45,7 @@ pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>)
             "check them again, and accept that run",
         ));
     }
+    let mut high = 0;
     let mut baseline = current(client).await?;
     baseline.clear(hosts.iter().map(String::as_str));
     for host in &hosts {
@@ -53,11 +56,14 @@ pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>)
             )
         })?;
         baseline.accept(host, &inventory);
+        let certain = inventory.matches.iter().filter(|found| found.only_if.is_none());
+        high += certain.filter(|found| found.severity == Severity::High).count() as u32;
     }
     Ok(Accepted {
         text: baseline.to_text(),
         hosts,
         left_out,
+        high,
     })
 }
 

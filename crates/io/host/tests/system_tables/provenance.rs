@@ -81,6 +81,23 @@ fn provenance_compares_files_with_their_package() {
 }
 
 #[test]
+fn hash_of_a_package_changes_with_a_recorded_digest() {
+    let system = with_package(&["/opt/a"]);
+    let query = Query {
+        include: vec!["hash".into()],
+        ..system.query()
+    };
+    let mut rows = All(Vec::new());
+    Tracer::default().read("packages", &query, &mut rows).unwrap();
+    system.write("/var/lib/dpkg/info/p.md5sums", format!("{:032}  /opt/a\n", 0));
+    Tracer::default().read("packages", &query, &mut rows).unwrap();
+    assert_ne!(
+        rows.0[0]["sha256"].as_str().unwrap(),
+        rows.0[1]["sha256"].as_str().unwrap()
+    );
+}
+
+#[test]
 fn provenance_is_unknown_and_a_gap_without_a_database() {
     let system = System::new();
     system.write("/opt/a", "");

@@ -9,7 +9,7 @@ use rustix::fs::FileType;
 use serde::Deserialize;
 
 use super::system::disk::{Folder, TEXT_BYTES_MAX, content, present, shown};
-use super::system::installed::{self, Files};
+use super::system::installed::{self, Algorithm, Files, Shipped};
 use super::system::tree;
 use super::{Query, Rows, Stop, text};
 use crate::Refusal;
@@ -42,7 +42,13 @@ struct Manifest {
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Package>) -> Result<(), Stop> {
     let is_whole_host = query.paths.is_empty();
     if is_whole_host && (query.wants("kind", "deb") || query.wants("kind", "rpm")) {
-        installed::each(query, rows, Files::Without, &mut |rows, package, _| {
+        let files = if query.includes("hash") {
+            Files::With
+        } else {
+            Files::Without
+        };
+        installed::each(query, rows, files, &mut |rows, mut package, shipped| {
+            package.sha256 = hash_of_digests(&shipped);
             rows.push(package)
         })?;
         installed::name_others(query, rows);
@@ -66,6 +72,20 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Package>) -> Result<(), Stop>
         }
     }
     Ok(())
+}
+
+/// Paths are left out, because other packages divert them.
+fn hash_of_digests(shipped: &[Shipped<'_>]) -> Option<String> {
+    let mut digests = Vec::from_iter(
+        shipped
+            .iter()
+            .filter(|file| !file.is_config)
+            .filter_map(|file| Some(file.digest?.1)),
+    );
+    digests.sort_unstable();
+    let mut hasher = Algorithm::Sha256.hasher();
+    hasher.update(&digests.concat());
+    (!digests.is_empty()).then(|| hasher.finish())
 }
 
 fn visit(

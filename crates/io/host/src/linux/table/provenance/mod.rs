@@ -18,6 +18,8 @@ use crate::ActionError;
 #[derive(Default)]
 pub struct Tracer {
     database: Option<Database>,
+    /// Whether a file may belong to a package although it is `unowned`.
+    pub lacks_owners: bool,
 }
 
 impl Tracer {
@@ -41,6 +43,10 @@ impl Tracer {
             Some(database) => database,
             unread => unread.insert(read_database(query, &mut own_gaps)?),
         };
+        self.lacks_owners |= own_gaps
+            .all
+            .iter()
+            .any(|gap| gap.path.extension().is_none_or(|end| end != "md5sums"));
         let mut untraced = query.clone();
         (untraced.equals).retain(|column, _| !R::TABLE.includes_for(column).contains(&"provenance"));
         let mut origins = Origins {

@@ -96,6 +96,7 @@ pub fn each<R: Row>(
                 vendor: cell("Maintainer"),
                 installed_ms: list_stat.as_ref().map(changed_ms),
                 path: shown(path),
+                sha256: None,
                 name,
                 version,
                 arch,

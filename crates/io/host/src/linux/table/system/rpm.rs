@@ -80,6 +80,7 @@ fn parse<'a>(bytes: &'a [u8], path: &Path, files: Files) -> Result<(Package, Vec
         source: header.text(rpm::SOURCE_RPM),
         vendor: header.text(rpm::VENDOR),
         status: None,
+        sha256: None,
         installed_ms: header
             .number(rpm::INSTALL_TIME)
             .map(|seconds| i64::from(seconds) * 1000),
