@@ -52,7 +52,7 @@ cases:
       run: succeeded
       steps: {verify_block: succeeded, watch: skipped, incident: skipped}
       asked: [{step: block, host: gw, with: {address: 203.0.113.9, ttl: 24h}, times: 1}]
-      notified: [{to: "webhook:pagerduty", text: "Blocked 203.0.113.9: known bad address", times: 1}]
+      notified: [{to: "webhook:pagerduty", text: "Blocked 203.0.113.9: known bad address\nThe block lasts 24h. To end it", times: 1}]
       outputs: {action: block, why: known bad address}
 
   a slow provider is asked again:

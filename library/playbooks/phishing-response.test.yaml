@@ -183,6 +183,14 @@ cases:
     fakes: {parse: *disguised, urls: *unlisted, sender: *stranger}
     expect: {run: succeeded, steps: {purge: succeeded}}
 
+  without a provider, people hear that no link is blocked:
+    config: {intel_providers: null}
+    fakes: {parse: *disguised, sender: *stranger}
+    expect:
+      run: succeeded
+      steps: {block: {tasks: 0}, hand_over: succeeded}
+      notified: [{text: "NOT blocked, because no provider", times: 1}]
+
   the allow list excuses a disguised link:
     fakes: {parse: *disguised, urls: *allowed}
     expect: {run: succeeded, outputs: {verdict: benign}}

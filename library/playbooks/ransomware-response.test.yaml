@@ -19,6 +19,7 @@ fakes:
   scan: {output: {matches: []}}
   sockets: {output: {table: sockets, rows: [], complete: true}}
   isolated: {output: {id: INC-9, status: open}}
+  no_backup: {output: {id: INC-9, status: open}}
   collect: {output: {}}
   backups: {output: {host: a1, snapshots: &snapshots [{id: 5f2c9a01, time: "2026-01-03T03:00:00Z", age: 1d}], skipped: []}}
   restore: {output: {host: a1, restored_from: "2026-01-04T00:00:00Z"}}
@@ -138,12 +139,25 @@ cases:
   a host that is not chosen, or has no backup, does not hold back the others:
     fakes:
       backups: [{host: a2, error: not_found}, {output: {host: a1, snapshots: *snapshots, skipped: []}}]
-      restore: [{host: a2, error: not_found}, {output: {host: a1, restored_from: "2026-01-03T03:00:00Z"}}]
+      tell_no_backup: {error: unavailable}
     people: {choose_restore: {by: bea, fill: {point: "2026-01-04T00:00:00Z", hosts: [a1, a2]}, reason: a3 is sound}}
     expect:
       run: failed
       steps: {backups: {hosts: {a1: succeeded, a2: failed, a3: skipped}}}
-      asked: [{step: restore, host: a1, times: 1}, {step: restore, host: a2, with: {snapshots: []}}, {step: restore, host: a3, times: 0}]
+      asked: [{step: restore, host: a1, times: 1}, {step: restore, host: a2, times: 0}, {step: restore, host: a3, times: 0}]
+
+  without a repository, people hear the cause and approve nothing:
+    inputs: {hosts: [a1]}
+    fakes: {backups: {error: no_repository, message: it has no repository}}
+    expect:
+      run: failed
+      asked: [{step: backups, times: 1}, {step: restore, times: 0}, {step: no_backup, times: 1}]
+      notified: [{to: "webhook:pagerduty", text: "1 host(s) are NOT restored. a1: it has no repository", times: 1}]
+
+  a restore that cannot succeed is not tried again:
+    inputs: {hosts: [a1]}
+    fakes: {restore: {error: changed}}
+    expect: {run: failed, asked: [{step: restore, times: 1}]}
 
   nothing is restored when somebody says so:
     people: {choose_restore: {by: bea, deny: the backups are lost}}
