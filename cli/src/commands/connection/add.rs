@@ -12,13 +12,13 @@ use super::{TEST_TIMEOUT, draft::Draft, form};
 use crate::{
     args::{AddConnection, Global, LocalFlags},
     commands::{
-        confirm::can_ask,
+        confirm::{ask_for, can_ask},
         context, documents,
         enroll_token::shell_word,
         hosts::usage,
         identity, key_values,
         local::{Local, SERVICE_HOME},
-        runtime,
+        runtime, warn,
     },
     error::{CliError, Result},
     exit_codes,
@@ -88,8 +88,18 @@ pub async fn add(
     for field in form.iter_mut().filter(|field| field.key == "to") {
         field.is_required = args.approvals || args.is_for_messages;
     }
-    let draft = Draft::fill(&kind, &form, &key_values(&args.set)?, can_ask())?;
-    let tested = test(&name, &draft, integration, args).await?;
+    let mut draft = Draft::fill(&kind, &form, &key_values(&args.set)?, can_ask())?;
+    let mut no_test = args.no_test;
+    let tested = loop {
+        match test(&name, &draft, integration.clone(), args.approvals, no_test).await {
+            // Flags are in the shell's history, but typed answers would be lost.
+            Err(error) if can_ask() && args.set.is_empty() => {
+                warn(&Vec::from_iter(error.what.lines().map(str::to_owned)));
+                no_test = correct(&name, &mut draft, &form)? || args.no_test;
+            }
+            tested => break tested?,
+        }
+    };
 
     let mut text = clean(
         &tested
@@ -199,7 +209,8 @@ async fn test(
     name: &str,
     draft: &Draft,
     integration: Option<Arc<Integration>>,
-    args: &AddConnection,
+    must_notify: bool,
+    no_test: bool,
 ) -> Result<Option<String>> {
     let scratch =
         tempfile::tempdir().map_err(|error| CliError::file("write in", &std::env::temp_dir(), &error))?;
@@ -215,12 +226,12 @@ async fn test(
     let published = integration.map(|integration| (integration.name.clone(), Ok(integration)));
     let connections =
         Connections::from_iter([(name.to_owned(), opened)]).with_published(published.into_iter().collect());
-    let connector = match args.approvals {
+    let connector = match must_notify {
         true => connections.provider(name, connect::NOTIFY),
         false => connections.get(name),
     };
     let connector = connector.map_err(|error| CliError::invalid(error.message))?;
-    if args.no_test {
+    if no_test {
         return Ok(None);
     }
     let why = match timeout(TEST_TIMEOUT, connector.preflight()).await {
@@ -233,6 +244,24 @@ async fn test(
         format!("{name} was not added, because its test failed: {why}"),
     )
     .with_hint("correct it, or add `--no-test` if this computer cannot reach the system now"))
+}
+
+/// Asks how to go on after a failed test. True: the connection is kept without a test.
+fn correct(name: &str, draft: &mut Draft, form: &[form::Field]) -> Result<bool> {
+    let keys = Vec::from_iter(form.iter().map(|field| field.key.as_str())).join(", ");
+    let about = format!("`test` again, `keep` it untested, `stop`, or change one of {keys}");
+    loop {
+        match ask_for("next", &about, "test")?.as_str() {
+            "test" => return Ok(false),
+            "keep" => return Ok(true),
+            "stop" => return Err(CliError::new(exit_codes::FAILED, format!("{name} was not added"))),
+            key => {
+                if let Some(field) = form.iter().find(|field| field.key == key) {
+                    return draft.ask(field).map(|()| false);
+                }
+            }
+        }
+    }
 }
 
 /// Writes beside the folder first, so that a coordinator never reads half of a connection.

@@ -2,7 +2,7 @@
 
 use std::{
     collections::{BTreeMap, HashMap},
-    path::Path,
+    path::{Path, PathBuf},
 };
 
 use certs::files::{self, SECRET_MODE};
@@ -122,9 +122,11 @@ impl Draft {
         !has(&field.key) && !is_replaced && field.only_with.is_none_or(has)
     }
 
-    /// Asks until the answer is usable.
-    fn ask(&mut self, field: &Field) -> Result<()> {
+    /// Asks until the answer is usable. It replaces an earlier one.
+    pub fn ask(&mut self, field: &Field) -> Result<()> {
         let Field { key, default, .. } = field;
+        self.values.remove(key);
+        self.files.remove(key);
         let is_optional = !field.is_required && default.is_empty();
         let about = format!("{}{}", field.about, if is_optional { " (optional)" } else { "" });
         loop {
@@ -152,7 +154,7 @@ impl Draft {
     /// `is_text`: a value such as `007` is not a number.
     fn set(&mut self, key: &str, text: &str, is_text: bool) -> Result<()> {
         if is_copied(key) {
-            let path = Path::new(if text == "-" { "/dev/stdin" } else { text });
+            let path = &expand_home(if text == "-" { "/dev/stdin" } else { text });
             // The text may be the secret itself, which no message must repeat.
             if !path.exists() {
                 return Err(CliError::invalid(format!(
@@ -163,7 +165,7 @@ impl Draft {
         }
         let value = match text.parse::<Value>() {
             _ if LIVE_FILES.contains(&key) => {
-                let path = std::path::absolute(text)
+                let path = std::path::absolute(expand_home(text))
                     .map_err(|error| CliError::file("find", text.as_ref(), &error))?;
                 path.display().to_string().into()
             }
@@ -186,6 +188,12 @@ impl Draft {
         self.files.insert(key.to_owned(), bytes);
         Ok(())
     }
+}
+
+/// No shell has expanded the `~` of an answer, and not every shell does so after `KEY=`.
+fn expand_home(path: &str) -> PathBuf {
+    let in_home = path.strip_prefix("~/").zip(std::env::home_dir());
+    in_home.map_or_else(|| path.into(), |(rest, home)| home.join(rest))
 }
 
 fn is_copied(key: &str) -> bool {

@@ -86,12 +86,14 @@ impl CallError {
     /// The answer is missing or incomplete. `is_harmless`: nothing was sent, or the request changes nothing.
     pub fn lost(why: impl Display, is_harmless: bool) -> CallError {
         let mut why = why.to_string();
-        // Each protocol's library wraps this error of rustls in its own way, but all print its name.
+        // Each protocol's library wraps these errors of rustls in its own way, but all print their names.
         if why.contains("CaUsedAsEndEntity") {
             why.push_str(
                 "; the server's certificate is marked as an authority, as self-signed ones often are: \
                  issue it with basicConstraints=CA:FALSE",
             );
+        } else if why.contains("UnknownIssuer") {
+            why.push_str("; give the certificate of the server's CA in `ca_file`");
         }
         match is_harmless {
             true => CallError::failed(codes::UNREACHABLE, why),

@@ -132,9 +132,13 @@ impl Connector for Smtp {
             .await;
         begun.map_err(|error| self.failure(&error, true))?;
         // Many servers check the sender and its right to relay only now. The sender need not have a mailbox.
-        let mut recipient = self.from.email.clone();
+        let team = self.team.as_ref().and_then(|to| to.parse().ok());
+        let mut recipient: Address = team.unwrap_or_else(|| self.from.email.clone());
         if let Err(error) = connection.command(Rcpt::new(recipient.clone(), Vec::new())).await {
             let refused = self.failure(&error, true);
+            if self.team.is_some() {
+                return Err(refused);
+            }
             recipient = Address::new("postmaster", recipient.domain()).map_err(|_| refused.clone())?;
             let accepted = connection.command(Rcpt::new(recipient.clone(), Vec::new())).await;
             accepted.map_err(|_| refused)?;

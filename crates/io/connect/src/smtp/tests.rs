@@ -131,4 +131,18 @@ async fn preflight_needs_a_recipient_that_the_server_accepts() {
             "{expected}"
         );
     }
+
+    let with_team =
+        Connections::from_toml(folder.path(), &format!("{keys}\nto = 'soc@corp.example'")).unwrap();
+    let smtp = with_team.get("mail").unwrap();
+    for (reply, expected) in [
+        (done, "the recipient soc@corp.example"),
+        (denied, "relay access denied"),
+    ] {
+        let replies = ["220 mail\r\n", done, done, reply];
+        let serve = async { converse(listener.accept().await.unwrap().0, &replies).await };
+        let (result, verbs) = tokio::join!(smtp.preflight(), serve);
+        assert!(result.unwrap_or_else(|error| error.message).contains(expected));
+        assert_eq!(verbs.iter().filter(|verb| *verb == "RCPT").count(), 1);
+    }
 }
