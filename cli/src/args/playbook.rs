@@ -133,7 +133,7 @@ pub struct Arm {
     /// Take the defaults without asking.
     #[arg(long)]
     pub defaults: bool,
-    /// Send no test message.
+    /// Send no test message, and test neither new connections nor backups.
     #[arg(long)]
     pub no_test: bool,
     #[command(flatten)]

@@ -49,6 +49,10 @@ pub struct Installer {
     /// hosts. A host that lists its own logs keeps them.
     #[arg(long)]
     pub allow_logs: bool,
+    /// A key of the hosts' restic repository, as in `[backup.NAME]` of agent.toml. Paths are those on the host, and
+    /// `{host}` stands for its host name. Can be repeated. A host that names its own repository keeps it.
+    #[arg(long, value_name = "KEY=VALUE")]
+    pub backup: Vec<String>,
     /// How many approvers must sign before a new host destroys or hands out secret files; 0 turns that off [default:
     /// the policy's number of approvers, at least 1]
     #[arg(long, value_name = "NUMBER", value_parser = clap::value_parser!(u32).range(0..=i64::from(approval::SIGNATURES_MAX)))]

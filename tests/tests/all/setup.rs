@@ -120,7 +120,7 @@ fn arm_sets_each_story_up_with_only_a_chat() {
         assert_eq!(as_json(&computer, list), json!([]));
     }
 
-    computer.ok("connection add slack --set url_file=good --replace");
+    computer.ok("connection add slack --set url_file=~/good --replace");
     let armed = as_json(&computer, arm);
     assert_eq!(armed["left_out"], json!(["backup_server", "switch"]));
     assert_eq!(
@@ -128,7 +128,13 @@ fn arm_sets_each_story_up_with_only_a_chat() {
         format!("https://{}.1:7443/hooks/wazuh", computer.network)
     );
     assert_eq!(slack.count("playbook ransomware-response"), 1);
-    assert!(as_json(&computer, &format!("{arm} --set backup_server=127.0.0.1:8000"))["hook"].is_null());
+    assert!(
+        as_json(
+            &computer,
+            &format!("{arm} --set backup_server=127.0.0.1:8000 --no-test")
+        )["hook"]
+            .is_null()
+    );
 
     let unready = |line: &str, lack: &str| {
         let output = computer.run(line);
@@ -138,6 +144,7 @@ fn arm_sets_each_story_up_with_only_a_chat() {
             "{output:?}"
         );
     };
+    unready(arm, "web-1 named no snapshots");
     let arm = "playbook arm library:login-response";
     computer.refused(&format!("{arm} --set gateways=web-9"), 2, "selects no host");
     unready(arm, "--allow-logs");

@@ -273,3 +273,28 @@ fn installer_allows_the_usual_logs_and_keeps_own_lists() {
         );
     }
 }
+
+#[test]
+fn installer_names_a_backup_repository_and_corrects_only_its_own() {
+    let computer = cluster(0);
+    let file = computer.home.path().join("agent.toml");
+    let flags = "--backup password_file=/pw --backup repository";
+    let after = |repository: &str| {
+        let output = install(&computer, &format!("{flags}={repository}"));
+        assert!(output.status.success(), "{output:?}");
+        std::fs::read_to_string(&file).unwrap()
+    };
+    assert!(after("/mistyped").contains("/mistyped"));
+    let own = after("/correct/{host}").replace(" # from the installer", "");
+    assert_eq!(
+        ["/correct/", "/mistyped", "{host}"].map(|text| own.contains(text)),
+        [true, false, false]
+    );
+    std::fs::write(&file, &own).unwrap();
+    assert_eq!(after("/other"), own);
+    computer.refused(
+        &format!("agent installer --no-agent {flags}=rest:https://ann:pw@backup/"),
+        2,
+        "has a password",
+    );
+}

@@ -9,6 +9,7 @@ mod settings;
 
 use std::{collections::BTreeSet, ops::ControlFlow};
 
+use adhoc::snapshots;
 use client::{
     Api, Client, request_id,
     view::{Json, RunStatus},
@@ -17,7 +18,7 @@ use expr::eval::Scope;
 use playbook::manifest::{Kind as StepKind, Manifest};
 use proto::v1;
 use serde::Serialize;
-use serde_json::{Value, json};
+use serde_json::{Map, Value, json};
 
 use self::needs::{Kind, Need};
 use super::{
@@ -108,7 +109,10 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
     }
     for need in story {
         let outcome = match need.name {
-            needs::BACKUP_SERVER => arming.appoint_backup_admin().await,
+            needs::BACKUP_SERVER => {
+                arming.test_backups().await?;
+                arming.appoint_backup_admin().await
+            }
             _ => arming.feed(*need).await,
         };
         arming.allow_waiting(outcome)?;
@@ -253,6 +257,44 @@ impl Arming<'_> {
             return Ok(());
         }
         self.say(format!("Approval requests go to {}.", told.join(" and ")))
+    }
+
+    /// Few teams back up every host, so the story is ready once one host can be restored. The others are named.
+    async fn test_backups(&mut self) -> Result<()> {
+        if self.args.no_test || self.config[needs::BACKUP_SERVER].is_null() {
+            return Ok(());
+        }
+        let mut agents = self.agents().await?;
+        agents.retain(|agent| !agent.unconfirmed);
+        let hosts = agents.iter().map(|agent| agent.id.clone()).collect();
+        let offline = Vec::from_iter(
+            agents
+                .iter()
+                .filter(|agent| !agent.online)
+                .map(|agent| agent.id.clone()),
+        );
+        let with = Map::from_iter([
+            ("point".to_owned(), json!(jiff::Timestamp::now().to_string())),
+            ("paths".to_owned(), self.config["data_paths"].clone()),
+        ]);
+        let found = snapshots::ask(self.client, with, hosts, &offline).await;
+        let mut problems = snapshots::problems(&found);
+        problems.extend((!found.unknown.is_empty()).then_some(found.unknown));
+        let ready = found
+            .hosts
+            .iter()
+            .filter(|host| !host.snapshots.is_empty())
+            .count();
+        if ready == 0 {
+            self.report.lacks.push("no host has shown a backup to restore. The script of `cordon agent installer --backup` gives a host its repository".to_owned());
+            self.report.lacks.extend(problems);
+            return Ok(());
+        }
+        self.say(format!(
+            "{ready} of {} hosts have shown a backup to restore.",
+            agents.len()
+        ))?;
+        problems.into_iter().try_for_each(|problem| self.say(problem))
     }
 
     /// Only in a team of one may a person take a role. Elsewhere, publishing names the role that nobody holds.

@@ -205,6 +205,7 @@ impl Arming<'_> {
             let args = AddConnection {
                 kind: answer.to_owned(),
                 name: Some(ask_for("name", "what playbooks call the new connection", answer)?),
+                no_test: self.args.no_test,
                 is_for_messages: system.action == connect::NOTIFY,
                 ..AddConnection::default()
             };

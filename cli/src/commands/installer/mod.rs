@@ -17,7 +17,11 @@ use proto::v1::CreateEnrollTokenReply;
 use serde::Serialize;
 use sha2::{Digest as _, Sha256};
 
-use super::enroll_token::{self, shell_word};
+use super::{
+    enroll_token::{self, shell_word},
+    hosts::usage,
+    key_values,
+};
 use crate::{
     args::Installer,
     error::{CliError, Result},
@@ -68,6 +72,9 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     };
     let mut included = read_included(&paths)?;
     included.extend(args.allow_logs.then(|| ("logs", USUAL_LOGS.into())));
+    if !args.backup.is_empty() {
+        included.insert("backup", backup_table(&args.backup)?.into());
+    }
     let given_root = args
         .operator_root
         .as_deref()
@@ -135,6 +142,29 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         super::warn(&[hint.to_owned()]);
     }
     Ok(exit_codes::OK)
+}
+
+/// The table for `--backup`. The host's agent checks the other keys.
+fn backup_table(pairs: &[String]) -> Result<String> {
+    let keys = key_values(pairs)?;
+    if !keys.contains_key("password_file")
+        || keys.contains_key("repository") == keys.contains_key("repository_file")
+    {
+        return Err(usage(
+            "`--backup` needs `password_file`, and either `repository` or `repository_file`",
+        ));
+    }
+    let login = keys
+        .get("repository")
+        .and_then(|url| url.split_once("://")?.1.rsplit_once('@'));
+    if login.is_some_and(|(login, _)| login.contains(':')) {
+        return Err(
+            usage("`repository` has a password, and every user of a host can read agent.toml")
+                .with_hint("give `--backup repository_file=PATH`, with a file on the host"),
+        );
+    }
+    let table: toml::Table = keys.into_iter().map(|(key, value)| (key, value.into())).collect();
+    Ok(format!("[backup.main]\n{table}"))
 }
 
 fn agent_beside_this_program() -> Option<PathBuf> {

@@ -81,6 +81,18 @@ allow_logs() {
   start=restart
 }
 
+# A host's own repositories stay. The mark lets a later script correct the lines of an earlier one.
+name_backup() {
+  [ -f "$files/backup" ] || return 0
+  mark=' # from the installer'
+  if grep -v "$mark\$" $config | grep -Eq '^[[:space:]]*\[?[[:space:]]*backup[].]'; then
+    say "$config names its backup repository already, and keeps it"
+    return 0
+  fi
+  { grep -v "$mark\$" $config || true; sed "s/{host}/$(uname -n)/g; s/\$/$mark/" "$files/backup"; } | replace_config backup.main
+  start=restart
+}
+
 # Takes the text from standard input. The argument is the table that it adds.
 replace_config() {
   cp -p $config $config.new
@@ -129,6 +141,7 @@ main() {
     result=enrolled start=restart
   fi
   allow_logs
+  name_backup
   # This warns of what the agent cannot do here, such as isolating without nftables.
   name=$(cordon-agent check | sed 's|.*"agent":"[^"]*/\([^"]*\)".*|\1|')
   [ -n "$name" ] || exit 1

@@ -99,14 +99,42 @@ pub async fn add_to_plan(client: &mut Client, plan: &mut Plan, incident_id: &str
     }
     let give_up = Instant::now() + ANSWER_WAIT + GRACE;
     for ((question, steps), run_id) in questions.iter().zip(started) {
-        let restore = match run_id {
-            Ok(run_id) => collect(client, question, &plan.offline, run_id, give_up).await,
-            Err(error) => unknown(format!("the hosts could not be asked: {error}")),
-        };
+        let restore = collect(client, question, &plan.offline, run_id, give_up).await;
         for &at in steps {
             plan.steps[at].restores = Some(restore.clone());
         }
     }
+}
+
+/// Asks hosts which snapshots a restore with these parameters would take, within the limits of a plan.
+pub async fn ask(
+    client: &mut Client,
+    with: Map<String, Value>,
+    hosts: Vec<String>,
+    offline: &[String],
+) -> PlannedRestore {
+    let question = Question { with, hosts };
+    let started = start(client, &question, offline, "").await;
+    collect(
+        client,
+        &question,
+        offline,
+        started,
+        Instant::now() + ANSWER_WAIT + GRACE,
+    )
+    .await
+}
+
+/// The hosts that named no snapshots, in one line for each cause.
+pub fn problems(restore: &PlannedRestore) -> Vec<String> {
+    let mut missing: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
+    for host in restore.hosts.iter().filter(|host| !host.problem.is_empty()) {
+        missing.entry(&host.problem).or_default().push(&host.agent_id);
+    }
+    missing
+        .iter()
+        .map(|(problem, hosts)| format!("{} named no snapshots: {problem}", named(hosts)))
+        .collect()
 }
 
 /// Like [`add_to_plan`], for a caller that must not start runs. `why` is the reason that the plan gives.
@@ -135,17 +163,8 @@ pub fn say(plan: &Plan, say: &mut impl FnMut(String)) {
             " (the step may leave out some of these hosts)"
         };
         say(format!("{}: the snapshots as of now{but}:", step.name));
-        let mut missing: BTreeMap<&str, Vec<&str>> = BTreeMap::new();
-        for host in &restore.hosts {
-            for line in lines(host) {
-                say(format!("  {line}"));
-            }
-            if !host.problem.is_empty() {
-                missing.entry(&host.problem).or_default().push(&host.agent_id);
-            }
-        }
-        for (problem, hosts) in missing {
-            say(format!("  {} named no snapshots: {problem}", named(&hosts)));
+        for line in restore.hosts.iter().flat_map(lines).chain(problems(restore)) {
+            say(format!("  {line}"));
         }
         if restore.hosts.iter().any(|host| !host.snapshots.is_empty()) {
             say("  The run chooses again: a newer backup from before `point` takes their place.".to_owned());
@@ -267,9 +286,13 @@ async fn collect(
     client: &mut Client,
     question: &Question,
     offline: &[String],
-    run_id: Option<String>,
+    started: Result<Option<String>>,
     give_up: Instant,
 ) -> PlannedRestore {
+    let run_id = match started {
+        Ok(run_id) => run_id,
+        Err(error) => return unknown(format!("the hosts could not be asked: {error}")),
+    };
     let mut answers = Vec::new();
     if let Some(id) = &run_id {
         match wait(client, id, give_up).await {
