@@ -20,6 +20,8 @@ const RETRY_PAUSE_MIN: Duration = Duration::from_secs(1);
 const RETRY_PAUSE_MAX: Duration = Duration::from_secs(60);
 /// How long a review is still announced if it was answered first.
 const REVIEW_NEWS_MS: u64 = 24 * 60 * 60 * 1000;
+/// The most of a question that a message quotes.
+const QUESTION_CHARS_MAX: usize = 500;
 
 /// Never returns. Each recipient has its own loop, so one that is down delays no other.
 pub(crate) async fn announce_approvals(context: &Context) {
@@ -139,10 +141,23 @@ fn text(state: &State, approval: &Approval) -> String {
     let headline = match approval.escalated {
         _ if approval.is_review() => "reports what was done without approval",
         true => "is escalated",
+        false if approval.needs_signatures => "is waiting for a signature",
         false => "is waiting",
     };
+    let detail = match &approval.question {
+        // Events may have chosen parts of a question, so it cannot add lines of its own.
+        Some(question) if !question.text.is_empty() => {
+            let text = values::shorten(question.text.trim(), QUESTION_CHARS_MAX);
+            format!("\nThe question: {}", values::escape::visible(&text))
+        }
+        _ if approval.needs_signatures => format!(
+            "\nSigning takes an approver's own key: cordon approval approve {} --reason REASON",
+            approval.id
+        ),
+        _ => String::new(),
+    };
     format!(
-        "Approval {} {headline}: {}{}",
+        "Approval {} {headline}: {}{detail}{}",
         approval.id,
         request_in_words(state, approval),
         links::approval_lines(state, approval.id),

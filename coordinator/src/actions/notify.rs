@@ -94,9 +94,7 @@ async fn send(connections: &Connections, message: &Message, idempotency_key: &st
         tracing::info!(target: "notify", to = address, severity, task = key, text, "a playbook's message");
         return Ok(());
     };
-    let first_line = text.trim_start().lines().next().unwrap_or_default();
-    let subject = values::first_chars(first_line, SUBJECT_CHARS_MAX).to_owned();
-    let mut parameters = json!({"to": address, "subject": subject, "text": text, "key": key});
+    let mut parameters = json!({"to": address, "subject": subject(text), "text": text, "key": key});
     for (name, value) in [
         ("severity", severity.clone()),
         ("link", link.clone()),
@@ -174,9 +172,27 @@ fn split(to: &str) -> (&str, &str) {
     to.split_once(':').unwrap_or_default()
 }
 
+/// The first line. A long one is cut after a word, unless that loses half of it.
+fn subject(text: &str) -> String {
+    let line = text.trim_start().lines().next().unwrap_or_default();
+    if line.chars().count() <= SUBJECT_CHARS_MAX {
+        return line.to_owned();
+    }
+    let start = values::first_chars(line, SUBJECT_CHARS_MAX - "...".len());
+    let end = start.rfind(' ').filter(|at| *at > start.len() / 2);
+    format!("{}...", &start[..end.unwrap_or(start.len())])
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn long_subject_is_cut_after_a_word() {
+        assert_eq!(subject("Blocked it\nfor a day"), "Blocked it");
+        assert!(subject(&"approve ".repeat(20)).ends_with(" approve..."));
+        assert_eq!(subject(&"ü".repeat(200)).chars().count(), SUBJECT_CHARS_MAX);
+    }
 
     #[test]
     fn a_recipient_chooses_its_connection_and_never_guesses() {

@@ -41,7 +41,7 @@ pub(crate) const fn info() -> Action {
 pub(crate) const fn isolate() -> Action {
     Action {
         name: "host.isolate",
-        summary: "Isolates the host from the network in one transaction. Only the coordinators stay reachable.",
+        summary: "Isolates the host from the network in one transaction. Only the coordinators and what `allow` names stay reachable.",
         success: "The firewall rules are in force, and a new connection to a coordinator succeeded through them. On a host that only checks rules (`isolation.mode = \"check\"`) the task fails with `not_applied`. With `dry_run` nothing is isolated, and `isolated` is false. Over a connection, the other system says that the device is isolated.",
         impact: Impact::Contain,
         inverse: Some("host.release"),

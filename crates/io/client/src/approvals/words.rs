@@ -1,8 +1,14 @@
 //! An approval request in words: as a line, as cells of a list, and in full.
 
+use serde_json::{Map, Value};
 use values::escape::visible as clean;
 
 use crate::{compat, view, words::moment};
+
+/// A list of objects with more fields than these is no table, because most of its cells could be empty.
+const COLUMNS_MAX: usize = 12;
+/// A longer cell does not widen its column.
+const COLUMN_CHARS_MAX: usize = 80;
 
 /// An approval in a line. Not escaped yet.
 pub fn line(approval: &view::Approval) -> String {
@@ -325,7 +331,7 @@ fn effect(approval: &view::Approval, say: &mut impl FnMut(String)) {
         // Hosts often share parameters, so they are printed only when they change.
         if before != Some(&task.parameters.text) {
             for (name, value) in task.parameters.value().as_object().into_iter().flatten() {
-                say(format!("     with {name}: {value}"));
+                parameter(name, value, say);
             }
             before = Some(&task.parameters.text);
         } else {
@@ -339,6 +345,59 @@ fn effect(approval: &view::Approval, say: &mut impl FnMut(String)) {
     let mut parameters = approval.tasks.iter().map(|task| task.parameters.value());
     if approval.action == "backup.restore" && parameters.any(|with| with.get("snapshots").is_none()) {
         say("Warning: the request names no backup. The last one before `point` is restored, however old it is.".to_owned());
+    }
+}
+
+/// The fields in which these objects differ. None: the objects make no table.
+pub fn columns<'a>(objects: &[&'a Map<String, Value>]) -> Option<Vec<&'a String>> {
+    let (first, mut columns) = (objects.first()?, Vec::new());
+    for name in objects.iter().flat_map(|object| object.keys()) {
+        if !columns.contains(&name) {
+            columns.push(name);
+        }
+        if columns.len() > COLUMNS_MAX {
+            return None;
+        }
+    }
+    columns.retain(|name| objects.iter().any(|object| object.get(*name) != first.get(*name)));
+    // An id says least to a person, and a phone shows only the first columns.
+    columns.sort_by_key(|name| *name == "id");
+    (!columns.is_empty()).then_some(columns)
+}
+
+/// A list of objects is a table, below the fields that they share. Texts keep their quotes, so none can fake a column.
+fn parameter(name: &str, value: &Value, say: &mut impl FnMut(String)) {
+    let objects: Option<Vec<_>> = value
+        .as_array()
+        .and_then(|items| items.iter().map(Value::as_object).collect());
+    let objects = objects.unwrap_or_default();
+    let Some(columns) = columns(&objects) else {
+        return say(format!("     with {name}: {value}"));
+    };
+    say(format!("     with {} {name}:", objects.len()));
+    for (name, value) in objects[0].iter().filter(|(name, _)| !columns.contains(name)) {
+        say(format!("       {name}: {value}"));
+    }
+    let mut lines = vec!["       ".to_owned(); objects.len() + 1];
+    for name in columns {
+        let mut cells = vec![name.clone()];
+        cells.extend(
+            objects
+                .iter()
+                .map(|object| object.get(name).map_or("-".to_owned(), Value::to_string)),
+        );
+        let width = cells
+            .iter()
+            .map(|cell| cell.chars().count())
+            .max()
+            .unwrap_or(0)
+            .min(COLUMN_CHARS_MAX);
+        for (line, cell) in lines.iter_mut().zip(cells) {
+            *line += &format!("{cell:width$}  ");
+        }
+    }
+    for line in lines {
+        say(line.trim_end().to_owned());
     }
 }
 
@@ -410,6 +469,24 @@ mod tests {
             ],
             ..v1::Approval::default()
         })
+    }
+
+    #[test]
+    fn list_of_objects_is_a_table() {
+        let mails =
+            serde_json::json!([{"id": 1, "to": "ann", "subject": "Pay"}, {"id": 2, "subject": "Pay"}]);
+        let mut lines = Vec::new();
+        parameter("messages", &mails, &mut |line| lines.push(line.trim().to_owned()));
+        assert_eq!(
+            lines,
+            [
+                "with 2 messages:",
+                r#"subject: "Pay""#,
+                "to     id",
+                r#""ann"  1"#,
+                "-      2"
+            ]
+        );
     }
 
     #[test]

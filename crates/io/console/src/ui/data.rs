@@ -5,9 +5,6 @@ use serde_json::{Map, Value};
 
 use super::{table, time};
 
-/// A list of objects with more fields than these is no table, because most of its cells could be empty.
-const COLUMNS_MAX: usize = 12;
-
 type Fields = Map<String, Value>;
 
 /// The value of the field `name`.
@@ -50,18 +47,7 @@ fn fields<'a>(all: impl Iterator<Item = (&'a String, &'a Value)>) -> Markup {
 
 /// What all objects share is said once, above the table of what differs. None: they make no table.
 fn rows(objects: &[&Fields]) -> Option<Markup> {
-    let (first, mut columns) = (objects.first()?, Vec::new());
-    for name in objects.iter().flat_map(|object| object.keys()) {
-        if !columns.contains(&name) {
-            columns.push(name);
-        }
-        if columns.len() > COLUMNS_MAX {
-            return None;
-        }
-    }
-    columns.retain(|name| objects.iter().any(|object| object.get(*name) != first.get(*name)));
-    // An id says least to a person, and a phone shows only the first columns.
-    columns.sort_by_key(|name| *name == "id");
+    let (first, columns) = (objects.first()?, client::approvals::words::columns(objects)?);
     let shared = Vec::from_iter(first.iter().filter(|(name, _)| !columns.contains(name)));
     let labels = Vec::from_iter(columns.iter().map(|name| label(name)));
     let rows = html! {
@@ -69,12 +55,10 @@ fn rows(objects: &[&Fields]) -> Option<Markup> {
             tr { @for name in &columns { td { @if let Some(value) = object.get(*name) { (data(name, value)) } } } }
         }
     };
-    (!columns.is_empty()).then(|| {
-        html! {
-            div.rows {
-                @if !shared.is_empty() { (fields(shared.into_iter())) }
-                (table(&Vec::from_iter(labels.iter().map(String::as_str)), rows))
-            }
+    Some(html! {
+        div.rows {
+            @if !shared.is_empty() { (fields(shared.into_iter())) }
+            (table(&Vec::from_iter(labels.iter().map(String::as_str)), rows))
         }
     })
 }

@@ -49,6 +49,24 @@ pub fn field(label: &str, hint: &str, control: Markup) -> Markup {
     }
 }
 
+/// What to type for a playbook's type.
+pub fn type_hint(kind: &str) -> String {
+    if let Some(item) = kind.strip_prefix("list<").and_then(|rest| rest.strip_suffix('>')) {
+        return format!("{}, one on each line", type_hint(item));
+    }
+    match kind {
+        "timestamp" => "A time with its zone, such as `2026-03-01T14:30:00Z`",
+        "duration" => "A duration, such as `30m`",
+        "host" => "A host's name, such as `web-1`",
+        "ip" => "An address, such as `203.0.113.9`",
+        "cidr" => "A network, such as `203.0.113.0/24`",
+        "int" => "A whole number",
+        "string" => "Text",
+        _ => return format!("Type: `{kind}`"),
+    }
+    .to_owned()
+}
+
 pub fn text(label: &str, name: &str, value: &str, hint: &str) -> Markup {
     let control =
         html! { input type="text" name=(name) value=(value) autocomplete="off" spellcheck="false"; };

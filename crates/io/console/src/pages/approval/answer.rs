@@ -81,11 +81,11 @@ fn cannot_sign(approval: &view::Approval, identity: &Identity) -> Markup {
             "Its hosts demand signatures, and "
             @if identity.spiffe().role() == Role::Login { "this session never signs." } @else { "your certificate cannot sign." }
         } }
-        p {
-            @if !approval.needs_signatures { "Your approval counts, but the hosts still wait. " }
-            "Signing takes an approver's own key:"
-        }
+        p { "To approve and sign, use an approver's own key instead of this form:" }
         (ui::command(&format!("cordon approval approve {} --reason REASON", approval.id)))
+        @if !approval.needs_signatures {
+            p { "An approval without a signature counts too. The hosts then wait in a new request, which has another number to sign." }
+        }
     };
     ui::notice(Tone::Warn, body)
 }
@@ -127,6 +127,7 @@ fn control(field: &view::FormField) -> Markup {
         "" => "must be given".to_owned(),
         default => format!("{} if left empty", values::shorten(default, 200)),
     };
+    let hint = format!("{}; {default}", form::type_hint(&field.r#type));
     match field.r#type.as_str() {
         "bool" => form::select(
             &field.name,
@@ -134,10 +135,8 @@ fn control(field: &view::FormField) -> Markup {
             "",
             &[("", &default), ("true", "true"), ("false", "false")],
         ),
-        kind if kind.starts_with("list<") => {
-            form::area(&field.name, &name, "", &format!("{kind}, one a line; {default}"))
-        }
-        kind => form::text(&field.name, &name, "", &format!("{kind}; {default}")),
+        kind if kind.starts_with("list<") => form::area(&field.name, &name, "", &hint),
+        _ => form::text(&field.name, &name, "", &hint),
     }
 }
 

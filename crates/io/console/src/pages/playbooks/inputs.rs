@@ -59,10 +59,9 @@ fn control(manifest: &Manifest, name: &str, input: &Input, value: &str) -> Marku
     let (field, is_needed) = (field_of(name), input.default.is_none() && !takes_file);
     let mut hint = match &input.kind {
         _ if is_set => "Indicators: one on each line, or paste CSV, STIX or MISP.".to_owned(),
-        Type::List(item) => format!("One `{}` on each line.", playbook::type_name(item)),
         Type::Bool | Type::Enum(_) => String::new(),
         Type::Artifact => "The SHA-256 of evidence.".to_owned(),
-        kind => format!("Type: `{}`.", playbook::type_name(kind)),
+        kind => form::type_hint(&playbook::type_name(kind)) + ".",
     };
     if let Some(default) = input
         .default
