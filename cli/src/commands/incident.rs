@@ -44,6 +44,7 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
                 owner: owner.unwrap_or_default(),
                 before: String::new(),
                 by_priority: !all,
+                find_words: String::new(),
                 limit,
             };
             list(out, client, request).await

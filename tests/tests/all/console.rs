@@ -219,6 +219,27 @@ fn console_starts_exactly_the_plan_that_it_showed_and_only_once() {
 }
 
 #[test]
+fn search_finds_the_hosts_of_incidents_and_the_badges_of_runs() {
+    let mut computer = cluster(2);
+    computer.ok("incident open Payslip --host web-1");
+    start_kill(&mut computer);
+    until_asked(&computer, 1);
+    let console = Console::start(&computer, "");
+    for (address, is_found) in [
+        ("incidents?q=WEB-1+payslip", true),
+        ("incidents?all=true&q=web-1", true),
+        ("incidents?q=web-2", false),
+        ("runs?q=waiting", true),
+    ] {
+        assert_eq!(
+            console.get(address).text.contains("Nothing fits"),
+            !is_found,
+            "{address}"
+        );
+    }
+}
+
+#[test]
 fn restore_plan_says_why_snapshots_are_not_known() {
     let computer = cluster(0);
     enroll(&computer, &["db-1".to_owned()]);

@@ -19,6 +19,8 @@ use crate::error::{ApiError, invalid};
 
 /// The hosts that a person names when opening an incident.
 const INCIDENT_HOSTS_MAX: usize = 1_000;
+/// The words of a search that are looked for.
+const FIND_WORDS_MAX: usize = 16;
 
 impl Operators {
     pub(super) async fn list_incidents(
@@ -43,7 +45,8 @@ impl Operators {
             while !is_filled(&found, limit, weigh)
                 && let Some(page) = self.history().incidents(&state, before, &operator).await?
             {
-                found.extend(page.seen_by(&operator).filter(is_wanted).map(summary));
+                let seen = page.seen_by(&operator).filter(is_wanted);
+                found.extend(summaries(&page.state, seen, &operator, &asked.find_words));
                 before = page.end();
             }
         } else {
@@ -71,7 +74,12 @@ impl Operators {
             let seen = open
                 .into_iter()
                 .filter(|incident| state.incident_in_queue_of(Some(&operator), incident.id).is_ok());
-            found.extend(seen.take(limit + 1).map(summary));
+            found.extend(summaries(
+                &state,
+                seen.take(limit + 1),
+                &operator,
+                &asked.find_words,
+            ));
         }
         let (incidents, more) = fill(found.into_iter(), limit, weigh);
         Ok(v1::ListIncidentsReply { incidents, more })
@@ -340,6 +348,51 @@ fn warnings(state: &State, incident: &Incident, change: &IncidentChange) -> Vec<
     warnings
 }
 
+/// Summaries with their `words_found`. A search finds only what `get_incident` would show this person.
+fn summaries<'a>(
+    state: &State,
+    incidents: impl Iterator<Item = &'a Incident>,
+    operator: &str,
+    words: &str,
+) -> Vec<v1::IncidentSummary> {
+    let words = Vec::from_iter(
+        words
+            .split_whitespace()
+            .take(FIND_WORDS_MAX)
+            .map(str::to_lowercase),
+    );
+    if words.is_empty() {
+        return incidents.map(summary).collect();
+    }
+    let mut state = state.clone();
+    let searched = |incident: &Incident| {
+        state.hide_foreign_runs(operator, incident.id);
+        let mut names = Vec::new();
+        if let Some(shown) = state.incidents().get(incident.id) {
+            names.extend(
+                state
+                    .hosts_of_incident(shown)
+                    .into_iter()
+                    .map(engine::id::AgentId::as_str),
+            );
+            names.extend(shown.observables.iter().map(|seen| seen.value.as_str()));
+            for row in shown.rows() {
+                names.extend(row.subject.iter().chain(&row.entities).map(triage::Entity::name));
+            }
+        }
+        let text = names.join(" ").to_lowercase();
+        v1::IncidentSummary {
+            words_found: words
+                .iter()
+                .filter(|word| text.contains(*word))
+                .cloned()
+                .collect(),
+            ..summary(incident)
+        }
+    };
+    incidents.map(searched).collect()
+}
+
 fn summary(incident: &Incident) -> v1::IncidentSummary {
     v1::IncidentSummary {
         id: incident.id.to_string(),
@@ -354,6 +407,7 @@ fn summary(incident: &Incident) -> v1::IncidentSummary {
             .as_ref()
             .map(|closure| closure.verdict.as_str().to_owned()),
         opened_at_ms: incident.opened_at.0,
+        words_found: Vec::new(),
         score: incident.score(),
         alerts: incident.rows().iter().map(|row| row.count).sum(),
         acknowledged_by: incident.acknowledged_by().cloned(),

@@ -19,14 +19,14 @@ use crate::{
 
 const LISTING: ui::Listing<view::Measure> = ui::Listing {
     path: "active",
-    text: Some(|one| {
+    text: Some(("kind, subject or place", |one| {
         let place = one
             .host
             .as_deref()
             .or(one.connection.as_deref())
             .unwrap_or_default();
         format!("{} {} {place}", words(&one.kind), one.subject)
-    }),
+    })),
     usual: "Usual order",
     orders: &[
         ("Time left", |a, b| {

@@ -16,7 +16,7 @@ use crate::{
 
 const LISTING: ui::Listing<view::Approval> = ui::Listing {
     path: "approvals",
-    text: Some(|one| {
+    text: Some(("request, playbook or person", |one| {
         format!(
             "{} {} {} {} {}",
             one.id,
@@ -25,7 +25,7 @@ const LISTING: ui::Listing<view::Approval> = ui::Listing {
             one.playbook,
             one.status
         )
-    }),
+    })),
     usual: "Newest",
     orders: &[
         ("Oldest", |a, b| a.id.cmp(&b.id)),

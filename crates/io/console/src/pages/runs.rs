@@ -17,7 +17,10 @@ use crate::{
 
 const LISTING: ui::Listing<v1::Run> = ui::Listing {
     path: "runs",
-    text: Some(|run| format!("{} {} {} {}", run.playbook, run.status, run.requester, run.id)),
+    text: Some(("playbook, status, person or id", |run| {
+        let state = Vec::from_iter(badges(run).into_iter().map(|(_, words)| words)).join(" ");
+        format!("{} {state} {} {}", run.playbook, run.requester, run.id)
+    })),
     usual: "Newest",
     orders: &[
         ("Oldest", |a, b| a.created_at_ms.cmp(&b.created_at_ms)),
@@ -60,15 +63,19 @@ pub fn table(runs: &[v1::Run]) -> Markup {
 
 /// The badges of a run: its status, and what the status alone would hide.
 pub fn state(run: &v1::Run) -> Markup {
-    html! {
-        (ui::status(&run.status))
-        @if !run.waits.is_empty() { " " (ui::status("gated")) }
-        @match RollbackStatus::of(&run.rollback) {
-            RollbackStatus::NotAsked | RollbackStatus::Running | RollbackStatus::Nothing => {}
-            RollbackStatus::Succeeded => { " " (ui::badge(ui::Tone::Plain, "rolled back")) }
-            other => { " " (ui::badge(ui::Tone::of(other.as_str()), &format!("rollback {other}"))) }
-        }
+    html! { @for (tone, words) in badges(run) { (ui::badge(tone, &words)) " " } }
+}
+
+fn badges(run: &v1::Run) -> Vec<(ui::Tone, String)> {
+    let status = |word: &str| (ui::Tone::of(word), ui::words(word));
+    let mut all = vec![status(&run.status)];
+    all.extend((!run.waits.is_empty()).then(|| status("gated")));
+    match RollbackStatus::of(&run.rollback) {
+        RollbackStatus::NotAsked | RollbackStatus::Running | RollbackStatus::Nothing => {}
+        RollbackStatus::Succeeded => all.push((ui::Tone::Plain, "rolled back".to_owned())),
+        other => all.push((ui::Tone::of(other.as_str()), format!("rollback {other}"))),
     }
+    all
 }
 
 async fn list(State(console): State<Console>, params: Params) -> Result<Page> {

@@ -10,17 +10,21 @@ use crate::{error::Result, params::Params};
 /// The most rows that are read from the cluster to search or sort them.
 const ARRANGED_ROWS_MAX: usize = 10_000;
 const ROWS_PER_CALL: u32 = 500;
-const SEARCH: &str = "q";
+/// The query's field with the words to find.
+pub const SEARCH: &str = "q";
 const SORT: &str = "sort";
 
 /// An order, with its words.
 pub type Order<T> = (&'static str, fn(&T, &T) -> Ordering);
 
+/// What a search finds, in words, and the text of a row in which it looks.
+pub type Search<T> = (&'static str, fn(&T) -> String);
+
 /// How the rows of one list are searched and sorted.
 pub struct Listing<T: 'static> {
     pub path: &'static str,
-    /// The text of a row in which a search looks. None: the cluster searches this list.
-    pub text: Option<fn(&T) -> String>,
+    /// None: the cluster searches this list.
+    pub text: Option<Search<T>>,
     /// The words for the order in which the rows come.
     pub usual: &'static str,
     pub orders: &'static [Order<T>],
@@ -43,7 +47,7 @@ impl<T> Listing<T> {
         let mut options = vec![("", self.usual)];
         options.extend(self.orders.iter().map(|(words, _)| (*words, *words)));
         html! {
-            @if self.text.is_some() { (form::text("Search for", SEARCH, query.text(SEARCH), "")) }
+            @if let Some((what, _)) = self.text { (form::text(&format!("Search for {what}"), SEARCH, query.text(SEARCH), "")) }
             (form::select("Sort by", SORT, query.text(SORT), &options))
         }
     }
@@ -68,7 +72,7 @@ impl<T> Listing<T> {
 
     /// The page of these rows that the query asks for, and the links to other pages.
     pub fn arrange(&self, mut rows: Vec<T>, query: &Params) -> Result<(Vec<T>, Markup)> {
-        if let Some(text) = self.text.filter(|_| query.has(SEARCH)) {
+        if let Some((_, text)) = self.text.filter(|_| query.has(SEARCH)) {
             rows.retain(|row| fits(&text(row), query));
         }
         if let Some((_, order)) = self.orders.iter().find(|(words, _)| *words == query.text(SORT)) {
@@ -125,7 +129,7 @@ mod tests {
 
     const NUMBERS: Listing<u32> = Listing {
         path: "numbers",
-        text: Some(|number| format!("Number {number}")),
+        text: Some(("number", |number| format!("Number {number}"))),
         usual: "Smallest",
         orders: &[("Largest", |a, b| b.cmp(a))],
     };

@@ -17,7 +17,7 @@ use maud::{Markup, Render, html};
 pub use self::{
     data::data,
     list::*,
-    listing::{Listing, fits, is_arranged},
+    listing::{Listing, SEARCH, fits, is_arranged},
     text::*,
 };
 use crate::link;

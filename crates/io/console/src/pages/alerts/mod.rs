@@ -20,7 +20,9 @@ use crate::{
 const PATH: &str = "alerts";
 const TRIGGERS: ui::Listing<view::Trigger> = ui::Listing {
     path: PATH,
-    text: Some(|trigger| format!("{} {} {}", trigger.id, trigger.on, trigger.what)),
+    text: Some(("trigger or event", |trigger| {
+        format!("{} {} {}", trigger.id, trigger.on, trigger.what)
+    })),
     usual: "Name",
     orders: &[
         ("Most matches", |a, b| b.matched.cmp(&a.matched)),

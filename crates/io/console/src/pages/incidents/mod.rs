@@ -40,18 +40,19 @@ const SEVERITIES: [(&str, &str); 6] = [
 
 const LISTING: ui::Listing<IncidentSummary> = ui::Listing {
     path: PATH,
-    text: Some(|one| {
+    text: Some(("title, owner, host or indicator", |one| {
         let known = [&one.priority, &one.reason, &one.owner, &one.verdict]
             .map(|text| text.as_deref().unwrap_or_default());
         format!(
-            "{} {} {} {} {}",
+            "{} {} {} {} {} {}",
             one.id,
             one.title,
             one.severity,
             one.status,
-            known.join(" ")
+            known.join(" "),
+            one.words_found.join(" ")
         )
-    }),
+    })),
     usual: "Usual order",
     orders: &[
         ("Score", |a, b| b.score.cmp(&a.score)),
@@ -124,6 +125,7 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
         let request = ListIncidentsRequest {
             include_closed: is_all,
             by_priority: !is_all,
+            find_words: query.text(ui::SEARCH).to_owned(),
             before,
             limit,
             ..ListIncidentsRequest::default()

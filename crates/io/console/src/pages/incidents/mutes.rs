@@ -24,7 +24,9 @@ const DAYS: [(&str, &str); 4] = [
 
 const LISTING: ui::Listing<view::Mute> = ui::Listing {
     path: "mutes",
-    text: Some(|mute| format!("{} {} {}", mute.alerts(), mute.reason, mute.by)),
+    text: Some(("alert, reason or person", |mute| {
+        format!("{} {} {}", mute.alerts(), mute.reason, mute.by)
+    })),
     usual: "Usual order",
     orders: &[
         ("Most hidden", |a, b| b.hidden.cmp(&a.hidden)),

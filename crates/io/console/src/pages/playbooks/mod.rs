@@ -42,7 +42,9 @@ static LIBRARY: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
 
 const LISTING: ui::Listing<PublishedPlaybook> = ui::Listing {
     path: PATH,
-    text: Some(|one| format!("{} {}", one.name, one.published_by)),
+    text: Some(("name or publisher", |one| {
+        format!("{} {}", one.name, one.published_by)
+    })),
     usual: "Name",
     orders: &[
         ("Newest", |a, b| b.published_at_ms.cmp(&a.published_at_ms)),
