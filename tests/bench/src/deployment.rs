@@ -25,11 +25,7 @@ pub struct Deployment {
 impl Deployment {
     /// Starts a fresh cluster and waits for its leader.
     pub async fn start() -> anyhow::Result<Deployment> {
-        let support = IsolationSupport::Loopback {
-            why: "a benchmark isolates nothing".to_owned(),
-            nft: None,
-        };
-        Deployment::start_in(support).await
+        Deployment::start_in(loopback()).await
     }
 
     /// The same in a world of this kind.
@@ -38,6 +34,23 @@ impl Deployment {
         let cluster = Cluster::prepare(&mut world, NODES).await?;
         cluster.configure(HookClient::LISTENER)?;
         cluster.launch().await?;
+        let operator = cluster.operator()?;
+        Ok(Deployment {
+            world,
+            cluster,
+            operator,
+        })
+    }
+
+    /// As [`Deployment::start`], with other programs as coordinators.
+    pub async fn start_as(change: impl Fn(testbed::Launch) -> testbed::Launch) -> anyhow::Result<Deployment> {
+        let mut world = World::new(loopback(), std::env::current_exe()?).await?;
+        let cluster = Cluster::prepare(&mut world, NODES).await?;
+        for node in &cluster.nodes {
+            node.start_with(&change).await?;
+        }
+        futures::future::try_join_all(cluster.nodes.iter().map(testbed::Node::ready)).await?;
+        cluster.leader(None).await?;
         let operator = cluster.operator()?;
         Ok(Deployment {
             world,
@@ -86,6 +99,13 @@ impl Deployment {
     /// Ends all processes.
     pub async fn stop(self) -> anyhow::Result<()> {
         Ok(self.cluster.shut_down().await?)
+    }
+}
+
+fn loopback() -> IsolationSupport {
+    IsolationSupport::Loopback {
+        why: "a benchmark isolates nothing".to_owned(),
+        nft: None,
     }
 }
 

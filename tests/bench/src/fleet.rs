@@ -1,16 +1,11 @@
 //! A state with agents in this process: the engine alone, without the network and the log.
 
 use anyhow::Context;
-use engine::command::{Envelope, NodeInfo, SessionClosed, SessionOpened};
-use engine::id::{AgentId, Digest, NodeId, RequestId};
+use engine::command::{Envelope, SessionClosed, SessionOpened};
+use engine::id::{AgentId, NodeId, RequestId};
 use engine::state::Agent;
 use engine::{Actor, Applied, Command, Reply, State, Timestamp};
-use sha2::Digest as _;
 
-/// Agents that one join token can admit.
-const TOKEN_USES: usize = engine::limits::TOKEN_USES_MAX as usize;
-/// One in this many agents is labelled critical. Half of all agents are in the west.
-const CRITICAL_EVERY: usize = 100;
 /// The member that has all sessions.
 pub const NODE: NodeId = NodeId(1);
 /// The number of each agent's session.
@@ -26,68 +21,6 @@ pub struct Fleet {
 }
 
 impl Fleet {
-    pub fn new(agents: usize) -> anyhow::Result<Fleet> {
-        let mut fleet = Fleet {
-            state: State::default(),
-            agents: Vec::new(),
-        };
-        let at = |port: u16| format!("c1:{port}");
-        let member = NodeInfo {
-            node: NODE,
-            name: "c1".into(),
-            peer_endpoint: at(7402),
-            agent_endpoint: at(7401),
-            operator_endpoint: at(7400),
-            enroll_endpoint: at(7403),
-        };
-        fleet.apply(
-            Actor::Leader,
-            Command::Bootstrap {
-                policy: None,
-                admin: None,
-                cluster: uuid::Uuid::from_u128(1),
-                trust_domain: "cordon.bench".into(),
-                nodes: vec![member],
-            },
-        )?;
-        for (role, labels) in [
-            ("west", &[("site", "west")][..]),
-            ("east", &[("site", "east")]),
-            ("critical", &[("site", "west"), ("criticality", "critical")]),
-        ] {
-            fleet.apply(
-                Actor::Operator("ada".into()),
-                Command::CreateToken {
-                    id: role.into(),
-                    hash: digest(role),
-                    uses: TOKEN_USES as u32,
-                    expires_at: Timestamp(u64::MAX / 2),
-                    labels: labels
-                        .iter()
-                        .map(|(name, value)| ((*name).to_owned(), (*value).to_owned()))
-                        .collect(),
-                    agent: None,
-                },
-            )?;
-        }
-        for n in 0..agents {
-            let token = match n {
-                n if n % CRITICAL_EVERY == 0 => "critical",
-                n if n % 2 == 0 => "west",
-                _ => "east",
-            };
-            let key = digest(&format!("key {n}"));
-            let command = Command::Enroll {
-                token: digest(token),
-                key,
-                hostname: format!("host-{n:06}"),
-                names_itself: false,
-            };
-            fleet.apply(Actor::Node(NODE), command)?;
-        }
-        Fleet::attached(fleet.state)
-    }
-
     /// Gives each agent of a state a session.
     pub fn attached(state: State) -> anyhow::Result<Fleet> {
         let open = |agent: &Agent| SessionOpened {
@@ -151,8 +84,4 @@ impl Fleet {
             _ => Ok(applied),
         }
     }
-}
-
-fn digest(text: &str) -> Digest {
-    Digest(sha2::Sha256::digest(text).into())
 }

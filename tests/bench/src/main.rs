@@ -16,7 +16,6 @@ mod deployment;
 mod disk;
 mod door;
 mod emergency;
-mod engine_alone;
 mod failover;
 mod fanout;
 mod fleet;
@@ -24,7 +23,6 @@ mod mail;
 mod memory;
 mod neighbour;
 mod peers;
-mod plan;
 mod processor;
 mod query;
 mod queue;
@@ -35,7 +33,6 @@ mod signatures;
 mod steps;
 mod swarm;
 mod tables;
-mod validate;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -62,12 +59,6 @@ enum Bench {
         clients: Vec<usize>,
         /// For how long each one runs.
         #[arg(long, default_value_t = 8)]
-        seconds: u64,
-    },
-    /// The raw rate of fdatasync over small appends on this disk: the limit of one client.
-    Disk {
-        /// For how long.
-        #[arg(long, default_value_t = 3)]
         seconds: u64,
     },
     /// One task on every agent of a swarm, until all results are committed.
@@ -112,27 +103,6 @@ enum Bench {
         #[arg(long, value_name = "FILE")]
         agent: Option<PathBuf>,
     },
-    /// Five dependent steps on each of many hosts at once.
-    Steps {
-        /// Hosts.
-        #[arg(long, default_value_t = 100)]
-        hosts: usize,
-        /// For how long each shape runs.
-        #[arg(long, default_value_t = 8)]
-        seconds: u64,
-    },
-    /// The processor time of a step while many runs are active at once.
-    Runs {
-        /// Runs at once, one measurement each.
-        #[arg(long, value_delimiter = ',', default_values_t = [100, 1_000, 10_000], value_parser = clap::value_parser!(u16).range(1..=10_000))]
-        runs: Vec<u16>,
-    },
-    /// Dependent steps one at a time.
-    Step {
-        /// Length of the chain.
-        #[arg(long, default_value_t = 500)]
-        steps: usize,
-    },
     /// The p99 of a fan-out while one agent floods the coordinators, beside the p99 without it.
     Neighbour {
         /// Agents, with the hostile one.
@@ -160,27 +130,6 @@ enum Bench {
         #[arg(long, value_name = "FILE")]
         agent: Option<PathBuf>,
     },
-    /// Planning a run over a fleet, in this process: engine only.
-    Plan {
-        /// Agents, one measurement each.
-        #[arg(long, value_delimiter = ',', default_values_t = [10_000, 100_000])]
-        agents: Vec<usize>,
-        /// Plans of each.
-        #[arg(long, default_value_t = 10)]
-        rounds: usize,
-    },
-    /// The engine alone: fan-outs over hosts and over items, many runs at once, and what a finished task keeps.
-    Engine {
-        /// Tasks of a fan-out, one measurement each.
-        #[arg(long, value_delimiter = ',', default_values_t = [100, 1_000, 10_000])]
-        tasks: Vec<usize>,
-        /// Runs at once.
-        #[arg(long, default_value_t = 1_000)]
-        runs: usize,
-        /// Rounds of each.
-        #[arg(long, default_value_t = 7)]
-        rounds: usize,
-    },
     /// What `email.parse` does with a mail, on one core, beside the bare parser `mail-parser`.
     Mail {
         /// Saved mails to read instead of the built-in ones.
@@ -199,12 +148,6 @@ enum Bench {
         batch: u64,
         /// Searches for each condition.
         #[arg(long, default_value_t = 3)]
-        rounds: usize,
-    },
-    /// Validating and compiling each example and each playbook of the library, in this process.
-    Validate {
-        /// Times that each is compiled.
-        #[arg(long, default_value_t = 50)]
         rounds: usize,
     },
     /// What it costs an agent to verify a signed order, beside bare signature checks, in this process.
@@ -314,12 +257,10 @@ fn main() -> anyhow::Result<ExitCode> {
         match bench {
             Bench::Compare(options) => Box::pin(compare::run(options)).await,
             Bench::Collect { hosts, mib } => Box::pin(collect::run(hosts, mib.into())).await,
-            Bench::Runs { runs } => Box::pin(steps::crowd(&runs)).await,
             Bench::Commit { clients, seconds } => {
                 disk::run(seconds.min(3))?;
                 commit::run(&clients, seconds).await
             }
-            Bench::Disk { seconds } => disk::run(seconds),
             Bench::Fanout { agents, rounds } => fanout::run(&agents, rounds).await,
             Bench::Console { agents, rounds } => Box::pin(console::run(&agents, rounds)).await,
             Bench::Query { agents, rows, rounds } => Box::pin(query::run(agents, &rows, rounds)).await,
@@ -328,14 +269,6 @@ fn main() -> anyhow::Result<ExitCode> {
                 rounds,
                 agent,
             } => Box::pin(tables::run(processes, rounds, agent)).await,
-            Bench::Steps { hosts, seconds } => {
-                disk::run(3)?;
-                steps::many(hosts, seconds).await
-            }
-            Bench::Step { steps } => {
-                disk::run(3)?;
-                steps::chain(steps).await
-            }
             Bench::Neighbour { agents, rounds } => Box::pin(neighbour::run(agents, rounds)).await,
             Bench::Attach { agents } => attach::run(agents).await,
             Bench::Memory {
@@ -343,15 +276,12 @@ fn main() -> anyhow::Result<ExitCode> {
                 settle_s,
                 agent,
             } => Box::pin(memory::run(agents, Duration::from_secs(settle_s), agent)).await,
-            Bench::Plan { agents, rounds } => plan::run(&agents, rounds),
-            Bench::Engine { tasks, runs, rounds } => engine_alone::run(&tasks, runs, rounds),
             Bench::Mail { files, rounds } => mail::run(&files, rounds),
             Bench::Search {
                 events,
                 batch,
                 rounds,
             } => search::run(events, batch, rounds),
-            Bench::Validate { rounds } => validate::run(rounds),
             Bench::Signatures { tasks, rounds } => signatures::run(tasks, rounds).await,
             Bench::Scan {
                 folder,

@@ -2,13 +2,19 @@
 
 use anyhow::Context as _;
 
-/// The time that these processes and this one have used so far, in user and kernel mode.
+/// The time that these processes, their children and this process have used so far, in user and kernel mode.
 pub fn used_us(others: impl Iterator<Item = Option<u32>>) -> anyhow::Result<u64> {
-    let mut ticks = 0;
-    for pid in others.chain([Some(std::process::id())]) {
-        let pid = pid.context("a process has ended")?;
-        let stat = procfs::process::Process::new(i32::try_from(pid)?)?.stat()?;
-        ticks += stat.utime + stat.stime;
+    let others: Vec<u32> = others.collect::<Option<_>>().context("a process has ended")?;
+    let own = procfs::process::Process::myself()?.stat()?;
+    let mut ticks = own.utime + own.stime;
+    // A process that ends meanwhile is counted by its parent, from the next call on.
+    for stat in procfs::process::all_processes()?.filter_map(|process| process.ok()?.stat().ok()) {
+        if [stat.pid, stat.ppid]
+            .iter()
+            .any(|pid| others.contains(&pid.unsigned_abs()))
+        {
+            ticks += stat.utime + stat.stime + (stat.cutime + stat.cstime).unsigned_abs();
+        }
     }
     Ok(host::process::ticks_to_ms(ticks) * 1_000)
 }

@@ -1,31 +1,43 @@
-//! Dependent steps: five on each of many hosts at once, the same in thousands of active runs, and a long chain of
-//! them one at a time.
+//! Dependent steps of `host.info` on real agents: long chains one at a time, and a short one on each agent at once.
 
 use std::fmt::Write as _;
+use std::path::Path;
 use std::time::{Duration, Instant};
 
-use futures::{StreamExt as _, TryStreamExt as _, stream};
-use serde_json::json;
-use testbed::Api;
+use anyhow::{Context as _, ensure};
+use futures::future::try_join_all;
+use proto::v1;
+use serde_json::{Value, json};
+use testbed::{AgentProcess, Api, Launch, Node, all_online};
 use tokio::task::JoinSet;
 
-use crate::deployment::{self, Deployment, Usage};
-use crate::fanout::ATTACH_MAX;
-use crate::swarm::Swarm;
-use crate::{door, percentile};
+use crate::deployment::{self, Deployment};
+use crate::{door, processor};
 
-/// The steps per run in the many-host benchmark.
+/// The steps of each of many runs.
 pub const STEPS: usize = 5;
+/// Long chains of one measurement. Chance decides whether a chain is served by the leader, which saves a hop.
+pub const CHAINS: usize = 5;
 /// Clients per connection. This stays below a node's limit on streams per connection.
 const CLIENTS_PER_CONNECTION: usize = 20;
-/// The hosts that a crowd of runs is spread over.
-const CROWD_HOSTS: usize = 1_000;
-/// A smaller crowd is repeated up to this many runs, because processor time is counted in ticks of 10 ms.
-const CROWD_RUNS_MIN: usize = 1_000;
-/// Runs of a crowd that are being started at once.
-const STARTING: usize = 48;
-/// How long a crowd may take to end.
-const CROWD_MAX: Duration = Duration::from_secs(600);
+/// Agents that are being started at once.
+const STARTING: usize = 8;
+
+/// The work of one measurement.
+#[derive(Clone, Copy)]
+pub struct Load {
+    /// The steps of a long chain.
+    pub chain: usize,
+    /// Short runs at once.
+    pub runs: usize,
+    /// For how long they are repeated.
+    pub lasting: Duration,
+}
+
+struct Fleet {
+    deployment: Deployment,
+    agents: Vec<AgentProcess>,
+}
 
 /// Builds a playbook with a chain of `steps` dependent steps over the input hosts.
 pub fn playbook(steps: usize) -> String {
@@ -51,183 +63,158 @@ steps:
     text
 }
 
-/// Five dependent steps on each of `hosts` hosts: as one run over all of them, again and again, and as a run
-/// for each host, all at once. One line for each shape.
-pub async fn many(hosts: usize, seconds: u64) -> anyhow::Result<()> {
-    let deployment = Deployment::start().await?;
-    let mut swarm = Swarm::enroll(&deployment, hosts).await?;
-    swarm.attach(&deployment, ATTACH_MAX).await?;
-    door::publish(&deployment, &playbook(STEPS)).await?;
-    let ids: Vec<String> = swarm.ids().map(str::to_owned).collect();
-    let lasting = Duration::from_secs(seconds);
-    let one = vec![ids.clone()];
-    let each = ids.into_iter().map(|id| vec![id]).collect();
-    measure(&deployment, &swarm, "one run over all hosts", one, lasting).await?;
-    measure(&deployment, &swarm, "a run for each host", each, lasting).await?;
-    swarm.stop().await?;
-    deployment.stop().await
+/// Returns a line for long chains and one for many runs. `programs` is a folder; by default this program plays all parts.
+pub async fn measure(programs: Option<&Path>, load: Load) -> anyhow::Result<[Value; 2]> {
+    let fleet = Fleet::start(programs, load.runs).await?;
+    let lines = [fleet.chains(load.chain).await?, fleet.many(load.lasting).await?];
+    try_join_all(fleet.agents.into_iter().map(AgentProcess::shut_down)).await?;
+    fleet.deployment.stop().await?;
+    Ok(lines)
 }
 
-/// Starts one client per set of hosts. Each client runs the playbook repeatedly on its set.
-async fn measure(
-    deployment: &Deployment,
-    swarm: &Swarm,
-    shape: &str,
-    sets: Vec<Vec<String>>,
-    lasting: Duration,
-) -> anyhow::Result<()> {
-    let text: std::sync::Arc<str> = playbook(STEPS).into();
-    let mut clients = JoinSet::new();
-    let mut shared: Option<Api> = None;
-    let before = Usage::of(deployment).await?;
-    let began = Instant::now();
-    let until = began + lasting;
-    let count = sets.len();
-    for (number, hosts) in sets.into_iter().enumerate() {
-        let api = match shared.take().filter(|_| number % CLIENTS_PER_CONNECTION != 0) {
-            Some(api) => api,
-            None => deployment.api(number / CLIENTS_PER_CONNECTION).await?,
+impl Fleet {
+    async fn start(programs: Option<&Path>, hosts: usize) -> anyhow::Result<Fleet> {
+        let find = |name: &str| {
+            let path = programs.map(|folder| folder.join(name));
+            let path = path.map(|path| path.canonicalize().with_context(|| path.display().to_string()));
+            path.transpose().map(|path| {
+                move |own: Launch| match &path {
+                    // The first argument tells this program which part to play.
+                    Some(path) => Launch::program(path, &own.args[1..]),
+                    None => own,
+                }
+            })
         };
-        shared = Some(api.clone());
-        clients.spawn(client(api, text.clone(), hosts, until));
-    }
-    let (mut took_us, mut runs, mut steps) = (Vec::new(), Vec::new(), 0);
-    while let Some(client) = clients.join_next().await {
-        for (run, hosts, us) in client?? {
-            runs.push(run);
-            took_us.push(us);
-            steps += hosts * STEPS;
+        let (as_coordinator, as_agent) = (find("cordon-coordinator")?, find("cordon-agent")?);
+        let mut deployment = Deployment::start_as(as_coordinator).await?;
+        let mut agents = Vec::new();
+        for number in 0..hosts {
+            let id = format!("host-{number}");
+            agents.push(AgentProcess::prepare(&mut deployment.world, &deployment.cluster, &id, "").await?);
         }
+        for some in agents.chunks(STARTING) {
+            try_join_all(some.iter().map(async |agent| {
+                agent.enroll(&deployment.cluster, &deployment.operator).await?;
+                agent.start_with(&as_agent).await
+            }))
+            .await?;
+        }
+        all_online(&deployment.operator, &agents).await?;
+        Ok(Fleet { deployment, agents })
     }
-    let lasted = began.elapsed().as_secs_f64();
-    let used = Usage::of(deployment).await?.since(before);
-    let verdict = swarm.log().check(&deployment.operator, &runs).await?;
-    anyhow::ensure!(
-        verdict.tasks == steps as u64,
-        "{} tasks are recorded of {steps} that ended",
-        verdict.tasks
-    );
-    took_us.sort_unstable();
-    let line = json!({
-        "bench": "steps",
-        "shape": shape,
-        "runs_at_once": count,
-        "steps_per_run": STEPS,
-        "per_s": (steps as f64 / lasted).round(),
-        "processor_us": used.processor_us / steps as u64,
-        "entries_per_100": 100 * used.entries / steps as u64,
-        "run_p50_us": percentile(&took_us, 50),
-        "run_p99_us": percentile(&took_us, 99),
-        "n": steps,
-        "duplicates": verdict.duplicates,
-        "lost": verdict.lost,
-    });
-    println!("{line}");
-    Ok(())
-}
 
-/// Runs the playbook repeatedly. Returns each run's id, host count and duration in microseconds.
-async fn client(
-    mut api: Api,
-    text: std::sync::Arc<str>,
-    hosts: Vec<String>,
-    until: Instant,
-) -> anyhow::Result<Vec<(String, usize, u64)>> {
-    let mut runs = Vec::new();
-    while Instant::now() < until {
-        let began = Instant::now();
-        let run = deployment::start(&mut api, &text, &json!({ "hosts": hosts })).await?;
-        deployment::succeeded(&mut api, &run).await?;
-        runs.push((run, hosts.len(), began.elapsed().as_micros() as u64));
-    }
-    Ok(runs)
-}
-
-/// Prints the processor time of a step for each number of active runs. The agents wait until all runs have started.
-pub async fn crowd(sizes: &[u16]) -> anyhow::Result<()> {
-    let deployment = Deployment::start().await?;
-    let mut swarm = Swarm::enroll(&deployment, CROWD_HOSTS).await?;
-    swarm.attach(&deployment, ATTACH_MAX).await?;
-    let text = playbook(STEPS);
-    door::publish(&deployment, &text).await?;
-    let hosts: Vec<&str> = swarm.ids().collect();
-    let mut apis = Vec::new();
-    for node in 0..deployment.cluster.nodes.len() {
-        apis.push(deployment.api(node).await?);
-    }
-    for size in sizes.iter().copied().map(usize::from) {
-        let before = Usage::of(&deployment).await?;
-        let began = Instant::now();
+    /// The mean time from the end of one step to the end of the next.
+    async fn chains(&self, steps: usize) -> anyhow::Result<Value> {
+        let (text, mut api) = (playbook(steps), self.deployment.api(0).await?);
+        let before_us = self.processor_us()?;
         let mut runs = Vec::new();
-        while runs.len() < CROWD_RUNS_MIN {
-            swarm.hold(true);
-            let starts = stream::iter(runs.len()..runs.len() + size).map(async |number| {
-                let inputs = json!({ "hosts": [hosts[number % hosts.len()]] });
-                deployment::start(&mut apis[number % apis.len()].clone(), &text, &inputs).await
-            });
-            runs.extend(starts.buffer_unordered(STARTING).try_collect::<Vec<_>>().await?);
-            deployment.active(size, CROWD_MAX).await?;
-            swarm.hold(false);
-            deployment.active(0, CROWD_MAX).await?;
+        for agent in self.agents.iter().cycle().take(CHAINS) {
+            runs.push((agent, run_on(&mut api, &text, agent.id(), steps).await?));
         }
-        let lasted = began.elapsed().as_secs_f64();
-        let used = Usage::of(&deployment).await?.since(before);
-        let steps = (runs.len() * STEPS) as u64;
-        let verdict = swarm.log().check(&deployment.operator, &runs).await?;
-        anyhow::ensure!(
-            verdict.tasks == steps,
-            "{} of {steps} tasks succeeded",
-            verdict.tasks
-        );
-        let line = json!({
-            "bench": "runs",
-            "runs_at_once": size,
-            "per_s": (steps as f64 / lasted).round(),
-            "processor_us": used.processor_us / steps,
-            "n": steps,
-            "duplicates": verdict.duplicates,
-            "lost": verdict.lost,
-        });
-        println!("{line}");
+        let processor_us = self.processor_us()? - before_us;
+        let mut took_ms = 0;
+        for (agent, run) in &runs {
+            let journal = agent.journal().await?;
+            for kind in ["intent", "outcome"] {
+                let written = journal
+                    .iter()
+                    .filter(|line| line.run_id == run.id && line.record == kind)
+                    .count();
+                ensure!(
+                    written == steps,
+                    "the journal has {written} records of the kind {kind}, expected {steps}"
+                );
+            }
+            let mut ends = Vec::from_iter(self.checked_tasks(run).await?.iter().map(|task| task.ended_at_ms));
+            ends.sort_unstable();
+            took_ms += ends[steps - 1] - ends[0];
+        }
+        Ok(json!({
+            "step_us": 1_000 * took_ms / (CHAINS * (steps - 1)) as u64,
+            "processor_us": processor_us / (CHAINS * steps) as u64,
+        }))
     }
-    swarm.stop().await?;
-    deployment.stop().await
+
+    /// Steps a second, while a client for each agent starts one run after another.
+    async fn many(&self, lasting: Duration) -> anyhow::Result<Value> {
+        door::publish(&self.deployment, &playbook(STEPS)).await?;
+        let connections = 0..self.agents.len().div_ceil(CLIENTS_PER_CONNECTION);
+        let apis = try_join_all(connections.map(|number| self.deployment.api(number))).await?;
+        // One run on each agent warms it up. The peer is warmed up too.
+        self.repeat(&apis, Duration::ZERO).await?;
+        let (before_us, began) = (self.processor_us()?, Instant::now());
+        let clients = self.repeat(&apis, lasting).await?;
+        let (lasted, processor_us) = (began.elapsed(), self.processor_us()? - before_us);
+        let mut steps = 0;
+        for (runs, last) in &clients {
+            self.checked_tasks(last).await?;
+            steps += runs * STEPS;
+        }
+        Ok(json!({
+            "per_s": (steps as f64 / lasted.as_secs_f64()).round(),
+            "processor_us": processor_us / steps as u64,
+        }))
+    }
+
+    /// Returns the number of runs on each agent, and the last of them.
+    async fn repeat(&self, apis: &[Api], lasting: Duration) -> anyhow::Result<Vec<(usize, v1::Run)>> {
+        let until = Instant::now() + lasting;
+        let mut clients = JoinSet::new();
+        for (agent, api) in self.agents.iter().zip(apis.iter().cycle()) {
+            let (mut api, text, host) = (api.clone(), playbook(STEPS), agent.id().to_owned());
+            clients.spawn(async move {
+                let mut runs = 0;
+                loop {
+                    let run = run_on(&mut api, &text, &host, STEPS).await?;
+                    runs += 1;
+                    if Instant::now() >= until {
+                        return anyhow::Ok((runs, run));
+                    }
+                }
+            });
+        }
+        clients.join_all().await.into_iter().collect()
+    }
+
+    /// The tasks of a run, each of which must have read this computer at its first attempt.
+    async fn checked_tasks(&self, run: &v1::Run) -> anyhow::Result<Vec<v1::Task>> {
+        let tasks = self.deployment.operator.tasks(run).await?;
+        for task in &tasks {
+            ensure!(
+                task.attempts == 1,
+                "{} took {} attempts",
+                task.step,
+                task.attempts
+            );
+            check_info(&serde_json::from_str(&task.output_json)?)?;
+        }
+        Ok(tasks)
+    }
+
+    fn processor_us(&self) -> anyhow::Result<u64> {
+        let nodes = self.deployment.cluster.nodes.iter().map(Node::pid);
+        processor::used_us(nodes.chain(self.agents.iter().map(AgentProcess::pid)))
+    }
 }
 
-/// Measures the time between consecutive steps of a chain on one host. It covers assignment, execution, report and
-/// decision, with their durable commits.
-pub async fn chain(steps: usize) -> anyhow::Result<()> {
-    let deployment = Deployment::start().await?;
-    let mut swarm = Swarm::enroll(&deployment, 1).await?;
-    swarm.attach(&deployment, ATTACH_MAX).await?;
-    let hosts: Vec<&str> = swarm.ids().collect();
-    let mut api = deployment.api(0).await?;
-    let before = Usage::of(&deployment).await?;
-    let run = deployment::start(&mut api, &playbook(steps), &json!({ "hosts": hosts })).await?;
-    deployment::succeeded(&mut api, &run).await?;
-    let used = Usage::of(&deployment).await?.since(before);
-    let verdict = swarm
-        .log()
-        .check(&deployment.operator, std::slice::from_ref(&run))
-        .await?;
-    let done = swarm.log().of(&run);
-    let mut took_us: Vec<u64> = done
-        .windows(2)
-        .map(|pair| (pair[1].at - pair[0].at).as_micros() as u64)
-        .collect();
-    took_us.sort_unstable();
-    swarm.stop().await?;
-    deployment.stop().await?;
-    let line = json!({
-        "bench": "step",
-        "p50_us": percentile(&took_us, 50),
-        "p99_us": percentile(&took_us, 99),
-        "processor_us": used.processor_us / steps as u64,
-        "entries_per_100": 100 * used.entries / steps as u64,
-        "n": took_us.len(),
-        "duplicates": verdict.duplicates,
-        "lost": verdict.lost,
-    });
-    println!("{line}");
+/// Fails unless this is the output of `host.info` on this computer.
+pub fn check_info(output: &Value) -> anyhow::Result<()> {
+    let problems = catalogue::find("host.info")
+        .context("no such action")?
+        .check_output(output);
+    ensure!(problems.is_empty(), "{output}: {}", problems.join("; "));
+    ensure!(
+        output["boot_id"] == host::boot::boot_id()?,
+        "{output} is not of this computer"
+    );
     Ok(())
+}
+
+async fn run_on(api: &mut Api, playbook: &str, host: &str, steps: usize) -> anyhow::Result<v1::Run> {
+    let id = deployment::start(api, playbook, &json!({ "hosts": [host] })).await?;
+    let run = deployment::succeeded(api, &id).await?;
+    let counts = run.steps.iter().filter_map(|step| step.tasks);
+    let done: usize = counts.map(|tasks| tasks.succeeded as usize).sum();
+    ensure!(done == steps, "run {id}: {done} of {steps} tasks succeeded");
+    Ok(run)
 }

@@ -30,7 +30,6 @@ use proto::v1;
 use proto::v1::enroll_service_client::EnrollServiceClient;
 use serde_json::{Value, json};
 use testbed::{OperatorClient, request_id};
-use tokio::sync::watch;
 use tokio::task::JoinSet;
 use tokio_util::sync::CancellationToken;
 
@@ -56,7 +55,6 @@ pub struct Swarm {
     trust_domain: String,
     log: Arc<Log>,
     settings: Settings,
-    is_held: watch::Sender<bool>,
     running: JoinSet<Result<(), driver::AgentError>>,
     stop: CancellationToken,
 }
@@ -139,7 +137,6 @@ impl Swarm {
             endpoints: deployment.cluster.agent_endpoints(),
             trust_domain,
             log: Arc::default(),
-            is_held: watch::Sender::new(false),
             running: JoinSet::new(),
             stop: CancellationToken::new(),
         })
@@ -148,11 +145,6 @@ impl Swarm {
     /// Disables the random delay before dialling, which normally spreads the load on a cluster.
     pub fn without_pause(&mut self) {
         self.settings.times.spread_ms = 0;
-    }
-
-    /// While the swarm is held, no action ends.
-    pub fn hold(&self, is_held: bool) {
-        self.is_held.send_replace(is_held);
     }
 
     /// Takes an agent out of the swarm before it starts. Returns its id and its credentials.
@@ -183,7 +175,6 @@ impl Swarm {
             let executor = Noop {
                 agent: id.into(),
                 log: self.log.clone(),
-                is_held: self.is_held.subscribe(),
                 scan_ms: SCAN_MS_MAX * number as u64 / self.members.len() as u64,
             };
             let parts = Parts {
@@ -258,7 +249,6 @@ async fn enroll_one(
 struct Noop {
     agent: Arc<str>,
     log: Arc<Log>,
-    is_held: watch::Receiver<bool>,
     /// How long a scan takes. A real host spends that time on its own processors.
     scan_ms: u64,
 }
@@ -270,11 +260,8 @@ impl Executor for Noop {
             key: context.key,
             at: Instant::now(),
         });
-        let (agent, mut is_held, scan_ms) = (self.agent.clone(), self.is_held.clone(), self.scan_ms);
+        let (agent, scan_ms) = (self.agent.clone(), self.scan_ms);
         Box::pin(async move {
-            if is_held.wait_for(|is_held| !is_held).await.is_err() {
-                return Err(ActionError::cancelled());
-            }
             match action.as_str() {
                 "host.info" => Ok(json!({
                     "hostname": &*agent, "os": "linux", "os_version": "", "kernel": "", "arch": "",

@@ -16,8 +16,8 @@ use crate::deployment::{self, Deployment};
 
 /// Each table and its tool.
 const PAIRS: [(&str, &[&str]); 2] = [("sockets", &["ss", "-anp"]), ("processes", &["ps", "-ef"])];
-/// The agent reaps a child in the background, and only then is its time counted.
-const REAPED_WITHIN: Duration = Duration::from_millis(500);
+/// The agent keeps a child for a second, and its time is counted only once it is reaped.
+const REAPED_WITHIN: Duration = Duration::from_millis(1_500);
 
 /// Prints one line for each table. The host gets `processes` more processes, each with a connection. `program` is the
 /// agent's executable, by default this one.

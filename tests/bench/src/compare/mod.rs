@@ -1,8 +1,10 @@
 //! Cordon and its peers in turn, over the same work.
 //!
-//! Cordon's side is always one of the other benchmarks, in a process of its own. Those fail if a task is lost or repeated.
+//! Each side checks that its work was done. Simulated agents share a process, keep their journals in memory, and make up
+//! their answers.
 
 pub mod rounds;
+mod steps;
 
 use std::io::Read as _;
 use std::path::{Path, PathBuf};
@@ -14,12 +16,9 @@ use clap::ValueEnum;
 use serde_json::{Value, json};
 use testbed::{IsolationSupport, namespace};
 
-use crate::peers::restate::{self, Restate};
 use crate::peers::{etcd, find_program, grpc, tls};
 use rounds::{Measured, Rounds};
 
-/// The name of the peer that `--earlier` gives.
-const EARLIER: &str = "an earlier build";
 /// The name of the peer that [`grpc`] measures.
 const BARE_GRPC: &str = "bare gRPC";
 /// Files for a scan: what they are called, their number and their size.
@@ -31,12 +30,8 @@ pub struct Options {
     /// The parts to measure; by default all.
     #[arg(long, value_delimiter = ',')]
     only: Vec<Part>,
-    /// The folder in which `npm install @restatedev/restate-server @restatedev/restate-sdk` ran.
-    #[arg(long, value_name = "FOLDER", default_value = ".")]
-    restate: PathBuf,
-    /// The `bench` of an earlier commit: the peer of a fan-out, an alert and the memory.
-    #[arg(long, value_name = "FILE")]
-    earlier: Option<PathBuf>,
+    #[command(flatten)]
+    steps: steps::Options,
     /// For how long each rate is measured.
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
@@ -48,7 +43,6 @@ pub struct Options {
 #[derive(Clone, Copy, PartialEq, ValueEnum)]
 enum Part {
     Steps,
-    Growth,
     Commits,
     Fleet,
     Alert,
@@ -63,72 +57,19 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
     let is_wanted = |part: &&Part| options.only.is_empty() || options.only.contains(part);
     for part in Part::value_variants().iter().filter(is_wanted) {
         match part {
-            Part::Steps => Rounds::alternate(count, async |rounds| steps(&options, rounds).await).await?,
-            Part::Growth => Rounds::alternate(count, async |rounds| growth(rounds).await).await?,
+            Part::Steps => {
+                Rounds::alternate(count, async |rounds| {
+                    steps::round(&options.steps, options.seconds, rounds).await
+                })
+                .await?;
+            }
             Part::Commits => Rounds::alternate(count, async |rounds| commits(&options, rounds).await).await?,
-            Part::Fleet => Rounds::alternate(count, async |rounds| fleet(&options, rounds).await).await?,
-            Part::Alert => Rounds::alternate(count, async |rounds| alert(&options, rounds).await).await?,
+            Part::Fleet => Rounds::alternate(count, async |rounds| fleet(rounds).await).await?,
+            Part::Alert => alert(count).await?,
             Part::Scan => Rounds::alternate(count, async |rounds| scan(rounds).await).await?,
             Part::Collect => Rounds::alternate(count, async |rounds| collect(rounds).await).await?,
-            Part::Memory => Rounds::alternate(count, async |rounds| memory(&options, rounds).await).await?,
+            Part::Memory => Rounds::alternate(count, async |rounds| memory(rounds).await).await?,
         }
-    }
-    Ok(())
-}
-
-async fn steps(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
-    let (their_many, their_chain) = match restate::find(&options.restate) {
-        Some(installed) => {
-            let restate = Restate::start(&installed).await?;
-            let measured = (
-                Ok(restate.many(100, options.seconds).await?),
-                Ok(restate.chain(500).await?),
-            );
-            restate.stop().await?;
-            measured
-        }
-        None => {
-            let why = "run `npm install @restatedev/restate-server @restatedev/restate-sdk` in a folder, and give it as --restate";
-            (Err(why.to_owned()), Err(why.to_owned()))
-        }
-    };
-    let [one, many] = cordon(&[
-        "steps",
-        "--hosts",
-        "100",
-        "--seconds",
-        &options.seconds.to_string(),
-    ])
-    .await?;
-    let [chain] = cordon(&["step", "--steps", "500"]).await?;
-    rounds.record(
-        "100 runs of five steps at once",
-        "Restate",
-        "per_s",
-        &many,
-        &their_many,
-    )?;
-    rounds.record(
-        "one step after another",
-        "Restate",
-        "p50_us",
-        &chain,
-        &their_chain,
-    )?;
-    rounds.record(
-        "100 runs over one host each",
-        "one run over 100 hosts",
-        "per_s",
-        &many,
-        &Ok(one),
-    )
-}
-
-async fn growth(rounds: &mut Rounds) -> anyhow::Result<()> {
-    let [few, more @ ..]: [Value; 3] = cordon(&["runs", "--runs", "100,1000,10000"]).await?;
-    for line in more {
-        let work = format!("a step among {} active runs", line["runs_at_once"]);
-        rounds.record(&work, "a step among 100", "processor_us", &line, &Ok(few.clone()))?;
     }
     Ok(())
 }
@@ -150,54 +91,42 @@ async fn commits(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
     Ok(())
 }
 
-async fn fleet(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
+async fn fleet(rounds: &mut Rounds) -> anyhow::Result<()> {
     let handshakes = tls::measure(5_000).await?;
     let [attach] = cordon(&["attach", "--agents", "5000"]).await?;
-    let work = "5000 agents attach at once";
+    let work = "5000 simulated agents attach at once";
     rounds.record(work, "bare TLS handshakes", "per_s", &attach, &Ok(handshakes))?;
     let bare = json!({"per_s": grpc::measure(5_000, 1).await?["sessions_per_s"]});
     rounds.record(work, BARE_GRPC, "per_s", &attach, &Ok(bare))?;
-    let (work, arguments) = (
-        "one task on each of 10000 agents",
-        ["fanout", "--agents", "10000", "--rounds", "9"],
-    );
-    let before = earlier(options, &arguments).await?;
-    let [fanout] = cordon(&arguments).await?;
-    rounds.record(work, EARLIER, "tasks_per_s", &fanout, &before)?;
-    let bare = grpc::measure(10_000, 9).await?;
+    let work = "one task on each of 10000 simulated agents";
+    let [fanout] = cordon(&["fanout", "--agents", "10000", "--rounds", "3"]).await?;
+    let bare = grpc::measure(10_000, 3).await?;
     rounds.record(work, BARE_GRPC, "tasks_per_s", &fanout, &Ok(bare))
 }
 
-async fn alert(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
+async fn alert(count: u16) -> anyhow::Result<()> {
     if let IsolationSupport::Loopback { why, .. } = namespace::survey_with(&std::env::current_exe()?, false) {
         let missing = format!("isolation needs root, namespaces and nft: {why}");
         println!(
             "{}",
-            json!({"work": "an alert", "peer": EARLIER, "ratio": null, "missing": missing})
+            json!({"work": "an alert", "peer": "without a scan", "ratio": null, "missing": missing})
         );
         return Ok(());
     }
-    let before = earlier(options, &["alert"]).await?;
-    let [idle] = cordon(&["alert"]).await?;
     let folder = files(LARGE_FILES)?;
-    let [busy] = cordon(&["alert", "--scanning", &folder.path().to_string_lossy()]).await?;
-    for (until, figure) in [
-        ("its host is cut off", "p50_us"),
-        ("the cluster knows", "reported_p50_us"),
-    ] {
-        let work = format!("an alert until {until}");
-        rounds.record(&work, EARLIER, figure, &idle, &before)?;
-        let work = format!("{work}, during a fleet-wide scan");
-        rounds.record(&work, "without a scan", figure, &busy, &Ok(idle.clone()))?;
-        rounds.record(
-            &work,
-            &format!("{EARLIER}, without a scan"),
-            figure,
-            &busy,
-            &before,
-        )?;
-    }
-    Ok(())
+    Rounds::alternate(count, async |rounds| {
+        let [idle] = cordon(&["alert"]).await?;
+        let [busy] = cordon(&["alert", "--scanning", &folder.path().to_string_lossy()]).await?;
+        for (until, figure) in [
+            ("its host is cut off", "p50_us"),
+            ("the cluster knows", "reported_p50_us"),
+        ] {
+            let work = format!("an alert until {until}, while it and 1000 simulated agents scan");
+            rounds.record(&work, "without a scan", figure, &busy, &Ok(idle.clone()))?;
+        }
+        Ok(())
+    })
+    .await
 }
 
 async fn scan(rounds: &mut Rounds) -> anyhow::Result<()> {
@@ -247,47 +176,27 @@ async fn collect(rounds: &mut Rounds) -> anyhow::Result<()> {
     )
 }
 
-async fn memory(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
+async fn memory(rounds: &mut Rounds) -> anyhow::Result<()> {
     let arguments = ["memory", "--agents", "5000", "--settle-s", "12"];
-    let before = earlier(options, &arguments).await?;
     let [_agent, coordinator] = cordon(&arguments).await?;
-    let work = "a coordinator's memory for an agent";
-    rounds.record(work, EARLIER, "per_agent_kib", &coordinator, &before)?;
+    let work = "a coordinator's memory for each of 5000 simulated agents";
     let bare = grpc::measure(5_000, 1).await?;
     rounds.record(work, BARE_GRPC, "per_agent_kib", &coordinator, &Ok(bare))
 }
 
-/// The lines of a benchmark of this build.
+/// Runs a benchmark in a process of its own, and returns the lines that carry its name.
 async fn cordon<const LINES: usize>(arguments: &[&str]) -> anyhow::Result<[Value; LINES]> {
-    let lines = bench(&std::env::current_exe()?, arguments).await?;
-    let name = arguments[0];
-    lines
-        .try_into()
-        .map_err(|lines| anyhow::anyhow!("`{name}` printed {lines:?}, expected {LINES} lines"))
-}
-
-/// The last line of a benchmark of the earlier build.
-async fn earlier(options: &Options, arguments: &[&str]) -> anyhow::Result<Measured> {
-    let Some(program) = &options.earlier else {
-        return Ok(Err(
-            "build `bench` at an earlier commit, and give it as --earlier".to_owned(),
-        ));
-    };
-    let last = bench(program, arguments).await?.pop();
-    Ok(Ok(last.context("the earlier build printed nothing")?))
-}
-
-/// Runs a benchmark, and returns the lines that carry its name.
-async fn bench(program: &Path, arguments: &[&str]) -> anyhow::Result<Vec<Value>> {
-    let what = format!("{} {}", program.display(), arguments.join(" "));
-    let mut command = tokio::process::Command::new(program);
+    let what = format!("bench {}", arguments.join(" "));
+    let mut command = tokio::process::Command::new(std::env::current_exe()?);
     let child = command.args(arguments).stdout(Stdio::piped()).spawn();
     let output = child.with_context(|| what.clone())?.wait_with_output().await?;
     ensure!(output.status.success(), "{what}: {}", output.status);
     let lines = serde_json::Deserializer::from_slice(&output.stdout).into_iter();
-    let mut lines: Vec<Value> = lines.collect::<Result<_, _>>().context(what)?;
+    let mut lines: Vec<Value> = lines.collect::<Result<_, _>>().with_context(|| what.clone())?;
     lines.retain(|line| line["bench"] == arguments[0]);
-    Ok(lines)
+    lines
+        .try_into()
+        .map_err(|lines| anyhow::anyhow!("`{what}` printed {lines:?}, expected {LINES} lines"))
 }
 
 /// A folder with pieces of this program, which has the code, tables and text of what hosts keep.

@@ -8,8 +8,7 @@ use serde_json::{Value, json};
 use tokio::process::Command;
 
 use super::{NODES, Servers, find_program, free_addresses};
-use crate::percentile;
-use crate::steps::STEPS;
+use crate::steps::{CHAINS, Load, STEPS, check_info};
 
 const SERVICE: &str = include_str!("restate.cjs");
 /// One for each node. Restate's default of 24 is meant for more cores.
@@ -25,7 +24,7 @@ pub struct Installed {
 }
 
 /// A running cluster with the service.
-pub struct Restate {
+struct Restate {
     servers: Servers,
     http: reqwest::Client,
     ingresses: Vec<String>,
@@ -46,8 +45,28 @@ pub fn find(folder: &Path) -> Option<Installed> {
     })
 }
 
+/// Returns a line for long chains and one for many runs.
+pub async fn measure(installed: &Installed, load: Load) -> anyhow::Result<[Value; 2]> {
+    let restate = Restate::start(installed).await?;
+    check_info(
+        &post(
+            &restate.http,
+            &format!("{}/info", restate.ingresses[0]),
+            &json!({}),
+        )
+        .await?,
+    )?;
+    restate.repeat(load.runs, WARM_UP).await?;
+    let lines = [
+        restate.chains(load.chain).await?,
+        restate.many(load.runs, load.lasting).await?,
+    ];
+    restate.servers.stop().await?;
+    Ok(lines)
+}
+
 impl Restate {
-    pub async fn start(installed: &Installed) -> anyhow::Result<Restate> {
+    async fn start(installed: &Installed) -> anyhow::Result<Restate> {
         let mut servers = Servers::new()?;
         let addresses = free_addresses(3 * NODES + 1)?;
         let (service, nodes) = addresses.split_last().context("no addresses")?;
@@ -91,20 +110,18 @@ impl Restate {
                 .ready(async || post(&http, &steps, &json!(1)).await)
                 .await?;
         }
-        let restate = Restate {
+        Ok(Restate {
             servers,
             http,
             ingresses,
-        };
-        restate.repeat(100, WARM_UP).await?;
-        Ok(restate)
+        })
     }
 
     /// Steps a second, while each client asks for one chain of [`STEPS`] after another.
-    pub async fn many(&self, clients: usize, seconds: u64) -> anyhow::Result<Value> {
+    async fn many(&self, clients: usize, lasting: Duration) -> anyhow::Result<Value> {
         let (executed, processor_us) = (self.executed().await?, self.servers.processor_us()?);
         let began = Instant::now();
-        let steps = self.repeat(clients, Duration::from_secs(seconds)).await?;
+        let steps = self.repeat(clients, lasting).await?;
         let (lasted, processor_us) = (began.elapsed(), self.servers.processor_us()? - processor_us);
         self.check(executed, steps).await?;
         Ok(json!({
@@ -113,20 +130,22 @@ impl Restate {
         }))
     }
 
-    /// The time from one step of a chain to the next.
-    pub async fn chain(&self, steps: u64) -> anyhow::Result<Value> {
+    /// The mean time from the end of one step to the end of the next.
+    async fn chains(&self, steps: usize) -> anyhow::Result<Value> {
         let (executed, processor_us) = (self.executed().await?, self.servers.processor_us()?);
-        let times = post(&self.http, &format!("{}/steps", self.ingresses[0]), &json!(steps)).await?;
+        let mut took_us = 0;
+        for _ in 0..CHAINS {
+            let ends = post(&self.http, &format!("{}/steps", self.ingresses[0]), &json!(steps)).await?;
+            let ends: Vec<u64> = serde_json::from_value(ends)?;
+            ensure!(ends.len() == steps, "Restate did {} of {steps} steps", ends.len());
+            took_us += ends[steps - 1] - ends[0];
+        }
         let processor_us = self.servers.processor_us()? - processor_us;
-        self.check(executed, steps).await?;
-        let times: Vec<u64> = serde_json::from_value(times)?;
-        let mut took_us: Vec<u64> = times.windows(2).map(|pair| pair[1] - pair[0]).collect();
-        took_us.sort_unstable();
-        Ok(json!({"p50_us": percentile(&took_us, 50), "processor_us": processor_us / steps}))
-    }
-
-    pub async fn stop(self) -> anyhow::Result<()> {
-        self.servers.stop().await
+        self.check(executed, (CHAINS * steps) as u64).await?;
+        Ok(json!({
+            "step_us": took_us / (CHAINS * (steps - 1)) as u64,
+            "processor_us": processor_us / (CHAINS * steps) as u64,
+        }))
     }
 
     /// Returns the number of steps that were answered.
