@@ -32,7 +32,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::actions;
 use crate::attempt::AttemptKey;
-use crate::child::pool::{Pool, Rights};
+use crate::child::pool::{Pool, Rights, enters_containers};
 use crate::child::process::Process;
 use crate::context::{Context, CoordinatorProbe, Environment, EvidenceSink, Receipt};
 
@@ -163,7 +163,8 @@ pub(crate) async fn run(pool: &Pool, action: &str, context: Context) -> Result<V
             return Err(ActionError::new(code, message));
         };
         // A slower task may have given up on a thread that is stuck in the kernel.
-        if answer.is_ok() && began.elapsed() < host::process::ANSWER_WITHIN {
+        let is_healthy = answer.is_ok() && began.elapsed() < host::process::ANSWER_WITHIN;
+        if is_healthy && !enters_containers(action, &context.parameters) {
             pool.keep(process, rights);
         }
         answer

@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use catalogue::Impact;
+use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
 
@@ -46,6 +47,13 @@ impl Rights {
             secret_paths: context.environment.secret_paths.clone(),
         }
     }
+}
+
+/// Whether the task may parse a container's files. Their owner has fewer rights than the host, so the child must not go on.
+pub(super) fn enters_containers(action: &str, parameters: &Value) -> bool {
+    matches!(action, "host.check" | "scan.indicators")
+        || !parameters["container"].is_null()
+        || parameters.to_string().contains(host::containers::FOLDER)
 }
 
 impl Pool {

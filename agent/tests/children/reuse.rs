@@ -20,6 +20,7 @@ pub const TESTS: &[Test] = tests![
     child_serves_no_task_that_may_outlive_it,
     child_reads_afresh_for_each_task,
     child_ends_with_a_failed_task,
+    child_ends_with_a_task_in_a_container,
     child_that_hangs_is_abandoned,
     child_that_died_while_waiting_fails_no_task,
     child_of_an_idle_agent_ends,
@@ -150,6 +151,23 @@ fn child_ends_with_a_failed_task() {
     agent.child_after(&hash(FILE));
     agent.run(&hash("/nonexistent")).unwrap_err();
     wait_until(|| children().is_empty());
+}
+
+fn child_ends_with_a_task_in_a_container() {
+    let agent = Agent::new();
+    for inside in [
+        task(
+            "host.query",
+            json!({"table": "mounts", "container": "no-such", "missing": "allow"}),
+        ),
+        task(
+            "file.hash",
+            json!({"paths": ["/proc/containers/no-such/file"], "missing": "allow"}),
+        ),
+    ] {
+        agent.run(&inside).unwrap();
+        wait_until(|| children().is_empty());
+    }
 }
 
 fn child_that_hangs_is_abandoned() {
