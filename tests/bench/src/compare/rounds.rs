@@ -20,6 +20,8 @@ struct Row {
     /// Cordon's figures, and the peer's.
     figures: [Vec<f64>; 2],
     processor_us: [Vec<f64>; 2],
+    /// The cores that a peer's single-threaded part used. Near one, that part was its limit.
+    service_cores: Vec<f64>,
     missing: Option<String>,
 }
 
@@ -66,6 +68,7 @@ impl Rounds {
             ensure!(value > 0.0, "{work}: {figure} is not above zero in {line}");
             row.figures[side].push(value);
             row.processor_us[side].extend(line["processor_us"].as_f64());
+            row.service_cores.extend(line["service_cores"].as_f64());
         }
         if let Err(why) = theirs {
             row.missing = Some(why.clone());
@@ -93,6 +96,9 @@ impl Row {
             if let Some([_, median, _]) = summarize(values) {
                 line["processor_us"][name] = json!(median);
             }
+        }
+        if let Some([_, median, _]) = summarize(&self.service_cores) {
+            line["service_cores"] = json!(median);
         }
         if let Some(why) = &self.missing {
             line["missing"] = json!(why);

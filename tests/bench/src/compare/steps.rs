@@ -55,7 +55,11 @@ pub async fn round(options: &Options, seconds: u64, rounds: &mut Rounds) -> anyh
         TMPFS_MAGIC => "in memory, because TMPDIR is a tmpfs",
         _ => "on disk",
     };
-    let many = format!("{} runs of {} host.info at once", load.runs, steps::STEPS);
+    let many = format!(
+        "{} runs of {} host.info at once (other actions start a child for each run)",
+        load.runs,
+        steps::STEPS
+    );
     let rows = [("one host.info after another", "step_us"), (&many, "per_s")];
     for (row, (work, figure)) in rows.into_iter().enumerate() {
         let work = format!("{work}, real agents, journals {medium}");

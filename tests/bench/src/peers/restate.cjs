@@ -55,6 +55,7 @@ const bench = restate.service({
       return times;
     },
     info: async () => hostInfo(),
+    used: async () => process.cpuUsage().user + process.cpuUsage().system,
     executed: async () => executed,
   },
 });

@@ -119,20 +119,23 @@ impl Restate {
 
     /// Steps a second, while each client asks for one chain of [`STEPS`] after another.
     async fn many(&self, clients: usize, lasting: Duration) -> anyhow::Result<Value> {
-        let (executed, processor_us) = (self.executed().await?, self.servers.processor_us()?);
+        let (executed, processor_us) = (self.count("executed").await?, self.servers.processor_us()?);
+        let service_us = self.count("used").await?;
         let began = Instant::now();
         let steps = self.repeat(clients, lasting).await?;
         let (lasted, processor_us) = (began.elapsed(), self.servers.processor_us()? - processor_us);
+        let service_us = self.count("used").await? - service_us;
         self.check(executed, steps).await?;
         Ok(json!({
             "per_s": (steps as f64 / lasted.as_secs_f64()).round(),
             "processor_us": processor_us / steps.max(1),
+            "service_cores": service_us as f64 / lasted.as_micros() as f64,
         }))
     }
 
     /// The mean time from the end of one step to the end of the next.
     async fn chains(&self, steps: usize) -> anyhow::Result<Value> {
-        let (executed, processor_us) = (self.executed().await?, self.servers.processor_us()?);
+        let (executed, processor_us) = (self.count("executed").await?, self.servers.processor_us()?);
         let mut took_us = 0;
         for _ in 0..CHAINS {
             let ends = post(&self.http, &format!("{}/steps", self.ingresses[0]), &json!(steps)).await?;
@@ -169,15 +172,16 @@ impl Restate {
         tasks.join_all().await.into_iter().sum()
     }
 
-    async fn executed(&self) -> anyhow::Result<u64> {
-        let count = post(&self.http, &format!("{}/executed", self.ingresses[0]), &json!({})).await?;
+    /// A counter of the service: the steps that it `executed`, or the microseconds of processor time that it `used`.
+    async fn count(&self, what: &str) -> anyhow::Result<u64> {
+        let count = post(&self.http, &format!("{}/{what}", self.ingresses[0]), &json!({})).await?;
         count
             .as_u64()
             .context("the service does not answer with a number")
     }
 
     async fn check(&self, before: u64, answered: u64) -> anyhow::Result<()> {
-        let executed = self.executed().await? - before;
+        let executed = self.count("executed").await? - before;
         ensure!(
             executed == answered,
             "Restate answered for {answered} steps, and its service executed {executed}"
