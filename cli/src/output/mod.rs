@@ -7,6 +7,7 @@
 pub mod column;
 mod csv;
 mod fitted;
+mod json;
 mod wrapped;
 
 use std::io::{self, IsTerminal, Write};
@@ -108,7 +109,7 @@ impl Output {
         match self.format {
             Format::Table => self.print(text),
             Format::Csv => self.print(&csv::of_json(serde_json::to_value(item).map_err(not_json)?)),
-            format => self.line(&json_text(item, format == Format::Json)?),
+            format => json::write(item, format == Format::Json, &mut |text| self.print(text)),
         }
     }
 
@@ -192,16 +193,6 @@ pub(crate) fn print_stderr(text: impl std::fmt::Display) {
     let _ = writeln!(io::stderr(), "{text}");
 }
 
-/// Formats JSON safely for a terminal. Control characters that serde leaves unescaped are written as `\uXXXX`.
-fn json_text(value: &impl Serialize, pretty: bool) -> Result<String> {
-    let text = if pretty {
-        serde_json::to_string_pretty(value)
-    } else {
-        serde_json::to_string(value)
-    };
-    Ok(values::escape::json(&text.map_err(not_json)?))
-}
-
 fn not_json(error: serde_json::Error) -> CliError {
     CliError::new(exit_codes::INTERNAL, format!("cannot write JSON: {error}"))
 }
@@ -209,6 +200,25 @@ fn not_json(error: serde_json::Error) -> CliError {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    fn json_text(value: &impl Serialize, pretty: bool) -> Result<String> {
+        let mut all = String::new();
+        json::write(value, pretty, &mut |text| {
+            all += text;
+            Ok(())
+        })?;
+        assert_eq!(all.pop(), Some('\n'));
+        Ok(all)
+    }
+
+    #[test]
+    fn json_of_many_parts_stays_whole() {
+        let value = vec!["ü\u{202e}€"; 30_000];
+        assert_eq!(
+            serde_json::from_str::<Vec<String>>(&json_text(&value, true).unwrap()).unwrap(),
+            value
+        );
+    }
 
     #[test]
     fn nothing_that_drives_a_terminal_gets_through() {
