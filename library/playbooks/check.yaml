@@ -14,6 +14,7 @@ steps:
   check:
     targets: all
     do: host.check
+    with: {brief: true}
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     retry: {max: 2, initial: 1s, when: 'error.code == "interrupted"'}   # the agent was restarted
     timeout: {queue: 1m, heartbeat: 1m, attempt: 30m}

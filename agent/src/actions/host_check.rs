@@ -9,7 +9,7 @@ use std::fs::File;
 use std::os::unix::ffi::OsStrExt;
 
 use catalogue::Gap;
-use catalogue::findings::{Check as Parameters, Checked};
+use catalogue::findings::{Check as Parameters, Checked, Severity};
 use catalogue::schema::LISTING_LENGTH_MAX;
 use checks::{Check, Inventory};
 use host::ActionError;
@@ -34,7 +34,11 @@ const SHOWN_BYTES_MAX: usize = 8 << 10;
 /// The user's checks cannot be fetched, or are something else.
 pub async fn run(context: Context) -> Result<Checked, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
-    let (own, keeps_inventory) = (fetch_checks(&context).await?, parameters.inventory);
+    let (own, keeps_inventory, is_brief) = (
+        fetch_checks(&context).await?,
+        parameters.inventory,
+        parameters.brief,
+    );
     let Tested {
         mut inventory,
         rows,
@@ -44,7 +48,14 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
         move || test(&parameters, &own, &context)
     })
     .await?;
-    let mut stored = None;
+    let mut matches = Vec::from_iter(
+        inventory
+            .matches
+            .iter()
+            .filter(|found| found.only_if.is_none())
+            .cloned(),
+    );
+    let (mut stored, running) = (None, inventory.take_running());
     if keeps_inventory {
         match store(&context, &inventory).await {
             Ok(sha256) => stored = Some(sha256),
@@ -53,13 +64,12 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
             Err(error) => gaps.add("the inventory", error.code),
         }
     }
-    inventory.matches.sort_by_key(|found| Reverse(found.severity));
+    if is_brief && stored.is_some() {
+        matches.retain(|found| found.severity == Severity::High);
+    }
+    matches.sort_by_key(|found| Reverse(found.severity));
     let mut findings = LongList::new(LISTING_LENGTH_MAX as usize, SHOWN_BYTES_MAX);
-    for found in inventory
-        .matches
-        .into_iter()
-        .filter(|found| found.only_if.is_none())
-    {
+    for found in matches {
         findings.push(found);
     }
     let mut named = Listing::of_problems();
@@ -73,6 +83,7 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
         findings: findings.items,
         whole_list: findings.whole,
         rows,
+        running: stored.is_some().then_some(running),
         inventory: stored,
         gaps: named.into_items(),
         truncated: findings.truncated,

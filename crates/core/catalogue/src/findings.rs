@@ -99,6 +99,8 @@ parameters! {
         tables: Vec<String> = Vec::new() => list(table_name(), 64),
         /// Whether to store the evidence that `check.judge` needs. Default: true.
         inventory: bool = true => boolean(),
+        /// Once the inventory is stored, `findings` repeats only the matches of high severity. Default: false.
+        brief: bool = false => boolean(),
     }
 
     /// The parameters of `check.judge`.
@@ -124,9 +126,21 @@ outputs! {
         rows: u64,
         /// The evidence with all matches, also those that count only if they are rare or new.
         inventory: Option<String> => sha256(),
+        /// The processes of the inventory's matches. They stand here, so that a restart does not change the inventory.
+        running: Option<Vec<Running>>,
         /// What could not be read or tested, and why.
         gaps: Vec<Gap>,
         truncated: bool => truncated(),
+    }
+
+    /// The processes of one match.
+    pub struct Running {
+        /// The match's index in the inventory.
+        index: u64,
+        place: String => sentence(),
+        pids: Vec<i32> => list(pid(), PARTS_MAX as u64),
+        /// One for each of `pids`.
+        start_ticks: Vec<u64>,
     }
 
     /// A thing on a host for which a check holds.

@@ -1,13 +1,15 @@
-//! All matches of one host, as evidence. An unchanged host gives the same bytes, which the cluster stores once.
+//! All matches of one host, as evidence. An unchanged host gives the same bytes, which travel and are stored once.
 
 use std::collections::BTreeSet;
 use std::io::{self, Read, Write};
 
-use catalogue::findings::{Match, PARTS_MAX};
+use catalogue::Json;
+use catalogue::findings::{Match, PARTS_MAX, Remedy, Removal, Running};
 use flate2::Compression;
 use flate2::read::GzDecoder;
 use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
+use serde_json::json;
 
 use crate::{advice, digest};
 
@@ -15,6 +17,8 @@ use crate::{advice, digest};
 const UNPACKED_BYTES_MAX: u64 = 32 << 20;
 /// The most checks, and the most packages.
 const NAMES_MAX: usize = 20_000;
+/// The bytes of JSON after which processes stay in the inventory, because the answer has no room for them.
+const RUNNING_BYTES_MAX: usize = 16 << 10;
 
 /// What the checks saw on one host.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -57,6 +61,52 @@ impl Inventory {
         }
     }
 
+    /// Takes out what changes whenever a process starts again or connects again.
+    pub fn take_running(&mut self) -> Vec<Running> {
+        let (mut all, mut bytes) = (Vec::new(), 0);
+        for (index, found) in (0..).zip(&mut self.matches) {
+            if !matches!(found.table.as_str(), "processes" | "sockets") || bytes >= RUNNING_BYTES_MAX {
+                continue;
+            }
+            let process = |remedy: &Remedy| remedy.pid.zip(remedy.start_ticks);
+            let (pids, start_ticks): (Vec<_>, _) = found.remedies.iter().filter_map(process).unzip();
+            found.remedies.retain(|remedy| process(remedy).is_none());
+            found
+                .links
+                .retain(|link| pids.iter().all(|pid| *link != pid_link(pid)));
+            let running = Running {
+                index,
+                place: std::mem::take(&mut found.place),
+                pids,
+                start_ticks,
+            };
+            bytes += running.to_json().to_string().len();
+            all.push(running);
+        }
+        all
+    }
+
+    /// Reverses [`Inventory::take_running`].
+    ///
+    /// # Errors
+    /// The inventory has no such match.
+    pub fn put_running(&mut self, all: Vec<Running>) -> io::Result<()> {
+        for running in all {
+            let found = self.matches.get_mut(running.index as usize);
+            let found = found.ok_or_else(|| io::Error::other("it lacks a match that the answer names"))?;
+            let kill = |(pid, ticks)| {
+                serde_json::from_value(
+                    json!({"action": Removal::Kill.as_str(), "pid": pid, "start_ticks": ticks}),
+                )
+            };
+            let kills = running.pids.iter().zip(running.start_ticks).map(kill);
+            unite(&mut found.remedies, kills.collect::<Result<_, _>>()?);
+            unite(&mut found.links, running.pids.iter().map(pid_link).collect());
+            found.place = running.place;
+        }
+        Ok(())
+    }
+
     /// All that it has, as digests. Rarity counts them, and a baseline keeps them.
     pub(crate) fn digests(&self) -> BTreeSet<String> {
         let checks = self.checks.iter().map(|name| check_digest(name));
@@ -68,13 +118,6 @@ impl Inventory {
 
 /// Adds the links and remedies of another match about the same thing, such as a second process of one program.
 pub fn merge(kept: &mut Match, mut other: Match) {
-    fn unite<T: PartialEq>(kept: &mut Vec<T>, other: Vec<T>) {
-        for item in other {
-            if kept.len() < PARTS_MAX && !kept.contains(&item) {
-                kept.push(item);
-            }
-        }
-    }
     unite(&mut kept.links, other.links);
     // Accounts that share a home share the line of a key.
     other.remedies.retain(|new| {
@@ -85,6 +128,18 @@ pub fn merge(kept: &mut Match, mut other: Match) {
         .take_if(|text| text == advice::GENERAL && !kept.remedies.is_empty());
 }
 
+fn unite<T: PartialEq>(kept: &mut Vec<T>, other: Vec<T>) {
+    for item in other {
+        if kept.len() < PARTS_MAX && !kept.contains(&item) {
+            kept.push(item);
+        }
+    }
+}
+
+fn pid_link(pid: &i32) -> String {
+    format!("pid:{pid}")
+}
+
 pub(crate) fn check_digest(name: &str) -> String {
     digest(&format!("check {name}"))
 }
@@ -93,4 +148,31 @@ pub(crate) fn check_digest(name: &str) -> String {
 pub(crate) fn package_digests(package: &str) -> [String; 2] {
     let name = package.split('=').next().unwrap_or(package);
     [name, package].map(|text| digest(&format!("package {text}")))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn inventory_stays_the_same_when_a_service_restarts() {
+        let checks = crate::library::all();
+        let check = checks
+            .iter()
+            .find(|check| check.name() == "other-listener")
+            .unwrap();
+        let [before, after] = [[70, 71], [900, 905]].map(|pids| {
+            let row = |pid| json!({"protocol": "tcp", "port": 80, "exe": "/opt/web", "pid": pid, "start_ticks": pid * 3});
+            let [mut found, worker] = pids.map(|pid: i32| check.describe(&row(pid), None));
+            merge(&mut found, worker);
+            Inventory { matches: vec![found], ..Inventory::default() }
+        });
+        let (mut stored, mut next) = (before, after.clone());
+        stored.take_running();
+        let running = next.take_running();
+        assert_eq!(stored, next);
+        Inventory::default().put_running(running.clone()).unwrap_err();
+        stored.put_running(running).unwrap();
+        assert_eq!(stored, after);
+    }
 }
