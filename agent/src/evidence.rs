@@ -7,9 +7,10 @@
 //! after a lost connection, in the task's next attempt, or after the agent was killed, without any stored state. A file
 //! that has changed gets a new id.
 //!
-//! [`content`] decides which bytes of a file travel.
+//! [`content`] decides which bytes of a file travel. `offer` leaves out what the cluster has already.
 
 pub mod content;
+mod offer;
 
 use std::fs::{File, Metadata};
 use std::io::Write;
@@ -31,6 +32,7 @@ use tokio_util::sync::CancellationToken;
 use tonic::Code;
 
 use self::content::Content;
+use self::offer::Offer;
 use crate::attempt::AttemptKey;
 use crate::context::{EvidenceSink, Receipt};
 use crate::session::jitter::Jitter;
@@ -146,11 +148,23 @@ impl Uploads {
     }
 
     async fn upload(&self, upload: Upload) -> Result<Receipt, ActionError> {
+        let mut offer = Offer::of(&upload)?;
         let mut tries = Tries::new(upload.before.ino());
         while tries.next(&upload.cancel).await? {
             let channel = cancellable(&upload.cancel, self.current.get()).await?;
             let client = AgentServiceClient::new(channel);
-            match cancellable(&upload.cancel, attempt(client, &upload)).await? {
+            let sent = async {
+                if let Some(offered) = &offer {
+                    match offered.send(client.clone()).await {
+                        // The coordinator needs the whole content, or is too old for offers.
+                        Err(Failed::Permanent(error)) => tracing::debug!(%error, "an offer was declined"),
+                        ended => return ended,
+                    }
+                    offer = None;
+                }
+                attempt(client, &upload).await
+            };
+            match cancellable(&upload.cancel, Box::pin(sent)).await? {
                 Ok(receipt) => return Ok(receipt),
                 Err(Failed::Permanent(error)) => return Err(error),
                 Err(Failed::NoRoom(why)) => tries.no_room(why)?,
@@ -304,21 +318,22 @@ async fn attempt(
     let (reply, read) = tokio::join!(client.put_evidence(ReceiverStream::new(outgoing)), reading);
     let read = read.map_err(|error| Failed::Again(error.to_string()))?;
     match (reply, read) {
-        (Ok(receipt), Ok(changed_during_read)) => {
-            let receipt = receipt.into_inner();
-            Ok(Receipt {
-                sha256: receipt.sha256,
-                size_bytes: receipt.size_bytes,
-                copies: receipt.copies,
-                changed_during_read,
-                unpacked_bytes: None,
-            })
-        }
+        (Ok(reply), Ok(changed_during_read)) => Ok(receipt(reply.into_inner(), changed_during_read)),
         (_, Err(ReadFailed::File(error))) => Err(Failed::Permanent(error)),
         (Err(status), _) => Err(failed(status)),
         (Ok(_), Err(ReadFailed::StreamClosed)) => Err(Failed::Again(
             "the coordinator replied before the upload was complete".to_owned(),
         )),
+    }
+}
+
+fn receipt(wire: v1::EvidenceReceipt, changed_during_read: bool) -> Receipt {
+    Receipt {
+        sha256: wire.sha256,
+        size_bytes: wire.size_bytes,
+        copies: wire.copies,
+        changed_during_read,
+        unpacked_bytes: None,
     }
 }
 

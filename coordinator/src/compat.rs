@@ -3,7 +3,7 @@
 use engine::command::{Custody, SubmittedEvidence};
 use engine::id::{Digest, NodeId};
 use engine::state::fleet::machines::BOOT;
-use engine::{Command, State};
+use engine::{Assignment, Command, State};
 use program::config::Table;
 
 /// The `life` of an agent's machine. An older agent sends none, so its boot id stands in.
@@ -12,6 +12,18 @@ pub(crate) fn machine_life(life: String, boot_id: &str) -> String {
         true => format!("{BOOT}{boot_id}"),
         false => life,
     }
+}
+
+/// An older agent would refuse the parameter `pack`. Without it, the agent sends the same rows whole.
+pub(crate) fn fit_to_agent(mut assignment: Assignment, packs_rows: bool) -> Assignment {
+    if !packs_rows
+        && assignment.action == "host.query"
+        && let Ok(serde_json::Value::Object(mut with)) = serde_json::from_str(&assignment.parameters)
+        && with.remove(catalogue::query::PACK).is_some()
+    {
+        assignment.parameters = serde_json::Value::Object(with).to_string().into();
+    }
+    assignment
 }
 
 /// The members whose disks are full. An older leader names none, and means its own.

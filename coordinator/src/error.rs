@@ -611,6 +611,8 @@ fn describe_evidence(error: &EvidenceError) -> (Code, &'static str, &'static str
             "raise max_bytes of the step, or collect less",
         ),
         EvidenceError::Mismatch { .. } => (Code::DataLoss, "mismatch", "upload it again from the beginning"),
+        EvidenceError::SendWhole(_) => (Code::NotFound, "send_whole", "upload it with PutEvidence"),
+        EvidenceError::Pack(_) => (Code::InvalidArgument, "invalid", "ask the host again"),
         EvidenceError::TakenOver => (Code::Aborted, "taken_over", "continue on the newer stream"),
         EvidenceError::DiskLow { .. } => (
             Code::ResourceExhausted,

@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::Gap;
-use catalogue::query::{Rows, Since};
+use catalogue::query::{PACKED_ROWS, Rows, Since};
 use catalogue::schema::LISTING_LENGTH_MAX;
 use host::ActionError;
 use host::confined::{Fence, RegularFile};
@@ -22,13 +22,16 @@ use crate::guard::Secrets;
 
 type Parameters = catalogue::query::Query<parameters::FilePath>;
 
+/// With `pack`, a list of at most so many bytes stays in the answer.
+const UNPACKED_BYTES_MAX: usize = 4 << 10;
+
 /// Runs the action.
 ///
 /// # Errors
 /// `incomplete`, with the partial output, if something that the query names could not be read.
 pub async fn run(context: Context) -> Result<Rows, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
-    let (table, missing) = (parameters.table.clone(), parameters.missing);
+    let (table, missing, is_packed) = (parameters.table.clone(), parameters.missing, parameters.pack);
     let (rows, gaps) = blocking({
         let context = context.clone();
         move || read(parameters, &context)
@@ -38,9 +41,16 @@ pub async fn run(context: Context) -> Result<Rows, ActionError> {
     for gap in &gaps.all {
         named.push(Gap::new(gap.path.as_os_str().as_bytes(), gap.code));
     }
-    let rows = rows
-        .finish(&context, "host.query/rows.jsonl", named.truncated())
-        .await?;
+    let rows = match is_packed && rows.is_longer_than(UNPACKED_BYTES_MAX) {
+        true => {
+            rows.finish_as_evidence(&context, PACKED_ROWS, named.truncated())
+                .await?
+        }
+        false => {
+            rows.finish(&context, "host.query/rows.jsonl", named.truncated())
+                .await?
+        }
+    };
     let output = Rows {
         table,
         complete: gaps.all.is_empty() && !rows.is_incomplete(),

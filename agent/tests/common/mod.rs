@@ -335,6 +335,22 @@ impl AgentService for Service {
         Err(Status::not_found("this node has no evidence to give"))
     }
 
+    type PutListStream = futures::stream::Empty<Result<v1::PutListReply, Status>>;
+
+    async fn put_list(
+        &self,
+        _: Request<Streaming<v1::PutListRequest>>,
+    ) -> Result<Response<Self::PutListStream>, Status> {
+        Err(Status::unimplemented("this node takes only whole files"))
+    }
+
+    async fn put_unchanged(
+        &self,
+        _: Request<v1::EvidenceOffer>,
+    ) -> Result<Response<v1::EvidenceReceipt>, Status> {
+        Err(Status::unimplemented("this node takes only whole files"))
+    }
+
     async fn evidence_offset(
         &self,
         request: Request<v1::EvidenceOffsetRequest>,

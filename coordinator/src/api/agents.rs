@@ -18,12 +18,14 @@ use crate::authorities::LiveAuthorities;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
 use crate::evidence::Evidence;
-use crate::evidence::upload::{UploadHeader, UploadTrailer};
+use crate::evidence::upload::{Offer, Receipt, UploadHeader, UploadTrailer};
 use crate::hub::{Hub, wire};
 use crate::protocol::CHUNK_BYTES_MAX;
 
 /// How long DNS may take for the name of a member.
 const RESOLVE_WITHIN: Duration = Duration::from_secs(5);
+/// How long a host may take to send the pieces of a list. Other hosts may wait for its share of the window.
+const PIECES_WITHIN: Duration = Duration::from_secs(15);
 
 /// The agents' service.
 pub struct Agents {
@@ -187,11 +189,61 @@ impl AgentService for Agents {
             tracing::info!(%error, "an upload was refused");
             ApiError::from(error)
         })?;
-        Ok(Response::new(v1::EvidenceReceipt {
-            sha256: receipt.sha256.to_string(),
-            size_bytes: receipt.size_bytes,
-            copies: receipt.nodes.len() as u32,
-        }))
+        Ok(Response::new(wire_receipt(&receipt)))
+    }
+
+    type PutListStream = BoxStream<'static, Result<v1::PutListReply, Status>>;
+
+    async fn put_list(
+        &self,
+        request: Request<Streaming<v1::PutListRequest>>,
+    ) -> Result<Response<Self::PutListStream>, Status> {
+        let agent = enrolled(&self.control, &request).await?;
+        let mut messages = request.into_inner();
+        let first = messages.message().await?.unwrap_or_default();
+        let (hashes, []) = first.piece_hashes.as_chunks() else {
+            return Err(invalid("piece_hashes", "each hash must have 32 bytes").into());
+        };
+        let upload = self
+            .evidence
+            .begin_list(agent, offer(first.offer.unwrap_or_default())?, hashes);
+        let upload = upload.await.map_err(ApiError::from)?;
+        let wanted = v1::PutListReply {
+            wanted: upload.wanted(),
+            receipt: None,
+        };
+        // In a task of its own, the timeout holds also for a host that reads no reply.
+        let stored = tokio::spawn(async move {
+            let second = tokio::time::timeout(PIECES_WITHIN, messages.message())
+                .await
+                .unwrap_or(Ok(None))?;
+            let second = second.ok_or_else(|| invalid("pieces", "they did not arrive in time"))?;
+            let receipt = upload
+                .complete(second.pieces, &second.numbers)
+                .await
+                .map_err(ApiError::from)?;
+            Ok(v1::PutListReply {
+                wanted: Vec::new(),
+                receipt: Some(wire_receipt(&receipt)),
+            })
+        });
+        let stored =
+            futures::stream::once(async { stored.await.map_err(|error| Status::from_error(error.into()))? });
+        Ok(Response::new(
+            futures::stream::iter([Ok(wanted)]).chain(stored).boxed(),
+        ))
+    }
+
+    async fn put_unchanged(
+        &self,
+        request: Request<v1::EvidenceOffer>,
+    ) -> Result<Response<v1::EvidenceReceipt>, Status> {
+        let agent = enrolled(&self.control, &request).await?;
+        let receipt = self
+            .evidence
+            .put_unchanged(agent, offer(request.into_inner())?)
+            .await;
+        Ok(Response::new(wire_receipt(&receipt.map_err(ApiError::from)?)))
     }
 }
 
@@ -226,15 +278,35 @@ fn units(message: &v1::AgentMessage) -> u32 {
 /// The longest path that Linux allows.
 const PATH_BYTES_MAX: usize = 4_096;
 
-fn header(header: v1::EvidenceHeader) -> Result<UploadHeader, ApiError> {
-    if header.path.is_empty() || header.path.len() > PATH_BYTES_MAX {
-        return Err(invalid("header.path", "it must have 1 to 4096 bytes"));
+fn path(field: &'static str, path: &[u8]) -> Result<Vec<u8>, ApiError> {
+    if path.is_empty() || path.len() > PATH_BYTES_MAX {
+        return Err(invalid(field, "it must have 1 to 4096 bytes"));
     }
+    Ok(path.to_vec())
+}
+
+fn offer(offer: v1::EvidenceOffer) -> Result<Offer, ApiError> {
+    Ok(Offer {
+        attempt: attempt(offer.key.as_ref())?,
+        path: path("path", &offer.path)?,
+        content: parse_trailer(offer.content.unwrap_or_default())?,
+    })
+}
+
+fn wire_receipt(receipt: &Receipt) -> v1::EvidenceReceipt {
+    v1::EvidenceReceipt {
+        sha256: receipt.sha256.to_string(),
+        size_bytes: receipt.size_bytes,
+        copies: receipt.nodes.len() as u32,
+    }
+}
+
+fn header(header: v1::EvidenceHeader) -> Result<UploadHeader, ApiError> {
     Ok(UploadHeader {
+        path: path("header.path", &header.path)?,
         attempt: attempt(header.key.as_ref())?,
         upload_id: header.upload_id,
         offset_bytes: header.offset_bytes,
-        path: header.path.to_vec(),
         size_bytes_max: header.size_bytes_max,
     })
 }

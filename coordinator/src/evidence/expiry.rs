@@ -22,6 +22,10 @@ const RETURNS_MAX: usize = 16;
 impl Evidence {
     /// Runs while this node leads. Never returns.
     pub(crate) async fn run_expiry(&self) {
+        tokio::join!(Box::pin(self.run_searches()), Box::pin(self.run_repacking()));
+    }
+
+    async fn run_searches(&self) {
         let mut searched: Option<Instant> = None;
         loop {
             tokio::time::sleep(LOOK_EVERY).await;

@@ -98,7 +98,11 @@ impl Evidence {
     }
 
     async fn fetch_from_holders(&self, request: &ListRequest) -> Result<Vec<u8>, String> {
-        let mut problem = NO_ANSWER.to_owned();
+        let mut problem = match self.unpack_list(request).await {
+            Ok(Some(content)) => return Ok(content),
+            Ok(None) => NO_ANSWER.to_owned(),
+            Err(why) => why,
+        };
         for node in self.list_holders(request) {
             match self.fetch_list(node, request).await {
                 Ok(content) => return Ok(content),
@@ -106,6 +110,19 @@ impl Evidence {
             }
         }
         Err(problem)
+    }
+
+    async fn unpack_list(&self, request: &ListRequest) -> Result<Option<Vec<u8>>, String> {
+        let _permit = self
+            .inner
+            .lists
+            .fetching
+            .acquire()
+            .await
+            .map_err(|error| error.to_string())?;
+        self.unpack(request.id.sha256)
+            .await
+            .map_err(|error| error.to_string())
     }
 
     async fn parse_list(&self, request: ListRequest, content: Vec<u8>) -> Result<List, ListError> {

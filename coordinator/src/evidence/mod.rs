@@ -4,6 +4,7 @@
 //! content-addressed store (`store`), is copied to one more node (`copies`), and only then gets its
 //! custody record in the log and its receipt (`upload`). Reading (`read`) verifies while it streams.
 //! What an operator hands in (`submitted`) goes the same way. `lists` loads long lists for expressions.
+//! `packing` takes the lists of many hosts without the rows that they share, and `packs` stores and reads them.
 //! `scrub` finds bad copies, `copies` replaces them, and `shortfall` counts what has too few.
 //! `expiry` is the leader's part of retention, and `removal` takes the copies of deleted files from the disk.
 //! `bucket` is the leader's work on an S3 bucket, to which files may move from the disks.
@@ -14,6 +15,8 @@ mod bucket;
 pub mod copies;
 mod expiry;
 mod lists;
+mod packing;
+mod packs;
 pub mod partial;
 pub mod read;
 mod removal;
@@ -47,6 +50,7 @@ struct Inner {
     peers: PeerClients,
     size_bytes_max: u64,
     lists: lists::ListPermits,
+    packing: packing::Steps,
     findings: scrub::Findings,
     removal: removal::Removal,
     s3: Option<crate::config::S3>,
@@ -75,6 +79,7 @@ impl Evidence {
                 scrub_every_ms: config.scrub_every_ms,
                 bucket_findings: parking_lot::Mutex::default(),
                 lists: lists::ListPermits::default(),
+                packing: packing::Steps::default(),
                 removal: removal::Removal::default(),
             }),
         }
@@ -145,6 +150,12 @@ pub enum EvidenceError {
         /// The value that the host reported.
         expected: String,
     },
+    /// The agent must upload the whole content instead.
+    #[error("the whole content is needed: {0}")]
+    SendWhole(&'static str),
+    /// Pieces of a list, or a pack, do not follow the format.
+    #[error(transparent)]
+    Pack(#[from] pack::Invalid),
     /// Another stream has taken over this upload.
     #[error("another stream has taken over this upload")]
     TakenOver,

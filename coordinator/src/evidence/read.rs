@@ -12,6 +12,7 @@ use sha2::{Digest as _, Sha256};
 
 use super::scrub::Fault;
 use super::shortfall::copies_wanted;
+use super::store::READ_BYTES;
 use super::{Evidence, EvidenceError};
 use crate::attempt::NamedAttempt;
 use crate::peers::{PeerError, RemoteCopy};
@@ -19,6 +20,8 @@ use crate::peers::{PeerError, RemoteCopy};
 /// How long a reader waits for the choice of a copy before it gets its stream. A large copy takes longer to verify
 /// than callers wait for an answer.
 const CHOICE_PATIENCE: Duration = Duration::from_secs(3);
+/// How long an upload waits to learn that its content is stored already.
+const SOUND_WITHIN: Duration = Duration::from_secs(5);
 
 /// An object's size and content. The stream ends with an error if the digest does not match. The caller must then
 /// discard the bytes that it has read.
@@ -60,6 +63,28 @@ impl Evidence {
     /// The content of recorded evidence, from the first good copy.
     pub async fn read(&self, digest: Digest, offset: u64) -> Result<Content, EvidenceError> {
         let (size_bytes, holders) = self.holders(&digest).await?;
+        match self.unpack(digest).await {
+            Ok(Some(list)) => {
+                let rest = list.get(offset as usize..).unwrap_or_default();
+                let chunks = Vec::from_iter(rest.chunks(READ_BYTES as usize).map(Bytes::copy_from_slice));
+                Ok(Content {
+                    size_bytes,
+                    data: futures::stream::iter(chunks).map(Ok).boxed(),
+                })
+            }
+            Err(error) if holders.is_empty() => Err(error),
+            // Another host may have sent the same list as a file.
+            Ok(None) | Err(_) => self.read_file(digest, (size_bytes, holders), offset).await,
+        }
+    }
+
+    /// Like [`Evidence::read`], for content with a file of its own.
+    pub(super) async fn read_file(
+        &self,
+        digest: Digest,
+        (size_bytes, holders): (u64, Vec<NodeId>),
+        offset: u64,
+    ) -> Result<Content, EvidenceError> {
         if holders.is_empty() {
             return Err(EvidenceError::Lost(digest));
         }
@@ -162,9 +187,21 @@ impl Evidence {
         self.read(digest, 0).await
     }
 
-    /// Verifies every copy against the digest. The holder of a bad copy then replaces it.
-    pub(crate) async fn verify(&self, digest: Digest) -> Result<Verification, EvidenceError> {
-        let (size_bytes, holders) = self.holders(&digest).await?;
+    /// Whether all copies are good, and there are enough. In doubt they are not.
+    pub(super) async fn is_sound(&self, digest: Digest) -> bool {
+        let verified = tokio::time::timeout(SOUND_WITHIN, self.verify(digest).boxed()).await;
+        matches!(verified, Ok(Ok(found)) if found.is_ok())
+    }
+
+    /// Verifies every copy against the digest. The holder of a bad copy then replaces it. The copies of a packed list
+    /// are those of its pack.
+    pub(crate) async fn verify(&self, mut digest: Digest) -> Result<Verification, EvidenceError> {
+        let (mut size_bytes, mut holders) = self.holders(&digest).await?;
+        if holders.is_empty()
+            && let Some(pack) = self.inner.control.local(|state| state.pack_of(&digest))
+        {
+            (digest, (size_bytes, holders)) = (pack, self.holders(&pack).await?);
+        }
         let check = |node: NodeId| async move {
             let (present, problem) = match self.check(node, digest, size_bytes).await {
                 Ok(Ok(())) => (true, None),

@@ -1,9 +1,9 @@
 //! An agent's upload, from its first byte to its receipt.
 
 use bytes::Bytes;
-use engine::command::{Custody, FileMetadata};
+use engine::command::{Custody, FileMetadata, RetentionCommand};
 use engine::id::{AgentId, Digest, NodeId};
-use engine::{Assignment, Command, Timestamp};
+use engine::{Assignment, Command, State, Timestamp};
 
 use super::partial::{Partial, partial_name};
 use super::{Evidence, EvidenceError};
@@ -37,6 +37,14 @@ pub(crate) struct UploadTrailer {
     pub changed_during_read: bool,
     /// None: the content is no file of the host.
     pub metadata: Option<FileMetadata>,
+}
+
+/// A result of a task, without its content.
+pub(crate) struct Offer {
+    pub attempt: NamedAttempt,
+    /// Its name in the custody record.
+    pub path: Vec<u8>,
+    pub content: UploadTrailer,
 }
 
 /// Confirms to the agent that the cluster has stored the upload.
@@ -111,6 +119,57 @@ impl Evidence {
         })
     }
 
+    /// Records a file again that this very host has uploaded before. The answer says nothing about other hosts' files.
+    pub(crate) async fn put_unchanged(&self, agent: AgentId, offer: Offer) -> Result<Receipt, EvidenceError> {
+        let (record, _) = self.record_of(agent, offer).await?;
+        let (control, task, sha256, size_bytes) =
+            (&self.inner.control, record.task, record.sha256, record.size_bytes);
+        let unknown = EvidenceError::SendWhole("the cluster has no good copies of it from this host");
+        if !control.local(|state| state.is_file_of(&sha256, &record.agent)) || !self.is_sound(sha256).await {
+            return Err(unknown);
+        }
+        self.record_retention(RetentionCommand::Shared {
+            pack: None,
+            records: vec![record],
+        })
+        .await?;
+        // The file may have been deleted before the commit.
+        let holders = |state: &State| {
+            Some(
+                state
+                    .file(&sha256)
+                    .filter(|_| state.has_custody_of(task, sha256))?
+                    .1
+                    .to_vec(),
+            )
+        };
+        let nodes = control.query(holders).await?.ok_or(unknown)?;
+        Ok(Receipt {
+            sha256,
+            size_bytes,
+            nodes,
+        })
+    }
+
+    /// The custody record that an offer asks for, without holders, and the assignment that allows it.
+    pub(super) async fn record_of(
+        &self,
+        agent: AgentId,
+        offer: Offer,
+    ) -> Result<(Custody, Assignment), EvidenceError> {
+        let assignment = self.assignment(&agent, &offer.attempt).await?;
+        if self.inner.control.local(State::feature_level) < catalogue::query::PACK_LEVEL {
+            return Err(EvidenceError::SendWhole("not all coordinators are upgraded"));
+        }
+        let limit = allowed_bytes(&assignment, &offer.path)
+            .unwrap_or(u64::MAX)
+            .min(self.inner.size_bytes_max);
+        if offer.content.size_bytes > limit {
+            return Err(EvidenceError::TooLarge { limit });
+        }
+        Ok((offer.content.custody(agent, offer.path, &assignment), assignment))
+    }
+
     /// Returns the assignment if it belongs to this agent and its action collects files or can return a long list.
     async fn assignment(&self, agent: &AgentId, attempt: &NamedAttempt) -> Result<Assignment, EvidenceError> {
         let found = self.assigned(agent, attempt).await?;
@@ -164,7 +223,8 @@ impl Upload {
                 expected,
             });
         }
-        let custody = |nodes| Command::Custody(Box::new(self.custody(&trailer, nodes)));
+        let record = trailer.custody(self.agent, self.header.path, &self.assignment);
+        let custody = |nodes| Command::Custody(Box::new(Custody { nodes, ..record }));
         let nodes = self.evidence.keep(&self.partial, &digest, custody).await?;
         Ok(Receipt {
             sha256: digest,
@@ -172,19 +232,22 @@ impl Upload {
             nodes,
         })
     }
+}
 
-    fn custody(&self, trailer: &UploadTrailer, nodes: Vec<NodeId>) -> Custody {
+impl UploadTrailer {
+    /// The content's record, without holders.
+    fn custody(&self, agent: AgentId, path: Vec<u8>, assignment: &Assignment) -> Custody {
         Custody {
-            sha256: trailer.sha256,
-            size_bytes: trailer.size_bytes,
-            agent: self.agent.clone(),
-            path: self.header.path.clone(),
-            task: self.assignment.key.task,
-            collected_at: trailer.read_at,
-            changed_during_read: trailer.changed_during_read,
-            metadata: trailer.metadata,
+            sha256: self.sha256,
+            size_bytes: self.size_bytes,
+            agent,
+            path,
+            task: assignment.key.task,
+            collected_at: self.read_at,
+            changed_during_read: self.changed_during_read,
+            metadata: self.metadata,
             stored_at: None,
-            nodes,
+            nodes: Vec::new(),
         }
     }
 }

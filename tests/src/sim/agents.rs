@@ -140,6 +140,7 @@ impl SimAgent {
                 running: running.iter().map(wire::wire_key).collect(),
                 protocol: 1,
                 status: None,
+                packs_rows: true,
                 machine: Some(v1::Machine {
                     life: format!("{}-{}", self.id, self.life),
                     mark: self.mark.clone(),

@@ -112,6 +112,7 @@ impl Driver {
                     protocol: PROTOCOL,
                     status: Some(self.status.to_wire()),
                     machine: Some(self.cluster.machine.to_wire()),
+                    packs_rows: true,
                 })
             }
             OutgoingMessage::Heartbeat { sequence } => {

@@ -382,6 +382,7 @@ unasked! {
     revoke_user(RevokeUserRequest) -> ChangeUserReply;
     set_user_scope(SetUserScopeRequest) -> ChangeUserReply;
     link_account(LinkAccountRequest) -> ChangeUserReply;
+    get_lists(GetListsRequest) -> GetListsReply;
     get_mail(GetMailRequest) -> GetMailReply;
     pair_device(PairDeviceRequest) -> PairDeviceReply;
     list_sessions(ListSessionsRequest) -> ListSessionsReply;

@@ -128,7 +128,7 @@ fn answers(
             state
                 .file(sha256)
                 .is_some_and(|(size_bytes, _)| size_bytes <= Inventory::BYTES_MAX)
-                && state.hosts_of_file(sha256).any(|host| host == id)
+                && state.is_file_of(sha256, id)
         };
         hosts.push(Host {
             id: id.to_string(),
@@ -155,7 +155,16 @@ impl Host {
             .inventory
             .ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the inventory"))?;
         let packed = read(context, sha256, "the inventory").await?;
-        block_in_place(|| Inventory::read(&packed))
+        let unpack = || {
+            let (mut inventory, answer) = (
+                Inventory::read(&packed)?,
+                serde_json::from_str::<Checked>(&self.output)?,
+            );
+            inventory
+                .put_running(answer.running.unwrap_or_default())
+                .map(|()| inventory)
+        };
+        block_in_place(unpack)
             .map_err(|error| CallError::failed(codes::BAD_ANSWER, format!("the inventory: {error}")))
     }
 

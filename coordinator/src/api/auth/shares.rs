@@ -28,10 +28,11 @@ const STARTS_MAX: usize = 8;
 const FORGET_EVERY: Duration = Duration::from_secs(10);
 
 /// These RPCs queue for a few places that all callers share. So nobody waits behind more than a few calls of another.
-const COSTLY: [&str; 15] = [
+const COSTLY: [&str; 16] = [
     "BacktestPlaybook",
     "CheckPlaybooks",
     "GetIncidentReport",
+    "GetLists",
     "GetMail",
     "GetPlaybookFigures",
     "PlanExport",

@@ -151,6 +151,9 @@ impl Operators {
         asked: v1::AddMemberRequest,
     ) -> Result<v1::AddMemberReply, ApiError> {
         let name: engine::id::AgentId = parse("node_id", &asked.node_id)?;
+        if NodeId(asked.raft_id) == NodeId::PACK {
+            return Err(invalid("raft_id", "this id is reserved: choose a smaller one"));
+        }
         let node = NodeInfo {
             node: NodeId(asked.raft_id),
             name: name.to_string(),

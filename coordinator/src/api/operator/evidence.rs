@@ -25,6 +25,10 @@ impl Operators {
         let digest: Digest = parse("sha256", &asked.sha256)?;
         let content = self.evidence.read(digest, asked.offset_bytes).await?;
         // The read above has brought this node's state up to date.
+        // A pack would give its lists without their checks and audit records.
+        if self.control.local(|state| state.is_pack(&digest)) {
+            return Err(EvidenceError::NotFound(digest).into());
+        }
         if !asked.into_archive && self.control.local(|state| state.is_quarantined(&digest)) {
             return Err(EvidenceError::Quarantined(digest).into());
         }

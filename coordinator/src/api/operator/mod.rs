@@ -31,6 +31,7 @@ mod hooks;
 mod hosts;
 mod ids;
 mod incidents;
+mod lists;
 mod live;
 mod plans;
 mod playbooks;

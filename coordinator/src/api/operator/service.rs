@@ -203,6 +203,7 @@ service! {
     test_events(TestEventsRequest) -> TestEventsReply, [];
     list_evidence(ListEvidenceRequest) -> ListEvidenceReply, [Run(run_id), Host(agent_id)];
     plan_export(PlanExportRequest) -> PlanExportReply, [Run(run_id)];
+    get_lists(GetListsRequest) -> GetListsReply, [];
     get_mail(GetMailRequest) -> GetMailReply, [Evidence(sha256)];
     verify_evidence(VerifyEvidenceRequest) -> VerifyEvidenceReply, [Evidence(sha256)];
     delete_evidence(DeleteEvidenceRequest) -> DeleteEvidenceReply, [];

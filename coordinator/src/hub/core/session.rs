@@ -94,6 +94,8 @@ pub struct Session {
     /// Whether the session is committed. Its machine is identified only then.
     is_recorded: bool,
     is_renewing: bool,
+    /// The agent knows the parameter `pack`.
+    packs_rows: bool,
     /// The members' agent listeners in the last Welcome.
     members_sent: Vec<String>,
     silent_until_ms: u64,
@@ -123,6 +125,7 @@ impl Session {
             held: None,
             is_recorded: false,
             is_renewing: false,
+            packs_rows: false,
             members_sent: Vec::new(),
             silent_until_ms: node.now().monotonic_ms + HELLO_WITHIN_MS,
         }
@@ -320,6 +323,7 @@ impl Session {
             outbox.note_running(*key, step.clone());
         }
         self.stage = Stage::Attached(outbox);
+        self.packs_rows = hello.packs_rows;
         self.mark_hash = machine.next_mark;
         self.renew_lease(node);
         let opened = SessionOpened {
@@ -453,7 +457,9 @@ impl Session {
         }
         for order in orders {
             self.outputs.push_back(Output::Send(match order {
-                Instruction::Assign(assignment) => wire::assign(&assignment, now),
+                Instruction::Assign(assignment) => {
+                    wire::assign(&crate::compat::fit_to_agent(assignment, self.packs_rows), now)
+                }
                 Instruction::Cancel { key, step, reason } => wire::cancel(&key, &step, reason),
             }));
         }

@@ -28,7 +28,10 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             "CredentialService",
             "BeginLogin" | "FinishLogin" | "RenewProgram" | "GetConsole" | "OpenSession",
         ) => return ("enroll", "*"),
-        ("AgentService", "Session" | "EvidenceOffset" | "PutEvidence" | "GetNamedEvidence") => {
+        (
+            "AgentService",
+            "Session" | "EvidenceOffset" | "PutEvidence" | "PutList" | "PutUnchanged" | "GetNamedEvidence",
+        ) => {
             return ("agent", "agent-itself");
         }
         ("SourceService", "WatchSources" | "SendLines") | ("AgentService", "SyncRoots" | "ResolveMember") => {
@@ -75,7 +78,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             "viewer responder scoped approver admin"
         }
         (_, "AcknowledgeIncident" | "MergeIncidents" | "SplitIncident" | "DetachRun") => "responder scoped",
-        (_, "GetMail" | "ListAlerts" | "AddMute" | "EndMute") => "responder scoped",
+        (_, "GetMail" | "GetLists" | "ListAlerts" | "AddMute" | "EndMute") => "responder scoped",
         (_, "SetTriage") => "admin",
         (_, "TestEvents") => "viewer responder approver admin",
         (_, "StopAll") => "responder scoped admin",
@@ -176,6 +179,12 @@ fn request(path: &str, caller: &str, cluster_id: &str, site: &objects::Site) -> 
         }
         .encode_to_vec(),
         "PutEvidence" => objects::upload(&site.attempt, "more").encode_to_vec(),
+        "PutUnchanged" => super::packs::offer(&site.attempt, "more").encode_to_vec(),
+        "PutList" => v1::PutListRequest {
+            offer: Some(super::packs::offer(&site.attempt, "more")),
+            ..Default::default()
+        }
+        .encode_to_vec(),
         "GetNamedEvidence" => v1::NamedEvidenceRequest {
             key,
             sha256: site.evidence.clone(),

@@ -6,6 +6,7 @@ mod guards;
 mod ids;
 mod matrix;
 mod objects;
+mod packs;
 mod raw;
 mod revocation;
 mod shares;

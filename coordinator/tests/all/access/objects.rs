@@ -75,7 +75,7 @@ pub fn upload(attempt: &v1::AttemptKey, content: &str) -> v1::EvidenceChunk {
     }
 }
 
-async fn label(admin: &mut Api, host: &str, site: &str) {
+pub async fn label(admin: &mut Api, host: &str, site: &str) {
     let labels = [("site".to_owned(), site.to_owned())].into();
     admin
         .set_agent_labels(v1::SetAgentLabelsRequest {

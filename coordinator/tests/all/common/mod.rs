@@ -272,6 +272,7 @@ impl Enrolled {
             protocol: 1,
             status: None,
             machine: None,
+            packs_rows: true,
         }
     }
 

@@ -11,7 +11,8 @@ use serde_json::{Value, json};
 use crate::output::{Gap, WholeList, outputs, returns};
 use crate::parameters::{Missing, parameters};
 use crate::schema::{
-    between, container, given_file, list, listing, map, missing, one_of, secrets, some, truncated, whole_list,
+    between, boolean, container, given_file, list, listing, map, missing, one_of, secrets, some, truncated,
+    whole_list,
 };
 use crate::table::{self, TEXT_BYTES_MAX};
 use crate::{Action, Impact, RunsOn};
@@ -25,6 +26,13 @@ pub const INCLUDE: &[&str] = &[
     "provenance",
     "traits",
 ];
+
+/// The parameter that asks for packed rows.
+pub const PACK: &str = "pack";
+/// The feature level from which a cluster has packs.
+pub const PACK_LEVEL: u32 = 3;
+/// The name of the evidence with the rows of a task that has [`PACK`].
+pub const PACKED_ROWS: &str = "host.query/packed.jsonl";
 
 /// The parameters that only some tables take.
 const OF_SOME_TABLES: [&str; 4] = ["paths", "depth", "changed_since", "container"];
@@ -65,6 +73,9 @@ parameters! {
         container: Option<String> = None => container(),
         /// Only rows in which each of these columns has one of its values, such as `{state: [listen]}`.
         equals: BTreeMap<String, Vec<Value>> = BTreeMap::new() => map(some(cell())),
+        /// For many hosts: rows that hosts share travel and are stored once. All but a short list is then only in
+        /// `whole_list`. Default: false.
+        pack: bool = false => boolean(),
         secrets: bool = false => secrets(),
         missing: Missing = Missing::Fail => missing(),
     }
@@ -117,7 +128,7 @@ impl<'de> Deserialize<'de> for Since {
 }
 
 /// Whether this value of `include` copies what may be secret. The task's impact is then `collect`.
-pub(crate) fn copies_secrets(include: &Value) -> bool {
+pub fn copies_secrets(include: &Value) -> bool {
     include
         .as_array()
         .is_some_and(|extras| extras.iter().any(|extra| extra == "environment"))

@@ -37,7 +37,7 @@ pub use decision::{Decision, Gated, InitialOutcome, NewTask, NewTasks, NewUndo, 
 pub use documents::{DocumentKind, SetDocument};
 pub use event_log::{EventBlock, SourceProgress};
 pub use events::{Cause, Duplicates, Hit, NewEvent, Schedule, TakeEvents};
-pub use evidence::{Custody, CustodyRecord, FileMetadata, QuarantineChange, SubmittedEvidence};
+pub use evidence::{Custody, CustodyRecord, FileMetadata, NewPack, QuarantineChange, SubmittedEvidence};
 pub use hooks::{ChangeHook, Delivery, HookChange, HookCredential, HookFormat, HookSettings, HookSignature};
 pub use hosts::{
     HostStatus, Measure, Measures, Problem, RenewIdentity, ReportedIsolation, SessionClosed, SessionOpened,

@@ -58,6 +58,8 @@ pub struct NodeId(pub u64);
 impl NodeId {
     /// Among the holders of evidence, stands for the S3 bucket. No member has this raft id.
     pub const BUCKET: NodeId = NodeId(0);
+    /// Among the holders of a list, stands for its pack.
+    pub const PACK: NodeId = NodeId(u64::MAX);
 }
 
 /// One step on one host or one item. Encoded as a bare tuple: there are many of them in the log.

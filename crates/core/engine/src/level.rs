@@ -5,6 +5,7 @@
 //! | 1 | all that came before there were levels |
 //! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
 //! | 3 | playbooks that read `coverage`; the pause of retention |
+//! | 3 | packs of lists; records of unchanged evidence |
 //! | 3 | the team's console and its sessions |
 //! | 3 | alarms about contained hosts; the inverses that agents report; repeats after a restart of an agent |
 //!
@@ -55,6 +56,7 @@ impl AccessCommand {
     fn feature_level(&self) -> u32 {
         match self {
             AccessCommand::Session(_) => CONSOLE_LEVEL,
+            AccessCommand::ReadLists(_) => catalogue::query::PACK_LEVEL,
             AccessCommand::SetPolicy { change, .. }
             | AccessCommand::SetSignedPolicy(SignedPolicyChange { change, .. }) => match change.console_url {
                 Some(_) => CONSOLE_LEVEL,

@@ -24,7 +24,7 @@ use crate::state::events::hooks::Hooks;
 use crate::state::events::triggers::{Triggers, TriggersSnapshot, TriggersSnapshotRef};
 use crate::state::evidence::holds::Holds;
 use crate::state::evidence::quarantine::Quarantine;
-use crate::state::evidence::{Archived, Removals, RetentionPause};
+use crate::state::evidence::{Archived, Packs, Removals, RetentionPause};
 use crate::state::fleet::agents::Agent;
 use crate::state::fleet::tokens::Token;
 use crate::state::history::archive::ArchiveHead;
@@ -113,6 +113,8 @@ struct BodyRef<'a> {
     removals: &'a Removals,
     #[serde(skip_serializing_if = "Archived::is_unused")]
     archived_custody: &'a Archived,
+    #[serde(skip_serializing_if = "Packs::is_empty")]
+    packs: &'a Packs,
     playbooks: Vec<&'a Published>,
     #[serde(skip_serializing_if = "Option::is_none")]
     triggers: Option<TriggersSnapshotRef<'a>>,
@@ -173,6 +175,8 @@ struct Body {
     removals: Removals,
     #[serde(default)]
     archived_custody: Archived,
+    #[serde(default)]
+    packs: Packs,
     #[serde(default)]
     playbooks: Vec<Published>,
     #[serde(default)]
@@ -283,6 +287,7 @@ impl State {
             retention_pause: self.retention_pause.as_ref(),
             removals: &self.evidence.removals,
             archived_custody: &self.evidence.archived,
+            packs: &self.evidence.packs,
             playbooks: self.playbooks.iter().collect(),
             triggers: (!self.triggers.is_nothing()).then(|| self.triggers.writing()),
             event_log: &self.event_log,
@@ -334,6 +339,7 @@ impl State {
         state.evidence.quarantine = body.quarantine;
         state.evidence.removals = body.removals;
         state.evidence.read_archived(body.archived_custody);
+        state.evidence.read_packs(body.packs);
         for handed_in in body.handed_in {
             state.evidence.push_submitted(handed_in);
         }

@@ -75,6 +75,7 @@ fn format_of(step: &Step) -> u32 {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
         Kind::Do { action, .. } if action == CHECK || action == JUDGE || action == "alert.raise" => FORMAT,
         Kind::Do { action, with } if action.starts_with("file.") && with.contains_key("only") => FORMAT,
+        Kind::Do { action, with } if action == "host.query" && with.contains_key("pack") => FORMAT,
         Kind::Do { action, with } if action.starts_with("service.") && with.contains_key("secrets") => FORMAT,
         Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
         _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {

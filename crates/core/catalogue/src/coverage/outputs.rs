@@ -54,7 +54,8 @@ pub(super) fn derive(output: &Output, ending: Ending) -> Coverage {
             listed(&cut.connections).lists(cut.truncated, &[cut.whole_list.as_ref()])
         }),
         Output::HostQuery(table) => {
-            let coverage = listed(&table.rows)
+            let packed = table.whole_list.as_ref().filter(|_| table.rows.is_empty());
+            let coverage = Coverage::new(packed.map_or(table.rows.len() as u64, |list| list.entries))
                 .paths(&table.gaps)
                 .lists(table.truncated, &[table.whole_list.as_ref()])
                 .claimed(table.complete);

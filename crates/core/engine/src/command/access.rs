@@ -82,6 +82,8 @@ pub enum AccessCommand {
         /// The hash of the evidence.
         sha256: Digest,
     },
+    /// Like `ReadEvidence`, for many lists at once.
+    ReadLists(Vec<Digest>),
     /// The actor is about to read a backup. No byte is sent before this is committed.
     ReadBackup,
     /// A coordinator refused calls before they became commands.
@@ -240,6 +242,7 @@ impl AccessCommand {
             AccessCommand::Revoke { revocation, .. } => ("certificate.revoke", revocation.id.clone()),
             AccessCommand::StopAll { .. } => ("cluster.stop", String::new()),
             AccessCommand::LiftStop { .. } => ("cluster.lift", String::new()),
+            AccessCommand::ReadLists(_) => ("evidence.read", String::new()),
             AccessCommand::ReadEvidence { sha256 } => ("evidence.read", sha256.to_string()),
             AccessCommand::ReadBackup => ("cluster.backup", String::new()),
             AccessCommand::Refused(_) => ("refused", String::new()),
@@ -253,7 +256,7 @@ impl AccessCommand {
             AccessCommand::StopAll { .. } => Permission::Stop,
             AccessCommand::LiftStop { .. } => Permission::Lift,
             AccessCommand::WithdrawRequest { .. } => Permission::Answer,
-            AccessCommand::ReadEvidence { .. } => Permission::Respond,
+            AccessCommand::ReadEvidence { .. } | AccessCommand::ReadLists(_) => Permission::Respond,
             _ => Permission::Administer,
         }
     }

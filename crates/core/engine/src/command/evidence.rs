@@ -1,5 +1,6 @@
 //! Records of files that are stored on enough nodes.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
@@ -59,6 +60,17 @@ impl Custody {
     pub fn no_host() -> AgentId {
         "cordon-leader".parse().expect("the name is a valid id")
     }
+}
+
+/// A file with the lists of many hosts.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewPack {
+    pub sha256: Digest,
+    pub size_bytes: u64,
+    /// The nodes that hold it durably.
+    pub nodes: Vec<NodeId>,
+    /// The hashes of its lists.
+    pub lists: BTreeSet<Digest>,
 }
 
 /// A file that a person handed in.

@@ -4,8 +4,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::CustodyRecord;
 use super::incidents::IncidentId;
+use super::{Custody, CustodyRecord, NewPack};
 use crate::id::{Digest, NodeId, RunId, TaskKey};
 use crate::time::Timestamp;
 
@@ -51,6 +51,13 @@ pub enum RetentionCommand {
     Expire(Vec<RecordKey>),
     /// Custody records come back from the archive, to be deleted.
     Return(ReturnedCustody),
+    /// Records evidence that needs no file of its own.
+    Shared {
+        /// Its lists are in this pack from now on.
+        pack: Option<NewPack>,
+        /// Of lists in that pack, or of content that the cluster has. Others are skipped. `apply` sets their holders.
+        records: Vec<Custody>,
+    },
     /// These members have made good copies of a file.
     Copied {
         /// The file.
@@ -148,6 +155,7 @@ impl RetentionCommand {
             RetentionCommand::Resume { .. } => ("retention.resume", String::new()),
             RetentionCommand::Heartbeat => ("cluster.tick", String::new()),
             RetentionCommand::BackedUp(_) => ("cluster.backup", String::new()),
+            RetentionCommand::Shared { .. } => ("evidence.custody", String::new()),
             RetentionCommand::Moved { .. } => ("evidence.move", String::new()),
             RetentionCommand::Copied { sha256, .. } => ("evidence.copy", sha256.to_string()),
         }
@@ -158,6 +166,7 @@ impl RetentionCommand {
             RetentionCommand::Resume { .. } | RetentionCommand::Heartbeat | RetentionCommand::BackedUp(_) => {
                 crate::level::SAFEKEEPING_LEVEL
             }
+            RetentionCommand::Shared { .. } => catalogue::query::PACK_LEVEL,
             _ => 2,
         }
     }

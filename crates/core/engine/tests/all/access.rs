@@ -181,6 +181,14 @@ fn history_moves_to_the_archive_when_nothing_needs_it() {
 }
 
 #[test]
+fn packs_last_as_long_as_their_lists() {
+    let cases = include_str!("../access/packs.txt")
+        .replace("ALONE", ALONE)
+        .replace("A_WEEK", "wait 611000000");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn only_closed_incidents_make_room() {
     let fitting = engine::limits::INCIDENTS_BYTES_MAX / 2_000_000;
     check(&format!(

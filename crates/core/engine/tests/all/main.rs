@@ -11,6 +11,7 @@ mod hooks;
 mod leader;
 mod limits;
 mod long_lists;
+mod month;
 mod plan_metadata;
 mod properties;
 mod queue;

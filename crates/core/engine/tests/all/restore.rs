@@ -32,7 +32,7 @@ fn restore(lost: &World) -> (World, Interrupted) {
             enroll_endpoint: "new:7403".into(),
         }],
         at: Timestamp(world.now),
-        holders: &|_| vec![node],
+        holders: &|sha256| Vec::from_iter(lost.state.held().any(|file| file.0 == sha256).then_some(node)),
         backup: Digest([1; 32]),
     });
     world.state.check();
@@ -65,6 +65,26 @@ fn fleet() -> World {
     let mut world = World::with_agents(2);
     world.line("attach a0 node=1 session=9 key=k0 life=first gives=m1");
     world
+}
+
+#[test]
+fn restore_moves_a_pack_to_the_new_members() {
+    let mut lost = World::with_agents(1);
+    let playbook = "| {playbook: p, version: 1, targets: {hosts: {select: 'true'}}, steps: {s: {do: host.info, targets: hosts}}}";
+    play(
+        &mut lost,
+        &[
+            "level 3",
+            playbook,
+            "yaml p",
+            "start r p",
+            "shared r/s/a0 list pack=pack lists=list",
+        ],
+    );
+    let [list, pack] = ["list", "pack"].map(crate::world::digest);
+    let state = restore(&lost).0.state;
+    assert_eq!(Vec::from_iter(state.held()), [(&pack, 9, &[NodeId(101)][..])]);
+    assert_eq!(state.pack_of(&list), Some(pack));
 }
 
 #[test]

@@ -77,6 +77,7 @@ fn only_sessions<T>() -> Reply<T> {
 #[tonic::async_trait]
 impl AgentService for Bare {
     type SessionStream = BoxStream<'static, Result<v1::CoordinatorMessage, Status>>;
+    type PutListStream = BoxStream<'static, Result<v1::PutListReply, Status>>;
     type GetNamedEvidenceStream = BoxStream<'static, Result<v1::NamedEvidenceData, Status>>;
 
     async fn session(&self, request: Request<Streaming<v1::AgentMessage>>) -> Reply<Self::SessionStream> {
@@ -99,6 +100,14 @@ impl AgentService for Bare {
     }
 
     async fn put_evidence(&self, _: Request<Streaming<v1::EvidenceChunk>>) -> Reply<v1::EvidenceReceipt> {
+        only_sessions()
+    }
+
+    async fn put_list(&self, _: Request<Streaming<v1::PutListRequest>>) -> Reply<Self::PutListStream> {
+        only_sessions()
+    }
+
+    async fn put_unchanged(&self, _: Request<v1::EvidenceOffer>) -> Reply<v1::EvidenceReceipt> {
         only_sessions()
     }
 

@@ -255,6 +255,15 @@ impl State {
         }))
     }
 
+    /// Whether a host is among [`State::hosts_of_file`]. It is quick also for a file that the whole fleet has.
+    pub fn is_file_of(&self, sha256: &Digest, host: &AgentId) -> bool {
+        let archived = self.evidence.archived.files.get(sha256);
+        // Either index has the record, so the shorter one ends the search.
+        let mut live = self.evidence.of_digest(sha256).zip(self.evidence.of_agent(host));
+        archived.is_some_and(|file| file.place_of(&Origin::Host(host.clone())).is_ok())
+            || live.any(|(of_file, of_host)| of_file.agent == *host || of_host.sha256 == *sha256)
+    }
+
     /// Who submitted a file, by all its records. A name may repeat.
     pub fn submitters_of_file(&self, sha256: &Digest) -> impl Iterator<Item = &str> + use<'_> {
         let archived = self.evidence.archived.origins_of(sha256);

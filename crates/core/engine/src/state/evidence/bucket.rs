@@ -37,6 +37,7 @@ impl State {
         self.file(sha256).is_some()
             && last.all(|number| evidence.record(number).kept_since() <= stored_by)
             && evidence.archived.newest_of(sha256).is_none_or(|newest| newest <= stored_by)
+            && evidence.packs.stored_at(sha256).is_none_or(|at| at <= stored_by)
             // An object that is about to be deleted must not become the only copy.
             && !self.is_deleted_from_bucket(sha256)
             && self

@@ -7,7 +7,7 @@ use super::{Deleted, numbers};
 use crate::command::{CustodyRecord, Kept};
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::id::NodeId;
+use crate::id::{Digest, NodeId};
 use crate::limits::DELETED_AT_ONCE_MAX;
 use crate::state::evidence::holds::Hold;
 use crate::state::people::access::{Change, check_reason};
@@ -121,14 +121,7 @@ impl State {
     ) {
         let record = self.evidence.remove(number);
         let sha256 = record.sha256();
-        let is_last = self.file(&sha256).is_none();
-        let has_left_bucket = record.file().2.contains(&NodeId::BUCKET) && !self.is_in_bucket(&sha256);
-        // An interrupted move may have left an object that no record names.
-        if has_left_bucket || is_last && self.uses_bucket() {
-            self.evidence
-                .removals
-                .demand(sha256, NodeId::BUCKET, self.applied_index);
-        }
+        let is_last = self.release_copies(sha256, record.file().2);
         let (subject, mut detail) = self.describe(&record);
         (detail["by"], detail["reason"], detail["file_deleted"]) = (json!(by), json!(reason), json!(is_last));
         if is_last && let Some(runs) = self.evidence.quarantine.remove(&sha256) {
@@ -138,10 +131,7 @@ impl State {
         if !is_last {
             return;
         }
-        // An interrupted upload may have left a copy on a member that no record names.
-        for node in self.nodes.by_id.keys() {
-            self.evidence.removals.demand(sha256, *node, self.applied_index);
-        }
+        self.drop_from_pack(&sha256);
         let sequence = self.audit_sequence();
         self.evidence.removals.remember(Deleted {
             sha256,
@@ -149,6 +139,24 @@ impl State {
             by: by.map(str::to_owned),
             sequence,
         });
+    }
+
+    /// Demands the removal of the copies that are not needed without a record that had these holders. Returns whether
+    /// that was the file's last record.
+    pub(super) fn release_copies(&mut self, sha256: Digest, holders: &[NodeId]) -> bool {
+        let is_last = self.file(&sha256).is_none();
+        let has_left_bucket = holders.contains(&NodeId::BUCKET) && !self.is_in_bucket(&sha256);
+        // An interrupted move may have left an object that no record names.
+        if has_left_bucket || is_last && self.uses_bucket() {
+            self.evidence
+                .removals
+                .demand(sha256, NodeId::BUCKET, self.applied_index);
+        }
+        // An interrupted upload may have left a copy on a member that no record names.
+        for node in self.nodes.by_id.keys().filter(|_| is_last) {
+            self.evidence.removals.demand(sha256, *node, self.applied_index);
+        }
+        is_last
     }
 
     /// The audit's subject for a record, which is that of its arrival, and all its fields.

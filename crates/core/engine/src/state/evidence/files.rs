@@ -91,6 +91,7 @@ impl State {
         match self.node(node) {
             Some(member) => member.name.clone(),
             None if node == NodeId::BUCKET => "s3".to_owned(),
+            None if node == NodeId::PACK => "pack".to_owned(),
             None => node.0.to_string(),
         }
     }
@@ -101,15 +102,19 @@ impl State {
         Some((file.size_bytes, &file.holders))
     }
 
-    /// The digest, size and holders of every file of evidence, in the order of the digests.
+    /// The digest, size and holders of every file of evidence, in the order of the digests. A pack stands for its lists.
     pub fn held(&self) -> impl Iterator<Item = (&Digest, u64, &[NodeId])> {
         let files = self.evidence.files.by_digest.iter();
-        files.map(|(sha256, file)| (sha256, file.size_bytes, file.holders.as_slice()))
+        files
+            .filter(|(_, file)| file.holders != [NodeId::PACK])
+            .map(|(sha256, file)| (sha256, file.size_bytes, file.holders.as_slice()))
     }
 
-    /// All files of evidence, grouped by their holders.
+    /// The files of [`State::held`], grouped by their holders.
     pub fn files_by_holders(&self) -> impl Iterator<Item = (&[NodeId], &FileGroup)> {
         let groups = self.evidence.files.by_holders.iter();
-        groups.map(|(holders, files)| (holders.as_slice(), files))
+        groups
+            .filter(|(holders, _)| **holders != [NodeId::PACK])
+            .map(|(holders, files)| (holders.as_slice(), files))
     }
 }

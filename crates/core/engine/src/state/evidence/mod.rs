@@ -2,7 +2,7 @@
 //!
 //! `files` sums the records up by content, `deletion` removes records, `expiry` decides which are due, and `removals`
 //! tracks the copies that must still leave the disks. `bucket` records the move to S3, and `archived` that of records to
-//! the archive. `clock` says which time retention trusts.
+//! the archive. `clock` says which time retention trusts. `packs` knows which lists share a file.
 
 mod archived;
 mod bucket;
@@ -11,6 +11,7 @@ mod deletion;
 mod expiry;
 mod files;
 pub mod holds;
+mod packs;
 pub(crate) mod quarantine;
 mod removals;
 mod retention;
@@ -30,6 +31,7 @@ pub use archived::CustodyPart;
 pub use clock::RetentionPause;
 pub use deletion::Deletion;
 pub use files::FileGroup;
+pub(crate) use packs::Packs;
 pub use removals::Deleted;
 pub(crate) use removals::Removals;
 
@@ -50,6 +52,7 @@ pub struct Evidence {
     by_age: OrdSet<(Timestamp, u64)>,
     pub(super) files: files::Files,
     pub(crate) archived: Archived,
+    pub(crate) packs: Packs,
     pub(crate) quarantine: Quarantine,
     pub(crate) removals: Removals,
 }
@@ -60,6 +63,7 @@ impl PartialEq for Evidence {
             && self.handed_in().eq(other.handed_in())
             && self.by_age.len() == other.by_age.len()
             && self.archived == other.archived
+            && self.packs == other.packs
             && (&self.files, &self.quarantine, &self.removals)
                 == (&other.files, &other.quarantine, &other.removals)
     }
@@ -157,9 +161,10 @@ impl Evidence {
             .by_age
             .iter()
             .map(|(_, number)| self.record(*number).sha256());
-        for sha256 in BTreeSet::from_iter(live.chain(self.archived.digests())) {
+        for sha256 in BTreeSet::from_iter(live.chain(self.archived.digests()).chain(self.packs.digests())) {
             let nodes = match before.is_in_bucket(&sha256) {
                 true => vec![NodeId::BUCKET],
+                false if self.packs.has_list(&sha256) && holders(&sha256).is_empty() => vec![NodeId::PACK],
                 false => sorted(&holders(&sha256)),
             };
             self.change_holders(sha256, |old| old.clone_from(&nodes));
@@ -171,6 +176,7 @@ impl Evidence {
         for number in Vec::from_iter(self.numbers_of_file(sha256)) {
             self.change(number, |record| change(record.nodes_mut()));
         }
+        self.change_pack_holders(sha256, &mut change);
         self.change_archived_holders(sha256, change);
     }
 

@@ -36,6 +36,7 @@ impl State {
             RetentionCommand::Expire(keys) => self.expire_evidence(keys, ctx),
             RetentionCommand::Return(returned) => self.return_custody(returned),
             RetentionCommand::Moved { files, stored_by } => Ok(self.moved_to_bucket(files, *stored_by, ctx)),
+            RetentionCommand::Shared { pack, records } => Ok(self.take_shared(pack.as_ref(), records, ctx)),
             RetentionCommand::Copied { sha256, nodes } => Ok(self.copies_made(*sha256, nodes, ctx)),
             RetentionCommand::Removed {
                 node,

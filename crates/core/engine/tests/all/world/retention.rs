@@ -2,11 +2,11 @@
 
 use std::fmt::Write as _;
 
-use engine::command::{Kept, RecordKey, RetentionCommand};
+use engine::command::{Custody, Kept, NewPack, RecordKey, RetentionCommand};
 use engine::id::{NodeId, RunId};
 use engine::{Actor, Command, Timestamp};
 
-use super::{Words, World, digest, uuid};
+use super::{Words, World, agent, digest, uuid};
 
 impl World {
     /// Whether the verb was one of these. A thing is written `incident:1`, `run:NAME` or `file:NAME`.
@@ -58,6 +58,27 @@ impl World {
             "moved" => RetentionCommand::Moved {
                 files: plain.iter().copied().map(digest).collect(),
                 stored_by: Timestamp(self.now - words.number("ago", 0)),
+            },
+            // shared [RUN/STEP/HOST FILE]... [pack=FILE lists=FILE,...]
+            "shared" => RetentionCommand::Shared {
+                pack: words.named.get("pack").map(|name| NewPack {
+                    sha256: digest(name),
+                    size_bytes: 9,
+                    nodes: vec![NodeId(1), NodeId(2)],
+                    lists: words.named["lists"].split(',').map(digest).collect(),
+                }),
+                records: Vec::from_iter(plain.chunks(2).map(|pair| Custody {
+                    sha256: digest(pair[1]),
+                    size_bytes: 3,
+                    agent: agent(pair[0].rsplit('/').next().expect("a host")),
+                    path: b"list.jsonl".to_vec(),
+                    task: self.key(pair[0]).task,
+                    collected_at: Timestamp(self.now),
+                    changed_during_read: false,
+                    metadata: None,
+                    stored_at: None,
+                    nodes: Vec::new(),
+                })),
             },
             // copied FILE NODE
             "copied" => RetentionCommand::Copied {

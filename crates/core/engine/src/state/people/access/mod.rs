@@ -172,7 +172,8 @@ impl State {
             AccessCommand::Revoke { revocation, is_new } => self.revoke(revocation, *is_new, ctx)?,
             AccessCommand::StopAll { reason } => self.stop_all(reason, ctx)?,
             AccessCommand::LiftStop { reason } => self.lift_stop(reason, ctx)?,
-            AccessCommand::ReadEvidence { sha256 } => self.record_read(sha256, ctx)?,
+            AccessCommand::ReadEvidence { sha256 } => self.record_reads(&[*sha256], ctx)?,
+            AccessCommand::ReadLists(lists) => self.record_reads(lists, ctx)?,
             AccessCommand::ReadBackup => self.record(ctx, "cluster.backup", String::new(), &json!({})),
             AccessCommand::Refused(calls) => self.record_refused(calls, ctx),
         }
@@ -231,9 +232,13 @@ impl State {
         }
     }
 
-    fn record_read(&mut self, sha256: &Digest, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
-        self.view_of(&acting_person(ctx)?).check_evidence(sha256)?;
-        self.record(ctx, "evidence.read", sha256.to_string(), &json!({}));
+    fn record_reads(&mut self, files: &[Digest], ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
+        let person = acting_person(ctx)?;
+        let view = self.view_of(&person);
+        files.iter().try_for_each(|sha256| view.check_evidence(sha256))?;
+        for sha256 in files {
+            self.record(ctx, "evidence.read", sha256.to_string(), &json!({}));
+        }
         Ok(())
     }
 
