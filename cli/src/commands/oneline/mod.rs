@@ -16,7 +16,7 @@ use std::{
 };
 
 use adhoc::{
-    results::{Results, waits_only_for_offline_hosts},
+    results::{Results, StepResult, waits_only_for_offline_hosts},
     view::View,
 };
 use client::{Client, view};
@@ -79,6 +79,7 @@ async fn carry_out(
 ) -> Result<Option<Results>> {
     let (flags, seen) = (order.flags.clone(), order.seen.take());
     warn(&order.job.warnings);
+    let mut wants_first_rows = order.job.pack_rows(client, hosts.len()).await? && out.format == Format::Table;
     let (yaml, inputs) = order.into_run(hosts);
     let checked = playbook::check("the command's playbook", &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
@@ -117,9 +118,17 @@ async fn carry_out(
     } else {
         // Whether a change was made is known only when the short wait for offline hosts is over.
         let (leaves_offline, began) = (!changes || flags.until.is_some(), Instant::now());
-        watch::wait(out, client, &id, async |client, run, _| match leaves_offline {
-            true => stop_if_only_offline(client, run, began).await,
-            false => Ok(ControlFlow::Continue(())),
+        watch::wait(out, client, &id, async |client, run, bar| {
+            if wants_first_rows
+                && let Some((columns, rows)) = Box::pin(StepResult::first_rows(client, run)).await?
+            {
+                bar.suspend(|| print_stderr(show::first_rows(out, run, &columns, &rows)));
+                wants_first_rows = false;
+            }
+            match leaves_offline {
+                true => stop_if_only_offline(client, run, began).await,
+                false => Ok(ControlFlow::Continue(())),
+            }
         })
         .await?
     };

@@ -5,8 +5,9 @@ use adhoc::words::time_unit_ms;
 use adhoc::{
     Row,
     columns::{AGENT, Columns},
+    groups::Group,
     results::{Answer, Outcome, Results, StepResult, Verdict},
-    view::{Group, View, group},
+    view::View,
     words::{self, summary},
 };
 
@@ -22,6 +23,7 @@ use crate::{
 };
 
 const PROBLEMS_SHOWN_MAX: usize = 50;
+const FIRST_ROWS_MAX: usize = 10;
 
 client::view! {
     struct Document(results: &Results) {
@@ -57,6 +59,16 @@ pub(super) fn print_result(out: Output, results: &Results) -> Result<()> {
     }
 }
 
+/// A first look at the rows of a query that is still running.
+pub(super) fn first_rows(out: Output, run: &client::view::Run, columns: &[String], rows: &[Row]) -> String {
+    let (answered, all) = run
+        .steps
+        .first()
+        .map_or((0, 0), |step| (step.tasks.succeeded, step.tasks.total));
+    let table = table(out, columns, &rows[..rows.len().min(FIRST_ROWS_MAX)]);
+    format!("{answered} of {all} hosts have answered. The first rows:\n{table}")
+}
+
 /// The rows for programs. Those of several steps name their step.
 fn rows(results: &Results) -> Vec<Row> {
     let View {
@@ -78,7 +90,7 @@ fn rows(results: &Results) -> Vec<Row> {
 fn groups(results: &Results) -> Vec<Group> {
     let by = &results.view.group_by;
     let steps = results.steps.iter().filter(|_| !by.is_empty());
-    steps.flat_map(|step| group(&step.rows, by)).collect()
+    steps.flat_map(|step| step.groups(by)).collect()
 }
 
 /// One table with every column.
@@ -107,9 +119,9 @@ fn step_text(out: Output, results: &Results, step: &StepResult) -> Vec<String> {
         group_by, columns, ..
     } = &results.view;
     let mut parts = Vec::new();
-    if !step.rows.is_empty() {
+    if step.row_count() > 0 {
         parts.push(match (group_by.is_empty(), columns.is_empty()) {
-            (false, _) => group_table(out, &group(&step.rows, group_by), group_by),
+            (false, _) => group_table(out, &step.groups(group_by), group_by),
             (true, false) => table(out, columns, &step.rows),
             (true, true) => rows_text(out, step),
         });
@@ -185,7 +197,7 @@ fn group_table(out: Output, groups: &[Group], by: &[String]) -> String {
     let cells = |group: &Group| {
         let counts = [group.agents.len(), group.rows].map(|count| count.to_string());
         let values = by.iter().map(|name| printed(out, name, &group.values));
-        let hosts = Vec::from_iter(group.agents.iter().map(String::as_str));
+        let hosts = Vec::from_iter(group.agents.iter());
         let hosts = match out.format == Format::Csv || out.wide {
             true => hosts.join(", "),
             false => named(&hosts),

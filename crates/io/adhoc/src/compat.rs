@@ -17,14 +17,18 @@ pub async fn fit_to_cluster(client: &mut Client, yaml: &mut String) -> Result<bo
     let Some(older) = playbook::without_coverage(yaml) else {
         return Ok(false);
     };
-    let is_old = match client.call(Api::who_am_i, &WhoAmIRequest {}).await {
-        Ok(reply) => reply.feature_level < coverage::LEVEL,
-        // The first release does not know the call.
-        Err(error) if error.kind == ErrorKind::Internal => true,
-        Err(error) => return Err(error),
-    };
+    let is_old = feature_level(client).await? < coverage::LEVEL;
     if is_old {
         *yaml = older;
     }
     Ok(is_old)
+}
+
+pub(crate) async fn feature_level(client: &mut Client) -> Result<u32> {
+    match client.call(Api::who_am_i, &WhoAmIRequest {}).await {
+        Ok(reply) => Ok(reply.feature_level),
+        // The first release does not know the call.
+        Err(error) if error.kind == ErrorKind::Internal => Ok(0),
+        Err(error) => Err(error),
+    }
 }

@@ -1,7 +1,10 @@
 //! The playbook and inputs of a run: one action, or a playbook of the library.
 
-use catalogue::{Action, CONNECTION, Impact, RunsOn, format_duration, parse_duration};
-use client::{ErrorKind, Result};
+use catalogue::{
+    Action, CONNECTION, Impact, RunsOn, format_duration, parse_duration,
+    query::{PACK, PACK_LEVEL},
+};
+use client::{Client, ErrorKind, Result};
 use serde_json::{Map, Value, json};
 
 use crate::{
@@ -19,6 +22,8 @@ pub const TARGETS: &str = "all";
 pub const NO_UNDO_WARNING: &str = "W0401";
 /// The input that keeps a query's [`View`], so that its result reads the same later.
 pub(crate) const VIEW_INPUT: &str = "view";
+/// From so many hosts on, a query packs its rows.
+const PACK_HOSTS_MIN: usize = 20;
 /// The planner reads these before the run, to know where a step runs and how grave it is.
 const LITERAL: [&str; 2] = [CONNECTION, "method"];
 
@@ -163,6 +168,25 @@ impl Job {
         self.playbook["inputs"]["hosts"] = json!({"type": "list<host>", "min": 1, "distinct": true});
         self.playbook["targets"] = json!({TARGETS: {"hosts": "${inputs.hosts}"}});
         self.inputs.insert("hosts".into(), hosts.into());
+    }
+
+    /// Lets a query of many hosts pack its rows, if the cluster can. Returns whether it does.
+    ///
+    /// # Errors
+    /// A call failed.
+    pub async fn pack_rows(&mut self, client: &mut Client, hosts: usize) -> Result<bool> {
+        const STEP: &str = "host_query";
+        let is_packed = hosts >= PACK_HOSTS_MIN
+            && self.playbook["steps"][STEP].is_object()
+            && !self.inputs.contains_key(PACK)
+            // A host could confirm its guess of a secret that other hosts share.
+            && !self.inputs.contains_key("secrets")
+            && !self.inputs.get("include").is_some_and(catalogue::query::copies_secrets)
+            && crate::compat::feature_level(client).await? >= PACK_LEVEL;
+        if is_packed {
+            self.set_parameter(STEP, PACK, true.into());
+        }
+        Ok(is_packed)
     }
 
     /// Sets an input, and declares it if the playbook does not.

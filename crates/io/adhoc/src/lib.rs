@@ -11,10 +11,12 @@
 //! | [`snapshots`] | the snapshots that a restore would take, as its hosts name them |
 //! | [`results`] | what the tasks of any run answered, and who did not answer |
 //! | [`output`] | the parts of one task's output: rows and long lists |
+//! | [`packed`] | the rows of many hosts, with each equal row once |
 //! | [`gaps`] | the gaps of a whole run |
 //! | [`compat`] | what only older clusters need |
 //! | [`columns`] | the columns of an action's rows |
-//! | [`view`] | conditions on rows, and their groups |
+//! | [`view`] | conditions on rows |
+//! | [`groups`] | equal rows, counted |
 //! | [`words`] | a result for people: its cells, its problems and its summary |
 //! | [`inputs`], [`lists`] | the inputs of a run, and lists of indicators |
 //! | [`hunt`] | the result of a hunt |
@@ -33,6 +35,7 @@ pub mod columns;
 pub mod compat;
 pub mod export;
 pub mod gaps;
+pub mod groups;
 pub mod host_file;
 pub mod hosts;
 pub mod hunt;
@@ -41,6 +44,7 @@ pub mod job;
 pub mod lift;
 pub mod lists;
 pub mod output;
+pub mod packed;
 pub mod parameters;
 pub mod plan;
 pub mod results;

@@ -63,6 +63,10 @@ pub(crate) async fn load_lists(client: &mut Client, action: &Action, output: &mu
         };
         match read_list(client, sha256).await {
             Ok(entries) => part[list] = Value::Array(entries),
+            Err(error) if part[list][0].is_null() => gaps.push(Gap::of_all(
+                coverage::TRUNCATED,
+                format!("the list could not be read: {error}"),
+            )),
             Err(error) => gaps.push(Gap::of_all(
                 coverage::TRUNCATED,
                 format!("only the start of the list could be read: {error}"),

@@ -1,6 +1,9 @@
 //! What the tasks of a run answered, and who did not answer.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::{
+    collections::{BTreeMap, BTreeSet},
+    ops::Range,
+};
 
 use catalogue::{
     Action,
@@ -19,17 +22,20 @@ use serde_json::Value;
 
 use crate::{
     Row,
-    columns::Columns,
+    columns::{AGENT, Columns},
+    groups::{Group, group},
     hosts, invalid,
     job::VIEW_INPUT,
-    output, refusal,
+    output,
+    packed::PackedRows,
+    refusal,
     view::{Filter, View},
 };
 
 /// The most rows of a step that are kept in memory. Further ones are a gap.
 pub const RESULT_ROWS_MAX: usize = 1_000_000;
 /// Tasks per page.
-const PAGE: u32 = 200;
+const PAGE: u32 = 1_000;
 
 /// The result of a run so far.
 #[derive(Debug)]
@@ -48,9 +54,20 @@ pub struct StepResult {
     pub name: String,
     pub action: String,
     pub columns: Columns,
-    /// The rows of all answers that fit the view.
+    /// The rows of all answers that fit the view, but for those that stay packed.
     pub rows: Vec<Row>,
+    /// Rows stay packed if the view has groups, and after [`Results::load_for_pages`].
+    packed: PackedRows,
     pub answers: Vec<Answer>,
+}
+
+/// What the caller does with the rows.
+#[derive(Clone, Copy, PartialEq)]
+enum Purpose {
+    /// It shows the view: all rows, or all groups.
+    View,
+    /// It chooses groups and pages of rows later.
+    Pages,
 }
 
 /// What became of one task.
@@ -106,6 +123,29 @@ impl Results {
     /// # Errors
     /// An unknown step or column, a wrong condition, or a call that failed.
     pub async fn load(client: &mut Client, run: Run, only: Option<&str>, view: &View) -> Result<Results> {
+        Box::pin(Results::load_for(Purpose::View, client, run, only, view)).await
+    }
+
+    /// As [`Results::load`], for [`StepResult::page`] and for groups by any columns.
+    ///
+    /// # Errors
+    /// Those of [`Results::load`].
+    pub async fn load_for_pages(
+        client: &mut Client,
+        run: Run,
+        only: Option<&str>,
+        view: &View,
+    ) -> Result<Results> {
+        Box::pin(Results::load_for(Purpose::Pages, client, run, only, view)).await
+    }
+
+    async fn load_for(
+        purpose: Purpose,
+        client: &mut Client,
+        run: Run,
+        only: Option<&str>,
+        view: &View,
+    ) -> Result<Results> {
         let inputs = run.inputs.value();
         let steps = chosen_steps(&run, only)?;
         if steps.len() > 1 && *view != View::default() {
@@ -137,7 +177,7 @@ impl Results {
                     step.name
                 ));
             }
-            results.push(StepResult::load(client, step, &tasks, &inputs, &view, &online).await?);
+            results.push(StepResult::load(client, step, &tasks, &inputs, &view, &online, purpose).await?);
         }
         // A playbook can see what no single task can, such as a folder that no host has.
         if only.is_none()
@@ -181,6 +221,88 @@ impl Results {
 }
 
 impl StepResult {
+    /// The rows of one host of a query that is still running, and the columns of its view. None: no rows so far.
+    ///
+    /// # Errors
+    /// A call failed.
+    pub async fn first_rows(client: &mut Client, run: &Run) -> Result<Option<(Vec<String>, Vec<Row>)>> {
+        let Some(step) = run.steps.first().filter(|step| step.tasks.succeeded > 0) else {
+            return Ok(None);
+        };
+        let request = ListTasksRequest {
+            run_id: run.id.clone(),
+            step: step.name.clone(),
+            after: 0,
+            limit: PAGE,
+        };
+        let page = client.call(Api::list_tasks, &request).await?;
+        let has_rows = |task: &Task| matches!(Output::read(&step.action, &task.output.value()), Ok(Output::HostQuery(table)) if !table.rows.is_empty() || table.whole_list.is_some());
+        let tasks = Vec::from_iter(page.tasks.iter().map(Task::new).find(has_rows));
+        let inputs = run.inputs.value();
+        let mut view = narrowed(&inputs[VIEW_INPUT], &View::default());
+        view.columns.append(&mut view.group_by);
+        let first = StepResult::load(
+            client,
+            step,
+            &tasks,
+            &inputs,
+            &view,
+            &BTreeSet::new(),
+            Purpose::View,
+        )
+        .await?;
+        if view.columns.is_empty() {
+            view.columns = first.columns.shown(&first.rows, false);
+        }
+        Ok((!first.rows.is_empty()).then_some((view.columns, first.rows)))
+    }
+
+    /// How many rows fit the view.
+    pub fn row_count(&self) -> usize {
+        self.rows.len() + self.packed.count()
+    }
+
+    /// The groups by these columns, the rarest first. After [`Results::load`], the view must name the columns.
+    pub fn groups(&self, by: &[String]) -> Vec<Group> {
+        group(&self.rows, &self.packed, by)
+    }
+
+    /// Stands for all rows where only their columns matter: one row with every column that some row has.
+    pub fn outline(&self) -> Option<Row> {
+        let names = BTreeSet::from_iter(
+            self.rows
+                .iter()
+                .chain([self.packed.columns()])
+                .flat_map(Row::keys),
+        );
+        (self.row_count() > 0).then(|| {
+            names
+                .into_iter()
+                .map(|name| (name.clone(), Value::Null))
+                .collect()
+        })
+    }
+
+    /// A range of all rows, or of those of one group. It needs [`Results::load_for_pages`].
+    pub fn page(&self, only: Option<&Group>, range: Range<usize>) -> Vec<Row> {
+        let is_wanted = |row: &Row| only.is_none_or(|group| group.has(row));
+        let mut places = 0..;
+        let mut is_shown = || places.next().is_some_and(|place| range.contains(&place));
+        let mut rows = Vec::from_iter(
+            self.rows
+                .iter()
+                .filter(|row| is_wanted(row) && is_shown())
+                .cloned(),
+        );
+        let columns = Vec::from_iter(only.into_iter().flat_map(|group| group.values.keys().cloned()));
+        self.packed.scan(&columns, is_wanted, |_, row, is_wanted| {
+            if *is_wanted && is_shown() {
+                rows.push(row.parse().expect("the loader has checked each row"));
+            }
+        });
+        rows
+    }
+
     /// The further lists of the outputs, each with the rows of all answers.
     pub fn details(&self) -> BTreeMap<String, Vec<Row>> {
         let mut details: BTreeMap<String, Vec<Row>> = BTreeMap::new();
@@ -202,6 +324,7 @@ impl StepResult {
         inputs: &Value,
         view: &View,
         online: &BTreeSet<String>,
+        purpose: Purpose,
     ) -> Result<StepResult> {
         let action = catalogue::find(&step.action);
         let mut answers: Vec<Answer> = tasks.iter().map(|task| Answer::new(task, online)).collect();
@@ -212,12 +335,26 @@ impl StepResult {
             });
         }
         let (columns, filter) = columns_and_filter(action, &answers, inputs, view)?;
+        let is_listed = purpose == Purpose::View && view.group_by.is_empty();
+        let needs_numbers = |name: &str| {
+            name == AGENT
+                || columns
+                    .schema(name)
+                    .is_none_or(|schema| schema["type"] != "string")
+        };
+        let with_numbers = is_listed || purpose == Purpose::Pages || filter.columns().any(needs_numbers);
+        let packed = PackedRows::load(client, &mut answers, &filter, with_numbers).await?;
         let mut rows = Vec::new();
-        for answer in &mut answers {
-            if let Some(action) = action {
-                answer
+        for (at, answer) in answers.iter_mut().enumerate() {
+            match (packed.list_of_answer(at), action) {
+                (Some(list), _) if is_listed => answer.note_lost_rows(match packed.unpack(list, &mut rows) {
+                    Ok(is_whole) => (!is_whole).then(too_many_rows),
+                    Err(error) => Some(error.to_string()),
+                }),
+                (None, Some(action)) => answer
                     .gaps
-                    .extend(output::load_lists(client, action, &mut answer.output).await);
+                    .extend(output::load_lists(client, action, &mut answer.output).await),
+                _ => {}
             }
             answer.move_rows(action.and_then(output::row_list), &filter, &mut rows);
             if answer.outcome == Outcome::Done && !answer.gaps.is_empty() {
@@ -229,9 +366,13 @@ impl StepResult {
             action: step.action.clone(),
             columns,
             rows,
+            packed: if is_listed { PackedRows::default() } else { packed },
             answers,
         };
         result.columns.extend_from(&result.rows);
+        result
+            .columns
+            .extend_from(std::slice::from_ref(result.packed.columns()));
         Ok(result)
     }
 }
@@ -279,7 +420,7 @@ impl Answer {
         }
     }
 
-    fn without_task(step: &str, agent_id: &str, outcome: Outcome, problem: &str) -> Answer {
+    pub(crate) fn without_task(step: &str, agent_id: &str, outcome: Outcome, problem: &str) -> Answer {
         Answer {
             step: step.to_owned(),
             item: 0,
@@ -307,17 +448,26 @@ impl Answer {
             match filter.holds(&row) {
                 Ok(false) => {}
                 Ok(true) if rows.len() < RESULT_ROWS_MAX => rows.push(row),
-                Ok(true) => {
-                    lost = Some(format!(
-                        "a result has at most {RESULT_ROWS_MAX} rows; add a condition"
-                    ));
-                }
-                Err(why) => lost = Some(format!("the condition failed for some rows: {why}")),
+                Ok(true) => lost = Some(too_many_rows()),
+                Err(why) => lost = Some(condition_failed(&why)),
             }
         }
-        self.gaps
-            .extend(lost.map(|why| Gap::of_all(coverage::TRUNCATED, why)));
+        self.note_lost_rows(lost);
     }
+
+    /// Adds a gap, if there is a reason why rows are missing.
+    pub(crate) fn note_lost_rows(&mut self, why: Option<String>) {
+        self.gaps
+            .extend(why.map(|why| Gap::of_all(coverage::TRUNCATED, why)));
+    }
+}
+
+pub(crate) fn too_many_rows() -> String {
+    format!("a result has at most {RESULT_ROWS_MAX} rows; add a condition")
+}
+
+pub(crate) fn condition_failed(why: &str) -> String {
+    format!("the condition failed for some rows: {why}")
 }
 
 /// The named step, or those that do something or have an output.

@@ -1,4 +1,4 @@
-//! Conditions on rows, and their groups.
+//! Conditions on rows.
 
 use std::{
     borrow::Cow,
@@ -14,11 +14,7 @@ use expr::{
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{
-    Row,
-    columns::{AGENT, Columns},
-    invalid,
-};
+use crate::{Row, columns::Columns, invalid};
 
 /// Which rows and columns somebody wants to see.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -39,14 +35,6 @@ pub struct Filter {
     named: BTreeSet<String>,
     required: BTreeMap<String, Vec<Value>>,
     compared: Vec<(String, Vec<Value>)>,
-}
-
-/// The rows that have the same values in some columns.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Group {
-    pub values: Row,
-    pub rows: usize,
-    pub agents: BTreeSet<String>,
 }
 
 impl Filter {
@@ -75,6 +63,15 @@ impl Filter {
     /// Every column that the view names.
     pub fn columns(&self) -> impl Iterator<Item = &str> {
         self.named.iter().map(String::as_str)
+    }
+
+    /// The columns that the conditions name.
+    pub(crate) fn tested_columns(&self) -> Vec<String> {
+        self.conditions
+            .iter()
+            .flat_map(|(_, names)| names)
+            .cloned()
+            .collect()
     }
 
     /// Refuses a condition that seeks a value which the table's column never has.
@@ -155,29 +152,6 @@ fn check(source: &str, columns: &Columns) -> Result<eval::Parsed> {
         Some(types) if !types.contains("boolean") => Err(wrong("it must be true or false", example)),
         _ => Ok(parsed),
     }
-}
-
-/// Groups rows by these columns. The rarest group is first: the one on the fewest hosts, then with the fewest rows.
-pub fn group(rows: &[Row], by: &[String]) -> Vec<Group> {
-    let mut groups: BTreeMap<Vec<(Option<i64>, String)>, Group> = BTreeMap::new();
-    for row in rows {
-        let cell = |name: &String| row.get(name).unwrap_or(&Value::Null);
-        let key = by
-            .iter()
-            .map(|name| (cell(name).as_i64(), cell(name).to_string()));
-        let group = groups.entry(key.collect()).or_insert_with(|| Group {
-            values: by.iter().map(|name| (name.clone(), cell(name).clone())).collect(),
-            rows: 0,
-            agents: BTreeSet::new(),
-        });
-        group.rows += 1;
-        group
-            .agents
-            .extend(row.get(AGENT).and_then(Value::as_str).map(str::to_owned));
-    }
-    let mut groups: Vec<Group> = groups.into_values().collect();
-    groups.sort_by_key(|group| (group.agents.len(), group.rows));
-    groups
 }
 
 #[cfg(test)]
@@ -299,27 +273,5 @@ mod tests {
         filter
             .holds(&row(json!({"kind": "deb", "version": "1:9.2"})))
             .unwrap_err();
-    }
-
-    #[test]
-    fn groups_begin_with_the_fewest_hosts() {
-        let rows = [
-            ("a", 22),
-            ("b", 22),
-            ("b", 4444),
-            ("b", 4444),
-            ("b", 4444),
-            ("a", 100),
-            ("a", 80),
-        ];
-        let rows = rows.map(|(agent, port)| row(json!({"agent": agent, "port": port})));
-        let groups = group(&rows, &["port".to_owned()]);
-        let counts = groups
-            .iter()
-            .map(|group| json!([group.values["port"], group.agents.len(), group.rows]));
-        assert_eq!(
-            Value::from_iter(counts),
-            json!([[80, 1, 1], [100, 1, 1], [4444, 1, 3], [22, 2, 2]])
-        );
     }
 }

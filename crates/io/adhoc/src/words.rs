@@ -78,7 +78,7 @@ pub fn summary(results: &Results) -> String {
         .values()
         .filter(|outcome| matches!(outcome, Outcome::Done | Outcome::Partial));
     let hosts = format!("{} of {}", answered.count(), plural(worst.len() as u32, "host"));
-    let rows = results.steps.iter().map(|step| step.rows.len()).sum::<usize>();
+    let rows = results.steps.iter().map(|step| step.row_count()).sum::<usize>();
     let rows = match &results.view.conditions[..] {
         [] => plural(rows as u32, "row"),
         conditions => format!(

@@ -10,19 +10,25 @@ pub const SKIP: &str = "skip";
 
 /// The rows of the page that the query asks for, and the links to other pages.
 pub fn window<'a, T>(rows: &'a [T], path: &str, query: &Params) -> Result<(&'a [T], Markup)> {
-    let start = query.number::<usize>(SKIP)?.min(rows.len());
-    let end = rows.len().min(start + ROWS as usize);
+    let (range, links) = window_of(rows.len(), path, query)?;
+    Ok((&rows[range], links))
+}
+
+/// As [`window`], for so many rows that are not in a slice.
+pub fn window_of(count: usize, path: &str, query: &Params) -> Result<(std::ops::Range<usize>, Markup)> {
+    let start = query.number::<usize>(SKIP)?.min(count);
+    let end = count.min(start + ROWS as usize);
     let first = (start > 0).then(|| query.link(path, SKIP, ""));
-    let next = (end < rows.len()).then(|| query.link(path, SKIP, &end.to_string()));
+    let next = (end < count).then(|| query.link(path, SKIP, &end.to_string()));
     let links = html! {
         @if first.is_some() || next.is_some() {
             div.window {
-                span.muted { (end.min(start + 1)) " to " (end) " of " (rows.len()) }
+                span.muted { (end.min(start + 1)) " to " (end) " of " (count) }
                 (paging(first, next))
             }
         }
     };
-    Ok((&rows[start..end], links))
+    Ok((start..end, links))
 }
 
 /// The links of a list that goes on after the value `next` of the field `cursor`. Empty: this is its last page.

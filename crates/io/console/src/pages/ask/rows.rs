@@ -5,8 +5,9 @@ use std::sync::Arc;
 use adhoc::{
     Row,
     columns::AGENT,
+    groups::Group,
     results::{Answer, Outcome, Results, StepResult, Verdict},
-    view::{Group, View, group},
+    view::View,
     words,
 };
 use client::view::Run;
@@ -62,7 +63,7 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
         ));
     };
     let by = match results.view.group_by.is_empty() {
-        true => step.columns.comparable(&step.rows),
+        true => step.columns.comparable(step.outline().as_slice()),
         false => results.view.group_by.clone(),
     };
     let mut missing = Vec::from_iter(results.answers().filter(|answer| answer.outcome < Outcome::Done));
@@ -78,10 +79,10 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
         let fields = ["where", "group-by"].map(|name| (name, query.text(name)));
         link::with(&path, &[fields[0], fields[1], ("view", view), ("group", group)])
     };
-    let groups = group(&step.rows, &by);
+    let groups = step.groups(&by);
     let content = match shown {
         "missing" => missing_table(&missing, &path, query)?,
-        _ if step.rows.is_empty() => no_rows(&results),
+        _ if step.row_count() == 0 => no_rows(&results),
         "groups" => group_table(&groups, &by, step.answers.len(), &path, query, |at| {
             address("rows", &at.to_string())
         })?,
@@ -127,7 +128,8 @@ async fn load(console: &Console, run: Run, view: View) -> client::Result<Arc<Res
         return Ok(results.clone());
     }
     let first = run.steps.first().map(|step| step.name.clone());
-    let results = Arc::new(Results::load(&mut console.client(), run, first.as_deref(), &view).await?);
+    let results =
+        Arc::new(Results::load_for_pages(&mut console.client(), run, first.as_deref(), &view).await?);
     // An incomplete result may lack a file that a later read finds.
     if results.run.ended_at_ms > 0 && results.answers().all(|answer| answer.outcome != Outcome::Partial) {
         *console.last_answers.lock() = Some(LastAnswers(view, results.clone()));
@@ -192,7 +194,7 @@ fn group_table(
                 td.count { (group.agents.len()) (chart::bar(Tone::Busy, group.agents.len() as u64, hosts as u64)) }
                 td { a href=(rows_of(skipped + at)) { (group.rows) } }
                 (cells(&group.values, by))
-                td.nowrap { (ui::few_hosts(group.agents.iter().map(String::as_str), group.agents.len())) }
+                td.nowrap { (ui::few_hosts(group.agents.iter(), group.agents.len())) }
             }
         }
     };
@@ -206,24 +208,14 @@ fn row_table(
     path: &str,
     query: &Params,
 ) -> Result<Markup> {
-    let is_in = |row: &Row, group: &Group| {
-        group
-            .values
-            .iter()
-            .all(|(name, value)| row.get(name).unwrap_or(&serde_json::Value::Null) == value)
-    };
-    let rows = Vec::from_iter(
-        step.rows
-            .iter()
-            .filter(|row| only.is_none_or(|group| is_in(row, group))),
-    );
-    let (shown, links) = ui::window(&rows, path, query)?;
-    let mut columns = step.columns.shown(&step.rows, false);
+    let (range, links) = ui::window_of(only.map_or(step.row_count(), |group| group.rows), path, query)?;
+    let shown = step.page(only, range);
+    let mut columns = step.columns.shown(step.outline().as_slice(), false);
     columns.truncate(COLUMNS_SHOWN);
     let remedies = Vec::from_iter(
         shown
             .iter()
-            .map(|row| checks::remedy::of_row(table, &(*row).clone().into())),
+            .map(|row| checks::remedy::of_row(table, &row.clone().into())),
     );
     let has_actions = remedies.iter().any(|of_row| !of_row.is_empty());
     let mut names = Vec::from_iter(columns.iter().map(|name| ui::short(name, 40)));
