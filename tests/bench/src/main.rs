@@ -6,6 +6,7 @@
 
 mod aged;
 mod alert;
+mod answers;
 mod attach;
 mod cluster;
 mod collect;
@@ -24,7 +25,6 @@ mod memory;
 mod neighbour;
 mod peers;
 mod processor;
-mod query;
 mod queue;
 mod runner;
 mod scan;
@@ -77,18 +77,6 @@ enum Bench {
         agents: Vec<usize>,
         /// Times that each page is loaded.
         #[arg(long, default_value_t = 9)]
-        rounds: usize,
-    },
-    /// A query of every agent of a swarm, beside a fan-out of `host.info`.
-    Query {
-        /// Agents.
-        #[arg(long, default_value_t = 1_000)]
-        agents: usize,
-        /// Rows in each agent's answer, one measurement each.
-        #[arg(long, value_delimiter = ',', default_values_t = [10, 100], value_parser = clap::value_parser!(u16).range(1..=150))]
-        rows: Vec<u16>,
-        /// Runs of each.
-        #[arg(long, default_value_t = 5)]
         rounds: usize,
     },
     /// Processor time of tables of `host.query`, beside `ss -anp` and `ps -ef`. It needs root.
@@ -247,7 +235,7 @@ enum Bench {
 
 fn main() -> anyhow::Result<ExitCode> {
     // The coordinators and agents of a deployment are this executable too.
-    if let Some(code) = cordon::hidden() {
+    if let Some(code) = cordon::hidden().or_else(compare::rows::run_if_command) {
         return Ok(code);
     }
     let bench = Args::parse().bench;
@@ -263,7 +251,6 @@ fn main() -> anyhow::Result<ExitCode> {
             }
             Bench::Fanout { agents, rounds } => fanout::run(&agents, rounds).await,
             Bench::Console { agents, rounds } => Box::pin(console::run(&agents, rounds)).await,
-            Bench::Query { agents, rows, rounds } => Box::pin(query::run(agents, &rows, rounds)).await,
             Bench::Tables {
                 processes,
                 rounds,

@@ -147,6 +147,11 @@ impl Swarm {
         self.settings.times.spread_ms = 0;
     }
 
+    /// Lets the agents dial these endpoints in the place of the coordinators'.
+    pub fn dial(&mut self, endpoints: Vec<String>) {
+        self.endpoints = endpoints;
+    }
+
     /// Takes an agent out of the swarm before it starts. Returns its id and its credentials.
     pub fn take_one(&mut self) -> anyhow::Result<(String, ClientTls)> {
         let member = self.members.pop().context("the swarm has no agents")?;
@@ -257,7 +262,7 @@ impl Executor for Noop {
     fn run(&self, action: String, context: Context) -> BoxFuture<'static, Result<Value, ActionError>> {
         self.log.done.lock().push(Done {
             agent: self.agent.clone(),
-            key: context.key,
+            key: context.key.clone(),
             at: Instant::now(),
         });
         let (agent, scan_ms) = (self.agent.clone(), self.scan_ms);
@@ -267,7 +272,8 @@ impl Executor for Noop {
                     "hostname": &*agent, "os": "linux", "os_version": "", "kernel": "", "arch": "",
                     "boot_id": "", "uptime_s": 1, "cpus": 1, "memory_bytes": 1, "interfaces": [], "disks": [],
                 })),
-                "host.query" => Ok(crate::query::answer(&context.parameters)),
+                "host.query" => crate::answers::query(&context).await,
+                "host.check" => crate::answers::check(&context).await,
                 "scan.yara" => {
                     tokio::time::sleep(Duration::from_millis(scan_ms)).await;
                     Ok(json!({"matches": [], "scanned": 1, "skipped": [], "truncated": false}))

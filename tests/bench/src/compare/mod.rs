@@ -4,6 +4,7 @@
 //! their answers.
 
 pub mod rounds;
+pub mod rows;
 mod steps;
 
 use std::io::Read as _;
@@ -32,6 +33,12 @@ pub struct Options {
     only: Vec<Part>,
     #[command(flatten)]
     steps: steps::Options,
+    /// The simulated agents of the grouped query.
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u16).range(200..))]
+    query_agents: u16,
+    /// The simulated agents of the repeated check.
+    #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u16).range(1..))]
+    check_agents: u16,
     /// For how long each rate is measured.
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
@@ -45,6 +52,8 @@ enum Part {
     Steps,
     Commits,
     Fleet,
+    Query,
+    Check,
     Alert,
     Scan,
     Collect,
@@ -65,6 +74,13 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
             }
             Part::Commits => Rounds::alternate(count, async |rounds| commits(&options, rounds).await).await?,
             Part::Fleet => Rounds::alternate(count, async |rounds| fleet(rounds).await).await?,
+            Part::Query => Box::pin(rows::query(options.query_agents.into(), count)).await?,
+            Part::Check => {
+                Rounds::alternate(count, async |rounds| {
+                    rows::check(options.check_agents.into(), rounds).await
+                })
+                .await?;
+            }
             Part::Alert => alert(count).await?,
             Part::Scan => Rounds::alternate(count, async |rounds| scan(rounds).await).await?,
             Part::Collect => Rounds::alternate(count, async |rounds| collect(rounds).await).await?,
