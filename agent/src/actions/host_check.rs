@@ -64,9 +64,11 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
             Err(error) => gaps.add("the inventory", error.code),
         }
     }
+    let all = matches.len();
     if is_brief && stored.is_some() {
         matches.retain(|found| found.severity == Severity::High);
     }
+    let unlisted = (all - matches.len()) as u64;
     matches.sort_by_key(|found| Reverse(found.severity));
     let mut findings = LongList::new(LISTING_LENGTH_MAX as usize, SHOWN_BYTES_MAX);
     for found in matches {
@@ -82,6 +84,7 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
     Ok(Checked {
         findings: findings.items,
         whole_list: findings.whole,
+        unlisted: (unlisted > 0).then_some(unlisted),
         rows,
         running: stored.is_some().then_some(running),
         inventory: stored,

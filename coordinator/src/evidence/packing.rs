@@ -107,7 +107,10 @@ impl Evidence {
     ) -> Result<ListUpload, EvidenceError> {
         let (record, assignment) = self.record_of(agent, offer).await?;
         let parameters: serde_json::Value = serde_json::from_str(&assignment.parameters).unwrap_or_default();
-        if parameters[catalogue::query::PACK] != true
+        let has_secrets =
+            parameters["secrets"] == true || catalogue::query::copies_secrets(&parameters["include"]);
+        if has_secrets
+            || parameters[catalogue::query::PACK] != true
             || record.path != catalogue::query::PACKED_ROWS.as_bytes()
         {
             return Err(EvidenceError::SendWhole("the task does not pack this list"));

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use engine::command::{Custody, NewPack, RetentionCommand};
-use engine::id::Digest;
+use engine::id::{Digest, NodeId};
 use engine::{Command, State};
 use futures::future::BoxFuture;
 use futures::{FutureExt, TryStreamExt};
@@ -15,16 +15,34 @@ use super::partial::partial_name;
 use super::{Evidence, EvidenceError, blocking};
 
 /// The interval between searches for stale packs.
-const REPACK_EVERY: Duration = Duration::from_secs(5);
+const REPACK_EVERY: Duration = Duration::from_secs(1);
 /// The further pause after a pack could not be rewritten.
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
+/// How often a pack that could not be stored is reported to the cluster, before its copies are given up.
+const REPORTS_MAX: u32 = 60;
+/// After this time the next holder is asked too, so that a silent one delays no reader.
+const NEXT_HOLDER_AFTER: Duration = Duration::from_millis(250);
+/// A backup that has not ended after so long counts as broken off.
+const BACKUP_MS_MAX: u64 = 6 * 3_600_000;
 
 impl Evidence {
     /// Reads a pack from a good copy. It has the rows of many hosts, so callers pass on only single lists.
     pub(crate) fn read_pack(&self, digest: Digest) -> BoxFuture<'_, Result<Pack, EvidenceError>> {
         Box::pin(async move {
-            let content = self.read_file(digest, self.holders(&digest).await?, 0).await?;
-            let file = content.data.map_ok(Vec::from).try_concat().await?;
+            let (size_bytes, mut holders) = self.holders(&digest).await?;
+            if holders.is_empty() {
+                return Err(EvidenceError::Lost(digest));
+            }
+            holders.sort_by_key(|node| (*node != self.inner.node, *node == NodeId::BUCKET));
+            let reads = Vec::from_iter((0..).zip(holders).map(|(place, node)| {
+                let read = async move {
+                    tokio::time::sleep(NEXT_HOLDER_AFTER * place).await;
+                    let content = self.read_file(digest, (size_bytes, vec![node]), 0).await?;
+                    content.data.map_ok(Vec::from).try_concat().await
+                };
+                read.boxed()
+            }));
+            let (file, _) = futures::future::select_ok(reads).await?;
             Ok(blocking("read a pack", move || Ok(Pack::from_file(&file))).await??)
         })
     }
@@ -65,26 +83,74 @@ impl Evidence {
             });
             Command::Retention(Box::new(RetentionCommand::Shared { pack, records }))
         };
-        self.keep(&partial, &sha256, command).boxed().await.map(drop)
+        let kept = self.keep(&partial, &sha256, command).boxed().await;
+        if kept.is_err() {
+            tokio::spawn(self.clone().report_orphan(sha256));
+            self.inner.store.partials().remove(&name).await?;
+        }
+        kept.map(drop)
+    }
+
+    /// Has the members remove a pack that no entry may name. Nobody sends a pack again, so it would stay for ever.
+    async fn report_orphan(self, sha256: Digest) {
+        let control = &self.inner.control;
+        for _ in 0..REPORTS_MAX {
+            // The pause lets a commit in doubt arrive first.
+            tokio::time::sleep(RETRY_PAUSE).await;
+            let members = |state: &State| {
+                state
+                    .file(&sha256)
+                    .is_none()
+                    .then(|| Vec::from_iter(state.nodes().map(|node| node.node)))
+            };
+            let reported = match control.query(members).await {
+                // The copies of a file without a record must be removed.
+                Ok(Some(nodes)) => {
+                    self.record_retention(RetentionCommand::Copied { sha256, nodes })
+                        .await
+                }
+                Ok(None) => Ok(()),
+                Err(error) => Err(error.into()),
+            };
+            if reported.is_ok() {
+                return;
+            }
+        }
+        tracing::warn!(%sha256, "a pack without a record stays on the disks");
     }
 
     /// Runs while this node leads. Never returns.
     pub(super) async fn run_repacking(&self) {
+        let (control, mut seen, mut backup_at) = (&self.inner.control, 0, None);
         loop {
             tokio::time::sleep(REPACK_EVERY).await;
             let mut failure = None;
-            for digest in self
-                .inner
-                .control
-                .local(|state| Vec::from_iter(state.stale_packs()))
+            let mut is_backing_up = || {
+                let state = control.local(State::clone);
+                let begun = state
+                    .audit_after(seen, usize::MAX)
+                    .filter(|record| record.verb == "cluster.backup");
+                (backup_at, seen) = (
+                    begun.map(|record| record.at).max().or(backup_at),
+                    state.audit_sequence(),
+                );
+                backup_at > state.backed_up_at()
+                    && backup_at.is_some_and(|at| at.plus_ms(BACKUP_MS_MAX) > control.raft().now())
+            };
+            let mut stale = control.local(|state| Vec::from_iter(state.stale_packs()));
+            // A backup reads the packs that its state names.
+            while !is_backing_up()
+                && let Some(digest) = stale.pop()
             {
                 match self.repack(digest).await {
                     Ok(()) | Err(EvidenceError::NotFound(_)) => {}
-                    Err(error) => failure = Some(error),
+                    Err(error) => {
+                        failure = Some(format!("the pack {digest} still has deleted rows: {error}"))
+                    }
                 }
             }
-            if let Some(error) = failure {
-                tracing::warn!(%error, "a pack still has the rows of a deleted list");
+            self.inner.removal.repack_failure.lock().clone_from(&failure);
+            if failure.is_some() {
                 tokio::time::sleep(RETRY_PAUSE).await;
             }
         }

@@ -25,12 +25,20 @@ pub(super) struct Removal {
     lock: RwLock<()>,
     /// Why the last round left a copy.
     failure: Mutex<Option<String>>,
+    /// Why a pack still has the rows of a deleted list.
+    pub repack_failure: Mutex<Option<String>>,
 }
 
 impl Evidence {
     /// Why this node cannot remove a copy of a deleted file.
     pub fn removal_failure(&self) -> Option<String> {
-        self.inner.removal.failure.lock().clone()
+        let removal = &self.inner.removal;
+        let has_stale = self
+            .inner
+            .control
+            .local(|state| state.stale_packs().next().is_some());
+        let repack = removal.repack_failure.lock().clone().filter(|_| has_stale);
+        removal.failure.lock().clone().or(repack)
     }
 
     /// The size of this node's copy. A copy that a committed record names stays, if it is found here.
@@ -46,7 +54,7 @@ impl Evidence {
                 Ok(failure) => failure,
                 Err(error) => {
                     tracing::debug!(%error, "the removal of deleted evidence waits for a leader");
-                    self.removal_failure()
+                    self.inner.removal.failure.lock().clone()
                 }
             };
             let pause = if failure.is_some() {

@@ -121,11 +121,21 @@ impl Evidence {
 
     /// Records a file again that this very host has uploaded before. The answer says nothing about other hosts' files.
     pub(crate) async fn put_unchanged(&self, agent: AgentId, offer: Offer) -> Result<Receipt, EvidenceError> {
-        let (record, _) = self.record_of(agent, offer).await?;
+        let (record, assignment) = self.record_of(agent, offer).await?;
         let (control, task, sha256, size_bytes) =
             (&self.inner.control, record.task, record.sha256, record.size_bytes);
         let unknown = EvidenceError::SendWhole("the cluster has no good copies of it from this host");
-        if !control.local(|state| state.is_file_of(&sha256, &record.agent)) || !self.is_sound(sha256).await {
+        // The size limits the work of verifying the copies.
+        let is_own = |state: &State| {
+            state
+                .file(&sha256)
+                .is_some_and(|(stored, _)| stored == size_bytes)
+                && state.is_file_of(&sha256, &record.agent)
+        };
+        if assignment.action != catalogue::findings::CHECK
+            || !control.local(is_own)
+            || !self.is_sound(sha256).await
+        {
             return Err(unknown);
         }
         self.record_retention(RetentionCommand::Shared {

@@ -119,11 +119,15 @@ async fn carry_out(
         // Whether a change was made is known only when the short wait for offline hosts is over.
         let (leaves_offline, began) = (!changes || flags.until.is_some(), Instant::now());
         watch::wait(out, client, &id, async |client, run, bar| {
-            if wants_first_rows
-                && let Some((columns, rows)) = Box::pin(StepResult::first_rows(client, run)).await?
-            {
-                bar.suspend(|| print_stderr(show::first_rows(out, run, &columns, &rows)));
-                wants_first_rows = false;
+            if wants_first_rows {
+                // The result names every fault, so a first look that fails is only left out.
+                let first = Box::pin(StepResult::first_rows(client, run)).await;
+                wants_first_rows = matches!(first, Ok(None));
+                if let Ok(Some((columns, rows))) = first
+                    && !rows.is_empty()
+                {
+                    bar.suspend(|| print_stderr(show::first_rows(out, run, &columns, &rows)));
+                }
             }
             match leaves_offline {
                 true => stop_if_only_offline(client, run, began).await,

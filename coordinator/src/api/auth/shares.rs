@@ -28,7 +28,7 @@ const STARTS_MAX: usize = 8;
 const FORGET_EVERY: Duration = Duration::from_secs(10);
 
 /// These RPCs queue for a few places that all callers share. So nobody waits behind more than a few calls of another.
-const COSTLY: [&str; 16] = [
+const COSTLY: [&str; 17] = [
     "BacktestPlaybook",
     "CheckPlaybooks",
     "GetIncidentReport",
@@ -39,6 +39,7 @@ const COSTLY: [&str; 16] = [
     "PlanRun",
     "PublishDocument",
     "PublishPlaybook",
+    "PutUnchanged",
     "ReplayRun",
     "SearchEvents",
     "SendLines",

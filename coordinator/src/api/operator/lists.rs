@@ -1,6 +1,7 @@
 //! Many packed lists in one answer.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::time::{Duration, Instant};
 
 use engine::command::AccessCommand;
 use engine::id::Digest;
@@ -13,8 +14,8 @@ use crate::evidence::EvidenceError;
 
 /// A page ends with the pack that brings it to so many lists. One log entry audits them all.
 const PAGE_LISTS: usize = 2_000;
-/// The most packs that are read for one page.
-const PAGE_PACKS_MAX: usize = 64;
+/// A page begins no further pack after this time, and waits as long for one. Clients wait 15 s for a page.
+const PATIENCE: Duration = Duration::from_secs(4);
 
 impl Operators {
     pub(super) async fn get_lists(
@@ -23,8 +24,10 @@ impl Operators {
         asked: v1::GetListsRequest,
     ) -> Result<v1::GetListsReply, ApiError> {
         let (mut builder, mut next_after) = (Builder::default(), String::new());
-        for (count, (digest, wanted)) in (1..).zip(self.readable_by_pack(&operator, &asked).await?) {
-            match self.evidence.read_pack(digest).await {
+        let began = Instant::now();
+        for (digest, wanted) in self.readable_by_pack(&operator, &asked).await? {
+            let read = tokio::time::timeout(PATIENCE, self.evidence.read_pack(digest)).await;
+            match read.unwrap_or(Err(EvidenceError::Unreachable(digest))) {
                 Ok(mut pack) => {
                     pack.lists.retain(|list| wanted.contains(list.sha256.as_str()));
                     if !asked.with_numbers {
@@ -35,7 +38,7 @@ impl Operators {
                 // GetEvidence names the fault for each list that is left out.
                 Err(error) => tracing::info!(%digest, %error, "cannot read a pack"),
             }
-            if builder.is_full() || builder.pack().lists.len() >= PAGE_LISTS || count == PAGE_PACKS_MAX {
+            if builder.is_full() || builder.pack().lists.len() >= PAGE_LISTS || began.elapsed() >= PATIENCE {
                 next_after = digest.to_string();
                 break;
             }

@@ -48,13 +48,13 @@ fn rows(host: usize) -> String {
         .collect()
 }
 
-async fn ask<const N: usize>(cluster: &Cluster, at: usize, names: [&str; N]) -> Vec<Host> {
+async fn ask<const N: usize>(cluster: &Cluster, at: usize, playbook: &str, names: [&str; N]) -> Vec<Host> {
     let (endpoint, mut attached, mut hosts) = (cluster.agent_endpoint(at), Vec::new(), Vec::new());
     for name in names {
         let agent = cluster.enroll(at, name).await;
         attached.push((agent.attach(&endpoint).await, agent));
     }
-    start_run(&mut cluster.operator(at).await, PLAYBOOK, &names).await;
+    start_run(&mut cluster.operator(at).await, playbook, &names).await;
     for (mut session, agent) in attached {
         let key = session.assignment().await.key.unwrap();
         hosts.push(Host {
@@ -140,7 +140,13 @@ fn files(cluster: &Cluster) -> Vec<PathBuf> {
 async fn packs_take_common_rows_once_and_survive_their_leader() {
     let mut cluster = Cluster::start(3);
     let leader = cluster.leader().await;
-    let hosts = ask(&cluster, leader, ["a", "b", "c", "d", "guesser", "liar"]).await;
+    let hosts = ask(
+        &cluster,
+        leader,
+        PLAYBOOK,
+        ["a", "b", "c", "d", "guesser", "liar"],
+    )
+    .await;
     let forged = hosts[5]
         .put(&rows(0), |piece| piece.to_ascii_uppercase().into())
         .await;
@@ -171,7 +177,10 @@ async fn packs_take_common_rows_once_and_survive_their_leader() {
 #[tokio::test(flavor = "multi_thread")]
 async fn packs_keep_scopes_and_give_nothing_damaged() {
     let cluster = Cluster::start(1);
-    let (hosts, mut admin) = (ask(&cluster, 0, ["a", "b"]).await, cluster.operator(0).await);
+    let (hosts, mut admin) = (
+        ask(&cluster, 0, PLAYBOOK, ["a", "b"]).await,
+        cluster.operator(0).await,
+    );
     let [own, other] = [rows(0), rows(1)];
     tokio::try_join!(
         hosts[0].put(&own, Bytes::clone),
@@ -212,7 +221,7 @@ async fn packs_keep_scopes_and_give_nothing_damaged() {
             .contains("damaged")
     );
     // Asking again repairs the list.
-    ask(&cluster, 0, ["c"]).await[0]
+    ask(&cluster, 0, PLAYBOOK, ["c"]).await[0]
         .put(&own, Bytes::clone)
         .await
         .unwrap();
@@ -222,7 +231,8 @@ async fn packs_keep_scopes_and_give_nothing_damaged() {
 #[tokio::test(flavor = "multi_thread")]
 async fn unchanged_file_must_be_sound_and_from_the_same_host() {
     let cluster = Cluster::start(1);
-    let hosts = ask(&cluster, 0, ["a", "b"]).await;
+    let check = PLAYBOOK.replace("host.query, with: {table: startup, pack: true}", "host.check");
+    let hosts = ask(&cluster, 0, &check, ["a", "b"]).await;
     let client = async |at: usize| hosts[at].agent.client(&hosts[at].endpoint).await;
     let again = async |at: usize| {
         client(at)

@@ -122,6 +122,8 @@ outputs! {
         /// The matches that count without a comparison, the gravest first.
         findings: Vec<Match>,
         whole_list: Option<WholeList> => whole_list(),
+        /// How many findings `brief` has left to the inventory, if any.
+        unlisted: Option<u64>,
         /// How many rows were tested.
         rows: u64,
         /// The evidence with all matches, also those that count only if they are rare or new.

@@ -141,6 +141,11 @@ pub(crate) fn check(parameters: &Value) -> Vec<String> {
     };
     let name = table.name;
     let mut findings = Vec::new();
+    if parameters.get(PACK).is_some()
+        && (parameters["secrets"] == true || copies_secrets(&parameters["include"]))
+    {
+        findings.push("`pack`: hosts share no rows that may hold secrets; leave it out".to_owned());
+    }
     for parameter in OF_SOME_TABLES {
         if parameters.get(parameter).is_some() && !table.takes.contains(&parameter) {
             findings.push(format!("`{parameter}`: the table `{name}` does not take it"));

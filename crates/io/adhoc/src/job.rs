@@ -179,7 +179,7 @@ impl Job {
         let is_packed = hosts >= PACK_HOSTS_MIN
             && self.playbook["steps"][STEP].is_object()
             && !self.inputs.contains_key(PACK)
-            // A host could confirm its guess of a secret that other hosts share.
+            // The action refuses to pack secrets.
             && !self.inputs.contains_key("secrets")
             && !self.inputs.get("include").is_some_and(catalogue::query::copies_secrets)
             && crate::compat::feature_level(client).await? >= PACK_LEVEL;

@@ -179,6 +179,7 @@ impl Results {
             }
             results.push(StepResult::load(client, step, &tasks, &inputs, &view, &online, purpose).await?);
         }
+        note_unlisted_findings(&mut results);
         // A playbook can see what no single task can, such as a folder that no host has.
         if only.is_none()
             && run.status == RunStatus::Succeeded
@@ -221,7 +222,7 @@ impl Results {
 }
 
 impl StepResult {
-    /// The rows of one host of a query that is still running, and the columns of its view. None: no rows so far.
+    /// The rows of one host of a query that is still running, and the columns of its view. None: no host has rows yet.
     ///
     /// # Errors
     /// A call failed.
@@ -238,6 +239,9 @@ impl StepResult {
         let page = client.call(Api::list_tasks, &request).await?;
         let has_rows = |task: &Task| matches!(Output::read(&step.action, &task.output.value()), Ok(Output::HostQuery(table)) if !table.rows.is_empty() || table.whole_list.is_some());
         let tasks = Vec::from_iter(page.tasks.iter().map(Task::new).find(has_rows));
+        if tasks.is_empty() {
+            return Ok(None);
+        }
         let inputs = run.inputs.value();
         let mut view = narrowed(&inputs[VIEW_INPUT], &View::default());
         view.columns.append(&mut view.group_by);
@@ -254,7 +258,7 @@ impl StepResult {
         if view.columns.is_empty() {
             view.columns = first.columns.shown(&first.rows, false);
         }
-        Ok((!first.rows.is_empty()).then_some((view.columns, first.rows)))
+        Ok(Some((view.columns, first.rows)))
     }
 
     /// How many rows fit the view.
@@ -343,7 +347,11 @@ impl StepResult {
                     .is_none_or(|schema| schema["type"] != "string")
         };
         let with_numbers = is_listed || purpose == Purpose::Pages || filter.columns().any(needs_numbers);
-        let packed = PackedRows::load(client, &mut answers, &filter, with_numbers).await?;
+        let by = match purpose == Purpose::Pages && view.group_by.is_empty() {
+            true => columns.comparable(&[]),
+            false => view.group_by.clone(),
+        };
+        let packed = PackedRows::load(client, &mut answers, &filter, &by, with_numbers).await?;
         let mut rows = Vec::new();
         for (at, answer) in answers.iter_mut().enumerate() {
             match (packed.list_of_answer(at), action) {
@@ -468,6 +476,30 @@ pub(crate) fn too_many_rows() -> String {
 
 pub(crate) fn condition_failed(why: &str) -> String {
     format!("the condition failed for some rows: {why}")
+}
+
+/// A brief check leaves its lesser findings to the judgement. Without one, they are missing from the result.
+fn note_unlisted_findings(steps: &mut [StepResult]) {
+    let judges = steps
+        .iter()
+        .filter(|step| step.action == catalogue::findings::JUDGE);
+    if judges
+        .flat_map(|step| &step.answers)
+        .any(|answer| answer.outcome >= Outcome::Partial && !answer.output.is_null())
+    {
+        return;
+    }
+    let checks = steps
+        .iter_mut()
+        .filter(|step| step.action == catalogue::findings::CHECK);
+    for answer in checks.flat_map(|step| &mut step.answers) {
+        if answer.output["unlisted"].is_u64() {
+            answer.note_lost_rows(Some(
+                "findings below high severity are not listed; see `cordon check --run`".to_owned(),
+            ));
+            answer.outcome = answer.outcome.min(Outcome::Partial);
+        }
+    }
 }
 
 /// The named step, or those that do something or have an output.

@@ -35,11 +35,23 @@ pub struct PackedRows {
 /// Keeps the rows that fit a filter, page by page.
 struct Loader<'a> {
     filter: &'a Filter,
+    group_by: &'a [String],
+    /// How many more rows are kept whose group depends on their host or their numbers. Each may be a group.
+    varying_left: usize,
     with_numbers: bool,
     builder: Builder,
     /// By the index of their answer, with its host.
     lists: BTreeMap<usize, (String, List)>,
     columns: Row,
+}
+
+#[derive(Clone)]
+struct KeptLine {
+    index: u32,
+    /// How many numbers each of its rows must have.
+    numbers: usize,
+    /// Whether its rows can be in different groups.
+    is_varying: bool,
 }
 
 impl PackedRows {
@@ -49,9 +61,10 @@ impl PackedRows {
         client: &mut Client,
         answers: &mut [Answer],
         filter: &Filter,
+        group_by: &[String],
         with_numbers: bool,
     ) -> Result<PackedRows> {
-        let mut loader = Loader::new(filter, with_numbers);
+        let mut loader = Loader::new(filter, group_by, with_numbers);
         let names = Vec::from_iter(BTreeSet::from_iter(
             answers.iter().filter_map(list_of).map(str::to_owned),
         ));
@@ -64,7 +77,7 @@ impl PackedRows {
             loop {
                 let page = match client.call(Api::get_lists, &request).await {
                     Ok(page) => page,
-                    Err(error) if error.kind == ErrorKind::Denied => {
+                    Err(error) if matches!(error.kind, ErrorKind::Denied | ErrorKind::Unavailable) => {
                         loader.give_up(answers, &error.message);
                         break;
                     }
@@ -160,9 +173,11 @@ impl PackedRows {
 }
 
 impl<'a> Loader<'a> {
-    fn new(filter: &'a Filter, with_numbers: bool) -> Self {
+    fn new(filter: &'a Filter, group_by: &'a [String], with_numbers: bool) -> Self {
         Loader {
             filter,
+            group_by,
+            varying_left: RESULT_ROWS_MAX,
             with_numbers,
             builder: Builder::default(),
             lists: BTreeMap::new(),
@@ -182,8 +197,12 @@ impl<'a> Loader<'a> {
             let (mut kept, mut numbers, mut lost) = (List::default(), Vec::new(), None);
             let scanned = scanner.scan(&answer.agent_id, list, |row, holds| match holds {
                 Ok(true) => match copied[row.index].get_or_insert_with(|| self.copy(row)) {
-                    Ok((index, needed)) if *needed == row.numbers.len() => {
-                        kept.push(*index);
+                    Ok(line) if line.is_varying && self.varying_left == 0 => {
+                        lost.get_or_insert_with(too_many_rows);
+                    }
+                    Ok(line) if line.numbers == row.numbers.len() => {
+                        self.varying_left -= usize::from(line.is_varying);
+                        kept.push(line.index);
                         numbers.extend_from_slice(row.numbers);
                     }
                     Ok(_) => lost = Some("a row lacks its numbers".to_owned()),
@@ -198,13 +217,14 @@ impl<'a> Loader<'a> {
         }
     }
 
-    /// Keeps a row's line. Returns its new index and how many numbers each of its rows must have, or why it is lost.
-    fn copy(&mut self, row: PackedRow<'_>) -> std::result::Result<(u32, usize), String> {
+    /// Keeps a row's line, or says why it is lost.
+    fn copy(&mut self, row: PackedRow<'_>) -> std::result::Result<KeptLine, String> {
         if self.builder.pack().lines.len() >= RESULT_ROWS_MAX {
             return Err(too_many_rows());
         }
         let sample = row.sample(1).map_err(|error| error.to_string())?;
         let named = Vec::from_iter(self.filter.columns().map(str::to_owned));
+        let is_varying = scan::is_fixed(row, &sample, self.group_by) != Ok(true);
         // Only a host that puts a number into a text column needs numbers that were not fetched.
         let needs_numbers = self.with_numbers || scan::is_fixed(row, &sample, &named) != Ok(true);
         self.columns
@@ -214,7 +234,11 @@ impl<'a> Loader<'a> {
         } else {
             0
         };
-        Ok((self.builder.add_line(row.line), needed))
+        Ok(KeptLine {
+            index: self.builder.add_line(row.line),
+            numbers: needed,
+            is_varying,
+        })
     }
 
     /// Makes a gap of each list that is still missing.

@@ -39,7 +39,7 @@ fn load(lists: &[String], filter: &Filter, with_numbers: bool) -> (PackedRows, V
         });
         page.add_list(list);
     }
-    let mut loader = Loader::new(filter, with_numbers);
+    let mut loader = Loader::new(filter, &[], with_numbers);
     loader.add(page.pack(), &mut answers);
     (loader.finish(), answers)
 }
