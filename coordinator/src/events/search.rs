@@ -226,7 +226,9 @@ pub fn filter_of(requirement: Requirement<'_>) -> Filter<'_> {
         Requirement::All(parts) => Filter::All(parts.into_iter().map(filter_of).collect()),
         Requirement::Any(parts) => Filter::Any(parts.into_iter().map(filter_of).collect()),
         Requirement::Field(test) => {
-            Filter::Field(test.path.clone(), Box::new(move |json| test.may_hold(json)))
+            let texts = test.texts.clone().map(Filter::HasText);
+            let field = Filter::Field(test.path.clone(), Box::new(move |json| test.may_hold(json)));
+            Filter::All(texts.into_iter().chain([field]).collect())
         }
     }
 }

@@ -9,7 +9,7 @@ const EVENTS: &[&str] = &[
     r#" { "status_id" : 1.0 , "src_endpoint" : { "ip" : "2001:db8::1", "port": 6e4 }, "us\u0065r": {"name": "r\u006fot"} } "#,
     r#"{"status_id":2,"device":{"hostname":"web-1"},"user":{"name":"a\"},\\"},"tags":["x",{"y":"]"}]}"#,
     r#"{"status_id":-3,"user.name":"root","user":{},"is_mfa":true,"message":"root"}"#,
-    r#"{"message":"eve","user":{"name":"eve"},"device":null,"src_endpoint":{"port":1024}}"#,
+    r#"{"message":"eve","user":{"name":"eve"},"device":null,"evidences":[{"ip":"192\u002e0.2.7"}],"src_endpoint":{"port":1024}}"#,
 ];
 
 fn condition(source: &str) -> Result<Condition, String> {
@@ -70,6 +70,13 @@ fn columns_never_change_the_result() {
         ("'tags' in event", 1),
         ("event.tags.exists(tag, tag == 'x')", 1),
         ("event.message.endsWith('end')", 1),
+        ("coalesce(event.evidences[0].ip) == '192.0.2.7'", 1),
+        ("coalesce(event.evidences[0].ip) != '192.0.2.8'", 6),
+        ("coalesce(event.evidences[0].ip, '::1') == '::1'", 5),
+        ("coalesce(event.tags[1].y) in [']', '::1']", 1),
+        ("event.src_endpoint.ip in ['::1', inputs.ip]", 1),
+        ("event.src_endpoint.ip == '::1' || event.status_id == 2", 1),
+        ("event.src_endpoint.ip + '0' == '192.0.2.10'", 1),
         ("event.unmapped.f1099 == 1099", 1),
     ] {
         let condition = condition(source).unwrap();
@@ -164,4 +171,21 @@ fn a_search_finds_a_host_under_each_of_its_names() {
 fn nulls_are_not_stored() {
     let event = engine::events::read(r#"{"class_uid":2004,"user":{"name":null}}"#, None).expect("an event");
     assert_eq!(&*super::without_nulls(&event), r#"{"class_uid":2004,"user":{}}"#);
+}
+
+#[test]
+fn comparisons_with_an_address_use_the_index() {
+    for source in [
+        "inputs.ip == event.src_endpoint.ip",
+        "coalesce(event.evidences[0].src_endpoint.ip) == inputs.ip",
+    ] {
+        let condition = Condition::new(source, &json!({"ip": "192.0.2.1"}), &json!({})).unwrap();
+        let Filter::All(parts) = filter_of(condition.requirement()) else {
+            panic!("{source} has no parts");
+        };
+        assert!(
+            matches!(&parts[0], Filter::HasText(texts) if texts == &["192.0.2.1"]),
+            "{source}"
+        );
+    }
 }

@@ -59,7 +59,7 @@ pub(crate) struct Header<'a> {
 }
 
 /// A decompressed block.
-pub(crate) struct Unpacked(Vec<u8>);
+pub(crate) struct Unpacked(pub Vec<u8>);
 
 impl Record {
     /// Encodes records for another store.

@@ -1,13 +1,15 @@
 //! Keeps one coordinator's events for a time, and finds them (docs/design/adr/0076-event-store.md).
 //!
 //! Events arrive in numbered blocks (`block`). The `store` holds recent blocks in memory, and merges them into
-//! immutable files (`segment`) with a `column` for each field. `search` tests columns before it reads events.
+//! immutable files (`segment`) with a `column` for each field and an index of `addresses`. `search` asks the index, then
+//! tests columns, and only then reads events.
 //!
 //! Invariants: no block is stored twice. A block that is absent for any reason is a gap (`coverage`), and a search that
 //! touches a gap says so.
 //!
 //! Absent on purpose: a write-ahead log, because the Raft log has every unwritten block; a clock; a query language.
 
+mod addresses;
 mod block;
 mod column;
 mod coverage;

@@ -1,4 +1,4 @@
-//! Finds the newest matching events. Columns rule most events out, and only the others are read.
+//! Finds the newest matching events. The index and the columns rule most events out, and only the others are read.
 
 use std::cmp::Reverse;
 use std::collections::btree_map::Entry;
@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 
 use crate::segment::{self, PAGE_EVENTS, Segment, Summary};
 use crate::store::split_into_segments;
-use crate::{Error, Head, Record, Store, column, fields};
+use crate::{Error, Head, Record, Store, addresses, column, fields};
 
 /// Threads of one search.
 const THREADS_MAX: usize = 4;
@@ -26,6 +26,8 @@ pub enum Filter<'a> {
     Any(Vec<Filter<'a>>),
     /// The field with this path passes the test.
     Field(Vec<String>, FieldTest<'a>),
+    /// A string of the event, at any depth, is one of these. It rules out whole segments and blocks.
+    HasText(Vec<String>),
 }
 
 /// What to find.
@@ -55,7 +57,7 @@ pub struct Query<'a> {
 pub struct Found {
     /// Each event's time and JSON text, the newest first.
     pub events: Vec<(u64, String)>,
-    /// Events of the class and time in the segments that were read.
+    /// Events of the class and time in the segments that were read or ruled out.
     pub searched: u64,
     /// More events match.
     pub has_more: bool,
@@ -152,7 +154,7 @@ impl Store {
         }
         let summary = match job {
             Job::Unwritten(records) => {
-                return search(&Segment::in_memory(segment::encode(records)?)?, query, results);
+                return search_unwritten(records, query, results);
             }
             Job::Written(summary) => summary,
         };
@@ -170,7 +172,43 @@ impl Store {
     }
 }
 
+/// Building columns is costly, so only the blocks that may match get them.
+fn search_unwritten(records: &[Record], query: &Query<'_>, results: &Mutex<Results>) -> Result<(), Error> {
+    let mut candidates = Vec::new();
+    for record in records {
+        let block = record.unpack()?;
+        if query
+            .filter
+            .may_pass(&|text| addresses::may_occur(&block.0, text))
+        {
+            candidates.push(record.clone());
+            continue;
+        }
+        let (host, mut events) = block.read()?;
+        if query.hosts.is_none_or(|hosts| hosts.contains(host)) {
+            events.retain(|event| event.class == query.class && event.time_ms >= query.since_ms);
+            results.lock().searched += events.len() as u64;
+        }
+    }
+    if candidates.is_empty() {
+        return Ok(());
+    }
+    search(
+        &Segment::in_memory(segment::encode(&candidates)?)?,
+        query,
+        results,
+    )
+}
+
 fn search(segment: &Segment, query: &Query<'_>, results: &Mutex<Results>) -> Result<(), Error> {
+    let is_ruled_out = !query.filter.may_pass(&|text| segment.may_have(text));
+    if is_ruled_out
+        && query.hosts.is_none()
+        && let Some(count) = segment.count(query.class, query.since_ms)
+    {
+        results.lock().searched += count;
+        return Ok(());
+    }
     let keys = segment.keys()?;
     let mut rows: Vec<usize> = (0..keys.len()).collect();
     if let Some(hosts) = query.hosts {
@@ -182,6 +220,9 @@ fn search(segment: &Segment, query: &Query<'_>, results: &Mutex<Results>) -> Res
     }
     rows.retain(|row| keys[*row].class == query.class && keys[*row].time_ms >= query.since_ms);
     results.lock().searched += rows.len() as u64;
+    if is_ruled_out {
+        return Ok(());
+    }
     query.filter.retain(segment, &mut rows)?;
 
     let last = segment.summary.coverage.last();
@@ -208,10 +249,21 @@ fn search(segment: &Segment, query: &Query<'_>, results: &Mutex<Results>) -> Res
 }
 
 impl Filter<'_> {
+    /// Whether any of some events may pass, given which texts they may have.
+    fn may_pass(&self, may_have: &dyn Fn(&str) -> bool) -> bool {
+        match self {
+            Filter::All(parts) => parts.iter().all(|part| part.may_pass(may_have)),
+            Filter::Any(parts) => parts.iter().any(|part| part.may_pass(may_have)),
+            Filter::Field(..) => true,
+            Filter::HasText(texts) => texts.iter().any(|text| may_have(text)),
+        }
+    }
+
     /// Keeps the rows that may pass. `rows` is and stays in ascending order.
     fn retain(&self, segment: &Segment, rows: &mut Vec<usize>) -> Result<(), Error> {
         match self {
             _ if rows.is_empty() => {}
+            Filter::HasText(_) => {}
             Filter::All(parts) => parts.iter().try_for_each(|part| part.retain(segment, rows))?,
             Filter::Any(parts) => {
                 let all = std::mem::take(rows);

@@ -4,9 +4,10 @@
 //! "CORDONE1" | parts... | directory | the directory's offset, u64 little-endian
 //! ```
 //! Each part and the directory is compressed and has a checksum. The parts are, in this order: the blocks' numbers and
-//! hosts, the events' classes and times, one column for each field, and pages of the events themselves.
+//! hosts, the events' classes and times, one column for each field, pages of the events themselves, and the index of
+//! addresses. Older versions write no index, and ignore both it and its description at the end of the directory.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
 use std::path::Path;
@@ -14,7 +15,7 @@ use std::path::Path;
 use crate::column::Columns;
 use crate::coverage::{Coverage, Span};
 use crate::encoding::{Reader, put_bytes, put_number, put_packed, unpack};
-use crate::{Error, Event, Record, encode_block};
+use crate::{Error, Event, Record, addresses, encode_block};
 
 const MAGIC: &[u8; 8] = b"CORDONE1";
 /// Reading one event decompresses its page.
@@ -43,6 +44,16 @@ pub(crate) struct Segment {
     /// Where each part begins, and where the last one ends.
     offsets: Vec<u64>,
     column_paths: Vec<Vec<u8>>,
+    index: Option<AddressIndex>,
+}
+
+/// Where the index of addresses is, and what a search reports about a segment that it skips.
+struct AddressIndex {
+    first_part: usize,
+    /// The time of the oldest event.
+    oldest_ms: u64,
+    /// The number of events of each of [`Summary::classes`].
+    counts: Vec<u64>,
 }
 
 enum Content {
@@ -75,6 +86,7 @@ pub(crate) fn encode(records: &[Record]) -> Result<Vec<u8>, Error> {
         ..Summary::default()
     };
     let (mut blocks, mut keys, mut texts) = (Vec::new(), Vec::new(), Vec::new());
+    let (mut counts, mut oldest_ms) = (BTreeMap::new(), summary.newest_ms);
     for (record, unpacked) in records.iter().zip(&unpacked) {
         let (host, events) = unpacked.read()?;
         summary.coverage.add(Span::of(record));
@@ -86,9 +98,11 @@ pub(crate) fn encode(records: &[Record]) -> Result<Vec<u8>, Error> {
         ]));
         put_bytes(&mut blocks, host.as_bytes());
         for event in events {
-            summary.classes.insert(event.class);
+            let time_ms = event.time_ms.min(record.at_ms);
+            oldest_ms = oldest_ms.min(time_ms);
+            *counts.entry(event.class).or_default() += 1;
             put_number(&mut keys, event.class);
-            put_number(&mut keys, summary.newest_ms - event.time_ms.min(record.at_ms));
+            put_number(&mut keys, summary.newest_ms - time_ms);
             texts.push(event.json);
         }
     }
@@ -96,10 +110,15 @@ pub(crate) fn encode(records: &[Record]) -> Result<Vec<u8>, Error> {
     let pages = texts
         .chunks(PAGE_EVENTS)
         .map(|page| byte_strings(page.iter().map(|json| json.as_bytes())));
+    let index = addresses::encode(&texts);
+    let index_part = index
+        .is_some()
+        .then_some(FIRST_COLUMN_PART + columns.columns.len() + pages.len());
     let parts = [blocks, keys]
         .into_iter()
         .chain(columns.columns.iter().map(|column| column.encode()))
-        .chain(pages);
+        .chain(pages)
+        .chain(index.into_iter().flatten());
 
     let mut file = MAGIC.to_vec();
     let mut offsets = vec![file.len() as u64];
@@ -109,7 +128,7 @@ pub(crate) fn encode(records: &[Record]) -> Result<Vec<u8>, Error> {
     }
     let mut directory = numbers([summary.newest_ms, columns.is_partial.into()]);
     for list in [
-        numbers(summary.classes),
+        numbers(counts.keys().copied()),
         numbers(
             summary
                 .coverage
@@ -120,6 +139,10 @@ pub(crate) fn encode(records: &[Record]) -> Result<Vec<u8>, Error> {
         byte_strings(columns.columns.iter().map(|column| column.path.as_slice())),
     ] {
         put_bytes(&mut directory, &list);
+    }
+    if let Some(part) = index_part {
+        directory.extend(numbers([part as u64, oldest_ms]));
+        put_bytes(&mut directory, &numbers(counts.into_values()));
     }
     let directory_at = file.len() as u64;
     put_packed(&mut file, &directory);
@@ -173,6 +196,15 @@ impl Segment {
                 previous_at_ms,
             });
         }
+        let column_paths = Reader(reader.bytes()?).all(|reader| Ok(reader.bytes()?.to_vec()))?;
+        let index = match reader.0 {
+            [] => None,
+            _ => Some(AddressIndex {
+                first_part: reader.number()? as usize,
+                oldest_ms: reader.number()?,
+                counts: Reader(reader.bytes()?).all(Reader::number)?,
+            }),
+        };
         Ok(Segment {
             summary: Summary {
                 newest_ms,
@@ -183,8 +215,25 @@ impl Segment {
             is_partial,
             content,
             offsets,
-            column_paths: Reader(reader.bytes()?).all(|reader| Ok(reader.bytes()?.to_vec()))?,
+            column_paths,
+            index,
         })
+    }
+
+    /// False only if no string of any event is this text. An absent or unreadable index rules nothing out.
+    pub fn may_have(&self, text: &str) -> bool {
+        let (Some(index), Some((bucket, entry))) = (&self.index, addresses::key_of(text)) else {
+            return true;
+        };
+        self.part(index.first_part + bucket)
+            .map_or(true, |bucket| addresses::contains(&bucket, entry))
+    }
+
+    /// The number of events of a class from a time on. None: only [`Segment::keys`] can tell.
+    pub fn count(&self, class: u64, since_ms: u64) -> Option<u64> {
+        let index = self.index.as_ref().filter(|index| index.oldest_ms >= since_ms)?;
+        let at = self.summary.classes.iter().position(|known| *known == class)?;
+        index.counts.get(at).copied()
     }
 
     pub fn blocks(&self) -> Result<Vec<BlockEntry>, Error> {

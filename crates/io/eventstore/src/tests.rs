@@ -277,3 +277,94 @@ fn a_segment_is_written_when_it_is_full_or_old() {
     }
     assert_eq!(store.search(&query(6_000)).unwrap().events.len(), 18_000);
 }
+
+/// `matches` accepts everything, so the result shows which events were read.
+fn having<'a>(text: &str, last: u64) -> Query<'a> {
+    Query {
+        filter: Filter::HasText(vec![text.to_owned()]),
+        ..query(last)
+    }
+}
+
+fn record_of(number: u64, json: &str) -> Record {
+    let events = [3002, 2004].map(|class| Event {
+        class,
+        time_ms: u64::MAX,
+        json,
+    });
+    Record {
+        block: encode_block("host-0", &events),
+        ..record(number)
+    }
+}
+
+#[test]
+fn address_search_reads_only_what_may_have_it_and_counts_the_rest() {
+    let hosts = BTreeSet::from(["host-0".to_owned()]);
+    for json in [
+        r#"{"ip":"192.0.2.1"}"#,
+        r#"{"a":"\"\\","b":[{"ip":["192.0.2.1"]}]}"#,
+        r#"{"ip":"192\u002e0.2.1"}"#,
+        r#"{"a":"\ud800","ip":"192.0.2.1"}"#,
+    ] {
+        let (_folder, store) = filled(1..=20);
+        store.append(record_of(21, json)).unwrap();
+        store.append(record_of(22, "{}")).unwrap();
+        // First block 21 alone, then the segment of both.
+        for read in [1, 2] {
+            for (since_ms, hosts) in [(0, None), (15_000, None), (0, Some(&hosts))] {
+                let search = |query| {
+                    store
+                        .search(&Query {
+                            since_ms,
+                            hosts,
+                            ..query
+                        })
+                        .unwrap()
+                };
+                let (found, all) = (search(having("192.0.2.1", 22)), search(query(22)));
+                assert_eq!(found.events, all.events[2 - read..2], "{json}");
+                assert_eq!(found.searched, all.searched);
+                assert_eq!(search(having("192.0.2.2", 22)).searched, all.searched);
+                assert_eq!(search(having("no address", 22)), all);
+            }
+            store.write_all().unwrap();
+        }
+    }
+}
+
+#[test]
+fn address_search_reads_a_segment_without_an_index() {
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(
+        segment(folder.path(), 2),
+        include_bytes!("../tests/released-c711c8d.events"),
+    )
+    .unwrap();
+    let store = Store::open(folder.path()).unwrap();
+    assert_eq!(store.search(&having("192.0.2.99", 2)).unwrap().events.len(), 5);
+}
+
+#[test]
+fn address_search_never_takes_damage_for_absence() {
+    let (folder, store) = filled([]);
+    store.append(record_of(1, r#"{"ip":"192.0.2.1"}"#)).unwrap();
+    store.write_all().unwrap();
+    let path = segment(folder.path(), 1);
+    let bytes = fs::read(&path).unwrap();
+    let (_, entry) = addresses::key_of("192.0.2.1").unwrap();
+    let entry_at = memchr::memmem::find(&bytes, &entry).unwrap();
+    for at in 0..bytes.len() {
+        let mut damaged = bytes.clone();
+        damaged[at] ^= 0x10;
+        fs::write(&path, damaged).unwrap();
+        let found = Store::open(folder.path())
+            .unwrap()
+            .search(&having("192.0.2.1", 1))
+            .unwrap();
+        assert!(
+            found.events.len() == 1 || (at != entry_at && found.missing_until_ms.is_some()),
+            "byte {at}"
+        );
+    }
+}

@@ -18,6 +18,9 @@ use super::typed::{ReadAs, respelled};
 use super::value::Cel;
 use super::{Fact, HostAliases, STEPS_MAX, Scope, Shared, reads};
 
+/// A longer list is not worth looking for text by text.
+const TEXTS_MAX: usize = 32;
+
 /// A condition over `event`, with `inputs` and `config` bound.
 pub struct Condition {
     parsed: Parsed,
@@ -38,6 +41,8 @@ pub enum Requirement<'a> {
 pub struct FieldTest<'a> {
     /// The names that lead from the event to the field.
     pub path: Vec<String>,
+    /// The part holds only if the field, or a string within it, is exactly one of these. None: there is no such list.
+    pub texts: Option<Vec<String>>,
     condition: &'a Condition,
     node: &'a IdedExpr,
     shortcut: Option<Shortcut>,
@@ -167,6 +172,7 @@ impl Condition {
         match paths.pop_first() {
             Some(path) if paths.is_empty() && !path.is_empty() => Requirement::Field(FieldTest {
                 path,
+                texts: self.required_texts(node),
                 condition: self,
                 node,
                 shortcut,
@@ -224,6 +230,38 @@ impl Condition {
             }
             _ => None,
         }
+    }
+
+    /// See [`FieldTest::texts`]. It recognises `==` and `in` where the event's side is compared as it is written.
+    fn required_texts(&self, node: &IdedExpr) -> Option<Vec<String>> {
+        let Expr::Call(call) = &node.expr else { return None };
+        let side = match (call.func_name.as_str(), call.args.as_slice()) {
+            (operators::EQUALS | operators::IN, [left, _]) if is_event_value(left) => 1,
+            (operators::EQUALS, [_, right]) if is_event_value(right) => 0,
+            _ => return None,
+        };
+        let read_as = self.parsed.typed.get(&node.id).copied().unwrap_or_default();
+        if read_as[1 - side].is_some() || !fields_read(&call.args[side]).is_empty() {
+            return None;
+        }
+        let other = machine::run_part(&self.parsed, &call.args[side], &self.scope).ok()?;
+        let values = match (call.func_name.as_str(), &other) {
+            (operators::EQUALS, value) => std::slice::from_ref(value),
+            (_, Cel::List(values)) if values.len() <= TEXTS_MAX => &values[..],
+            _ => return None,
+        };
+        let mut texts = Vec::new();
+        for value in values {
+            let canonical = respelled(value, read_as[side], &mut Meter::new(STEPS_MAX)).ok()?;
+            for spelling in canonical.iter().chain([value]) {
+                match spelling {
+                    // An agent has other names too.
+                    Cel::Text(text) if self.scope.host(text).is_none() => texts.push(text.to_string()),
+                    _ => return None,
+                }
+            }
+        }
+        Some(texts)
     }
 
     /// All known names of the agents that these values name, as JSON.
@@ -316,6 +354,10 @@ impl FieldTest<'_> {
             Some(Shortcut::Not(order, bound)) => {
                 (json.parse::<i64>().ok()?.cmp(bound) == *order).then_some(false)
             }
+            None if let Some(texts) = &self.texts => {
+                let may_occur = json.contains('\\') || texts.iter().any(|text| json.contains(text.as_str()));
+                (!may_occur).then_some(false)
+            }
             None => match &self.node.expr {
                 Expr::Call(call) if call.target.as_deref().is_some_and(is_field) => {
                     Some(self.condition.parsed.patterns.get(&self.node.id)?.is_match(text?))
@@ -330,6 +372,29 @@ impl FieldTest<'_> {
 fn is_field(node: &IdedExpr) -> bool {
     matches!(&node.expr, Expr::Select(select) if !select.test)
         && path_of(node).is_some_and(|(_, path)| path[0] == "event")
+}
+
+/// Whether a node gives a value of the event unchanged: `event.a.b`, or `coalesce(event.a[0].b)`.
+fn is_event_value(node: &IdedExpr) -> bool {
+    let mut node = match &node.expr {
+        Expr::Call(call) if call.func_name == "coalesce" && call.target.is_none() && call.args.len() == 1 => {
+            &call.args[0]
+        }
+        // Without `coalesce` an index can fail, and a search must report that.
+        _ => return is_field(node),
+    };
+    loop {
+        node = match &node.expr {
+            Expr::Ident(name) => return name == "event",
+            Expr::Select(select) if !select.test => &select.operand,
+            Expr::Call(call)
+                if call.func_name == operators::INDEX && matches!(call.args[1].expr, Expr::Literal(_)) =>
+            {
+                &call.args[0]
+            }
+            _ => return false,
+        };
+    }
 }
 
 /// The paths below `event` that a node reads. The empty path is the whole event.
