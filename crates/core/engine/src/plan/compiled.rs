@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use playbook::manifest::Manifest;
 use playbook::{Loops, Problem, Problems};
 
+use crate::codec::to_bytes;
 use crate::id::Digest;
 
-/// The limit on the texts together. At the limit all are forgotten.
-const TEXT_BYTES_MAX: usize = 1 << 20;
-/// A manifest can be much larger than its text, so the number is limited too.
-const PLAYBOOKS_MAX: usize = 32;
+/// The limit on the texts and the encoded manifests together. The least recently used playbooks make room.
+const BYTES_MAX: usize = 8 << 20;
+const PLAYBOOKS_MAX: usize = 512;
 
 /// A manifest with its SHA-256, which all its runs share. Cheap to clone.
 #[derive(Clone, Debug)]
@@ -40,11 +40,23 @@ pub struct CompiledPlaybook {
     pub loops: Loops,
 }
 
-type ByText = BTreeMap<Arc<str>, Arc<CompiledPlaybook>>;
+#[derive(Debug, Default)]
+struct Cache {
+    by_text: BTreeMap<Arc<str>, Cached>,
+    /// Counts the lookups, in place of a clock.
+    uses: u64,
+}
+
+#[derive(Debug)]
+struct Cached {
+    compiled: Arc<CompiledPlaybook>,
+    size_bytes: usize,
+    last_use: u64,
+}
 
 /// Playbooks by their text. Clones share them.
 #[derive(Clone, Debug, Default)]
-pub struct CompiledPlaybooks(Arc<Mutex<ByText>>);
+pub struct CompiledPlaybooks(Arc<Mutex<Cache>>);
 
 impl CompiledPlaybooks {
     /// The result of [`playbook::compile`], which depends on nothing but the text.
@@ -53,7 +65,7 @@ impl CompiledPlaybooks {
     /// All problems of the text.
     pub fn compile(&self, text: &Arc<str>) -> Result<Arc<CompiledPlaybook>, Problems> {
         if let Some(compiled) = self.known().get(text) {
-            return Ok(compiled.clone());
+            return Ok(compiled);
         }
         let compiled = playbook::compile(text)?;
         let compiled = Arc::new(CompiledPlaybook {
@@ -61,18 +73,39 @@ impl CompiledPlaybooks {
             warnings: compiled.warnings,
             loops: compiled.loops,
         });
-        let mut known = self.known();
-        let bytes: usize = known.keys().chain([text]).map(|text| text.len()).sum();
-        if known.len() >= PLAYBOOKS_MAX || bytes > TEXT_BYTES_MAX {
-            known.clear();
-        }
-        known.insert(text.clone(), compiled.clone());
+        let size_bytes = text.len() + to_bytes(&compiled.manifest.manifest).len();
+        self.known().insert(text.clone(), compiled.clone(), size_bytes);
         Ok(compiled)
     }
 
-    fn known(&self) -> MutexGuard<'_, ByText> {
+    fn known(&self) -> MutexGuard<'_, Cache> {
         // Each entry is right by itself, so a panic leaves nothing half done.
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}
+
+impl Cache {
+    fn get(&mut self, text: &str) -> Option<Arc<CompiledPlaybook>> {
+        self.uses += 1;
+        let cached = self.by_text.get_mut(text)?;
+        cached.last_use = self.uses;
+        Some(cached.compiled.clone())
+    }
+
+    fn insert(&mut self, text: Arc<str>, compiled: Arc<CompiledPlaybook>, size_bytes: usize) {
+        let mut bytes: usize = self.by_text.values().map(|cached| cached.size_bytes).sum();
+        while (self.by_text.len() >= PLAYBOOKS_MAX || bytes + size_bytes > BYTES_MAX)
+            && let Some((oldest, cached)) = self.by_text.iter().min_by_key(|(_, cached)| cached.last_use)
+        {
+            bytes -= cached.size_bytes;
+            self.by_text.remove(&oldest.clone());
+        }
+        let cached = Cached {
+            compiled,
+            size_bytes,
+            last_use: self.uses,
+        };
+        self.by_text.insert(text, cached);
     }
 }
 
@@ -95,11 +128,15 @@ mod tests {
     }
 
     #[test]
-    fn compile_keeps_a_limited_number() {
+    fn compile_keeps_a_limited_number_and_those_in_use() {
         let playbooks = CompiledPlaybooks::default();
-        for version in 1..=3 * PLAYBOOKS_MAX {
+        let in_use = playbooks.compile(&text(1)).unwrap();
+        for version in 1..=PLAYBOOKS_MAX + 10 {
             playbooks.compile(&text(version)).unwrap();
-            assert!(playbooks.known().len() <= PLAYBOOKS_MAX);
+            assert_eq!(playbooks.known().by_text.len(), version.min(PLAYBOOKS_MAX));
+            assert!(Arc::ptr_eq(&in_use, &playbooks.compile(&text(1)).unwrap()));
         }
+        playbooks.known().insert(text(0), in_use, BYTES_MAX);
+        assert_eq!(playbooks.known().by_text.len(), 1);
     }
 }
