@@ -1,7 +1,7 @@
 //! Approval requests and their answers. Form types are checked here. The right to answer is checked in `apply`,
 //! atomically with the answer.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use engine::command::{AccessCommand, AnswerContent, GiveAnswer};
@@ -168,13 +168,14 @@ impl Operators {
             .map_err(|error| ApiError::Internal(format!("the defaults of approval {id}: {error}")))?;
         let bound = playbook::bind_form(&form, &defaults, &given)
             .map_err(|problems| ApiError::Form(problems.to_string()))?;
-        let named: BTreeSet<String> = playbook::hosts_in(inputs(&form), &bound);
+        let named = playbook::hosts_in(inputs(&form), &bound);
         if named.is_empty() {
             return Ok(bound);
         }
-        let fleet = |state: &State| ClusterView::of(state, Some(&named)).within(state.scope_of(operator));
-        let fleet = self.control.query(fleet).await?;
+        let fleet = |state: &State| ClusterView::of(state).within(state.scope_of(operator));
+        let mut fleet = self.control.query(fleet).await?;
         run_blocking(move || {
+            fleet.load_hosts(Some(&named));
             let names = fleet.names();
             let find = |host: &Value| match names.find_value(host) {
                 Ok(found) if found.is_reported => Err(format!(

@@ -1,6 +1,6 @@
 //! Resolves host names from operators to agent ids, before any other processing.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use engine::State;
 use engine::id::AgentId;
@@ -29,11 +29,10 @@ impl Operators {
                 return Ok(id);
             }
         }
-        let named = BTreeSet::from([name.to_owned()]);
-        let fleet = |state: &State| ClusterView::of(state, Some(&named));
-        let fleet = self.control.query(fleet).await?;
+        let mut fleet = self.control.query(ClusterView::of).await?;
         let name = name.to_owned();
         run_blocking(move || {
+            fleet.load_hosts(Some(&[name.as_str().into()]));
             let found = fleet.names().find(&name)?;
             match found.is_reported && why == LookupPurpose::Changing {
                 true => Err(ApiError::NamesItself {

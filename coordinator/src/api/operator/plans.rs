@@ -1,5 +1,6 @@
 //! Builds plans from a copy of the state, off the threads that serve requests.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use engine::Refusal;
@@ -62,18 +63,25 @@ impl Operators {
         let config = self.control.local(engine::State::config);
         let playbook_yaml: Arc<str> = playbook_yaml.into();
         let (text, playbooks) = (playbook_yaml.clone(), self.compiled.clone());
-        let asked = permit
-            .run(move || bind(&playbooks, &text, &inputs_json, config))
+        let has_scope = self.has_scope(&operator);
+        let (asked, hosts_to_check) = permit
+            .run(move || {
+                let asked = bind(&playbooks, &text, &inputs_json, config)?;
+                let hosts = if has_scope {
+                    asked.draft.named_hosts()
+                } else {
+                    BTreeSet::new()
+                };
+                Ok((asked, hosts))
+            })
             .await?;
         let BoundPlaybook {
             draft,
             mut warnings,
             rules,
         } = asked;
-        if self.has_scope(&operator) {
-            for host in draft.named_hosts() {
-                self.check_scope(&operator, Object::Host(host.clone())).await?;
-            }
+        for host in &hosts_to_check {
+            self.check_scope(&operator, Object::Host(host.clone())).await?;
         }
         self.check_rules(&operator, &playbook_yaml, &rules).await?;
         let now = self.control.raft().now();
@@ -87,7 +95,7 @@ impl Operators {
         }
         let cluster_view = cluster_view.breaking_glass(break_glass);
         let scope = self.control.local(|state| state.scope_of(&operator).clone());
-        if !scope.is_whole_fleet() && draft.named_hosts().next().is_none() {
+        if !scope.is_whole_fleet() && hosts_to_check.is_empty() {
             warnings.push(format!(
                 "only hosts within the scope of {operator} are selected: {scope}"
             ));

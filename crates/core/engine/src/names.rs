@@ -6,6 +6,7 @@
 //! cannot shadow another by claiming its name.
 
 mod aliases;
+mod directory;
 
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,6 +24,7 @@ use crate::state::fleet::agents::Agent;
 
 pub(crate) use aliases::aliases_of;
 pub use aliases::{add_aliases, aliases_of_devices};
+pub(crate) use directory::Directory;
 
 /// The label in which admins record a device's id in another system (OCSF's `device.uid`).
 pub(crate) const DEVICE_LABEL: &str = "device_uid";
@@ -454,6 +456,19 @@ mod tests {
             labels,
             facts,
         }));
+        let mut directory = Directory::default();
+        for host in &all.hosts {
+            directory.update(host.id, &BTreeSet::new(), &Directory::keys_of(*host));
+        }
+        for name in names {
+            let ids = directory.candidates(name);
+            let is_candidate = |host: &HostNames<'_>| ids.as_ref().is_none_or(|ids| ids.contains(host.id));
+            let few = Names::new(all.hosts.iter().copied().filter(is_candidate));
+            match (few.find_value(name), all.find_value(name)) {
+                (Err(NoHost::Unknown { .. }), Err(NoHost::Unknown { .. })) => {}
+                (among_few, among_all) => assert_eq!(among_few, among_all, "{name}"),
+            }
+        }
         let said = |name: &Value| match all.find_value(name) {
             Ok(found) if found.is_reported => format!("{} says so", found.id),
             Ok(found) => found.id.to_string(),

@@ -85,9 +85,9 @@ pub(crate) struct Footprint<'a> {
     pub fleet: usize,
     /// Hosts that the whole run changes; 0: the tasks are on no host.
     pub in_run: usize,
-    /// Hosts changed within the hour, with those of the tasks; 0: the tasks add none.
+    /// Hosts changed within the hour, with those of the tasks; 0: the tasks add none, or the cap is out of reach.
     pub in_hour: usize,
-    /// Hosts isolated, with those of the tasks; 0: the tasks add none.
+    /// Hosts isolated, with those of the tasks; 0: the tasks add none, or the cap is out of reach.
     pub isolated: usize,
 }
 

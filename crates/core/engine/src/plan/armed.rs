@@ -42,9 +42,10 @@ pub struct Lacks {
 impl Armed {
     /// Copies the state. `publisher` is the requester of the playbook's triggered runs.
     pub fn of(state: &State, manifest: Manifest, publisher: &str) -> Armed {
-        let mut cluster_view = ClusterView::of(state, None)
+        let mut cluster_view = ClusterView::of(state)
             .with_playbooks(state, &manifest, Digest::of_manifest(&manifest))
             .unattended(true);
+        cluster_view.load_hosts(None);
         cluster_view.policy = PolicyView::of(state, state.now());
         let fixed = manifest.inputs.iter().filter(|(_, input)| input.from.is_none());
         let inputs = fixed.filter_map(|(name, input)| Some((name.clone(), input.default.clone()?)));

@@ -1,6 +1,6 @@
 //! Evaluates a run's claims (concurrency key and locks) at planning time.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use expr::canonical::canonical_json;
 use expr::eval::{EvalError, Scope, Shared};
@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::firing_key::key_of_newest;
 use super::{ClusterView, PlanError};
 use crate::hash::FieldHasher;
-use crate::id::Digest;
+use crate::id::{Digest, RunId};
 use crate::state::runs::claims::Claims;
 
 /// The claims of a run with these inputs.
@@ -91,7 +91,7 @@ fn drops(manifest: &Manifest) -> bool {
     lock.is_some_and(|lock| lock.on_conflict == OnLocked::DropItem)
 }
 
-/// Drops input values that other runs have locked, if the playbook opts in. Returns the dropped values.
+/// Drops input values that other runs have locked, if the playbook opts in. Returns them with their holders.
 ///
 /// # Errors
 /// When nothing is left.
@@ -100,22 +100,16 @@ pub(super) fn drop_held(
     inputs: &mut Value,
     claims: &mut Claims,
     cluster_view: &ClusterView,
-) -> Result<BTreeSet<String>, PlanError> {
+) -> Result<BTreeMap<String, RunId>, PlanError> {
     if !drops(manifest) {
-        return Ok(BTreeSet::new());
+        return Ok(BTreeMap::new());
     }
-    let held: BTreeSet<String> = claims
-        .locked
-        .iter()
-        .filter(|value| cluster_view.held.contains_key(*value))
-        .cloned()
-        .collect();
-    if let Some(first) = held.first().filter(|_| held.len() == claims.locked.len()) {
-        return Err(PlanError::AllHeld {
-            run: cluster_view.held[first].to_string(),
-        });
+    let with_holder = |value: &String| Some((value.clone(), cluster_view.holder(value)?));
+    let held = BTreeMap::from_iter(claims.locked.iter().filter_map(with_holder));
+    if let Some(run) = held.values().next().filter(|_| held.len() == claims.locked.len()) {
+        return Err(PlanError::AllHeld { run: run.to_string() });
     }
-    for value in &held {
+    for value in held.keys() {
         claims.locked.remove(value);
     }
     for input in inputs
@@ -124,7 +118,7 @@ pub(super) fn drop_held(
         .flat_map(|all| all.values_mut())
     {
         if let Value::Array(values) = input {
-            values.retain(|value| !held.contains(&canonical_json(value)));
+            values.retain(|value| !held.contains_key(&canonical_json(value)));
         }
     }
     Ok(held)

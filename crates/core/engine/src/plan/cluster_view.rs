@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use catalogue::Impact;
 use expr::eval::{HostAliases, Shared};
+use imbl::{OrdMap, OrdSet};
 use playbook::manifest::{Kind, Manifest};
 use serde_json::{Map, Value};
 
@@ -14,23 +15,33 @@ use crate::names::{HostNames, Names, aliases_of_devices};
 use crate::plan::child::{Source, source};
 use crate::plan::policy::PolicyView;
 use crate::sources::parsed;
-use crate::state::fleet::agents::Agent;
+use crate::state::fleet::agents::{Agent, Agents};
 use crate::state::runs::claims::Claims;
 use crate::state::{Published, Roles, Run, State};
 use crate::time::Timestamp;
 
+/// In a larger fleet, the error of an unattended plan suggests no similar ids. Finding them reads every agent, and
+/// alerts about unknown devices would hold up the others.
+const SUGGESTING_FLEET_MAX: usize = 256;
+
 /// The cluster as it was at one index of the log.
 #[derive(Clone, Debug)]
 pub struct ClusterView {
-    /// The agents that can be targets, sorted by id.
+    /// All agents, shared with the state. None: `agents` has all that can be targets.
+    pub(super) enrolled: Option<Agents>,
+    /// A target must be within each of these.
+    pub(super) scopes: Vec<Scope>,
+    /// The agents of [`ClusterView::load_hosts`], sorted by id.
     pub(super) agents: Vec<AgentView>,
     /// How many agents there are.
     pub(super) fleet: usize,
     pub(super) roles: Roles,
     /// The two-person policy, if the cluster has one. Only [`ClusterView::for_person`] sets it.
     pub(super) policy: Option<PolicyView>,
-    /// Locked values (canonical JSON), each with the active run that holds it.
-    pub(super) held: BTreeMap<String, RunId>,
+    /// Locked values (canonical JSON), each with the active runs that hold it.
+    pub(super) held: OrdMap<String, OrdSet<RunId>>,
+    /// The runs whose locks do not count.
+    pub(super) excluded_runs: BTreeSet<RunId>,
     /// Occupied concurrency slots: (playbook, key, run).
     pub(super) places: Vec<(String, Option<String>, RunId)>,
     /// The published playbooks that the planned one starts, by name and the version that it asks for.
@@ -66,36 +77,17 @@ pub(super) struct AgentView {
 }
 
 impl ClusterView {
-    /// Copies the state. If `named` (see [`playbook::named_hosts`]) has only ids, only those agents are copied;
-    /// resolving other names needs all agents.
-    pub fn of(state: &State, named: Option<&BTreeSet<String>>) -> ClusterView {
-        let known = |agent: &Agent| {
-            // A revoked agent cannot be a target.
-            agent.revoked.is_none().then(|| AgentView {
-                id: agent.id.clone(),
-                labels: agent.labels.clone(),
-                facts: agent.facts.clone(),
-                version: agent.version.clone(),
-                online: agent.is_online(),
-                unconfirmed: agent.unconfirmed,
-                enrolled_as: agent.enrolled_as.clone(),
-                copied: agent.copied(),
-            })
-        };
-        let by_id = |named: &BTreeSet<String>| -> Option<Vec<&Agent>> {
-            let agents = named.iter().map(|id| state.agent(&id.parse().ok()?));
-            agents.collect()
-        };
-        let agents = match named.and_then(by_id) {
-            None => state.agents().filter_map(known).collect(),
-            Some(named) => named.into_iter().filter_map(known).collect(),
-        };
+    /// Copies the state, at a cost that does not grow with the fleet.
+    pub fn of(state: &State) -> ClusterView {
         ClusterView {
-            agents,
+            enrolled: Some(state.agents.clone()),
+            scopes: Vec::new(),
+            agents: Vec::new(),
             fleet: state.agents_total(),
             roles: state.roles().clone(),
             policy: None,
-            held: BTreeMap::new(),
+            held: OrdMap::new(),
+            excluded_runs: BTreeSet::new(),
             places: Vec::new(),
             playbooks: BTreeMap::new(),
             publishers: BTreeSet::new(),
@@ -105,6 +97,36 @@ impl ClusterView {
             aliases: Arc::default(),
             unattended: false,
         }
+    }
+
+    /// Loads the agents that these names or OCSF devices may mean. None: all agents.
+    pub fn load_hosts(&mut self, hosts: Option<&[Value]>) {
+        let Some(enrolled) = &self.enrolled else { return };
+        let can_be_target = |agent: &&Agent| {
+            agent.revoked.is_none() && self.scopes.iter().all(|scope| scope.covers(&agent.labels))
+        };
+        let suggests = !self.unattended || self.fleet <= SUGGESTING_FLEET_MAX;
+        let candidates = hosts.and_then(|hosts| {
+            let mut ids = BTreeSet::new();
+            for host in hosts {
+                ids.extend(enrolled.directory().candidates(host)?);
+            }
+            let agents = Vec::from_iter(ids.iter().filter_map(|id| enrolled.get(id)).filter(can_be_target));
+            let names = Names::new(agents.iter().copied().map(HostNames::of));
+            (!suggests || hosts.iter().all(|host| names.find_value(host).is_ok())).then_some(agents)
+        });
+        if let Some(candidates) = candidates {
+            self.agents = candidates.into_iter().map(AgentView::of).collect();
+        } else {
+            self.agents = enrolled.iter().filter(can_be_target).map(AgentView::of).collect();
+            self.enrolled = None;
+        }
+    }
+
+    /// The newest run that has locked a value.
+    pub(super) fn holder(&self, value: &str) -> Option<RunId> {
+        let holders = self.held.get(value)?.iter().copied();
+        holders.filter(|run| !self.excluded_runs.contains(run)).max()
     }
 
     /// Adds the claims that a run of this manifest can conflict with. Those of `excluded_runs` are ignored, so that a run
@@ -117,10 +139,8 @@ impl ClusterView {
     ) -> ClusterView {
         let is_other = |run: &&Run| !excluded_runs.contains(&run.id);
         if manifest.limits.lock.is_some() {
-            let others = state.active_runs().filter(is_other);
-            self.held = others
-                .flat_map(|run| run.claims.locked.iter().map(|value| (value.clone(), run.id)))
-                .collect();
+            self.held = state.runs.locks().clone();
+            self.excluded_runs.clone_from(excluded_runs);
         }
         if manifest.limits.concurrency.is_some() {
             let others = state.runs.active_of(&manifest.playbook).filter(is_other);
@@ -132,9 +152,9 @@ impl ClusterView {
         self
     }
 
-    /// Removes the hosts outside a scope.
+    /// Leaves out the hosts outside a scope.
     pub fn within(mut self, scope: &Scope) -> ClusterView {
-        self.agents.retain(|known| scope.covers(&known.labels));
+        self.scopes.push(scope.clone());
         self
     }
 
@@ -169,7 +189,7 @@ impl ClusterView {
         self
     }
 
-    /// A resolver for host names.
+    /// A resolver for the names of the loaded hosts.
     pub fn names(&self) -> Names<'_> {
         Names::new(self.agents.iter().map(|known| HostNames {
             id: &known.id,
@@ -230,7 +250,7 @@ impl ClusterView {
         for (value, run) in claims
             .locked
             .iter()
-            .filter_map(|value| Some((value, self.held.get(value)?)))
+            .filter_map(|value| Some((value, self.holder(value)?)))
         {
             all.push(format!(
                 "{value} is locked by run {run}: this plan is refused until that run ends"
@@ -261,6 +281,19 @@ impl ClusterView {
 }
 
 impl AgentView {
+    fn of(agent: &Agent) -> AgentView {
+        AgentView {
+            id: agent.id.clone(),
+            labels: agent.labels.clone(),
+            facts: agent.facts.clone(),
+            version: agent.version.clone(),
+            online: agent.is_online(),
+            unconfirmed: agent.unconfirmed,
+            enrolled_as: agent.enrolled_as.clone(),
+            copied: agent.copied(),
+        }
+    }
+
     /// The `agent` of a target set's condition, without its id. Reported facts are large, so they are optional. `at` has
     /// the owner of each address.
     pub(crate) fn without_id(&self, with_reported: bool, at: &BTreeMap<String, &AgentId>) -> Shared {

@@ -1,7 +1,7 @@
 //! Turns a request for a run into a plan. Operators, triggers and parent runs all use it.
 //!
 //! [`Draft::bind`] needs no state, and its cost grows with the playbook. [`Draft::cluster_view`] copies the state that the
-//! plan reads. The cost of [`Draft::make_plan`] grows with the fleet. The stages are separate so that the slow ones do not
+//! plan reads. The cost of [`Draft::make_plan`] grows with the hosts. The stages are separate so that the slow ones do not
 //! hold the state.
 
 use std::collections::BTreeSet;
@@ -25,8 +25,6 @@ pub struct Draft {
     refanged: Vec<String>,
     /// The cluster's named constants.
     config: Value,
-    /// The target hosts, if the target sets name them all ([`playbook::named_hosts`]).
-    named: Option<BTreeSet<String>>,
     event: Value,
     group: Value,
 }
@@ -43,13 +41,11 @@ impl Draft {
     ) -> Result<Draft, Problems> {
         let hashed = manifest.into();
         let inputs = playbook::bind_inputs(&hashed.manifest, given)?;
-        let named = playbook::named_hosts(&hashed.manifest, &inputs, &config);
         Ok(Draft {
             refanged: playbook::refanged_inputs(&hashed.manifest, given),
             hashed,
             inputs,
             config,
-            named,
             event: Value::Null,
             group: Value::Null,
         })
@@ -60,9 +56,13 @@ impl Draft {
         &self.hashed.manifest
     }
 
-    /// The hosts as they were named; none if a target set selects its hosts.
-    pub fn named_hosts(&self) -> impl Iterator<Item = &String> {
-        self.named.iter().flatten()
+    /// The hosts as they were named, with an empty text for a device; none if a target set selects its hosts.
+    pub fn named_hosts(&self) -> BTreeSet<String> {
+        let hosts = playbook::named_hosts(self.manifest(), &self.inputs, &self.config).unwrap_or_default();
+        hosts
+            .iter()
+            .map(|host| host.as_str().unwrap_or_default().to_owned())
+            .collect()
     }
 
     /// The bound inputs: an object.
@@ -87,7 +87,7 @@ impl Draft {
 
     /// Copies the part of the state that planning reads. The claims of `excluded_runs` are ignored.
     pub fn cluster_view(&self, state: &State, excluded_runs: &BTreeSet<RunId>) -> ClusterView {
-        ClusterView::of(state, self.named.as_ref())
+        ClusterView::of(state)
             .with_claims(state, self.manifest(), excluded_runs)
             .with_playbooks(state, self.manifest(), self.hashed.hash)
             .with_event(state, self.event.clone(), self.group.clone())

@@ -183,11 +183,16 @@ fn make_plan(
 ) -> Result<Plan, PlanError> {
     let (manifest, manifest_hash) = (hashed.manifest, hashed.hash);
     untrusted_targeting::refuse_fact_selectors(&manifest)?;
-    let named = untrusted_targeting::NamedHosts::of(cluster_view);
-    named.put_ids(&manifest, &mut inputs)?;
+    let mut loaded = cluster_view.clone();
+    loaded.load_hosts(Some(&playbook::hosts_in(&manifest.inputs, &inputs)));
+    let reported = untrusted_targeting::NamedHosts::of(&loaded).put_ids(&manifest, &mut inputs)?;
     let inputs_hash = claims::asked(&manifest, &inputs);
     let mut claims = claims_of(&manifest, &inputs, &config, cluster_view)?;
     let held = claims::drop_held(&manifest, &mut inputs, &mut claims, cluster_view)?;
+    // Target sets read the final inputs, and may name other hosts than those.
+    loaded.load_hosts(playbook::named_hosts(&manifest, &inputs, &config).as_deref());
+    let cluster_view = &loaded;
+    let named = untrusted_targeting::NamedHosts::of(cluster_view).with_reported(reported);
     let (mut targets, mut left_out) = resolve(&manifest, &inputs, &config, cluster_view, &named)?;
     let mut unconfirmed = Vec::new();
     match cluster_view.unattended {
@@ -196,7 +201,7 @@ fn make_plan(
     }
     if !held.is_empty() {
         for hosts in targets.values_mut() {
-            hosts.retain(|id| !held.contains(&canonical_json(&json!(id))));
+            hosts.retain(|id| !held.contains_key(&canonical_json(&json!(id))));
         }
     }
     let mut scope = Scope::new();
@@ -249,8 +254,7 @@ fn make_plan(
     warnings.extend(missing_constants(&manifest, &config, &scope));
     warnings.extend(bad_parameters(&manifest, &scope));
     warnings.extend(empty_sets(&manifest, &targets));
-    for value in &held {
-        let run = &cluster_view.held[value];
+    for (value, run) in &held {
         warnings.push(format!("{value} is left out: run {run} has locked it"));
     }
     warnings.extend(cluster_view.in_the_way(&manifest, &claims));

@@ -46,7 +46,10 @@ fn cluster_view() -> ClusterView {
         agents: vec![known(1, &[("site", "west")]), known(2, &[("site", "west")])],
         fleet: 100,
         roles: Roles::default(),
-        held: BTreeMap::new(),
+        enrolled: None,
+        scopes: Vec::new(),
+        held: Default::default(),
+        excluded_runs: BTreeSet::new(),
         places: Vec::new(),
         playbooks: BTreeMap::new(),
         aliases: Default::default(),
@@ -300,7 +303,9 @@ fn what_another_run_has_locked_is_left_out() {
     let mut cluster_view = cluster_view();
     cluster_view.agents[1].facts = r#"{"os":"linux","peers":["h1"]}"#.into();
     let other = RunId(uuid::Uuid::from_u128(7));
-    cluster_view.held.insert(r#""h2""#.into(), other);
+    cluster_view
+        .held
+        .insert(r#""h2""#.into(), imbl::OrdSet::unit(other));
     let plan = planned(text, &json!({"hosts": ["h1", "h2"]}), &cluster_view).expect("a plan");
     assert_eq!(plan.inputs["hosts"], json!(["h1"]));
     assert!(
@@ -312,4 +317,58 @@ fn what_another_run_has_locked_is_left_out() {
     assert!(plan.warnings.contains(&said), "{:?}", plan.warnings);
     let refused = planned(text, &json!({"hosts": ["h2"]}), &cluster_view);
     assert!(matches!(&refused, Err(PlanError::AllHeld { .. })), "{refused:?}");
+}
+
+/// Each host has the device label `edr-N`.
+fn large_fleet() -> crate::State {
+    let mut state = crate::State::default();
+    for number in 0..300 {
+        let id: AgentId = format!("h{number}").parse().expect("an id");
+        let key = crate::hash::digest_of(id.as_str());
+        state.agents.insert(crate::state::Agent::enrolled(
+            id.clone(),
+            key,
+            BTreeMap::new(),
+            "t",
+            state.now(),
+        ));
+        state
+            .agents
+            .set_labels(&id, &[("device_uid".to_owned(), format!("edr-{number}"))].into());
+    }
+    state
+}
+
+#[test]
+fn view_loads_only_the_hosts_that_a_device_may_mean() {
+    let mut state = large_fleet();
+    for facts in [r#"{"addresses":["10.0.0.1"]}"#, r#"{"addresses":["10.0.0.2"]}"#] {
+        state.agents.set_facts(&"h2".parse().expect("an id"), facts);
+    }
+    for (device, loaded) in [
+        (json!({"hostname": "H1.corp.example", "uid": "004"}), &["h1"][..]),
+        (json!({"uid": "edr-1", "ip": "::ffff:10.0.0.2"}), &["h1", "h2"]),
+        (json!({"hostname": "printer", "ip": "10.0.0.1"}), &[]),
+    ] {
+        let mut view = ClusterView::of(&state).unattended(true);
+        view.load_hosts(Some(&[device]));
+        assert_eq!(
+            Vec::from_iter(view.agents.iter().map(|agent| agent.id.as_str())),
+            loaded
+        );
+    }
+}
+
+#[test]
+fn target_set_finds_hosts_that_follow_from_a_resolved_input() {
+    let text = r#"
+playbook: p
+version: 1
+inputs: {host: {type: host}}
+targets:
+  next: {hosts: '${inputs.host == "h1" ? ["h2"] : ["h3"]}'}
+steps: {look: {do: host.info, targets: next}}
+"#;
+    let plan = planned(text, &json!({"host": "edr-1"}), &ClusterView::of(&large_fleet())).expect("a plan");
+    assert_eq!(json!(plan.targets), json!({"next": ["h2"]}));
 }

@@ -95,13 +95,26 @@ impl<'a> NamedHosts<'a> {
     }
 
     /// Replaces host names in the inputs with ids. An unknown name stays, and the target set that uses it reports the
-    /// error.
-    pub(crate) fn put_ids(&self, manifest: &Manifest, inputs: &mut Value) -> Result<(), Problems> {
+    /// error. Returns the hosts that matched only by self-reported data.
+    pub(crate) fn put_ids(
+        self,
+        manifest: &Manifest,
+        inputs: &mut Value,
+    ) -> Result<BTreeMap<AgentId, String>, Problems> {
         playbook::name_hosts(&manifest.inputs, inputs, |host| match self.find(host) {
             Ok(id) => Ok(Some(id)),
             Err(NoHost::Unknown { .. }) if host.is_string() => Ok(None),
             Err(why) => Err(why.to_string()),
-        })
+        })?;
+        Ok(self.reported.into_inner())
+    }
+
+    /// Continues after [`NamedHosts::put_ids`].
+    pub fn with_reported(self, reported: BTreeMap<AgentId, String>) -> NamedHosts<'a> {
+        NamedHosts {
+            reported: reported.into(),
+            ..self
+        }
     }
 
     /// Warnings about unconfirmed hosts that a step above `collect` acts on.

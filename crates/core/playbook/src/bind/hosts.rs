@@ -27,16 +27,16 @@ pub fn by_id(host: &Value) -> Result<String, String> {
     id.ok_or_else(|| format!("{host} is not the id of an agent"))
 }
 
-/// The hosts that inputs, or the fields of a form, name. A device, which has no name of its own, is an empty text.
+/// The hosts that inputs, or the fields of a form, name. Each is a text or an OCSF device.
 pub fn hosts_in<'a>(
     declared: impl IntoIterator<Item = (&'a String, &'a Input)>,
     values: &Value,
-) -> BTreeSet<String> {
-    let mut named = BTreeSet::new();
+) -> Vec<Value> {
+    let mut named = Vec::new();
     for (name, input) in declared {
         let mut value = values.get(name).cloned().unwrap_or_default();
         each_host(&input.kind, &mut value, &mut |host| {
-            named.insert(host.as_str().unwrap_or_default().to_owned());
+            named.push(host.take());
         });
     }
     named

@@ -145,8 +145,8 @@ pub fn resolve_targets(
 }
 
 /// The hosts that the target sets and the inputs name. None: a set selects among all agents, or a list cannot be
-/// evaluated, which [`resolve_targets`] reports. A device has no name of its own and appears as an empty string.
-pub fn named_hosts(manifest: &Manifest, inputs: &Value, config: &Value) -> Option<BTreeSet<String>> {
+/// evaluated, which [`resolve_targets`] reports.
+pub fn named_hosts(manifest: &Manifest, inputs: &Value, config: &Value) -> Option<Vec<Value>> {
     let scope = base(inputs, config);
     let mut named = hosts_in(&manifest.inputs, inputs);
     for set in manifest.targets.values() {
@@ -156,7 +156,7 @@ pub fn named_hosts(manifest: &Manifest, inputs: &Value, config: &Value) -> Optio
         let Ok(Value::Array(hosts)) = scope.render(template) else {
             return None;
         };
-        named.extend(hosts.iter().filter_map(Value::as_str).map(str::to_owned));
+        named.extend(hosts);
     }
     Some(named)
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use catalogue::measure::{INVERSE_BYTES_MAX, Kind, REPORTED_MAX, RUNS_MAX, SUBJECT_CHARS_MAX};
-use imbl::OrdMap;
+use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
@@ -17,6 +17,7 @@ use crate::command::{HostStatus, Measure, Measures, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
 use crate::level::MEASURES_LEVEL;
 use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
+use crate::names::{Directory, HostNames};
 use crate::state::cluster::restore::Rejoin;
 use crate::time::Timestamp;
 
@@ -323,6 +324,10 @@ pub struct Agents {
     /// Derived: the owner of each key digest, previous keys included.
     by_key: OrdMap<Digest, AgentId>,
     /// Derived.
+    directory: Directory,
+    /// Derived: the agents whose last status has an isolation.
+    isolated: OrdSet<AgentId>,
+    /// Derived.
     online: usize,
     /// Derived.
     revoked: usize,
@@ -334,7 +339,7 @@ impl Agents {
         self.by_id.get(id).map(Arc::as_ref)
     }
 
-    /// For changes that touch neither its keys nor its session: those have their own methods.
+    /// For changes that leave its keys, session, labels, facts and status alone: those have their own methods.
     pub(crate) fn get_mut(&mut self, id: &AgentId) -> Option<&mut Agent> {
         self.by_id.get_mut(id).map(Arc::make_mut)
     }
@@ -392,7 +397,42 @@ impl Agents {
         }
         self.online += usize::from(agent.session.is_some());
         self.revoked += usize::from(agent.revoked.is_some());
+        let names = Directory::keys_of(HostNames::of(&agent));
+        self.directory.update(&agent.id, &BTreeSet::new(), &names);
+        if agent.observed.isolation.is_some() {
+            self.isolated.insert(agent.id.clone());
+        }
         self.by_id.insert(agent.id.clone(), Arc::new(agent));
+    }
+
+    /// The index of the agents' names.
+    pub(crate) fn directory(&self) -> &Directory {
+        &self.directory
+    }
+
+    /// The agents whose last status has an isolation, even one that has run out.
+    pub(crate) fn isolated(&self) -> &OrdSet<AgentId> {
+        &self.isolated
+    }
+
+    pub(crate) fn set_labels(&mut self, id: &AgentId, labels: &BTreeMap<String, String>) {
+        self.change_names(id, |agent| agent.labels.clone_from(labels));
+    }
+
+    pub(crate) fn set_facts(&mut self, id: &AgentId, facts: &str) {
+        if self.get(id).is_some_and(|agent| *agent.facts != *facts) {
+            self.change_names(id, |agent| agent.facts = facts.into());
+        }
+    }
+
+    /// Stores an agent's status. Returns the previous one.
+    pub(crate) fn set_observed(&mut self, id: &AgentId, observed: Observed) -> Option<Observed> {
+        let agent = self.by_id.get_mut(id).map(Arc::make_mut)?;
+        match observed.isolation {
+            Some(_) => self.isolated.insert(id.clone()),
+            None => self.isolated.remove(id),
+        };
+        Some(std::mem::replace(&mut agent.observed, observed))
     }
 
     /// Sets or clears an agent's session. Returns the previous one.
@@ -503,6 +543,16 @@ impl Agents {
     pub(crate) fn is_promised(&self, id: &AgentId) -> bool {
         let mut promised = self.by_id.values().flat_map(|agent| agent.machines.promised());
         promised.any(|promised| promised == id)
+    }
+
+    /// Changes an agent's labels or facts, and keeps `directory` consistent.
+    fn change_names(&mut self, id: &AgentId, change: impl FnOnce(&mut Agent)) {
+        if let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) {
+            let old = Directory::keys_of(HostNames::of(agent));
+            change(agent);
+            self.directory
+                .update(id, &old, &Directory::keys_of(HostNames::of(agent)));
+        }
     }
 
     /// Changes an agent's keys and keeps `by_key` consistent.

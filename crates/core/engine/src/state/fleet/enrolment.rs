@@ -402,12 +402,12 @@ impl State {
         labels: &BTreeMap<String, String>,
         ctx: &mut ApplyContext<'_>,
     ) {
-        let Some(agent) = self.agents.get_mut(id) else {
+        let Some(agent) = self.agents.get(id) else {
             return;
         };
         let changed = agent.labels != *labels;
         let becomes_critical = is_critical(labels) && !is_critical(&agent.labels);
-        agent.labels = labels.clone();
+        self.agents.set_labels(id, labels);
         ctx.out.presence = true;
         self.record(ctx, "agent.labels", id.to_string(), &json!({"labels": labels}));
         if changed {

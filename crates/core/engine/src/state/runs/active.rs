@@ -28,6 +28,11 @@ impl Active {
         self.by_lock.get(value).into_iter().flatten()
     }
 
+    /// The holders of each locked value.
+    pub fn locks(&self) -> &OrdMap<String, OrdSet<RunId>> {
+        &self.by_lock
+    }
+
     pub fn add(&mut self, run: &Run) {
         self.all.insert(run.id);
         add(&mut self.by_playbook, &run.manifest().playbook, run.id);

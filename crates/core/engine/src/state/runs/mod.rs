@@ -391,6 +391,11 @@ impl Runs {
         self.active.holders(value).filter_map(|id| self.get(id))
     }
 
+    /// The active runs that hold each locked value.
+    pub(crate) fn locks(&self) -> &OrdMap<String, OrdSet<RunId>> {
+        self.active.locks()
+    }
+
     /// The root of this run's tree.
     pub(crate) fn root_of(&self, run: RunId) -> RunId {
         let above = |id: &RunId| Some(self.by_id.get(id)?.parent?.attempt.task.run);

@@ -45,10 +45,10 @@ impl State {
             self.forget_copies(id, ctx);
             self.forget_former_keys(id, ctx);
             if facts.len() <= FACTS_BYTES_MAX
-                && let Some(agent) = self.agents.get_mut(id)
+                && let Some(agent) = self.agents.get(id)
                 && agent.session.as_ref().is_some_and(|session| session.node == node)
             {
-                agent.facts = facts.as_str().into();
+                self.agents.set_facts(id, facts);
             }
         }
         for (id, status) in statuses {
@@ -128,7 +128,7 @@ impl State {
         if let Some(agent) = self.agents.get_mut(&opened.agent) {
             agent.version = first_chars(&opened.version, 64).to_owned();
             if opened.facts.len() <= FACTS_BYTES_MAX && !opened.facts.is_empty() {
-                agent.facts = opened.facts.as_str().into();
+                self.agents.set_facts(&opened.agent, &opened.facts);
             }
         }
         if let Some(what) = alarm {
@@ -202,11 +202,12 @@ impl State {
         let observed = Observed::new(status, self.now, self.feature_level());
         self.compare_demand(id, observed.signatures, ctx);
         self.compare_measures(id, &observed, ctx);
-        let Some(agent) = self.agents.get_mut(id) else {
+        let Some(before) = self.agents.set_observed(id, observed.clone()) else {
             return;
         };
-        let before = std::mem::replace(&mut agent.observed, observed.clone());
-        if observed.isolation.is_some() {
+        if observed.isolation.is_some()
+            && let Some(agent) = self.agents.get_mut(id)
+        {
             agent.lost_isolation_until = None;
         }
         for problem in &observed.problems {

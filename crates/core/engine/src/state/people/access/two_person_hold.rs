@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 
 use super::devices::Device;
 use super::usage::total_with;
-use crate::access::{Footprint, ISOLATE};
+use crate::access::{Footprint, ISOLATE, Policy};
 use crate::id::AgentId;
 use crate::limits::{APPROVAL_MS_MAX, GATHER_MS};
 use crate::state::outbox::RunContext;
@@ -273,7 +273,8 @@ impl Run {
             return None;
         }
         let devices = self.devices_at(step, &items, ctx.agents);
-        let (policy, footprint) = (ctx.access.policy()?, self.footprint(step, &items, &devices, ctx));
+        let policy = ctx.access.policy()?;
+        let footprint = self.footprint(step, &items, &devices, policy, ctx);
         let is_alone = policy.lets_act_alone(footprint.breaks_glass);
         let mut reasons = policy.reasons(footprint);
         reasons.extend(self.guard_reasons(step, &items, ctx));
@@ -306,6 +307,7 @@ impl Run {
         step: u16,
         items: &[u32],
         devices: &BTreeMap<u32, Device>,
+        policy: &Policy,
         ctx: &RunContext<'_>,
     ) -> Footprint<'_> {
         let (usage, mut fleet) = (&ctx.access.usage, ctx.agents.fleet());
@@ -318,6 +320,8 @@ impl Run {
         }
         let siblings = self.siblings(step);
         let so_far = usage.by_run.get(&ctx.root).map_or(0, BTreeSet::len);
+        // Each run of an outbreak comes here, so hosts are counted only where a cap is within reach.
+        let may_exceed = |at_most: usize, cap: u32| at_most + hosts.len() > cap as usize;
         Footprint {
             action,
             impact: self.impact(step),
@@ -327,9 +331,14 @@ impl Run {
                 0 => 0,
                 count => so_far.max(count.saturating_mul(siblings)).min(fleet),
             },
-            in_hour: total_with(&usage.last_hour(ctx.now), &hosts),
+            in_hour: match may_exceed(usage.last_hour_at_most(), policy.hosts_per_hour) {
+                true => total_with(&usage.last_hour(ctx.now), &hosts),
+                false => 0,
+            },
             isolated: match action {
-                ISOLATE => total_with(&usage.isolated(ctx.agents, ctx.now), &hosts),
+                ISOLATE if may_exceed(usage.isolated_at_most(ctx.agents), policy.hosts_isolated) => {
+                    total_with(&usage.isolated(ctx.agents, ctx.now), &hosts)
+                }
                 _ => 0,
             },
         }

@@ -62,9 +62,20 @@ impl Usage {
         newer_than(&self.changed_at, CAP_PERIOD_MS, now).collect()
     }
 
+    /// An upper bound for the size of [`Usage::last_hour`], without counting.
+    pub fn last_hour_at_most(&self) -> usize {
+        self.changed_at.len()
+    }
+
+    /// An upper bound for the size of [`Usage::isolated`], without counting.
+    pub fn isolated_at_most(&self, agents: &Agents) -> usize {
+        agents.isolated().len() + self.isolated_at.len() + self.device_isolated_at.len()
+    }
+
     /// Hosts whose agents report an isolation, or are about to, and hosts that were isolated over a connection.
     pub fn isolated<'a>(&'a self, agents: &'a Agents, now: Timestamp) -> BTreeSet<&'a AgentId> {
-        let reported = agents.iter().filter(|agent| {
+        let reported = agents.isolated().iter().filter_map(|id| agents.get(id));
+        let reported = reported.filter(|agent| {
             let isolation = agent.observed.isolation.as_ref();
             isolation.is_some_and(|isolation| isolation.until > now) && agent.revoked.is_none()
         });
