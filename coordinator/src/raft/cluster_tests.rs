@@ -2,6 +2,7 @@
 
 mod ahead;
 mod level;
+mod manifests;
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

@@ -88,6 +88,8 @@ pub struct Replica {
     proposals: Vec<(ProposalId, Bytes)>,
     /// One of these proposals may call for a decision about a run.
     advances_runs: bool,
+    /// No proposal of this node after this index moves runs to the archive. `u64::MAX`: one is not appended yet.
+    archive_index: u64,
     /// Pending proposals from `waiters_term`, in index order.
     waiters: VecDeque<Waiter>,
     waiters_term: u64,
@@ -184,6 +186,7 @@ impl Replica {
             conf_told: conf,
             proposals: Vec::new(),
             advances_runs: false,
+            archive_index: 0,
             waiters: VecDeque::new(),
             waiters_term: 0,
             change: None,

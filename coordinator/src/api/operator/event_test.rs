@@ -157,7 +157,10 @@ fn tested_trigger((trigger, outcome): (TriggerId, Outcome)) -> v1::TestedTrigger
     let (outcome, reason) = match outcome {
         Outcome::Runs(start) => {
             let hosts: BTreeSet<_> = start.targets.values().flatten().collect();
-            let steps = start.manifest.steps.iter().chain(&start.manifest.finally);
+            let steps = start
+                .manifest
+                .iter()
+                .flat_map(|manifest| manifest.steps.iter().chain(&manifest.finally));
             tested.inputs_json = start.inputs.to_string();
             tested.host_count = hosts.len() as u32;
             tested.hosts = hosts

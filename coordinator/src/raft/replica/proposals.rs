@@ -24,7 +24,7 @@ pub(super) struct Waiter {
 }
 
 impl Replica {
-    pub(super) fn propose(&mut self, id: ProposalId, envelope: Envelope) {
+    pub(super) fn propose(&mut self, id: ProposalId, mut envelope: Envelope) {
         if !self.is_leader() {
             let leader = self.leader();
             return self.refused.push((id, Refused::NotLeader { leader }));
@@ -34,6 +34,12 @@ impl Replica {
         }
         if let Err(refused) = self.admit_level(&envelope.command) {
             return self.refused.push((id, refused));
+        }
+        // The entries of earlier leaders are applied, so only this node's own can take a manifest away.
+        if matches!(envelope.command, Command::Archive(_)) {
+            self.archive_index = u64::MAX;
+        } else if self.archive_index <= self.applied_index() {
+            envelope.command.omit_stored_manifest(&self.state.read());
         }
         let sets_back = matches!(envelope.command, Command::SetTimeBack(_));
         let limit_bytes = match envelope.command {
@@ -109,6 +115,7 @@ impl Replica {
                 Err(error) => return Err(Halt::Raft(error)),
             }
         }
+        self.archive_index = self.archive_index.min(self.last_index());
         Ok(())
     }
 

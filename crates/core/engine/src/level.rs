@@ -6,6 +6,7 @@
 //! | 2 | the archive; retention, holds and deletion of evidence; rotation of CAs |
 //! | 3 | playbooks that read `coverage`; the pause of retention |
 //! | 3 | packs of lists; records of unchanged evidence |
+//! | 3 | starts without their manifest; several firings in one entry |
 //! | 3 | the team's console and its sessions |
 //! | 3 | alarms about contained hosts; the inverses that agents report; repeats after a restart of an agent |
 //!
@@ -15,7 +16,7 @@ use catalogue::coverage;
 
 use crate::command::incidents::IncidentCommand;
 use crate::command::triage::TRIAGE_LEVEL;
-use crate::command::{AccessCommand, Command, SignedPolicyChange};
+use crate::command::{AccessCommand, Command, SignedPolicyChange, StartRun};
 
 /// The highest level that this build supports.
 pub const FEATURE_LEVEL: u32 = 3;
@@ -26,6 +27,8 @@ pub const FIRST_LEVEL: u32 = 1;
 pub(crate) const GUARDS_LEVEL: u32 = 3;
 /// From this level on, the policy names a console, and the state has its sessions.
 const CONSOLE_LEVEL: u32 = 3;
+/// From this level on, a start may omit its manifest, and firings may share an entry.
+pub(crate) const STARTS_LEVEL: u32 = 3;
 /// From this level on, a program may have the role `event-reader`.
 pub(crate) const EVENT_READER_LEVEL: u32 = 3;
 /// From this level on, retention pauses, holds follow the files of their runs, and backups are recorded.
@@ -44,10 +47,20 @@ impl Command {
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) if matches!(**command, IncidentCommand::Triage(_)) => TRIAGE_LEVEL,
             Command::Access(command) => command.feature_level(),
-            Command::StartRun(start) if start.manifest.reads_coverage() => coverage::LEVEL,
-            Command::StartChild(child) if child.start.manifest.reads_coverage() => coverage::LEVEL,
+            Command::StartRun(start) => start.feature_level(),
+            Command::StartChild(child) => child.start.feature_level(),
             Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,
             _ => FIRST_LEVEL,
+        }
+    }
+}
+
+impl StartRun {
+    fn feature_level(&self) -> u32 {
+        match &self.manifest {
+            None => STARTS_LEVEL,
+            Some(manifest) if manifest.reads_coverage() => coverage::LEVEL,
+            Some(_) => FIRST_LEVEL,
         }
     }
 }

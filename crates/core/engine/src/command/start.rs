@@ -18,8 +18,9 @@ pub struct StartRun {
     pub run: RunId,
     /// SHA-256 of the manifest.
     pub manifest_hash: Digest,
-    /// The manifest itself; stored once per hash.
-    pub manifest: Arc<playbook::manifest::Manifest>,
+    /// The manifest itself; stored once per hash. None only in the log: see [`super::Command::omit_stored_manifest`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub manifest: Option<Arc<playbook::manifest::Manifest>>,
     /// Bound and checked: a JSON object.
     pub inputs: serde_json::Value,
     /// Resolved and frozen, each sorted.

@@ -266,7 +266,9 @@ impl crate::command::StartRun {
     /// Whether the run is held back while the disks are nearly full. One that may do more than collect never is: the
     /// space that is left is kept for containing an attack.
     pub fn needs_room(&self) -> bool {
-        worst(&self.manifest) <= Impact::Collect
+        self.manifest
+            .as_ref()
+            .is_some_and(|manifest| worst(manifest) <= Impact::Collect)
     }
 }
 

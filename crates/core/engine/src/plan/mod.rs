@@ -306,7 +306,7 @@ impl Plan {
             event: self.event,
             group: self.group,
             fired: None,
-            manifest: self.manifest,
+            manifest: Some(self.manifest),
             inputs: self.inputs,
             targets: self.targets,
             config: self.config,

@@ -233,7 +233,7 @@ impl State {
             } => Ok(self.sessions(*node, opened, closed, facts, statuses, ctx)),
             Command::StartChild(child) => self.start_child(child, ctx),
             Command::StartRun(start) => match &start.fired {
-                Some(fired) => self.start_fired(start, fired, ctx),
+                Some(fired) => self.start_fired(start, &*self.manifest_of(start)?, fired, ctx),
                 None => self.start_run(start, ctx),
             },
             Command::Events(taken) => match &taken.delivery {

@@ -86,7 +86,7 @@ fn a_fan_out_takes_few_entries_and_ends() {
         incident: None,
         run: RunId(uuid("r")),
         manifest_hash: manifest.sha256().parse().expect("a hash"),
-        manifest: manifest.into(),
+        manifest: Some(manifest.into()),
         inputs: serde_json::json!({}),
         targets: BTreeMap::from([("all".to_owned(), hosts)]),
         config: serde_json::json!({}),

@@ -205,7 +205,11 @@ fn the_firings_of_a_playbook_share_one_compilation() {
         let asked = FiringRequest::of(state, firing.id).expect("it waits");
         let bound = asked.and_then(|asked| asked.bind(&playbooks)).expect("inputs");
         let (view, run) = (bound.cluster_view(state), RunId(uuid::Uuid::nil()));
-        bound.make_plan(&view, run).expect("a run").manifest
+        bound
+            .make_plan(&view, run)
+            .expect("a run")
+            .manifest
+            .expect("a manifest")
     }));
     assert!(std::sync::Arc::ptr_eq(&manifests[0], &manifests[1]));
 }

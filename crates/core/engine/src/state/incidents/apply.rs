@@ -169,7 +169,7 @@ impl State {
         ctx: &ApplyContext<'_>,
     ) -> Result<Prepared, Refusal> {
         let incident = self.incident_in_queue_of(ctx.actor.person().as_deref(), id)?;
-        self.prepare_attachment(incident, &[(start.run, &start.manifest.playbook)], ctx)
+        self.prepare_attachment(incident, &[(start.run, &self.manifest_of(start)?.playbook)], ctx)
     }
 
     fn prepare_attachment(

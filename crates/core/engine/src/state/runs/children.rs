@@ -181,7 +181,7 @@ impl State {
         else {
             return Err(Refusal::Invalid("the step begins no run".into()));
         };
-        let manifest = &start.manifest;
+        let manifest = self.manifest_of(start)?;
         if manifest.playbook != *name || version.is_some_and(|version| version != manifest.version) {
             return Err(Refusal::Invalid(format!(
                 "the step asks for the playbook {name}, not for {} version {}",
@@ -198,7 +198,7 @@ impl State {
             self.end_attempt(&key, &ended(OutcomeStatus::Failed, Value::Null, why), ctx);
             return Ok(Reply::Done);
         }
-        let reply = self.begin_run(start, requester, Some(parent), ctx)?;
+        let reply = self.begin_run(start, &manifest, requester, Some(parent), ctx)?;
         let detail = json!({
             "step": name, "item": key.task.item, "attempt": key.attempt, "run": start.run,
             "playbook": manifest.playbook, "version": manifest.version,

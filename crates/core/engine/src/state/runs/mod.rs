@@ -9,6 +9,7 @@ mod deadlines;
 mod decisions;
 mod follow;
 pub(crate) mod groups;
+mod manifests;
 pub mod probes;
 mod questions;
 mod reports;

@@ -1,7 +1,7 @@
 //! Starting and cancelling runs, and recording their evidence.
 
 use expr::canonical::sorted;
-use playbook::manifest::{Kind, Step};
+use playbook::manifest::{Kind, Manifest, Step};
 use serde_json::json;
 
 use super::children::{Cascade, Parent};
@@ -43,9 +43,10 @@ impl State {
         if let Some(reason) = &start.break_glass {
             self.check_break_glass(&requester, reason)?;
         }
+        let manifest = self.manifest_of(start)?;
         let attachment = start.incident.map(|id| self.prepare_start_in(id, start, ctx));
         let attachment = attachment.transpose()?;
-        let reply = self.begin_run(start, requester.clone(), None, ctx)?;
+        let reply = self.begin_run(start, &manifest, requester.clone(), None, ctx)?;
         if let Some(attachment) = attachment {
             self.store_incident(attachment, ctx);
         }
@@ -59,6 +60,7 @@ impl State {
     pub(in crate::state) fn begin_run(
         &mut self,
         start: &StartRun,
+        manifest: &Manifest,
         requester: String,
         parent: Option<Parent>,
         ctx: &mut ApplyContext<'_>,
@@ -69,7 +71,6 @@ impl State {
                 name: start.run.to_string(),
             });
         }
-        let manifest = &start.manifest;
         if manifest.format > playbook::manifest::FORMAT {
             return Err(Refusal::Invalid(format!(
                 "the manifest has format {}, this cluster reads up to {}: upgrade it",
@@ -79,7 +80,8 @@ impl State {
         }
         // A stored manifest was hashed when it was stored, and comparing is much cheaper than hashing.
         let stored = self.runs.manifests().get(&start.manifest_hash);
-        let is_stored = stored.is_some_and(|stored| stored == manifest);
+        let is_stored =
+            stored.is_some_and(|stored| std::ptr::eq(stored.as_ref(), manifest) || **stored == *manifest);
         if !is_stored && Digest::of_manifest(manifest) != start.manifest_hash {
             return Err(Refusal::Invalid(
                 "the manifest is not the one that its hash names".into(),
@@ -127,7 +129,7 @@ impl State {
             }
         }
         let scope = self.check_targets_in_scope(start, &requester, parent)?;
-        let plan_hash = self.plan_hash(start)?;
+        let plan_hash = self.plan_hash(start, manifest)?;
         let line = parent.map_or_else(BTreeSet::new, |parent| self.line_of(parent.attempt.task.run));
         self.check_claims(manifest, &start.claims, &line)?;
         let deadline = manifest.limits.timeout_ms.map(|ms| self.now.plus_ms(ms));
@@ -175,10 +177,10 @@ impl State {
             let publishers = self.access.publishers.entry(root).or_default();
             publishers.extend(start.publishers.iter().cloned());
         }
-        let manifest = self.runs.store_manifest(start.manifest_hash, manifest);
+        let stored = self.runs.store_manifest(start.manifest_hash, manifest);
         self.runs.begin(Run {
             id: start.run,
-            manifest,
+            manifest: stored,
             manifest_hash: start.manifest_hash,
             plan_hash,
             requester,
@@ -202,14 +204,14 @@ impl State {
             reopened_at: 0,
             settled: false,
             parent,
-            begins: begins(start),
+            begins: begins(start, manifest),
             claims: start.claims.clone(),
             left_out: start.left_out.clone(),
             scope: start.guards_reach.then_some(scope),
             label_rule: start.label_rule,
             trigger,
         });
-        self.add_requesters_of_settings(start);
+        self.add_requesters_of_settings(start, manifest);
         self.timers.change(Timer::Run(start.run), None, deadline);
         ctx.out.runs.insert(start.run);
         self.record(ctx, "run.start", start.run.to_string(), &detail);
@@ -220,17 +222,17 @@ impl State {
     ///
     /// # Errors
     /// The hash differs from the expected one.
-    fn plan_hash(&self, start: &StartRun) -> Result<Option<Digest>, Refusal> {
+    fn plan_hash(&self, start: &StartRun, manifest: &Manifest) -> Result<Option<Digest>, Refusal> {
         let Some(plan_metadata) = &start.plan_metadata else {
             return Ok(None);
         };
-        if plan_metadata.steps.len() != usize::from(start.manifest.step_count()) {
+        if plan_metadata.steps.len() != usize::from(manifest.step_count()) {
             return Err(Refusal::Invalid(
                 "what is foretold is not of the manifest's steps".into(),
             ));
         }
         let frozen = PlanContent {
-            manifest: &start.manifest,
+            manifest,
             manifest_hash: start.manifest_hash,
             inputs: &start.inputs,
             config: &start.config,
@@ -359,8 +361,8 @@ impl State {
 }
 
 /// The planned playbook versions of the `playbook` steps that name no version, by step.
-fn begins(start: &StartRun) -> BTreeMap<u16, u32> {
-    let steps = start.manifest.steps.iter().chain(&start.manifest.finally);
+fn begins(start: &StartRun, manifest: &Manifest) -> BTreeMap<u16, u32> {
+    let steps = manifest.steps.iter().chain(&manifest.finally);
     let foreseen = start
         .plan_metadata
         .iter()

@@ -41,7 +41,7 @@ impl World {
                     incident: named.get("incident").map(|id| id.parse().expect("a number")),
                     run: RunId(uuid(plain[0])),
                     manifest_hash: manifest.sha256().parse().expect("a hash"),
-                    manifest: manifest.into(),
+                    manifest: Some(manifest.into()),
                     inputs: self.inputs.clone(),
                     targets,
                     config: json!({}),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
-use playbook::manifest::{OnConflict, TriggerOn};
+use playbook::manifest::{Manifest, OnConflict, TriggerOn};
 use serde_json::json;
 use values::first_bytes;
 
@@ -345,6 +345,7 @@ impl State {
     pub(in crate::state) fn start_fired(
         &mut self,
         start: &StartRun,
+        manifest: &Manifest,
         fired: &FiringOrigin,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
@@ -360,9 +361,8 @@ impl State {
             self.end_firing(fired.firing, Ended::Deduplicated, ctx);
             return Ok(Reply::Done);
         }
-        if let Err(why) = self.check_claims(&start.manifest, &start.claims, &BTreeSet::new()) {
-            let drops = start
-                .manifest
+        if let Err(why) = self.check_claims(manifest, &start.claims, &BTreeSet::new()) {
+            let drops = manifest
                 .limits
                 .concurrency
                 .as_ref()
@@ -376,7 +376,7 @@ impl State {
         }
         let published = self.playbooks.get(&firing.trigger.playbook, Some(firing.version));
         let requester = published.map_or(String::new(), |published| published.published_by.clone());
-        let reply = self.begin_run(start, requester, None, ctx)?;
+        let reply = self.begin_run(start, manifest, requester, None, ctx)?;
         self.add_requesters(start.run, firing.senders);
         let now = self.now;
         if let Some(trigger) = self.triggers.by_id.get_mut(&firing.trigger)

@@ -6,7 +6,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use imbl::OrdMap;
-use playbook::manifest::TargetSource;
+use playbook::manifest::{Manifest, TargetSource};
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
@@ -173,7 +173,7 @@ impl State {
     }
 
     /// Nobody reads the plan of a triggered run. So whoever set the constants and labels that it reads has chosen for it.
-    pub(in crate::state) fn add_requesters_of_settings(&mut self, start: &StartRun) {
+    pub(in crate::state) fn add_requesters_of_settings(&mut self, start: &StartRun, manifest: &Manifest) {
         if !self
             .runs
             .get(&start.run)
@@ -181,7 +181,7 @@ impl State {
         {
             return;
         }
-        let (choices, manifest) = (&self.access.choices, &start.manifest);
+        let choices = &self.access.choices;
         let published = self.playbooks.get(&manifest.playbook, Some(manifest.version));
         // `apply` parses no expressions, so a mention counts as a read. Without the text, every constant counts.
         let is_read = |name: &str| {
