@@ -122,6 +122,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::RevokeAgent { .. }
         | Command::StartRun(_)
         | Command::StartChild(_)
+        | Command::Firings(_)
         | Command::Events(_)
         | Command::Answer(_)
         | Command::GrantRole { .. }

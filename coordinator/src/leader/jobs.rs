@@ -7,7 +7,7 @@ use engine::command::CallEnded;
 use engine::id::AttemptKey;
 use engine::leader::{DraftResult, Input, RunRequest};
 use engine::lists::{List, ListError, ListId, ListRequest};
-use engine::plan::CompiledPlaybooks;
+use engine::plan::{CompiledPlaybooks, ReadState};
 use tokio::task::{AbortHandle, JoinError, JoinSet};
 
 use super::LoadList;
@@ -57,11 +57,12 @@ impl BackgroundTasks {
         }
     }
 
-    /// Plans a run on separate threads, so that requests and log application continue.
+    /// Plans runs on a separate thread, so that requests and log application continue.
     pub fn make_plan(&mut self, request: RunRequest) {
         let (id, control, playbooks) = (request.id(), self.context.control.clone(), self.playbooks.clone());
         self.done.spawn(async move {
-            let drafted = make_plan(&control, playbooks, request).await;
+            let plan = move || request.make_plan(&control, &playbooks, |_| control.raft().new_run_id());
+            let drafted = tokio::task::spawn_blocking(plan).await;
             JobResult::Drafted(Box::new(
                 drafted.unwrap_or_else(|error| id.not_drafted(&format!("planning failed: {error}"))),
             ))
@@ -109,16 +110,8 @@ impl BackgroundTasks {
     }
 }
 
-async fn make_plan(
-    control: &Control,
-    playbooks: CompiledPlaybooks,
-    request: RunRequest,
-) -> Result<DraftResult, JoinError> {
-    let bound = match tokio::task::spawn_blocking(move || request.bind(&playbooks)).await? {
-        Ok(bound) => bound,
-        Err(drafted) => return Ok(*drafted),
-    };
-    let cluster_view = control.local(|state| bound.cluster_view(state));
-    let run = control.raft().new_run_id();
-    tokio::task::spawn_blocking(move || bound.make_plan(&cluster_view, run)).await
+impl ReadState for Control {
+    fn read<R>(&self, read: impl FnOnce(&engine::State) -> R) -> R {
+        self.local(read)
+    }
 }

@@ -48,7 +48,7 @@ pub(crate) use report::FOUND_DONE;
 pub use report::{CallEnded, CallResponse, Outcome, OutcomeStatus, Report, ReportBody, TaskError};
 pub use retention::{Kept, RecordKey, RetentionCommand, ReturnedCustody};
 pub use rotation::{Follower, RotationCommand, RotationStage};
-pub use start::{FiringOrigin, Publish, Rollback, StartChild, StartRun};
+pub use start::{Fired, FiringOrigin, Publish, Rollback, StartChild, StartRun};
 
 /// A log entry: an envelope, stamped by the leader that proposed it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -327,6 +327,9 @@ pub enum Command {
     },
     /// Records a schedule's next time from the leader's calendar, and the time now due, if any.
     Schedule(Schedule),
+    /// Ends firings of one version of a playbook, in order. Only the first run may have the manifest. A refused firing
+    /// and those after it stay pending; the command is refused only if that is the first.
+    Firings(Vec<Fired>),
     /// Records that a trigger's firing starts no run.
     NotFired {
         /// Which firing.

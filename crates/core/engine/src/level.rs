@@ -49,6 +49,7 @@ impl Command {
             Command::Access(command) => command.feature_level(),
             Command::StartRun(start) => start.feature_level(),
             Command::StartChild(child) => child.start.feature_level(),
+            Command::Firings(_) => STARTS_LEVEL,
             Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,
             _ => FIRST_LEVEL,
         }

@@ -264,8 +264,9 @@ impl World {
                 }
             }
             Done::DraftDue(request) => {
-                let run = RunId(self.rng.uuid(EPOCH_MS));
-                let drafted = self.nodes[&id].with_state(|state| request.make_plan(state, run));
+                let new_run = |_| RunId(self.rng.uuid(EPOCH_MS));
+                let drafted = self.nodes[&id]
+                    .with_state(|state| request.make_plan(state, &Default::default(), new_run));
                 let delay = self.rng.between(100, 150_000);
                 if let Some(drafted) = drafted {
                     let done = Box::new(Done::Drafted(Box::new(drafted)));

@@ -288,6 +288,7 @@ impl Command {
         matches!(
             self,
             Command::StartRun(_)
+                | Command::Firings(_)
                 | Command::ResumeRun { .. }
                 | Command::RetryRun { .. }
                 | Command::RollbackRun { .. }

@@ -67,6 +67,13 @@ pub struct StartRun {
     pub incident: Option<IncidentId>,
 }
 
+impl StartRun {
+    /// Whether its playbook drops the values that other runs have locked.
+    pub(crate) fn drops_locked(&self) -> bool {
+        self.inputs_hash.is_some()
+    }
+}
+
 /// The trigger firing that starts a run.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct FiringOrigin {
@@ -78,6 +85,31 @@ pub struct FiringOrigin {
     /// Notes for the event's sender, such as that an input was refanged.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub notes: Vec<String>,
+}
+
+/// What the leader has made of a firing.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Fired {
+    /// Its run, with [`StartRun::fired`].
+    Run(Box<StartRun>),
+    /// It starts no run.
+    NoRun {
+        /// Which firing.
+        firing: u64,
+        /// Why, for people.
+        why: String,
+    },
+}
+
+impl Fired {
+    /// Its run, if it has one.
+    pub fn start(&self) -> Option<&StartRun> {
+        match self {
+            Fired::Run(start) => Some(start),
+            Fired::NoRun { .. } => None,
+        }
+    }
 }
 
 /// A run that a step of another one begins.

@@ -1,8 +1,8 @@
 //! Turns trigger firings into runs.
 //!
-//! Firings are handled one at a time. Playbooks take turns, so a storm on one blocks no other. Each playbook's firings
-//! keep their order, because an earlier run may conflict with a later one. While the disks are nearly full, playbooks
-//! that only observe or collect miss their turns.
+//! Playbooks take turns, so a storm on one blocks no other. A turn is one batch of firings in one log entry. Each
+//! playbook's firings keep their order, because an earlier run may conflict with a later one. While the disks are nearly
+//! full, playbooks that only observe or collect miss their turns.
 
 use std::collections::BTreeSet;
 
@@ -10,18 +10,20 @@ use values::first_bytes;
 
 use super::proposals::{Purpose, StepContext};
 use super::{BUSY_PAUSE_MS, DRAFT_PAUSE_MS, Notice, Now, Output, ProposalResult, ROOM_PAUSE_MS, RunRequest};
-use crate::command::{Command, StartRun};
+use crate::command::{Command, Fired, StartRun};
 use crate::effect::Reply;
 use crate::error::Refusal;
+use crate::level::STARTS_LEVEL;
 use crate::limits::{ACTIVE_RUNS_MAX, MESSAGE_BYTES_MAX, RUNS_FOR_PEOPLE};
-use crate::plan::firing::FiringRequest;
 use crate::state::State;
 use crate::state::events::triggers::Firing;
 
 /// The most drafts of a run that the state refuses. A retry helps if the state changed during the draft.
 const TRIES_MAX: u32 = 3;
+/// The most firings of one turn.
+const BATCH_MAX: usize = 128;
 
-/// The current firing, and the round-robin position.
+/// The current turn, and the round-robin position.
 #[derive(Debug, Default)]
 pub(super) struct Firings {
     /// More firings may be pending.
@@ -31,10 +33,13 @@ pub(super) struct Firings {
     /// The playbooks whose next run waits for room on the disks.
     without_room: BTreeSet<String>,
     current: Option<Current>,
+    /// The firings of the last batch that start no run, each with the reason. The state may leave some pending.
+    without_run: Vec<(u64, String)>,
 }
 
 #[derive(Debug)]
 struct Current {
+    /// The first of the batch. Only this one is tried again, or given up; the others wait for the next turn.
     firing: u64,
     playbook: String,
     tries: u32,
@@ -43,15 +48,15 @@ struct Current {
 
 #[derive(Debug)]
 enum Stage {
-    /// The run is to be drafted, not before this time.
+    /// The batch is to be drafted, not before this time.
     Draft(u64),
-    /// The run is being drafted.
+    /// The batch is being drafted.
     Drafting,
-    /// The run is ready to propose.
-    Drafted(Box<StartRun>),
+    /// The batch is ready to propose.
+    Drafted(Vec<Fired>),
     /// No run can start, for this reason. Propose `NotFired`, not before this time.
     NoRun(String, u64),
-    /// A proposal is in flight: the run (None), or `NotFired` with this reason.
+    /// A proposal is in flight: the batch (None), or `NotFired` with this reason.
     Proposed(Option<String>),
 }
 
@@ -65,6 +70,17 @@ impl Firings {
         if ctx.has_room && !self.without_room.is_empty() {
             self.without_room.clear();
             self.may_be_more = true;
+        }
+        if self
+            .current
+            .as_ref()
+            .is_none_or(|current| !matches!(current.stage, Stage::Proposed(_)))
+        {
+            for (firing, why) in self.without_run.drain(..) {
+                if ctx.state.triggers().firing(firing).is_none() {
+                    ctx.outputs.push(Output::Notice(Notice::NotFired { firing, why }));
+                }
+            }
         }
         loop {
             let Some(current) = &mut self.current else {
@@ -90,25 +106,42 @@ impl Firings {
                         current.stage = Stage::Draft(now_ms + ROOM_PAUSE_MS);
                         return;
                     }
-                    match FiringRequest::of(ctx.state, firing) {
-                        None => self.next(),
-                        Some(Err(why)) => current.stage = Stage::NoRun(why, 0),
-                        Some(Ok(asked)) => {
-                            ctx.outputs
-                                .push(Output::Draft(Box::new(RunRequest::Firing(asked))));
-                            return;
-                        }
+                    let count = match current.tries == 0 && ctx.state.feature_level() >= STARTS_LEVEL {
+                        true => BATCH_MAX.min(ACTIVE_RUNS_MAX - active),
+                        false => 1,
+                    };
+                    let firings = Vec::from_iter(ctx.state.triggers().firings_from(firing).take(count));
+                    if !firings.is_empty() {
+                        ctx.outputs
+                            .push(Output::Draft(Box::new(RunRequest::Firings(firings))));
+                        return;
                     }
+                    self.next();
                 }
-                Stage::Drafted(start) if !ctx.has_room && start.needs_room() => {
+                Stage::Drafted(batch)
+                    if !ctx.has_room && batch.iter().filter_map(Fired::start).any(StartRun::needs_room) =>
+                {
                     self.without_room.insert(current.playbook.clone());
                     self.next();
                 }
-                Stage::Drafted(start) => {
+                Stage::Drafted(batch) if batch.len() > 1 => {
+                    for fired in &batch {
+                        if let Fired::NoRun { firing, why } = fired {
+                            self.without_run.push((*firing, why.clone()));
+                        }
+                    }
                     current.stage = Stage::Proposed(None);
-                    ctx.propose(Purpose::Firing, Command::StartRun(start));
-                    return;
+                    ctx.propose(Purpose::Firing, Command::Firings(batch));
                 }
+                // A single firing has commands that every feature level knows.
+                Stage::Drafted(mut batch) => match batch.pop() {
+                    None => self.next(),
+                    Some(Fired::NoRun { why, .. }) => current.stage = Stage::NoRun(why, 0),
+                    Some(Fired::Run(start)) => {
+                        current.stage = Stage::Proposed(None);
+                        ctx.propose(Purpose::Firing, Command::StartRun(start));
+                    }
+                },
                 Stage::NoRun(why, at) if at <= now_ms => {
                     let why = first_bytes(&why, MESSAGE_BYTES_MAX).to_owned();
                     let notice = Notice::NotFired {
@@ -128,13 +161,10 @@ impl Firings {
         }
     }
 
-    /// Records the result of drafting a firing's run.
-    pub fn drafted(&mut self, firing: u64, drafted: Result<StartRun, String>) {
-        if let Some(current) = self.current.as_mut().filter(|current| current.firing == firing) {
-            current.stage = match drafted {
-                Ok(start) => Stage::Drafted(Box::new(start)),
-                Err(why) => Stage::NoRun(why, 0),
-            };
+    /// Records the result of drafting the current batch.
+    pub fn drafted(&mut self, batch: Vec<Fired>) {
+        if let Some(current) = &mut self.current {
+            current.stage = Stage::Drafted(batch);
         }
     }
 
@@ -162,10 +192,16 @@ impl Firings {
             (ProposalResult::TooLarge(why), None) => why,
             (ProposalResult::Reply(_), None) => return self.next(),
         };
+        self.failed(refused);
+    }
+
+    /// Tries the first firing again by itself, so that it is never given up for the fault of another.
+    pub fn failed(&mut self, why: String) {
+        let Some(current) = &mut self.current else { return };
         current.tries += 1;
         current.stage = match current.tries < TRIES_MAX {
             true => Stage::Draft(0),
-            false => Stage::NoRun(refused, 0),
+            false => Stage::NoRun(why, 0),
         };
     }
 

@@ -50,7 +50,7 @@ use proposals::{Proposals, Purpose, StepContext};
 use time_watch::TimeWatch;
 
 pub use ahead::{advanced_runs, decide_ahead};
-pub use request::{BoundRequest, DraftId, DraftResult, RunRequest};
+pub use request::{DraftId, DraftResult, RunRequest};
 pub use time_watch::Clocks;
 
 /// The backoff before retrying a proposal that met backpressure, or whose outcome is unknown.
@@ -255,8 +255,11 @@ impl Leader {
             Input::Polling(attempt) => self.calls.release_call_slot(attempt),
             Input::Called(ended) => self.calls.called(ended),
             Input::Drafted(drafted) => match *drafted {
-                DraftResult::Child(attempt, drafted) => self.children.drafted(attempt, drafted),
-                DraftResult::Firing(firing, drafted) => self.firings.drafted(firing, drafted),
+                DraftResult::Child(attempt, drafted) => {
+                    self.children.drafted(attempt, drafted.map(|child| *child));
+                }
+                DraftResult::Firings(batch) => self.firings.drafted(batch),
+                DraftResult::FiringsFailed(why) => self.firings.failed(why),
             },
             Input::Loaded(list, loaded) => {
                 if let Err(why) = &loaded {

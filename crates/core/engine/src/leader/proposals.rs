@@ -20,7 +20,7 @@ pub(super) enum Purpose {
     Calls(Vec<CallEnded>),
     /// The run that an attempt asks for.
     Child(AttemptKey),
-    /// The run of a firing, or that there is none.
+    /// The runs of firings, or that there are none.
     Firing,
     /// Times of a schedule.
     Schedule,

@@ -40,6 +40,8 @@ pub struct ClusterView {
     pub(super) policy: Option<PolicyView>,
     /// Locked values (canonical JSON), each with the active runs that hold it.
     pub(super) held: OrdMap<String, OrdSet<RunId>>,
+    /// The values that earlier runs of the same batch will lock.
+    pub(super) promised: OrdMap<String, RunId>,
     /// The runs whose locks do not count.
     pub(super) excluded_runs: BTreeSet<RunId>,
     /// Occupied concurrency slots: (playbook, key, run).
@@ -87,6 +89,7 @@ impl ClusterView {
             roles: state.roles().clone(),
             policy: None,
             held: OrdMap::new(),
+            promised: OrdMap::new(),
             excluded_runs: BTreeSet::new(),
             places: Vec::new(),
             playbooks: BTreeMap::new(),
@@ -125,7 +128,13 @@ impl ClusterView {
 
     /// The newest run that has locked a value.
     pub(super) fn holder(&self, value: &str) -> Option<RunId> {
-        let holders = self.held.get(value)?.iter().copied();
+        let holders = self
+            .held
+            .get(value)
+            .into_iter()
+            .flatten()
+            .chain(self.promised.get(value))
+            .copied();
         holders.filter(|run| !self.excluded_runs.contains(run)).max()
     }
 

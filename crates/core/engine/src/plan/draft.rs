@@ -16,6 +16,18 @@ use crate::id::{RequestId, RunId};
 use crate::state::State;
 use crate::time::Timestamp;
 
+/// Short access to a state that may change in between, so that slow stages do not block applying the log.
+pub trait ReadState {
+    /// Holds the state while `read` runs.
+    fn read<R>(&self, read: impl FnOnce(&State) -> R) -> R;
+}
+
+impl ReadState for State {
+    fn read<R>(&self, read: impl FnOnce(&State) -> R) -> R {
+        read(self)
+    }
+}
+
 /// A run that is asked for: a playbook with its inputs bound.
 #[derive(Clone, Debug)]
 pub struct Draft {

@@ -8,16 +8,25 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use expr::eval::{HostAliases, Scope};
+use playbook::manifest::TargetSource;
 use serde_json::Value;
+use values::first_bytes;
 
 use super::firing_key::{dedupe_key, key_of_newest};
-use super::{ClusterView, CompiledPlaybooks, Draft, PlanError};
-use crate::command::{FiringOrigin, StartRun};
+use super::{ClusterView, CompiledPlaybooks, Draft, PlanError, ReadState};
+use crate::codec::to_bytes;
+use crate::command::{Fired, FiringOrigin, StartRun};
 use crate::id::{Digest, RunId};
+use crate::limits::MESSAGE_BYTES_MAX;
 use crate::names::aliases_of_devices;
 use crate::sources::parsed;
 use crate::state::State;
 use crate::state::events::triggers::Firing;
+
+/// The size of a batch of several firings.
+const BATCH_BYTES_MAX: usize = 256 << 10;
+/// A batch ends when its plans have looked at this many steps and hosts, because its first run waits for its last.
+const BATCH_WORK_MAX: usize = 256;
 
 /// A firing's request for a run, copied out of the state.
 #[derive(Clone, Debug)]
@@ -40,11 +49,6 @@ pub struct BoundFiringRequest {
 }
 
 impl FiringRequest {
-    /// The firing that asks.
-    pub(crate) fn firing(&self) -> u64 {
-        self.firing.id
-    }
-
     /// Copies the firing's request. None: the firing is no longer pending.
     ///
     /// # Errors
@@ -148,11 +152,88 @@ impl BoundFiringRequest {
 /// # Errors
 /// Why there can be no such run.
 pub fn fired(state: &State, firing: u64, run: RunId) -> Option<Result<StartRun, String>> {
-    let asked = FiringRequest::of(state, firing)?;
-    let bound = match asked.and_then(|asked| asked.bind(&CompiledPlaybooks::default())) {
-        Ok(bound) => bound,
-        Err(why) => return Some(Err(why)),
-    };
-    let cluster_view = bound.cluster_view(state);
-    Some(bound.make_plan(&cluster_view, run))
+    draft(
+        state,
+        &CompiledPlaybooks::default(),
+        firing,
+        run,
+        &mut Earlier::default(),
+    )
+}
+
+/// Drafts the first of these firings, and as many of the others as fit one [`crate::Command::Firings`].
+pub(crate) fn draft_batch(
+    source: &impl ReadState,
+    playbooks: &CompiledPlaybooks,
+    firings: &[u64],
+    mut new_run: impl FnMut(u64) -> RunId,
+) -> Vec<Fired> {
+    let (mut batch, mut earlier) = (Vec::new(), Earlier::default());
+    let (mut bytes, mut has_manifest, mut is_last) = (0, false, false);
+    for &firing in firings {
+        let fired = match draft(source, playbooks, firing, new_run(firing), &mut earlier) {
+            None => break,
+            Some(Err(why)) => {
+                let why = first_bytes(&why, MESSAGE_BYTES_MAX).to_owned();
+                Fired::NoRun { firing, why }
+            }
+            Some(Ok(mut start)) => {
+                if start.drops_locked() {
+                    let locks = start.claims.locked.iter().map(|value| (value.clone(), start.run));
+                    earlier.locks.extend(locks);
+                    // The next plans would rely on a run that `apply` may well leave out.
+                    is_last = start.fired.as_ref().is_some_and(|fired| fired.dedupe.is_some())
+                        || start
+                            .manifest
+                            .as_ref()
+                            .is_some_and(|manifest| manifest.limits.concurrency.is_some());
+                }
+                if std::mem::replace(&mut has_manifest, true) {
+                    start.manifest = None;
+                }
+                Fired::Run(Box::new(start))
+            }
+        };
+        bytes += to_bytes(&fired).len();
+        if bytes <= BATCH_BYTES_MAX || batch.is_empty() {
+            batch.push(fired);
+        }
+        if is_last || bytes >= BATCH_BYTES_MAX || earlier.work >= BATCH_WORK_MAX {
+            break;
+        }
+    }
+    batch
+}
+
+/// The plans of a batch so far.
+#[derive(Default)]
+struct Earlier {
+    /// The steps and hosts that they looked at.
+    work: usize,
+    /// The values that their runs will lock.
+    locks: imbl::OrdMap<String, RunId>,
+}
+
+fn draft(
+    source: &impl ReadState,
+    playbooks: &CompiledPlaybooks,
+    firing: u64,
+    run: RunId,
+    earlier: &mut Earlier,
+) -> Option<Result<StartRun, String>> {
+    let asked = source.read(|state| FiringRequest::of(state, firing))?;
+    Some(asked.and_then(|asked| {
+        let bound = asked.bind(playbooks)?;
+        let mut cluster_view = source.read(|state| bound.cluster_view(state));
+        cluster_view.promised.clone_from(&earlier.locks);
+        let manifest = bound.draft.manifest();
+        let selectors = manifest
+            .targets
+            .values()
+            .filter(|set| matches!(set.source, TargetSource::Select(_)));
+        earlier.work += usize::from(manifest.step_count()) + selectors.count() * cluster_view.fleet;
+        let start = bound.make_plan(&cluster_view, run)?;
+        earlier.work += start.targets.values().map(Vec::len).sum::<usize>();
+        Ok(start)
+    }))
 }

@@ -38,7 +38,7 @@ use crate::two_people::is_critical;
 use claims::claims_of;
 pub use cluster_view::ClusterView;
 pub use compiled::{CompiledPlaybook, CompiledPlaybooks, HashedManifest};
-pub use draft::Draft;
+pub use draft::{Draft, ReadState};
 pub use gate::PlannedGate;
 use left_out::HostExclusions;
 pub use step::{PlannedItems, PlannedStep, Undo};

@@ -49,6 +49,7 @@ fn cluster_view() -> ClusterView {
         enrolled: None,
         scopes: Vec::new(),
         held: Default::default(),
+        promised: Default::default(),
         excluded_runs: BTreeSet::new(),
         places: Vec::new(),
         playbooks: BTreeMap::new(),

@@ -247,6 +247,7 @@ impl State {
                 reason,
             } => self.set_trigger(trigger, *enabled, reason, ctx),
             Command::Schedule(said) => self.schedule(said, ctx),
+            Command::Firings(all) => self.end_firings(all, ctx),
             Command::NotFired { firing, why } => self.not_fired(*firing, why, ctx),
             Command::CancelRun {
                 run,
@@ -417,6 +418,7 @@ impl Command {
             Command::Calls(_) => ("task.end", String::new()),
             Command::Events(_) => ("event.send", String::new()),
             Command::Schedule(times) => ("trigger.schedule", times.trigger.to_string()),
+            Command::Firings(_) => ("trigger.fire", String::new()),
             Command::NotFired { firing, .. } => ("trigger.refuse", firing.to_string()),
             Command::Custody(custody) => ("evidence.custody", custody.sha256.to_string()),
             Command::SubmitEvidence(handed_in) => ("evidence.hand_in", handed_in.sha256.to_string()),

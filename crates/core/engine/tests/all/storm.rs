@@ -213,3 +213,123 @@ fn the_firings_of_a_playbook_share_one_compilation() {
     }));
     assert!(std::sync::Arc::ptr_eq(&manifests[0], &manifests[1]));
 }
+
+/// Firings that wait for a leader, each with the hosts of its event.
+fn outbreak(level: u32, limits: &str, alerts: &[&[&str]]) -> World {
+    let mut world = World::with_agents(4);
+    world.lead(false);
+    world.apply(Actor::Leader, Command::RaiseLevel { to: level });
+    for line in [
+        "| playbook: p",
+        "| version: 1",
+        "| triggers: [{event: authentication}]",
+        "| inputs: {hosts: {type: list<host>, from: '${event.unmapped.hosts}'}}",
+        &format!("| limits: {{{limits}}}"),
+        "| targets: {named: {hosts: '${inputs.hosts}'}}",
+        "| steps: {look: {do: host.info, targets: named}}",
+        "publish",
+    ] {
+        world.line(line);
+    }
+    let alert = |hosts| serde_json::json!({"class_uid": 3002, "unmapped": {"hosts": hosts}}).to_string();
+    let events = alerts
+        .iter()
+        .map(|hosts| read(&alert(hosts), None).expect("an event"));
+    send(&mut world, &Vec::from_iter(events));
+    world
+}
+
+fn batches(world: &World) -> Vec<&Vec<engine::command::Fired>> {
+    let batches = world
+        .log
+        .iter()
+        .filter_map(|(_, _, envelope)| match &envelope.command {
+            Command::Firings(batch) => Some(batch),
+            _ => None,
+        });
+    batches.collect()
+}
+
+#[test]
+fn firings_share_entries_and_their_manifest() {
+    let mut world = outbreak(3, "timeout: 1h", &[&["a0"][..]; 300]);
+    world.lead(true);
+    assert_eq!((world.state.runs_active(), batches(&world).len()), (300, 3));
+    for batch in batches(&world) {
+        let manifests = batch.iter().filter_map(|fired| fired.start()?.manifest.as_ref());
+        assert_eq!(manifests.count(), 1);
+    }
+    world.state.check();
+}
+
+#[test]
+fn firings_in_batches_end_as_they_do_one_at_a_time() {
+    let alerts: &[&[&str]] = &[&["printer"], &["a0"], &["a0", "a1"], &["a1"], &["a2"], &["a3"]];
+    for (limits, runs) in [
+        ("lock: {each: '${inputs.hosts}', on_conflict: drop_item}", 4),
+        ("lock: {each: '${inputs.hosts}'}", 4),
+        ("concurrency: {max: 2, on_conflict: drop}", 2),
+    ] {
+        let [single, batched] = [2, 3].map(|level| {
+            let mut world = outbreak(level, limits, alerts);
+            world.lead(true);
+            assert_eq!(batches(&world).is_empty(), level == 2);
+            let runs = world.state.active_runs().map(|run| (run.id, run.plan_hash));
+            (Vec::from_iter(runs), trigger(&world).counts)
+        });
+        assert_eq!(single.0.len(), runs, "{limits}");
+        assert_eq!(single, batched, "{limits}");
+    }
+}
+
+#[test]
+fn firings_after_a_refused_one_stay_pending_and_none_starts_twice() {
+    let [mut drafting, mut world] =
+        [3, 3].map(|level| outbreak(level, "timeout: 1h", &[&["a0"], &["a1"], &["a2"]]));
+    drafting.lead(true);
+    let batch = Command::Firings(batches(&drafting)[0].clone());
+    let (agent, reason) = ("a1".parse().expect("an id"), "stolen".to_owned());
+    world.apply(
+        Actor::Operator("alice".into()),
+        Command::RevokeAgent { agent, reason },
+    );
+    assert_eq!(world.apply(Actor::Leader, batch.clone()), Reply::Done);
+    assert!(matches!(world.apply(Actor::Leader, batch), Reply::Refused(_)));
+    assert_eq!(world.state.triggers().firings().count(), 2);
+    world.lead(true);
+    assert_eq!(
+        (world.state.runs_active(), trigger(&world).counts.refused),
+        (2, 1)
+    );
+}
+
+#[test]
+fn start_omits_its_manifest_only_if_every_member_can_find_it() {
+    for (level, needed) in [(2, [1, 1]), (3, [1, 3])] {
+        let mut world = outbreak(level, "timeout: 1h", &[&["a0"], &["a1"]]);
+        for (firing, needed) in (1_u64..).zip(needed) {
+            let run = RunId(uuid::Uuid::from_u128(firing.into()));
+            let start = engine::plan::firing::fired(&world.state, firing, run).expect("it waits");
+            let mut command = Command::StartRun(Box::new(start.expect("a run")));
+            command.omit_stored_manifest(&world.state);
+            assert_eq!(command.feature_level(), needed);
+            assert_eq!(world.apply(Actor::Leader, command), Reply::RunStarted { run });
+        }
+    }
+}
+
+#[test]
+fn firings_rely_on_the_locks_of_their_batch_only_if_those_are_taken() {
+    let limits = "max_targets: 2, lock: {each: '${inputs.hosts}', on_conflict: drop_item}";
+    let alerts: &[&[&str]] = &[&["a0", "a1"], &["a1"], &["a0", "a1", "a2"], &["a0"]];
+    let [mut drafting, mut world] = [3, 3].map(|level| outbreak(level, limits, alerts));
+    drafting.lead(true);
+    let batch = batches(&drafting)[0].clone();
+    assert_eq!((batch.len(), drafting.state.runs_active()), (4, 2));
+    // Another run takes a0 first, so nothing locks a1.
+    let rival = engine::plan::firing::fired(&world.state, 4, RunId(uuid::Uuid::nil())).expect("it waits");
+    world.apply(Actor::Leader, Command::StartRun(Box::new(rival.expect("a run"))));
+    world.apply(Actor::Leader, Command::Firings(batch));
+    world.lead(true);
+    assert_eq!(world.state.runs_active(), 3);
+}

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use playbook::manifest::Manifest;
 
-use crate::command::{Command, StartRun};
+use crate::command::{Command, Fired, StartRun};
 use crate::error::Refusal;
 use crate::level::STARTS_LEVEL;
 use crate::state::State;
@@ -24,6 +24,13 @@ impl Command {
         match self {
             Command::StartRun(start) => omit(start),
             Command::StartChild(child) => omit(&mut child.start),
+            Command::Firings(all) => {
+                for fired in all {
+                    if let Fired::Run(start) = fired {
+                        omit(start);
+                    }
+                }
+            }
             _ => {}
         }
     }

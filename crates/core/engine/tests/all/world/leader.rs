@@ -145,14 +145,14 @@ impl World {
     }
 
     fn make_plan(&mut self, request: RunRequest) {
-        let name = match request.id() {
+        let mut name = |id| match id {
             DraftId::Child(_) => {
                 self.children += 1;
                 format!("c{}", self.children)
             }
             DraftId::Firing(firing) => format!("f{firing}"),
         };
-        let drafted = request.make_plan(&self.state, RunId(uuid(&name)));
+        let drafted = request.make_plan(&self.state, &Default::default(), |id| RunId(uuid(&name(id))));
         self.tell_leader(Input::Drafted(Box::new(drafted)));
     }
 
@@ -203,7 +203,8 @@ impl World {
             for output in outputs {
                 match output {
                     Output::Draft(request) => {
-                        let drafted = request.make_plan(&self.state, RunId(uuid(name)));
+                        let drafted =
+                            request.make_plan(&self.state, &Default::default(), |_| RunId(uuid(name)));
                         other.handle(now, Input::Drafted(Box::new(drafted)));
                     }
                     Output::Propose(_, Command::StartChild(child)) if child.attempt == key => {

@@ -11,7 +11,7 @@ use super::keys::{DedupKeys, Windows};
 use super::outcomes::{Outcome, RequestFirings};
 use super::{Disabled, Firing, NotStarted, Trigger};
 use crate::command::{
-    Cause, Duplicates, FiringOrigin, Hit, NewEvent, Publish, Schedule, StartRun, TakeEvents,
+    Cause, Duplicates, Fired, FiringOrigin, Hit, NewEvent, Publish, Schedule, StartRun, TakeEvents,
 };
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -338,6 +338,34 @@ impl State {
         let sha256 = digest_of(&event);
         self.triggers
             .fire(&said.trigger, now, Some(event), None, (sha256, None));
+        Ok(Reply::Done)
+    }
+
+    /// Applies [`crate::Command::Firings`].
+    pub(in crate::state) fn end_firings(
+        &mut self,
+        all: &[Fired],
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        let first_run = all.iter().find_map(Fired::start);
+        let manifest = first_run.map(|start| self.manifest_of(start)).transpose()?;
+        for (position, fired) in all.iter().enumerate() {
+            let ended = match fired {
+                Fired::NoRun { firing, why } => self.not_fired(*firing, why, ctx),
+                Fired::Run(start) => match manifest.as_ref().zip(start.fired.as_ref()) {
+                    Some((manifest, origin)) => self.start_fired(start, manifest, origin, ctx),
+                    None => Err(Refusal::Invalid(format!("run {} names no firing", start.run))),
+                },
+            };
+            match ended {
+                // The run was left out, and the later plans have dropped what it would have locked.
+                Ok(Reply::Done) if fired.start().is_some_and(StartRun::drops_locked) => break,
+                Ok(_) => {}
+                Err(refusal) if position == 0 => return Err(refusal),
+                // The leader drafts this firing again, as the first of its next command.
+                Err(_) => break,
+            }
+        }
         Ok(Reply::Done)
     }
 

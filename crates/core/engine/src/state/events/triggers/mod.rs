@@ -220,6 +220,16 @@ impl Triggers {
         self.firings.get(turns.next()?.1.get_min()?)
     }
 
+    /// The numbers of a pending firing and of those that directly follow it, for the same version of its playbook.
+    pub(crate) fn firings_from(&self, first: u64) -> impl Iterator<Item = u64> {
+        self.firing(first).into_iter().flat_map(move |first| {
+            let later = self.by_playbook[&first.trigger.playbook]
+                .range(first.id..)
+                .copied();
+            later.take_while(move |id| self.firings[id].version == first.version)
+        })
+    }
+
     /// Increases whenever the set of event listeners changes.
     pub fn revision(&self) -> u64 {
         self.listeners
