@@ -8,9 +8,7 @@ mod aged;
 mod alert;
 mod answers;
 mod attach;
-mod cluster;
 mod collect;
-mod commit;
 mod compare;
 mod console;
 mod deployment;
@@ -52,15 +50,6 @@ struct Args {
 enum Bench {
     /// Cordon and its peers in turn, over the same work: one line with a ratio for each.
     Compare(compare::Options),
-    /// Durable commands a second: three nodes, mutual TLS, fsync, 256-byte commands.
-    Commit {
-        /// Concurrent clients, one measurement each.
-        #[arg(long, value_delimiter = ',', default_values_t = [1, 64, 1024])]
-        clients: Vec<usize>,
-        /// For how long each one runs.
-        #[arg(long, default_value_t = 8)]
-        seconds: u64,
-    },
     /// One task on every agent of a swarm, until all results are committed.
     Fanout {
         /// Agents, one measurement each.
@@ -245,10 +234,6 @@ fn main() -> anyhow::Result<ExitCode> {
         match bench {
             Bench::Compare(options) => Box::pin(compare::run(options)).await,
             Bench::Collect { hosts, mib } => Box::pin(collect::run(hosts, mib.into())).await,
-            Bench::Commit { clients, seconds } => {
-                disk::run(seconds.min(3))?;
-                commit::run(&clients, seconds).await
-            }
             Bench::Fanout { agents, rounds } => fanout::run(&agents, rounds).await,
             Bench::Console { agents, rounds } => Box::pin(console::run(&agents, rounds)).await,
             Bench::Tables {

@@ -17,8 +17,8 @@ use clap::ValueEnum;
 use serde_json::{Value, json};
 use testbed::{IsolationSupport, namespace};
 
-use crate::peers::{etcd, find_program, grpc, tls};
-use rounds::{Measured, Rounds};
+use crate::peers::{grpc, tls};
+use rounds::Rounds;
 
 /// The name of the peer that [`grpc`] measures.
 const BARE_GRPC: &str = "bare gRPC";
@@ -50,7 +50,6 @@ pub struct Options {
 #[derive(Clone, Copy, PartialEq, ValueEnum)]
 enum Part {
     Steps,
-    Commits,
     Fleet,
     Query,
     Check,
@@ -72,7 +71,6 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
                 })
                 .await?;
             }
-            Part::Commits => Rounds::alternate(count, async |rounds| commits(&options, rounds).await).await?,
             Part::Fleet => Rounds::alternate(count, async |rounds| fleet(rounds).await).await?,
             Part::Query => Box::pin(rows::query(options.query_agents.into(), count)).await?,
             Part::Check => {
@@ -86,23 +84,6 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
             Part::Collect => Rounds::alternate(count, async |rounds| collect(rounds).await).await?,
             Part::Memory => Rounds::alternate(count, async |rounds| memory(rounds).await).await?,
         }
-    }
-    Ok(())
-}
-
-async fn commits(options: &Options, rounds: &mut Rounds) -> anyhow::Result<()> {
-    let theirs: Vec<Measured> = match find_program("etcd") {
-        Some(program) => {
-            let lines = etcd::commits(&program, &[64, 1_024], options.seconds).await?;
-            lines.into_iter().map(Ok).collect()
-        }
-        None => vec![Err("install the package etcd-server".to_owned()); 2],
-    };
-    let seconds = options.seconds.to_string();
-    let ours: [Value; 2] = cordon(&["commit", "--clients", "64,1024", "--seconds", &seconds]).await?;
-    for (ours, theirs) in ours.iter().zip(&theirs) {
-        let work = format!("commits with {} clients", ours["clients"]);
-        rounds.record(&work, "etcd", "per_s", ours, theirs)?;
     }
     Ok(())
 }

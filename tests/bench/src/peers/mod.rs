@@ -1,6 +1,5 @@
 //! What `compare` measures Cordon against. Every peer listens on loopback only, and checks that it lost no work.
 
-pub mod etcd;
 pub mod grpc;
 pub mod restate;
 pub mod tls;
