@@ -28,10 +28,32 @@ impl Deployment {
         Deployment::start_in(loopback()).await
     }
 
+    /// The same with roles and the policy on, for a team of one.
+    pub async fn start_with_policy() -> anyhow::Result<Deployment> {
+        let mut world = World::new(loopback(), std::env::current_exe()?).await?;
+        let cluster = Cluster::prepare_with(&mut world, NODES, testbed::Roles::On).await?;
+        for node in &cluster.nodes {
+            let path = cluster
+                .init_folder()
+                .join(format!("coordinators/{}/coordinator.toml", node.member.name));
+            let mut config: toml::Table = std::fs::read_to_string(&path)?.parse()?;
+            let table = config.get_mut("cluster").and_then(toml::Value::as_table_mut);
+            table
+                .context("a coordinator has no [cluster]")?
+                .insert("approvers".into(), 0.into());
+            std::fs::write(path, config.to_string())?;
+        }
+        Deployment::launch(world, cluster).await
+    }
+
     /// The same in a world of this kind.
     pub async fn start_in(support: IsolationSupport) -> anyhow::Result<Deployment> {
         let mut world = World::new(support, std::env::current_exe()?).await?;
         let cluster = Cluster::prepare(&mut world, NODES).await?;
+        Deployment::launch(world, cluster).await
+    }
+
+    async fn launch(world: World, cluster: Cluster) -> anyhow::Result<Deployment> {
         cluster.configure(HookClient::LISTENER)?;
         cluster.launch().await?;
         let operator = cluster.operator()?;

@@ -21,6 +21,7 @@ mod fleet;
 mod mail;
 mod memory;
 mod neighbour;
+mod outbreak;
 mod peers;
 mod processor;
 mod queue;

@@ -4,16 +4,21 @@ use std::net::Ipv4Addr;
 use std::path::Path;
 use std::time::Instant;
 
-use anyhow::{Error, ensure};
+use anyhow::{Context as _, Error, bail, ensure};
 use coordinator::events::filter_of;
-use eventstore::{Event, Head, Query, Record, Store, encode_block};
+use eventstore::{Event, Found, Head, Query, Record, Store, encode_block};
 use expr::eval::Condition;
+use playbook::manifest::Kind;
 use serde_json::{Value, json};
 
+use crate::compare::read_all;
+use crate::compare::rounds::Rounds;
 use crate::percentile;
 
 const AUTHENTICATION: u64 = 3002;
 const START_MS: u64 = 1_800_000_000_000;
+/// All logins of one block come from here.
+const ATTACKER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
 
 /// Few events match, so no search ends early. The last one has no shortcut, and evaluates each distinct address.
 const CONDITIONS: [&str; 6] = [
@@ -32,9 +37,10 @@ pub fn run(events: u64, block_events: u64, rounds: usize) -> anyhow::Result<()> 
     let blocks = events.div_ceil(block_events);
     let events = blocks * block_events;
     let began = Instant::now();
-    let (head, json_bytes) = fill(&Store::open(folder.path())?, blocks, block_events)?;
-    let written_per_s = (events as f64 / began.elapsed().as_secs_f64()) as u64;
     let store = Store::open(folder.path())?;
+    let (head, json_bytes) = fill(&store, blocks, block_events)?;
+    store.write_all()?;
+    let written_per_s = (events as f64 / began.elapsed().as_secs_f64()) as u64;
     let read_us = read_files_us(folder.path())?;
     let line = json!({
         "bench": "search-store", "events": events, "json_bytes": json_bytes, "stored_bytes": store.size_bytes(),
@@ -44,23 +50,10 @@ pub fn run(events: u64, block_events: u64, rounds: usize) -> anyhow::Result<()> 
 
     for source in CONDITIONS {
         let condition = Condition::new(source, &Value::Null, &Value::Null).map_err(Error::msg)?;
-        let query = Query {
-            class: AUTHENTICATION,
-            since_ms: 0,
-            head,
-            hosts: None,
-            filter: filter_of(condition.requirement()),
-            matches: &|json| {
-                serde_json::from_str(json).is_ok_and(|event| condition.holds(&event) == Ok(true))
-            },
-            limit: 10_000,
-            bytes_max: usize::MAX,
-            is_cancelled: &|| false,
-        };
         let (mut took_us, mut matched) = (Vec::new(), 0);
         for _ in 0..rounds {
             let began = Instant::now();
-            let found = store.search(&query)?;
+            let found = search(&store, head, &condition)?;
             took_us.push(began.elapsed().as_micros() as u64);
             ensure!(
                 found.searched == events,
@@ -80,13 +73,80 @@ pub fn run(events: u64, block_events: u64, rounds: usize) -> anyhow::Result<()> 
     Ok(())
 }
 
-/// Returns the last block, and the size of all events as JSON.
+/// Prints the rows of `compare`: the search with which `login-response` asks for an address, over all stored events.
+pub async fn compare(events: u64, count: u16) -> anyhow::Result<()> {
+    const BLOCK_EVENTS: u64 = 20;
+    let (source, inputs) = (enrichment()?, json!({"ip": ATTACKER}));
+    let folder = tempfile::tempdir()?;
+    let store = Store::open(folder.path())?;
+    let (head, _) = fill(&store, events / BLOCK_EVENTS, BLOCK_EVENTS)?;
+    ensure!(store.size_bytes() > 0, "{events} events fill no file; give more");
+    let events = head.number * BLOCK_EVENTS;
+    let work = format!("one address among {events} stored events");
+    Rounds::alternate(count, async |rounds| {
+        let began = Instant::now();
+        let condition = Condition::new(&source, &inputs, &Value::Null).map_err(Error::msg)?;
+        let found = search(&store, head, &condition)?;
+        let ours = json!({"took_us": began.elapsed().as_micros()});
+        // One login in ten succeeds.
+        let expected = (BLOCK_EVENTS / 10, events, None);
+        ensure!(
+            (found.events.len() as u64, found.searched, found.missing_until_ms) == expected,
+            "wrong result: {found:?}"
+        );
+        for (peer, took_us) in [
+            ("reading the files", read_files_us(folder.path())?),
+            (
+                "reading the files on all cores, into one buffer each",
+                read_all(folder.path())?.as_micros() as u64,
+            ),
+        ] {
+            rounds.record(&work, peer, "took_us", &ours, &Ok(json!({"took_us": took_us})))?;
+        }
+        Ok(())
+    })
+    .await
+}
+
+/// The condition of the library's search for earlier logins from an address.
+fn enrichment() -> anyhow::Result<String> {
+    let text = playbook::library::find("login-response").context("the library lacks login-response")?;
+    for step in playbook::compile(text)?.manifest.steps {
+        if let Kind::Do { action, with } = step.kind
+            && action == "events.search"
+            && let Some(condition) = with.get("where")
+            && let Value::String(source) = expr::eval::Scope::new().preview(condition)
+        {
+            return Ok(source);
+        }
+    }
+    bail!("login-response searches no events")
+}
+
+fn search(store: &Store, head: Head, condition: &Condition) -> Result<Found, eventstore::Error> {
+    let query = Query {
+        class: AUTHENTICATION,
+        since_ms: 0,
+        head,
+        hosts: None,
+        filter: filter_of(condition.requirement()),
+        matches: &|json| serde_json::from_str(json).is_ok_and(|event| condition.holds(&event) == Ok(true)),
+        limit: 10_000,
+        bytes_max: usize::MAX,
+        is_cancelled: &|| false,
+    };
+    store.search(&query)
+}
+
+/// Returns the last block, and the size of all events as JSON. The newest blocks stay in memory, as on a coordinator.
 fn fill(store: &Store, blocks: u64, block_events: u64) -> anyhow::Result<(Head, usize)> {
     let (mut head, mut json_bytes) = (Head::default(), 0);
     for block in 0..blocks {
         let first = block * block_events;
         let at_ms = START_MS + first * 50;
-        let texts: Vec<_> = (first..first + block_events).map(|n| login(n, at_ms)).collect();
+        let texts: Vec<_> = (first..first + block_events)
+            .map(|n| login(n, at_ms, block == blocks / 2))
+            .collect();
         json_bytes += texts.iter().map(String::len).sum::<usize>();
         let events: Vec<_> = texts
             .iter()
@@ -110,14 +170,18 @@ fn fill(store: &Store, blocks: u64, block_events: u64) -> anyhow::Result<(Head, 
             store.write_due(0)?;
         }
     }
-    store.write_all()?;
+    store.write_due(0)?;
     Ok((head, json_bytes))
 }
 
 /// Nearly every address and message is unique, which is the worst case for the columns.
-fn login(n: u64, time_ms: u64) -> String {
+fn login(n: u64, time_ms: u64, is_attack: bool) -> String {
     let mixed = n.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-    let ip = Ipv4Addr::from(10 << 24 | (mixed >> 40) as u32);
+    let ip = if is_attack {
+        ATTACKER
+    } else {
+        Ipv4Addr::from(10 << 24 | (mixed >> 40) as u32)
+    };
     let (port, user, host) = ((mixed >> 24) as u16, mixed % 4_999, mixed % 997);
     let (status_id, verb) = if n.is_multiple_of(10) {
         (1, "Accepted")

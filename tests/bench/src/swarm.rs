@@ -278,6 +278,9 @@ impl Executor for Noop {
                     tokio::time::sleep(Duration::from_millis(scan_ms)).await;
                     Ok(json!({"matches": [], "scanned": 1, "skipped": [], "truncated": false}))
                 }
+                "host.isolate" => Ok(json!({
+                    "isolated": true, "lease_until_ms": 0, "allowed": [], "connections_cut": 0, "ruleset_sha256": "",
+                })),
                 "account.disable" => Ok(json!({"user": "guest", "disabled": true})),
                 ENDLESS => {
                     context.cancel.cancelled().await;
@@ -296,6 +299,11 @@ impl Log {
     /// How many attempts have begun.
     pub fn len(&self) -> usize {
         self.done.lock().len()
+    }
+
+    /// The attempts after the first `count`, in order.
+    pub fn after(&self, count: usize) -> Vec<Done> {
+        self.done.lock()[count..].to_vec()
     }
 
     /// All that was done in this run, in order.

@@ -39,6 +39,12 @@ pub struct Options {
     /// The simulated agents of the repeated check.
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u16).range(1..))]
     check_agents: u16,
+    /// The fleet of an outbreak. A tenth of it gets an alert.
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(10..=50_000))]
+    outbreak_agents: u32,
+    /// Stored events, among which one address is searched.
+    #[arg(long, default_value_t = 10_000_000, value_parser = clap::value_parser!(u64).range(1_000..))]
+    events: u64,
     /// For how long each rate is measured.
     #[arg(long, default_value_t = 4, value_parser = clap::value_parser!(u64).range(1..))]
     seconds: u64,
@@ -54,6 +60,8 @@ enum Part {
     Query,
     Check,
     Alert,
+    Outbreak,
+    Address,
     Scan,
     Collect,
     Memory,
@@ -80,6 +88,8 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
                 .await?;
             }
             Part::Alert => alert(count).await?,
+            Part::Outbreak => Box::pin(crate::outbreak::compare(options.outbreak_agents, count)).await?,
+            Part::Address => crate::search::compare(options.events, count).await?,
             Part::Scan => Rounds::alternate(count, async |rounds| scan(rounds).await).await?,
             Part::Collect => Rounds::alternate(count, async |rounds| collect(rounds).await).await?,
             Part::Memory => Rounds::alternate(count, async |rounds| memory(rounds).await).await?,
@@ -214,7 +224,7 @@ fn files((_, count, size_bytes): (&str, usize, usize)) -> anyhow::Result<tempfil
 }
 
 /// How long it takes to read each file of a folder, on all cores.
-fn read_all(folder: &Path) -> anyhow::Result<Duration> {
+pub fn read_all(folder: &Path) -> anyhow::Result<Duration> {
     let began = Instant::now();
     let paths = std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
     let paths = paths.collect::<std::io::Result<Vec<_>>>()?;
