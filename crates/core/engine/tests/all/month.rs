@@ -1,6 +1,5 @@
 //! A month of regular checks, on hosts where nothing changes.
 
-use engine::Timestamp;
 use serde_json::json;
 
 use crate::world::{World, digest};
@@ -13,24 +12,22 @@ const PART_BYTES: usize = 32;
 
 fn check(world: &mut World, number: usize) {
     let run = format!("r{number:03}");
-    world.line(&format!("start {run} check"));
+    world.unchecked_line(&format!("start {run} check"));
     for host in 0..HOSTS {
         let (task, inventory) = (format!("{run}/check/a{host}"), format!("inventory-{host}"));
-        world.line(&match number {
+        world.unchecked_line(&match number {
             0 => format!("custody {task} {inventory} 1,2"),
             _ => format!("shared {task} {inventory}"),
         });
         let output = json!({"findings": [], "rows": 9, "inventory": digest(&inventory), "gaps": [], "truncated": false});
-        world.line(&format!("ended {task} succeeded {output}"));
+        world.unchecked_line(&format!("ended {task} succeeded {output}"));
     }
-    world.line(&format!(
+    world.unchecked_line(&format!(
         "called {run}/judge/0 succeeded {}",
         json!({"verdict": "clean", "raised": 0})
     ));
-    world.line(&format!("tick {PERIOD_MS}"));
-    while engine::archive::select(&world.state, Timestamp(world.now)).is_some() {
-        world.line("archive");
-    }
+    world.unchecked_line(&format!("tick {PERIOD_MS}"));
+    world.unchecked_line("archive");
 }
 
 /// The snapshot's size without the audit, which has a fixed number of records once it is full.
@@ -66,6 +63,7 @@ fn month_of_checks_grows_only_the_index_of_the_archive() {
     let (before, before_bytes) = (counts(&world), state_bytes(&world));
     (start..start + month).for_each(|number| check(&mut world, number));
 
+    world.state.check();
     assert_eq!(counts(&world), before);
     assert_eq!(before[1..], [before[0] * HOSTS, HOSTS]);
     let after_bytes = state_bytes(&world);

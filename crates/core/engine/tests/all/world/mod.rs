@@ -317,6 +317,13 @@ impl World {
 
     /// Carries one line out, and checks the state.
     pub fn line(&mut self, line: &str) {
+        self.unchecked_line(line);
+        self.state.check();
+        self.explain_everything();
+    }
+
+    /// Carries one line out. The checks read every run, which is too slow for thousands of lines.
+    pub fn unchecked_line(&mut self, line: &str) {
         let _ = writeln!(self.out, "> {line}");
         let words = Words::of(line);
         let known = self.fleet(&words)
@@ -330,8 +337,6 @@ impl World {
             || self.reports(&words)
             || self.itself(&words);
         assert!(known, "no verb {}", words.verb);
-        self.state.check();
-        self.explain_everything();
     }
 
     /// The leader, time, triggers, and what is looked at.
