@@ -22,9 +22,6 @@ use crate::guard::Secrets;
 
 type Parameters = catalogue::query::Query<parameters::FilePath>;
 
-/// With `pack`, a list of at most so many bytes stays in the answer.
-const UNPACKED_BYTES_MAX: usize = 4 << 10;
-
 /// Runs the action.
 ///
 /// # Errors
@@ -41,16 +38,16 @@ pub async fn run(context: Context) -> Result<Rows, ActionError> {
     for gap in &gaps.all {
         named.push(Gap::new(gap.path.as_os_str().as_bytes(), gap.code));
     }
-    let rows = match is_packed && rows.is_longer_than(UNPACKED_BYTES_MAX) {
-        true => {
-            rows.finish_as_evidence(&context, PACKED_ROWS, named.truncated())
-                .await?
-        }
-        false => {
-            rows.finish(&context, "host.query/rows.jsonl", named.truncated())
-                .await?
-        }
+    let name = if is_packed {
+        PACKED_ROWS
+    } else {
+        "host.query/rows.jsonl"
     };
+    let mut rows = rows.finish(&context, name, named.truncated()).await?;
+    // The start of a long list would enter the log once for each host.
+    if is_packed && rows.whole.is_some() {
+        rows.items.clear();
+    }
     let output = Rows {
         table,
         complete: gaps.all.is_empty() && !rows.is_incomplete(),

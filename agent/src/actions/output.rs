@@ -63,11 +63,6 @@ impl<T: Serialize> Listing<T> {
         self.truncated
     }
 
-    /// The size of the items as JSON.
-    pub(crate) fn bytes(&self) -> usize {
-        self.bytes
-    }
-
     /// The items so far.
     pub fn items(&self) -> &[T] {
         &self.items

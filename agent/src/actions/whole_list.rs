@@ -70,7 +70,7 @@ impl<T: Serialize> LongList<T> {
             Some(whole) => whole.add(&item),
             None => match self.shown.offer(item) {
                 Ok(()) => Ok(()),
-                Err(item) => self.spill(Some(&item)),
+                Err(item) => self.spill(&item),
             },
         };
         self.count(kept)
@@ -79,11 +79,6 @@ impl<T: Serialize> LongList<T> {
     /// The items that go into the answer.
     pub(crate) fn shown(&self) -> &[T] {
         self.shown.items()
-    }
-
-    /// Whether the items have more than so many bytes of JSON, or do not fit the answer.
-    pub(crate) fn is_longer_than(&self, bytes: usize) -> bool {
-        self.whole.is_some() || self.shown.bytes() > bytes
     }
 
     fn count(&mut self, kept: std::io::Result<()>) -> bool {
@@ -97,38 +92,18 @@ impl<T: Serialize> LongList<T> {
         !self.is_cut
     }
 
-    fn spill(&mut self, next: Option<&T>) -> std::io::Result<()> {
+    fn spill(&mut self, item: &T) -> std::io::Result<()> {
         let file = File::from(memfd_create("cordon-list", MemfdFlags::CLOEXEC)?);
         let mut whole = Whole {
             lines: BufWriter::new(file),
             bytes: 0,
         };
-        for item in self.shown.items().iter().chain(next) {
-            whole.add(item)?;
+        for shown in self.shown.items() {
+            whole.add(shown)?;
         }
+        whole.add(item)?;
         self.whole = Some(whole);
         Ok(())
-    }
-
-    /// As [`LongList::finish`], but the answer keeps its items only if they cannot be stored as evidence.
-    pub(crate) async fn finish_as_evidence(
-        mut self,
-        context: &Context,
-        name: &str,
-        is_incomplete: bool,
-    ) -> Result<Listed<T>, ActionError> {
-        let lacks_items = is_incomplete || self.is_cut || self.whole.is_some();
-        if self.whole.is_none()
-            && let Err(error) = self.spill(None)
-        {
-            tracing::warn!(%error, "a list stays in its answer");
-        }
-        let mut listed = self.finish(context, name, is_incomplete).await?;
-        match listed.whole {
-            Some(_) => listed.items.clear(),
-            None => listed.truncated = lacks_items,
-        }
-        Ok(listed)
     }
 
     /// Ends the list. A long list becomes evidence under `name`, which has the form `action/field.jsonl`.

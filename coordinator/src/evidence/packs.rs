@@ -145,7 +145,7 @@ impl Evidence {
                 match self.repack(digest).await {
                     Ok(()) | Err(EvidenceError::NotFound(_)) => {}
                     Err(error) => {
-                        failure = Some(format!("the pack {digest} still has deleted rows: {error}"))
+                        failure = Some(format!("the pack {digest} still has deleted rows: {error}"));
                     }
                 }
             }
