@@ -110,7 +110,7 @@ fn slips_are_refused() {
         (RANSOMWARE, "on_failure: continue", "on_failure: ignore"),
         (RANSOMWARE, "needs: [isolate.done]", "needs: [isolate.ended]"),
         (RANSOMWARE, "&everybody [", "&everybody [\"smoke:#incidents\", "),
-        (RANSOMWARE, "version: 7\n", ""),
+        (RANSOMWARE, "\nversion: ", "\n# version: "),
         (RANSOMWARE, "on_conflict: drop_item", "on_conflict: drop"),
         (
             RANSOMWARE,
