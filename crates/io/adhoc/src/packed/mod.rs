@@ -222,6 +222,8 @@ impl<'a> Loader<'a> {
         if self.builder.pack().lines.len() >= RESULT_ROWS_MAX {
             return Err(too_many_rows());
         }
+        // If each hole is a whole value, a line that parses with one number parses with all.
+        pack::count_lines(row.line).map_err(|error| error.to_string())?;
         let sample = row.sample(1).map_err(|error| error.to_string())?;
         let named = Vec::from_iter(self.filter.columns().map(str::to_owned));
         let is_varying = scan::is_fixed(row, &sample, self.group_by) != Ok(true);

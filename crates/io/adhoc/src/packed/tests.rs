@@ -101,3 +101,33 @@ fn packed_row_that_is_invalid_is_a_gap_of_its_host_only() {
         json!([{"values": {"path": "/a"}, "rows": 1, "agents": ["h0"]}])
     );
 }
+
+#[test]
+fn packed_line_that_only_some_numbers_make_valid_is_a_gap() {
+    for line in [
+        "{\"entry\":1\x01}\n",
+        "{\"entry\":\x01e308}\n",
+        "{\"name\":\"\\u000\x01\"}\n",
+    ] {
+        let list = List {
+            sha256: "0".repeat(64),
+            ranges: vec![0, 1],
+            numbers: pack::encode_numbers(&[-5]),
+        };
+        let mut answers = [Answer {
+            output: json!({"rows": [], "whole_list": {"sha256": list.sha256}}),
+            ..Answer::without_task("s", "h0", Outcome::Done, "")
+        }];
+        let filter = filter("true", "path");
+        let mut loader = Loader::new(&filter, &[], true);
+        loader.add(
+            &Pack {
+                lines: vec![line.into()],
+                lists: vec![list],
+            },
+            &mut answers,
+        );
+        assert!(group(&[], &loader.finish(), &["agent".to_owned()]).is_empty());
+        assert_eq!(answers[0].gaps.len(), 1, "{line}");
+    }
+}
