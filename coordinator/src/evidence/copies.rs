@@ -211,6 +211,9 @@ impl Evidence {
         if let Err(error) = inner.store.partials().sweep().await {
             tracing::warn!(%error, "cannot sweep partial uploads");
         }
+        if let Err(error) = self.remove_stray_packs().await {
+            tracing::info!(%error, "packs without a record stay until the next survey");
+        }
         let mut alone = Vec::new();
         for (digest, holders) in held {
             let fault = match inner.store.size(digest).await {

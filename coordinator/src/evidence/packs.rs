@@ -11,15 +11,15 @@ use futures::{FutureExt, TryStreamExt};
 use pack::{Builder, Invalid, Pack};
 use sha2::{Digest as _, Sha256};
 
-use super::partial::partial_name;
+use super::partial::pack_name;
 use super::{Evidence, EvidenceError, blocking};
 
 /// The interval between searches for stale packs.
 const REPACK_EVERY: Duration = Duration::from_secs(1);
 /// The further pause after a pack could not be rewritten.
 const RETRY_PAUSE: Duration = Duration::from_secs(60);
-/// How often a pack that could not be stored is reported to the cluster, before its copies are given up.
-const REPORTS_MAX: u32 = 60;
+/// A pack without a record is removed after this time, which lets a commit in doubt arrive first.
+const STRAY_AFTER: Duration = Duration::from_secs(600);
 /// After this time the next holder is asked too, so that a silent one delays no reader.
 const NEXT_HOLDER_AFTER: Duration = Duration::from_millis(250);
 /// A backup that has not ended after so long counts as broken off.
@@ -70,7 +70,7 @@ impl Evidence {
                 .await;
         }
         let file = blocking("compress a pack", move || Ok(pack.to_file())).await?;
-        let name = partial_name(&["pack", &uuid::Uuid::now_v7().to_string()]);
+        let name = pack_name(sha256_of(&file));
         let mut partial = self.inner.store.partials().open_partial(&name).await?;
         partial.append(file.into(), self.inner.size_bytes_max).await?;
         let (sha256, size_bytes) = (partial.finish().await?, partial.size_bytes());
@@ -83,40 +83,28 @@ impl Evidence {
             });
             Command::Retention(Box::new(RetentionCommand::Shared { pack, records }))
         };
-        let kept = self.keep(&partial, &sha256, command).boxed().await;
-        if kept.is_err() {
-            tokio::spawn(self.clone().report_orphan(sha256));
-            self.inner.store.partials().remove(&name).await?;
-        }
-        kept.map(drop)
+        self.keep(&partial, &sha256, command).boxed().await.map(drop)
     }
 
-    /// Has the members remove a pack that no entry may name. Nobody sends a pack again, so it would stay for ever.
-    async fn report_orphan(self, sha256: Digest) {
-        let control = &self.inner.control;
-        for _ in 0..REPORTS_MAX {
-            // The pause lets a commit in doubt arrive first.
-            tokio::time::sleep(RETRY_PAUSE).await;
+    /// Has the members remove the packs that a failure or a crash left without a record. Nobody sends a pack again, so
+    /// it would stay for ever. Its partial file, which goes only after the commit, shows that it was begun.
+    pub(super) async fn remove_stray_packs(&self) -> Result<(), EvidenceError> {
+        let partials = self.inner.store.partials();
+        for (name, sha256) in partials.abandoned_packs(STRAY_AFTER).await? {
             let members = |state: &State| {
                 state
                     .file(&sha256)
                     .is_none()
                     .then(|| Vec::from_iter(state.nodes().map(|node| node.node)))
             };
-            let reported = match control.query(members).await {
+            if let Some(nodes) = self.inner.control.query(members).await? {
                 // The copies of a file without a record must be removed.
-                Ok(Some(nodes)) => {
-                    self.record_retention(RetentionCommand::Copied { sha256, nodes })
-                        .await
-                }
-                Ok(None) => Ok(()),
-                Err(error) => Err(error.into()),
-            };
-            if reported.is_ok() {
-                return;
+                self.record_retention(RetentionCommand::Copied { sha256, nodes })
+                    .await?;
             }
+            partials.remove(&name).await?;
         }
-        tracing::warn!(%sha256, "a pack without a record stays on the disks");
+        Ok(())
     }
 
     /// Runs while this node leads. Never returns.

@@ -75,6 +75,16 @@ pub(crate) fn partial_name(parts: &[&str]) -> String {
     hex::encode(hasher.finalize())
 }
 
+/// A new name for the partial file of a pack.
+pub(super) fn pack_name(pack: Digest) -> String {
+    format!("{}.{pack}", uuid::Uuid::now_v7())
+}
+
+/// Reverses [`pack_name`].
+fn pack_of(file: &Path) -> Option<Digest> {
+    file.extension()?.to_str()?.parse().ok()
+}
+
 impl Partials {
     /// Opens the folder, which is made when it is missing.
     pub fn open(folder: &Path) -> Result<Partials, EvidenceError> {
@@ -156,7 +166,27 @@ impl Partials {
         blocking("remove a partial upload", move || remove_file(&path)).await
     }
 
-    /// Removes abandoned files and returns their number.
+    /// The names and digests of the packs that are older than `age`, and that nobody is storing.
+    pub async fn abandoned_packs(&self, age: Duration) -> Result<Vec<(String, Digest)>, EvidenceError> {
+        let Partials { folder, writers } = self.clone();
+        blocking("list the partial packs", move || {
+            let mut packs = Vec::new();
+            for entry in std::fs::read_dir(folder)? {
+                let entry = entry?;
+                let name = entry.file_name().to_string_lossy().into_owned();
+                if let Some(pack) = pack_of(&entry.path())
+                    && !writers.lock().contains_key(&name)
+                    && entry.metadata()?.modified()? + age < SystemTime::now()
+                {
+                    packs.push((name, pack));
+                }
+            }
+            Ok(packs)
+        })
+        .await
+    }
+
+    /// Removes abandoned files and returns their number. Packs stay, because their copies must go first.
     pub async fn sweep(&self) -> Result<usize, EvidenceError> {
         let folder = self.folder.clone();
         blocking("sweep the partial uploads", move || {
@@ -164,7 +194,7 @@ impl Partials {
             for entry in std::fs::read_dir(folder)? {
                 let entry = entry?;
                 let age = SystemTime::now().duration_since(entry.metadata()?.modified()?);
-                if age.is_ok_and(|age| age > ABANDONED_AFTER) {
+                if age.is_ok_and(|age| age > ABANDONED_AFTER) && pack_of(&entry.path()).is_none() {
                     remove_file(&entry.path())?;
                     removed += 1;
                 }
@@ -298,6 +328,23 @@ mod tests {
         assert_eq!(second.size_bytes(), 5);
         second.append(Bytes::from_static(b"and half"), 100).await.unwrap();
         assert_eq!(second.finish().await.unwrap(), digest(b"half and half"));
+    }
+
+    #[tokio::test]
+    async fn abandoned_pack_outlives_a_restart_and_a_sweep() {
+        let folder = tempfile::tempdir().unwrap();
+        let (pack, hour) = (digest(b"rows"), Duration::from_secs(3_600));
+        let (partials, name) = (Partials::open(folder.path()).unwrap(), pack_name(pack));
+        let writer = partials.open_partial(&name).await.unwrap();
+        let restarted = Partials::open(folder.path()).unwrap();
+        assert_eq!(restarted.abandoned_packs(hour).await.unwrap(), []);
+        File::open(&writer.path)
+            .unwrap()
+            .set_modified(SystemTime::UNIX_EPOCH)
+            .unwrap();
+        assert_eq!(partials.abandoned_packs(hour).await.unwrap(), []);
+        assert_eq!(restarted.sweep().await.unwrap(), 0);
+        assert_eq!(restarted.abandoned_packs(hour).await.unwrap(), [(name, pack)]);
     }
 
     #[tokio::test]
