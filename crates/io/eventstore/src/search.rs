@@ -161,7 +161,15 @@ impl Store {
         if results.lock().cut > Some((summary.newest_ms, summary.coverage.last(), usize::MAX)) {
             return Ok(());
         }
-        match self.read(summary, |segment| search(segment, query, results)) {
+        let is_ruled_out = !query.filter.may_pass(&summary.may_have(|| self.file_of(summary)));
+        if is_ruled_out
+            && query.hosts.is_none()
+            && let Some(count) = summary.count(query.class, query.since_ms)
+        {
+            results.lock().searched += count;
+            return Ok(());
+        }
+        match self.read(summary, |segment| search(segment, is_ruled_out, query, results)) {
             Err(error) if error.is_loss() => {
                 let mut results = results.lock();
                 results.missing_until_ms = results.missing_until_ms.max(Some(summary.newest_ms));
@@ -195,20 +203,19 @@ fn search_unwritten(records: &[Record], query: &Query<'_>, results: &Mutex<Resul
     }
     search(
         &Segment::in_memory(segment::encode(&candidates)?)?,
+        false,
         query,
         results,
     )
 }
 
-fn search(segment: &Segment, query: &Query<'_>, results: &Mutex<Results>) -> Result<(), Error> {
-    let is_ruled_out = !query.filter.may_pass(&|text| segment.may_have(text));
-    if is_ruled_out
-        && query.hosts.is_none()
-        && let Some(count) = segment.count(query.class, query.since_ms)
-    {
-        results.lock().searched += count;
-        return Ok(());
-    }
+/// The events of a segment that is ruled out are only counted.
+fn search(
+    segment: &Segment,
+    is_ruled_out: bool,
+    query: &Query<'_>,
+    results: &Mutex<Results>,
+) -> Result<(), Error> {
     let keys = segment.keys()?;
     let mut rows: Vec<usize> = (0..keys.len()).collect();
     if let Some(hosts) = query.hosts {

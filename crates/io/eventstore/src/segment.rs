@@ -7,6 +7,7 @@
 //! hosts, the events' classes and times, one column for each field, pages of the events themselves, and the index of
 //! addresses. Older versions write no index, and ignore both it and its description at the end of the directory.
 
+use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
 use std::os::unix::fs::FileExt;
@@ -33,6 +34,7 @@ pub(crate) struct Summary {
     pub classes: BTreeSet<u64>,
     pub coverage: Coverage,
     pub size_bytes: u64,
+    index: Option<AddressIndex>,
 }
 
 /// An open segment.
@@ -44,12 +46,13 @@ pub(crate) struct Segment {
     /// Where each part begins, and where the last one ends.
     offsets: Vec<u64>,
     column_paths: Vec<Vec<u8>>,
-    index: Option<AddressIndex>,
 }
 
 /// Where the index of addresses is, and what a search reports about a segment that it skips.
+#[derive(Clone, Debug)]
 struct AddressIndex {
-    first_part: usize,
+    /// Where each bucket begins, and where the last one ends.
+    offsets: Vec<u64>,
     /// The time of the oldest event.
     oldest_ms: u64,
     /// The number of events of each of [`Summary::classes`].
@@ -200,7 +203,7 @@ impl Segment {
         let index = match reader.0 {
             [] => None,
             _ => Some(AddressIndex {
-                first_part: reader.number()? as usize,
+                offsets: offsets.iter().copied().skip(reader.number()? as usize).collect(),
                 oldest_ms: reader.number()?,
                 counts: Reader(reader.bytes()?).all(Reader::number)?,
             }),
@@ -211,29 +214,13 @@ impl Segment {
                 classes,
                 coverage,
                 size_bytes,
+                index,
             },
             is_partial,
             content,
             offsets,
             column_paths,
-            index,
         })
-    }
-
-    /// False only if no string of any event is this text. An absent or unreadable index rules nothing out.
-    pub fn may_have(&self, text: &str) -> bool {
-        let (Some(index), Some((bucket, entry))) = (&self.index, addresses::key_of(text)) else {
-            return true;
-        };
-        self.part(index.first_part + bucket)
-            .map_or(true, |bucket| addresses::contains(&bucket, entry))
-    }
-
-    /// The number of events of a class from a time on. None: only [`Segment::keys`] can tell.
-    pub fn count(&self, class: u64, since_ms: u64) -> Option<u64> {
-        let index = self.index.as_ref().filter(|index| index.oldest_ms >= since_ms)?;
-        let at = self.summary.classes.iter().position(|known| *known == class)?;
-        index.counts.get(at).copied()
     }
 
     pub fn blocks(&self) -> Result<Vec<BlockEntry>, Error> {
@@ -297,14 +284,42 @@ impl Segment {
     }
 
     fn part(&self, part: usize) -> Result<Vec<u8>, Error> {
-        match self.offsets.get(part..part + 2) {
-            Some(&[start, end]) if end <= self.summary.size_bytes => unpack(&self.content.read(start, end)?),
-            _ => Err(Error::Damaged),
-        }
+        self.content.part(&self.offsets, part, self.summary.size_bytes)
+    }
+}
+
+impl Summary {
+    /// Tests texts against the index in the segment's file, without reading its directory. The test is false only if no
+    /// string of any event is the text. An absent or unreadable index rules nothing out.
+    pub fn may_have(&self, open: impl FnOnce() -> Option<File>) -> impl Fn(&str) -> bool {
+        let content = LazyCell::new(|| open().map(Content::File));
+        let look_up = move |text: &str| {
+            let (index, (bucket, entry)) = (self.index.as_ref()?, addresses::key_of(text)?);
+            let bucket = content
+                .as_ref()?
+                .part(&index.offsets, bucket, self.size_bytes)
+                .ok()?;
+            Some(addresses::contains(&bucket, entry))
+        };
+        move |text| look_up(text).unwrap_or(true)
+    }
+
+    /// The number of events of a class from a time on. None: only [`Segment::keys`] can tell.
+    pub fn count(&self, class: u64, since_ms: u64) -> Option<u64> {
+        let index = self.index.as_ref().filter(|index| index.oldest_ms >= since_ms)?;
+        let at = self.classes.iter().position(|known| *known == class)?;
+        index.counts.get(at).copied()
     }
 }
 
 impl Content {
+    fn part(&self, offsets: &[u64], part: usize, size_bytes: u64) -> Result<Vec<u8>, Error> {
+        match offsets.get(part..part + 2) {
+            Some(&[start, end]) if end <= size_bytes => unpack(&self.read(start, end)?),
+            _ => Err(Error::Damaged),
+        }
+    }
+
     fn read(&self, start: u64, end: u64) -> Result<Vec<u8>, Error> {
         match self {
             Content::Memory(bytes) => Ok(bytes

@@ -225,6 +225,22 @@ impl Store {
         next.map_or(Ok(()), |summary| self.read(&summary, Segment::verify))
     }
 
+    /// The file of a segment. None: [`Store::read`] tells why not.
+    pub(crate) fn file_of(&self, summary: &Arc<Summary>) -> Option<File> {
+        File::open(self.path_of(summary.coverage.last()))
+            .ok()
+            .filter(|_| self.is_current(summary))
+    }
+
+    /// A repair may have written other blocks under the same name.
+    fn is_current(&self, summary: &Arc<Summary>) -> bool {
+        self.index
+            .lock()
+            .segments
+            .get(&summary.coverage.last())
+            .is_some_and(|current| Arc::ptr_eq(current, summary))
+    }
+
     /// Reads a segment, and turns it into a gap if it is damaged or gone.
     pub(crate) fn read<T>(
         &self,
@@ -233,16 +249,8 @@ impl Store {
     ) -> Result<T, Error> {
         let last = summary.coverage.last();
         let path = self.path_of(last);
-        let is_current = || {
-            self.index
-                .lock()
-                .segments
-                .get(&last)
-                .is_some_and(|current| Arc::ptr_eq(current, summary))
-        };
-        // A repair may have written other blocks under the same name.
         let result = Segment::open(&path).and_then(|segment| {
-            if is_current() {
+            if self.is_current(summary) {
                 read(&segment)
             } else {
                 Err(Error::Damaged)
@@ -250,7 +258,7 @@ impl Store {
         });
         if result.as_ref().is_err_and(Error::is_loss) {
             let _files = self.files.lock();
-            if is_current() {
+            if self.is_current(summary) {
                 self.set_aside(&path);
                 self.index.lock().forget(last);
             }
