@@ -217,7 +217,7 @@ fn child(run: &Run, child: &Run) -> v1::ChildRun {
 
 /// The frozen targets of a run.
 pub fn targets(run: &Run) -> Vec<v1::TargetSet> {
-    let set = |(name, agents): (&String, &Vec<engine::id::AgentId>)| v1::TargetSet {
+    let set = |(name, agents): (&String, &engine::host_set::HostSet)| v1::TargetSet {
         name: name.clone(),
         agent_ids: agents.iter().map(ToString::to_string).collect(),
     };

@@ -33,12 +33,12 @@ fuzz_target!(|text: &str| {
     for given in [json!({}), hosts] {
         if let Ok(inputs) = playbook::bind_inputs(&manifest, &given) {
             let agent = json!({"id": "a", "online": true, "labels": {"x": "y"}, "facts": {}, "version": "1"});
-            let agents = [playbook::Candidate {
-                id: "a",
+            let agents = &mut playbook::Candidates::new([playbook::Candidate {
+                id: "a".into(),
                 agent: expr::eval::Shared::new(&agent),
                 unconfirmed: None,
-            }];
-            let _ = playbook::resolve_targets(&manifest, &inputs, &json!({}), &agents, &playbook::by_id);
+            }]);
+            let _ = playbook::resolve_targets(&manifest, &inputs, &json!({}), agents, &playbook::by_id);
         }
     }
 });

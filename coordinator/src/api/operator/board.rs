@@ -94,8 +94,10 @@ fn first_hosts<'a>(run: &'a Run, asked: &v1::GetRunBoardRequest, limit: usize) -
     };
     if asked.status.is_empty() {
         for set in run.targets.values() {
-            let rest = &set[set.partition_point(is_before)..];
-            rest.iter().take(limit).for_each(&mut offer);
+            set.iter()
+                .skip_while(|host| is_before(host))
+                .take(limit)
+                .for_each(&mut offer);
         }
     } else {
         for step in 0..run.steps.len() as u16 {
@@ -123,7 +125,7 @@ fn rows(state: &State, run: &Run, hosts: &BTreeSet<&AgentId>) -> Vec<v1::BoardRo
         else {
             continue;
         };
-        let position = |(row, host): (usize, &&AgentId)| Some((set.binary_search(host).ok()? as u32, row));
+        let position = |(row, host): (usize, &&AgentId)| Some((set.position(host)? as u32, row));
         let row_of: BTreeMap<u32, usize> = hosts.iter().enumerate().filter_map(position).collect();
         let item_on = |host: &u32| step.items.get(host).copied().unwrap_or(*host);
         let is_on = |item: u32, host: u32| {

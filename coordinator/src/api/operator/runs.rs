@@ -94,7 +94,7 @@ impl Operators {
             hosts.push(self.agent_named(name, LookupPurpose::Looking).await?);
         }
         let is_wanted = |run: &&Run| {
-            let is_target = |host| run.targets.values().any(|set| set.binary_search(host).is_ok());
+            let is_target = |host| run.targets.values().any(|set| set.position(host).is_some());
             let is_status = |status: &String| status == run.status_name();
             (!asked.active_only || !run.status.is_end())
                 && (asked.statuses.is_empty() || asked.statuses.iter().any(is_status))

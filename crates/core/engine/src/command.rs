@@ -48,7 +48,7 @@ pub(crate) use report::FOUND_DONE;
 pub use report::{CallEnded, CallResponse, Outcome, OutcomeStatus, Report, ReportBody, TaskError};
 pub use retention::{Kept, RecordKey, RetentionCommand, ReturnedCustody};
 pub use rotation::{Follower, RotationCommand, RotationStage};
-pub use start::{Fired, FiringOrigin, Publish, Rollback, StartChild, StartRun};
+pub use start::{Fired, FiringOrigin, FleetSets, Publish, Rollback, StartChild, StartRun};
 
 /// A log entry: an envelope, stamped by the leader that proposed it.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

@@ -24,6 +24,11 @@ impl FieldHasher {
         self.0.update(text.as_bytes());
     }
 
+    /// Adds numbers and texts that are encoded already.
+    pub fn encoded(&mut self, fields: &[u8]) {
+        self.0.update(fields);
+    }
+
     pub fn finish(self) -> Digest {
         Digest(self.0.finalize().into())
     }

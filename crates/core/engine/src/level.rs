@@ -60,6 +60,7 @@ impl StartRun {
     fn feature_level(&self) -> u32 {
         match &self.manifest {
             None => STARTS_LEVEL,
+            Some(_) if self.fleet_sets.is_some() => STARTS_LEVEL,
             Some(manifest) if manifest.reads_coverage() => coverage::LEVEL,
             Some(_) => FIRST_LEVEL,
         }

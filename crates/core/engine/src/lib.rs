@@ -44,6 +44,7 @@ pub mod error;
 pub mod events;
 pub mod explain;
 mod hash;
+pub mod host_set;
 pub mod id;
 pub mod labels;
 pub mod leader;

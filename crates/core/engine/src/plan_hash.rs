@@ -9,7 +9,9 @@ use serde_json::Value;
 use crate::command::{LabelRule, StepMetadata};
 use crate::compat::two_person_reason;
 use crate::hash::FieldHasher;
+use crate::host_set::{HostSet, HostSets};
 use crate::id::{AgentId, Digest};
+use crate::state::fleet::roster::Roster;
 use crate::two_people::two_person_reason_for_run;
 
 /// The frozen content of a plan.
@@ -19,7 +21,9 @@ pub(crate) struct PlanContent<'a> {
     pub inputs: &'a Value,
     pub config: &'a Value,
     /// The target sets, each sorted.
-    pub targets: &'a BTreeMap<String, Vec<AgentId>>,
+    pub targets: &'a HostSets,
+    /// The origin of the shared sets. It only saves looking their labels up.
+    pub roster: Option<&'a Roster>,
     /// Indexed by step number.
     pub steps: &'a [StepMetadata],
     /// The triggering event, or null.
@@ -49,14 +53,14 @@ impl PlanContent<'_> {
         for (name, hosts) in self.targets {
             hash.text(name);
             hash.number(hosts.len() as u64);
-            for host in hosts {
-                hash.text(host.as_str());
-                let labels = labels(host);
-                hash.number(labels.map_or(0, BTreeMap::len) as u64);
-                for (name, value) in labels.into_iter().flatten() {
-                    hash.text(name);
-                    hash.text(value);
+            if let Some(roster) = self.roster.filter(|_| hosts.is_shared()) {
+                roster.encoded(hosts).for_each(|fields| hash.encoded(fields));
+            } else {
+                let mut fields = Vec::new();
+                for host in hosts {
+                    encode_host(host, labels(host), &mut fields);
                 }
+                hash.encoded(&fields);
             }
         }
         let declared = self.manifest.steps.iter().chain(&self.manifest.finally);
@@ -68,14 +72,13 @@ impl PlanContent<'_> {
                 hash.number(u64::from(version));
             }
             let two = declared.gate.is_some() && {
-                let hosts = set_of(declared)
-                    .and_then(|set| self.targets.get(set))
-                    .map_or(&[][..], Vec::as_slice);
+                let hosts = set_of(declared).and_then(|set| self.targets.get(set));
                 match declared.kind {
                     Kind::Playbook { .. } => two_person_reason_for_run(foreseen.impact),
-                    _ => two_person_reason(foreseen.impact, hosts.len(), fleet, || {
+                    _ => two_person_reason(foreseen.impact, hosts.map_or(0, HostSet::len), fleet, || {
                         hosts
-                            .iter()
+                            .into_iter()
+                            .flatten()
                             .filter_map(&labels)
                             .any(|labels| self.label_rule.is_critical(labels))
                     }),
@@ -91,6 +94,20 @@ impl PlanContent<'_> {
             }
         }
         hash.finish()
+    }
+}
+
+/// Appends a host and its labels, in the encoding of [`FieldHasher`].
+pub(crate) fn encode_host(host: &AgentId, labels: Option<&BTreeMap<String, String>>, to: &mut Vec<u8>) {
+    let text = |text: &str, to: &mut Vec<u8>| {
+        to.extend((text.len() as u64).to_be_bytes());
+        to.extend(text.as_bytes());
+    };
+    text(host.as_str(), to);
+    to.extend((labels.map_or(0, BTreeMap::len) as u64).to_be_bytes());
+    for (name, value) in labels.into_iter().flatten() {
+        text(name, to);
+        text(value, to);
     }
 }
 

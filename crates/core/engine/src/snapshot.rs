@@ -14,6 +14,7 @@ use serde::{Deserialize, Serialize};
 use sha2::Digest as _;
 
 use crate::command::{Custody, SubmittedEvidence};
+use crate::host_set::SharedSets;
 use crate::id::{ApprovalId, Digest, RunId};
 use crate::level::FEATURE_LEVEL;
 use crate::state::cluster::nodes::{Cluster, Nodes};
@@ -84,6 +85,8 @@ struct BodyRef<'a> {
     /// order of their keys in some builds and not in others.)
     manifests: Vec<(&'a Digest, Option<&'a Manifest>)>,
     runs: Vec<&'a Run>,
+    #[serde(skip_serializing_if = "SharedSets::is_empty")]
+    shared_sets: SharedSets,
     finished: Vec<&'a RunId>,
     roles: &'a Roles,
     #[serde(skip_serializing_if = "Access::is_unused")]
@@ -143,6 +146,8 @@ struct Body {
     tokens: Vec<Token>,
     manifests: Vec<(Digest, Manifest)>,
     runs: Vec<Run>,
+    #[serde(default)]
+    shared_sets: SharedSets,
     finished: Vec<RunId>,
     #[serde(default)]
     roles: Roles,
@@ -270,6 +275,7 @@ impl State {
                 .map(|(hash, manifest)| (hash, audit.map(|_| &**manifest)))
                 .collect(),
             runs: self.runs.iter().collect(),
+            shared_sets: SharedSets::of(self.runs.iter().map(|run| (run.id, &run.targets))),
             finished: self.runs.finished.iter().collect(),
             roles: &self.roles,
             access: &self.access,
@@ -349,7 +355,10 @@ impl State {
         for (hash, manifest) in body.manifests {
             state.runs.store_manifest(hash, &manifest);
         }
-        for run in body.runs {
+        for mut run in body.runs {
+            let damaged = || SnapshotError::Damaged(format!("the targets of run {} are missing", run.id));
+            run.targets
+                .extend(body.shared_sets.of_run(run.id).ok_or_else(damaged)?);
             state.read_run(run)?;
         }
         state.runs.finished = body.finished.into_iter().collect();

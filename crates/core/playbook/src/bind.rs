@@ -1,5 +1,6 @@
 //! Binds values to the inputs and forms of a manifest, and resolves its targets.
 
+mod candidates;
 mod hosts;
 mod targets;
 mod type_names;
@@ -14,9 +15,10 @@ use expr::{Place, Problem, Problems};
 use serde_json::{Map, Value};
 
 use crate::manifest::{Field, Input, Manifest};
+pub use candidates::{Candidate, Candidates};
 pub use hosts::{by_id, hosts_in, name_hosts};
 pub use targets::{
-    Candidate, FindHost, Resolved, UnevaluatedHosts, disruptive_step, named_hosts, reads_facts, reads_ids,
+    FindHost, Resolved, UnevaluatedHosts, disruptive_step, named_hosts, reads_facts, reads_ids,
     resolve_targets,
 };
 use type_names::{how_given, how_written};

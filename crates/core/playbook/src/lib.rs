@@ -26,9 +26,9 @@ pub mod schedule;
 mod yara;
 
 pub use bind::{
-    Candidate, FindHost, Resolved, UnevaluatedHosts, bind_form, bind_inputs, by_id, canonical_value,
-    check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts, named_hosts, parse_type,
-    reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
+    Candidate, Candidates, FindHost, Resolved, UnevaluatedHosts, bind_form, bind_inputs, by_id,
+    canonical_value, check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts,
+    named_hosts, parse_type, reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
 pub use compat::without_coverage;
 pub use compile::{Compiled, compile, schema};

@@ -25,6 +25,9 @@ pub struct StartRun {
     pub inputs: serde_json::Value,
     /// Resolved and frozen, each sorted.
     pub targets: BTreeMap<String, Vec<AgentId>>,
+    /// The sets that `targets` lacks, because they have much of the fleet.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub fleet_sets: Option<FleetSets>,
     /// The cluster's named constants, as they were.
     pub config: serde_json::Value,
     /// The plan's catalogue data and expected hash. None: the proposer predates plan hashes.
@@ -72,6 +75,15 @@ impl StartRun {
     pub(crate) fn drops_locked(&self) -> bool {
         self.inputs_hash.is_some()
     }
+}
+
+/// Target sets, each as the hosts of the fleet that it leaves out.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct FleetSets {
+    /// The hash of the ids of all agents that were not revoked. With other agents, the run does not start.
+    pub fleet: Digest,
+    /// By the name of the set: for each host that is no member, the number of members before it.
+    pub skips: BTreeMap<String, Vec<u32>>,
 }
 
 /// The trigger firing that starts a run.

@@ -30,6 +30,7 @@ pub fn left_out(run: &Run, step: u16) -> Vec<LeftOut> {
         .get(set)
         .filter(|_| !run.trimmed && run.followed(step).next().is_some());
     let Some(hosts) = hosts else { return Vec::new() };
+    let hosts = hosts.to_slice();
     let mut by_reason: BTreeMap<String, Vec<AgentId>> = BTreeMap::new();
     for host in run.hosts_without_item(step, hosts.len()) {
         if let Some(reason) = why(run, step, host) {

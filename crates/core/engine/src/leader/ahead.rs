@@ -5,6 +5,7 @@ use std::cell::Cell;
 use std::collections::BTreeSet;
 
 use crate::command::{Command, Decision, Entry, ReportBody};
+use crate::host_set::HostSet;
 use crate::id::RunId;
 use crate::limits::COMMAND_BYTES;
 use crate::planner::{ListState, decisions_of};
@@ -74,5 +75,5 @@ fn decide_without_lists(state: &State, run: &RunId) -> Option<Vec<Decision>> {
 
 fn weight(run: &Run) -> usize {
     let tasks = run.steps.iter().map(|step| step.tasks.len());
-    run.targets.values().map(Vec::len).chain(tasks).sum()
+    run.targets.values().map(HostSet::len).chain(tasks).sum()
 }

@@ -21,7 +21,7 @@ use crate::state::events::triggers::Firing;
 /// The most drafts of a run that the state refuses. A retry helps if the state changed during the draft.
 const TRIES_MAX: u32 = 3;
 /// The most firings of one turn.
-const BATCH_MAX: usize = 128;
+const BATCH_MAX: usize = 512;
 
 /// The current turn, and the round-robin position.
 #[derive(Debug, Default)]

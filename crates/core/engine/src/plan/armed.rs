@@ -9,11 +9,12 @@ use expr::eval::{self, Scope};
 use playbook::manifest::{Expression, Kind, Manifest, Step, TargetSet, TargetSource};
 use serde_json::{Map, Value};
 
+use super::frozen::{candidates, resolve};
 use super::gate::{Tasks, of_gate};
 use super::left_out::HostExclusions;
 use super::policy::{self, PolicyView};
 use super::untrusted_targeting::NamedHosts;
-use super::{ClusterView, PlannedStep, Sets, bad_parameters_of, empty_sets, resolve, step};
+use super::{ClusterView, PlannedStep, Sets, bad_parameters_of, empty_sets, step};
 use crate::id::{AgentId, Digest};
 use crate::state::State;
 
@@ -116,7 +117,15 @@ impl Armed {
         let (mut sets, mut one) = (Sets::new(), self.manifest.clone());
         for (name, set) in self.manifest.targets.iter().filter(|(_, set)| self.is_known(set)) {
             one.targets = BTreeMap::from([(name.clone(), set.clone())]);
-            match resolve(&one, &self.inputs, &self.config, &self.cluster_view, &named) {
+            let candidates = &mut candidates(&one, &self.cluster_view);
+            match resolve(
+                &one,
+                &self.inputs,
+                &self.config,
+                &self.cluster_view,
+                candidates,
+                &named,
+            ) {
                 Ok((mut found, left_out)) => {
                     problems.extend(left_out);
                     match named.without_unconfirmed(&one, &mut found) {

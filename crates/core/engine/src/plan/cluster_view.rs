@@ -230,7 +230,9 @@ impl ClusterView {
     /// The published playbook that a step would start, if it can run.
     pub(super) fn playbook(&self, own: &Manifest, name: &str, version: Option<u32>) -> Option<Arc<Manifest>> {
         let published = self.playbooks.get(&(name.to_owned(), version));
-        let published = published.and_then(|source| source.manifest());
+        // Compiling is slow, and a playbook that starts its own version needs none.
+        let is_own = own.playbook == name && version == Some(own.version);
+        let published = published.filter(|_| !is_own).and_then(|source| source.manifest());
         let asked = version.or(published.as_ref().map(|published| published.version));
         if own.playbook == name && asked.is_none_or(|asked| asked == own.version) {
             return Some(Arc::new(own.clone()));

@@ -10,7 +10,7 @@ use playbook::Problems;
 use playbook::manifest::Manifest;
 use serde_json::Value;
 
-use super::{ClusterView, HashedManifest, Plan, PlanError, make_plan};
+use super::{ClusterView, Frozen, HashedManifest, HostPool, Plan, PlanError, make_plan};
 use crate::effect::Reply;
 use crate::id::{RequestId, RunId};
 use crate::state::State;
@@ -120,6 +120,13 @@ impl Draft {
         };
         self.cluster_view(state, &started)
             .for_person(state, operator, now)
+    }
+
+    /// As [`Draft::make_plan`], without the preview.
+    pub(super) fn freeze(self, cluster_view: &ClusterView, pool: &mut HostPool) -> Result<Frozen, PlanError> {
+        Ok(pool
+            .freeze(self.hashed, self.inputs, self.config, cluster_view)?
+            .0)
     }
 
     /// Builds the plan. `requester` is the person who would start the run.

@@ -8,14 +8,13 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use expr::eval::{HostAliases, Scope};
-use playbook::manifest::TargetSource;
 use serde_json::Value;
 use values::first_bytes;
 
 use super::firing_key::{dedupe_key, key_of_newest};
-use super::{ClusterView, CompiledPlaybooks, Draft, PlanError, ReadState};
+use super::{ClusterView, CompiledPlaybooks, Draft, HostPool, PlanError, ReadState, step};
 use crate::codec::to_bytes;
-use crate::command::{Fired, FiringOrigin, StartRun};
+use crate::command::{Fired, FiringOrigin, LabelRule, PlanMetadata, StartRun, StepMetadata};
 use crate::id::{Digest, RunId};
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::names::aliases_of_devices;
@@ -27,13 +26,14 @@ use crate::state::events::triggers::Firing;
 const BATCH_BYTES_MAX: usize = 256 << 10;
 /// A batch ends when its plans have looked at this many steps and hosts, because its first run waits for its last.
 const BATCH_WORK_MAX: usize = 256;
+/// Reading a host of the fleet costs about this much work. A batch that has read the fleet may take as long again.
+const HOST_WORK: usize = 4;
 
 /// A firing's request for a run, copied out of the state.
 #[derive(Clone, Debug)]
 pub struct FiringRequest {
     firing: Firing,
     text: Arc<str>,
-    published_by: String,
     config: Value,
     /// The names of the devices in its event or group.
     aliases: Arc<HostAliases>,
@@ -43,7 +43,6 @@ pub struct FiringRequest {
 #[derive(Debug)]
 pub struct BoundFiringRequest {
     firing: u64,
-    published_by: String,
     draft: Draft,
     dedupe: Option<Digest>,
 }
@@ -64,7 +63,6 @@ impl FiringRequest {
         Some(match state.playbooks().get(playbook, Some(firing.version)) {
             Some(published) => Ok(FiringRequest {
                 text: published.text.clone(),
-                published_by: published.published_by.clone(),
                 config: state.config(),
                 aliases: aliases_of_devices(state, [&event, &group]),
                 firing,
@@ -110,7 +108,6 @@ impl FiringRequest {
         let draft = Draft::bind(compiled.manifest.clone(), &Value::Object(given), config).map_err(short)?;
         Ok(BoundFiringRequest {
             firing: id,
-            published_by: self.published_by,
             draft: draft.with_event(event, group),
             dedupe,
         })
@@ -128,21 +125,54 @@ impl BoundFiringRequest {
     /// # Errors
     /// Why there can be no such run.
     pub fn make_plan(self, cluster_view: &ClusterView, run: RunId) -> Result<StartRun, String> {
+        self.start(cluster_view, run, &mut Earlier::default())
+    }
+
+    /// Nobody reads this plan, so it gets no preview. `apply` computes its hash.
+    fn start(
+        self,
+        cluster_view: &ClusterView,
+        run: RunId,
+        earlier: &mut Earlier,
+    ) -> Result<StartRun, String> {
         let notes = self.draft.refanged().to_vec();
-        let plan = self
+        let mut frozen = self
             .draft
-            .make_plan(cluster_view, &self.published_by)
+            .freeze(cluster_view, &mut earlier.pool)
             .map_err(|why| match why {
                 PlanError::Targets(problems) => problems.in_short(),
                 other => other.to_string(),
             })?;
+        let steps = earlier
+            .steps
+            .get_or_insert_with(|| step::metadata(&frozen.manifest, cluster_view));
         Ok(StartRun {
+            run,
             fired: Some(FiringOrigin {
                 firing: self.firing,
                 dedupe: self.dedupe,
                 notes,
             }),
-            ..plan.start(run, None)
+            plan_metadata: Some(PlanMetadata {
+                steps: steps.clone(),
+                expected: None,
+            }),
+            fleet_sets: earlier.pool.take_fleet_sets(&mut frozen.targets),
+            targets: frozen.targets,
+            manifest_hash: frozen.manifest_hash,
+            manifest: Some(frozen.manifest),
+            inputs: frozen.inputs,
+            inputs_hash: frozen.inputs_hash,
+            config: frozen.config,
+            claims: frozen.claims,
+            left_out: frozen.left_out,
+            event: cluster_view.event.clone(),
+            group: cluster_view.group.clone(),
+            publishers: cluster_view.publishers.clone(),
+            label_rule: LabelRule::AnyCase,
+            guards_reach: true,
+            break_glass: None,
+            incident: None,
         })
     }
 }
@@ -169,6 +199,8 @@ pub(crate) fn draft_batch(
     mut new_run: impl FnMut(u64) -> RunId,
 ) -> Vec<Fired> {
     let (mut batch, mut earlier) = (Vec::new(), Earlier::default());
+    // A firing by itself lists its hosts. So it fits every feature level, and no enrolment can refuse its second try.
+    earlier.pool = HostPool::for_plans(firings.len());
     let (mut bytes, mut has_manifest, mut is_last) = (0, false, false);
     for &firing in firings {
         let fired = match draft(source, playbooks, firing, new_run(firing), &mut earlier) {
@@ -198,7 +230,9 @@ pub(crate) fn draft_batch(
         if bytes <= BATCH_BYTES_MAX || batch.is_empty() {
             batch.push(fired);
         }
-        if is_last || bytes >= BATCH_BYTES_MAX || earlier.work >= BATCH_WORK_MAX {
+        let (fleet, evaluations) = earlier.pool.usage();
+        let is_long = earlier.work + evaluations >= BATCH_WORK_MAX + fleet * HOST_WORK;
+        if is_last || is_long || bytes >= BATCH_BYTES_MAX {
             break;
         }
     }
@@ -212,6 +246,9 @@ struct Earlier {
     work: usize,
     /// The values that their runs will lock.
     locks: imbl::OrdMap<String, RunId>,
+    pool: HostPool,
+    /// The same for all, because they have one manifest.
+    steps: Option<Vec<StepMetadata>>,
 }
 
 fn draft(
@@ -226,13 +263,8 @@ fn draft(
         let bound = asked.bind(playbooks)?;
         let mut cluster_view = source.read(|state| bound.cluster_view(state));
         cluster_view.promised.clone_from(&earlier.locks);
-        let manifest = bound.draft.manifest();
-        let selectors = manifest
-            .targets
-            .values()
-            .filter(|set| matches!(set.source, TargetSource::Select(_)));
-        earlier.work += usize::from(manifest.step_count()) + selectors.count() * cluster_view.fleet;
-        let start = bound.make_plan(&cluster_view, run)?;
+        earlier.work += usize::from(bound.draft.manifest().step_count());
+        let start = bound.start(&cluster_view, run, earlier)?;
         earlier.work += start.targets.values().map(Vec::len).sum::<usize>();
         Ok(start)
     }))

@@ -13,6 +13,7 @@ mod compiled;
 mod draft;
 pub mod firing;
 mod firing_key;
+mod frozen;
 mod gate;
 mod left_out;
 mod policy;
@@ -23,22 +24,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use catalogue::{Impact, RunsOn};
-use expr::canonical::canonical_json;
-use expr::eval::{Scope, Shared};
-use playbook::manifest::{Kind, Manifest, Step, TargetSource, Template};
-use playbook::{Candidate, Problems};
-use serde_json::{Value, json};
+use expr::eval::Scope;
+use playbook::Problems;
+use playbook::manifest::{Kind, Manifest, Step, Template};
+use serde_json::Value;
 
 use crate::command::{LabelRule, PlanMetadata, StartRun, StepMetadata};
+use crate::host_set::HostSet;
 use crate::id::{AgentId, Digest, RunId};
 use crate::plan_hash::{PlanContent, set_of};
 use crate::state::runs::claims::Claims;
 use crate::two_people::is_critical;
 
-use claims::claims_of;
 pub use cluster_view::ClusterView;
 pub use compiled::{CompiledPlaybook, CompiledPlaybooks, HashedManifest};
 pub use draft::{Draft, ReadState};
+use frozen::{Frozen, HostPool};
 pub use gate::PlannedGate;
 use left_out::HostExclusions;
 pub use step::{PlannedItems, PlannedStep, Undo};
@@ -176,34 +177,25 @@ pub enum PlanError {
 /// Why there can be no such run.
 fn make_plan(
     hashed: HashedManifest,
-    mut inputs: Value,
+    inputs: Value,
     config: Value,
     cluster_view: &ClusterView,
     requester: &str,
 ) -> Result<Plan, PlanError> {
-    let (manifest, manifest_hash) = (hashed.manifest, hashed.hash);
-    untrusted_targeting::refuse_fact_selectors(&manifest)?;
-    let mut loaded = cluster_view.clone();
-    loaded.load_hosts(Some(&playbook::hosts_in(&manifest.inputs, &inputs)));
-    let reported = untrusted_targeting::NamedHosts::of(&loaded).put_ids(&manifest, &mut inputs)?;
-    let inputs_hash = claims::asked(&manifest, &inputs);
-    let mut claims = claims_of(&manifest, &inputs, &config, cluster_view)?;
-    let held = claims::drop_held(&manifest, &mut inputs, &mut claims, cluster_view)?;
-    // Target sets read the final inputs, and may name other hosts than those.
-    loaded.load_hosts(playbook::named_hosts(&manifest, &inputs, &config).as_deref());
-    let cluster_view = &loaded;
-    let named = untrusted_targeting::NamedHosts::of(cluster_view).with_reported(reported);
-    let (mut targets, mut left_out) = resolve(&manifest, &inputs, &config, cluster_view, &named)?;
-    let mut unconfirmed = Vec::new();
-    match cluster_view.unattended {
-        true => left_out.extend(named.without_unconfirmed(&manifest, &mut targets)?),
-        false => unconfirmed = named.unconfirmed(&manifest, &targets)?,
-    }
-    if !held.is_empty() {
-        for hosts in targets.values_mut() {
-            hosts.retain(|id| !held.contains_key(&canonical_json(&json!(id))));
-        }
-    }
+    let mut pool = HostPool::default();
+    let (frozen, cluster_view) = pool.freeze(hashed, inputs, config, cluster_view)?;
+    let Frozen {
+        manifest,
+        manifest_hash,
+        inputs,
+        config,
+        targets,
+        claims,
+        inputs_hash,
+        left_out,
+        unconfirmed,
+        held,
+    } = frozen;
     let mut scope = Scope::new();
     scope.bind("inputs", &inputs);
     scope.bind("config", &config);
@@ -230,13 +222,14 @@ fn make_plan(
         })
         .collect();
     policy::add_gates(&mut steps, &targets, &ways, cluster_view, requester);
-    let foreseen: Vec<_> = steps.iter().map(PlannedStep::metadata).collect();
+    let foreseen = step::metadata(&manifest, cluster_view);
     let frozen = PlanContent {
         manifest: &manifest,
         manifest_hash,
         inputs: &inputs,
         config: &config,
-        targets: &targets,
+        targets: &HostSet::by_name(&targets),
+        roster: None,
         steps: &foreseen,
         event: &cluster_view.event,
         group: &cluster_view.group,
@@ -309,6 +302,7 @@ impl Plan {
             manifest: Some(self.manifest),
             inputs: self.inputs,
             targets: self.targets,
+            fleet_sets: None,
             config: self.config,
             claims: self.claims,
             inputs_hash: self.inputs_hash,
@@ -335,61 +329,6 @@ impl PlanMetadata {
 
 /// The hosts of each target set, sorted.
 type Sets = BTreeMap<String, Vec<AgentId>>;
-
-/// Resolves the target sets, with a warning for hosts whose membership cannot be decided.
-fn resolve(
-    manifest: &Manifest,
-    inputs: &Value,
-    config: &Value,
-    cluster_view: &ClusterView,
-    named: &untrusted_targeting::NamedHosts<'_>,
-) -> Result<(Sets, Vec<String>), Problems> {
-    let selects: Vec<_> = manifest
-        .targets
-        .values()
-        .filter_map(|set| match &set.source {
-            TargetSource::Select(condition) => Some(condition),
-            TargetSource::Hosts(_) => None,
-        })
-        .collect();
-    let with_reported = selects.iter().any(|condition| playbook::reads_facts(condition));
-    let reads_ids = selects.iter().any(|condition| playbook::reads_ids(condition));
-    let reads_peers = selects.iter().any(|condition| condition.0.contains("peers"));
-    let at = match reads_peers {
-        true => cluster_view.by_address(),
-        false => BTreeMap::new(),
-    };
-    let candidates = cluster_view.agents.iter().map(|known| {
-        let fields = match selects.is_empty() {
-            true => Shared::new(&Value::Null),
-            false => known.without_id(with_reported, &at),
-        };
-        Candidate {
-            id: known.id.as_str(),
-            unconfirmed: (known.unconfirmed && reads_ids).then(|| fields.clone()),
-            agent: fields.with("id", Shared::text(known.id.as_str())),
-        }
-    });
-    let agents: Vec<_> = candidates.collect();
-    let find = |host: &Value| named.find(host).map_err(|why| why.to_string());
-    let resolved = playbook::resolve_targets(manifest, inputs, config, &agents, &find)?;
-    let ids = |hosts: Vec<String>| -> Vec<AgentId> {
-        hosts
-            .iter()
-            .map(|id| id.parse().expect("only ids of agents are resolved"))
-            .collect()
-    };
-    let sets = resolved.sets.into_iter();
-    let untold = resolved.untold.iter();
-    Ok((
-        sets.map(|(name, hosts)| (name, ids(hosts))).collect(),
-        untold
-            .map(|(name, untold)| {
-                format!("target set {name}: {untold}. They are left out, but may still be affected")
-            })
-            .collect(),
-    ))
-}
 
 /// Whether the step's `when` is known to be false before the run.
 fn is_skipped(step: &Step, scope: &Scope<'_>) -> bool {

@@ -121,21 +121,6 @@ impl Undo {
 }
 
 impl PlannedStep {
-    /// The properties that are part of the plan's hash.
-    pub(super) fn metadata(&self) -> StepMetadata {
-        // An unknown playbook has the highest impact.
-        let unknown = if self.starts.is_some() {
-            Impact::Configure
-        } else {
-            Impact::Observe
-        };
-        StepMetadata {
-            impact: self.impact.unwrap_or(unknown),
-            undo: self.undo.action().map(str::to_owned),
-            starts: self.starts.as_ref().and_then(|starts| starts.found),
-        }
-    }
-
     /// Whether the step may do more than observe.
     pub fn is_grave(&self) -> bool {
         self.starts.is_some() || self.impact.is_some_and(|impact| impact > Impact::Observe)
@@ -297,17 +282,14 @@ pub(super) fn of(
                 Some(version) => format!("{name} v{version}"),
                 None => format!("{name}, the newest version"),
             };
+            let found = cluster_view.playbook(manifest, name, *version);
             step.starts = Some(Starts {
                 playbook: name.clone(),
                 version: *version,
-                found: cluster_view
-                    .playbook(manifest, name, *version)
-                    .map(|found| found.version),
+                found: found.as_ref().map(|found| found.version),
                 wait: *wait,
             });
-            let worst = cluster_view
-                .playbook(manifest, name, *version)
-                .map(|found| worst(&found));
+            let worst = found.as_ref().map(|found| worst(found));
             step.impact = worst;
             step.tasks = tasks.count(&declared.over);
             step.parameters = known_parameters("", with, scope);
@@ -319,6 +301,25 @@ pub(super) fn of(
         Kind::Decide { .. } | Kind::Score { .. } | Kind::WaitEvent { .. } => {}
     }
     step
+}
+
+/// The properties of each step that are part of the plan's hash.
+pub(super) fn metadata(manifest: &Manifest, cluster_view: &ClusterView) -> Vec<StepMetadata> {
+    let of_step = |declared: &Step| {
+        let mut metadata = StepMetadata::of(declared);
+        if let Kind::Playbook { name, version, .. } = &declared.kind
+            && let Some(found) = cluster_view.playbook(manifest, name, *version)
+        {
+            (metadata.impact, metadata.starts) = (worst(&found), Some(found.version));
+        }
+        metadata
+    };
+    manifest
+        .steps
+        .iter()
+        .chain(&manifest.finally)
+        .map(of_step)
+        .collect()
 }
 
 /// The worst impact of a step and its undo, from this build's catalogue.

@@ -1,3 +1,6 @@
+use playbook::manifest::TargetSource;
+use serde_json::json;
+
 use super::cluster_view::AgentView;
 use super::*;
 use crate::state::Roles;
@@ -157,7 +160,8 @@ fn the_catalogue_that_the_plan_was_drawn_with_is_in_the_hash() {
             manifest_hash: plan.manifest_hash,
             inputs: &plan.inputs,
             config: &plan.config,
-            targets: &plan.targets,
+            targets: &HostSet::by_name(&plan.targets),
+            roster: None,
             steps: &steps,
             label_rule: LabelRule::AnyCase,
         };

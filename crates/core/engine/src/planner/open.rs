@@ -165,7 +165,8 @@ impl RunPlanner<'_> {
                 .run
                 .targets
                 .get(set)
-                .ok_or_else(|| format!("there is no target set {set}"))?[..],
+                .ok_or_else(|| format!("there is no target set {set}"))?
+                .to_slice()[..],
         };
         let (gone, items) = match items {
             Items::Values(values) => {
@@ -421,7 +422,7 @@ impl RunPlanner<'_> {
             let at = id
                 .as_str()
                 .and_then(|id| id.parse::<AgentId>().ok())
-                .and_then(|id| hosts.binary_search(&id).ok())
+                .and_then(|id| hosts.position(&id))
                 .ok_or_else(|| format!("host {id} of an item is not in the frozen set {}", host.within))?;
             items.push((value, at as u32));
         }

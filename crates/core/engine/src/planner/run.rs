@@ -16,6 +16,7 @@ use playbook::manifest::{FanOut, Kind, NeedState};
 
 use super::lists::{ListState, Lists, Lookup, Reader};
 use crate::command::{Decision, TaskError, Verdict};
+use crate::host_set::HostSet;
 use crate::limits::PASS_EVAL_STEPS_MAX;
 use crate::state::runs::tasks::{TaskCounts, TaskStatus};
 use crate::state::{Run, State, StepStatus};
@@ -283,7 +284,7 @@ impl<'a> RunPlanner<'a> {
     /// The target set that the step goes over has no hosts.
     fn has_empty_target_set(&self, step: u16) -> bool {
         match &self.run.declared(step).over {
-            FanOut::Targets(set) => self.run.targets.get(set).is_none_or(Vec::is_empty),
+            FanOut::Targets(set) => self.run.targets.get(set).is_none_or(HostSet::is_empty),
             _ => false,
         }
     }

@@ -14,6 +14,7 @@ use super::open::{Opening, parameters};
 use super::run::RunPlanner;
 use super::task_action::TaskWork;
 use crate::command::{Decision, InitialOutcome, NewTask, NewTasks, NewUndo, TaskError};
+use crate::host_set::HostSet;
 use crate::id::{AgentId, TaskKey};
 use crate::limits::{CHILD_MS_DEFAULT, PASS_EVAL_STEPS_MAX, RUN_STEPS_MAX};
 use crate::sources::{Sources, parsed};
@@ -260,7 +261,12 @@ impl RunPlanner<'_> {
     fn held(&self, of: u16, items: &[u32]) -> Vec<bool> {
         let state = &self.run.steps[usize::from(of)];
         let set = state.shared.as_ref().map_or("", |shared| &shared.set);
-        let hosts = self.run.targets.get(set).map_or(&[][..], |set| &set[..]);
+        let hosts = &self
+            .run
+            .targets
+            .get(set)
+            .map(HostSet::to_slice)
+            .unwrap_or_default()[..];
         let tasks: Vec<_> = items
             .iter()
             .map(|&item| {
@@ -459,7 +465,12 @@ impl RunPlanner<'_> {
         let parameters = self.all_parameters(of, &items, &with, PASS_EVAL_STEPS_MAX);
         // The next planning pass opens the rest.
         let items = &items[..parameters.len()];
-        let hosts = self.run.targets.get(&undone.set).map_or(&[][..], |set| &set[..]);
+        let hosts = &self
+            .run
+            .targets
+            .get(&undone.set)
+            .map(HostSet::to_slice)
+            .unwrap_or_default()[..];
         let held: Vec<_> = items
             .iter()
             .map(|&item| {

@@ -96,6 +96,7 @@ fn a_fan_out_takes_few_entries_and_ends() {
         fired: None,
         left_out: Vec::new(),
         label_rule: Default::default(),
+        fleet_sets: None,
         guards_reach: true,
         event: serde_json::Value::Null,
         group: serde_json::Value::Null,

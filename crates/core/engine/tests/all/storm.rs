@@ -216,7 +216,11 @@ fn the_firings_of_a_playbook_share_one_compilation() {
 
 /// Firings that wait for a leader, each with the hosts of its event.
 fn outbreak(level: u32, limits: &str, alerts: &[&[&str]]) -> World {
-    let mut world = World::with_agents(4);
+    outbreak_in(World::with_agents(4), level, limits, "", alerts)
+}
+
+/// `sets` are further target sets.
+fn outbreak_in(mut world: World, level: u32, limits: &str, sets: &str, alerts: &[&[&str]]) -> World {
     world.lead(false);
     world.apply(Actor::Leader, Command::RaiseLevel { to: level });
     for line in [
@@ -225,7 +229,7 @@ fn outbreak(level: u32, limits: &str, alerts: &[&[&str]]) -> World {
         "| triggers: [{event: authentication}]",
         "| inputs: {hosts: {type: list<host>, from: '${event.unmapped.hosts}'}}",
         &format!("| limits: {{{limits}}}"),
-        "| targets: {named: {hosts: '${inputs.hosts}'}}",
+        &format!("| targets: {{{sets} named: {{hosts: '${{inputs.hosts}}'}}}}"),
         "| steps: {look: {do: host.info, targets: named}}",
         "publish",
     ] {
@@ -332,4 +336,138 @@ fn firings_rely_on_the_locks_of_their_batch_only_if_those_are_taken() {
     world.apply(Actor::Leader, Command::Firings(batch));
     world.lead(true);
     assert_eq!(world.state.runs_active(), 3);
+}
+
+/// Seven alerts among twelve hosts, each of which is connected to the next. One host has a label.
+fn selecting(level: u32, condition: &str) -> World {
+    let mut world = World::with_agents(12);
+    world.line("labels a3 site west");
+    let facts = (0..12).map(|host| {
+        let facts = format!(
+            r#"{{"addresses":["10.0.0.{host}"],"connected":["10.0.0.{}"]}}"#,
+            host + 1
+        );
+        (format!("a{host}").parse().expect("an id"), facts)
+    });
+    let node = engine::id::NodeId(1);
+    let sessions = Command::Sessions {
+        node,
+        opened: Vec::new(),
+        closed: Vec::new(),
+        facts: facts.collect(),
+        statuses: Vec::new(),
+    };
+    world.apply(Actor::Node(node), sessions);
+    let alerts: &[&[&str]] = &[
+        &["a0"],
+        &["a0", "a5"],
+        &["printer"],
+        &["a9"],
+        &["a3", "a4"],
+        &["a7"],
+        &["a11"],
+    ];
+    let limits = "lock: {each: '${inputs.hosts}', on_conflict: drop_item}";
+    let sets = format!("rest: {{select: '{condition}', allow_empty: true}},");
+    outbreak_in(world, level, limits, &sets, alerts)
+}
+
+const OTHERS: &str = "!(agent.id in inputs.hosts) && !agent.peers.exists(p, p in inputs.hosts)";
+
+#[test]
+fn firings_in_batches_select_the_hosts_that_they_do_one_at_a_time() {
+    for (condition, last_hosts, shares_verdicts) in [
+        (OTHERS, 10, true),
+        ("agent.peers.exists(p, p in inputs.hosts)", 1, true),
+        (
+            "agent.id in inputs.hosts || size(agent.labels.site) == 4",
+            2,
+            true,
+        ),
+        ("!(agent.id in inputs.hosts) || agent.facts.absent", 11, true),
+        ("agent.online", 12, true),
+        ("agent.id != inputs.hosts[0]", 11, false),
+        ("agent.id in inputs.hosts || size(inputs.hosts) == 1", 12, false),
+    ] {
+        let expression = playbook::manifest::Expression(condition.into());
+        assert_eq!(
+            expr::eval::searched_lists(&expression, "inputs").is_some(),
+            shares_verdicts
+        );
+        let [single, batched] = [2, 3].map(|level| {
+            let mut world = selecting(level, condition);
+            world.lead(true);
+            assert_eq!(batches(&world).len(), usize::from(level == 3));
+            let restored = engine::State::decode(&world.state.encode()).expect("a state");
+            assert_eq!(restored.hash(), world.state.hash());
+            let runs = restored.active_runs();
+            Vec::from_iter(runs.map(|run| (run.targets.clone(), run.plan_hash, run.left_out.clone())))
+        });
+        assert_eq!(
+            (single.len(), single[5].0["rest"].len()),
+            (6, last_hosts),
+            "{condition}"
+        );
+        assert_eq!(single, batched, "{condition}");
+        for ((plain, ..), (shared, ..)) in single.iter().zip(&batched) {
+            for host in plain.values().flatten() {
+                assert_eq!(plain["rest"].position(host), shared["rest"].position(host));
+            }
+        }
+    }
+}
+
+#[test]
+fn firings_that_share_the_fleet_see_its_changes() {
+    let mut drafting = selecting(3, OTHERS);
+    drafting.lead(true);
+    let batch = batches(&drafting)[0];
+    let (agent, reason) = ("a1".parse().expect("an id"), "stolen".to_owned());
+    let revoke = Command::RevokeAgent { agent, reason };
+    let after_first = || {
+        let mut world = selecting(3, OTHERS);
+        world.apply(Actor::Leader, Command::Firings(batch[..1].to_vec()));
+        world
+    };
+    let [mut revoked, mut enrolled, mut labelled] = [(); 3].map(|()| after_first());
+    revoked.apply(Actor::Operator("alice".into()), revoke);
+    enrolled.line("token more uses=1 ttl=100000");
+    enrolled.line("enroll more key=new host=new");
+    labelled.line("labels a1 site east");
+    let (rest, stale) = (
+        Command::Firings(batch[1..].to_vec()),
+        Reply::Refused(Refusal::Stale),
+    );
+    let hashes = |world: &World| Vec::from_iter(world.state.active_runs().map(|run| run.plan_hash));
+    for (mut world, reply) in [(revoked, &stale), (enrolled, &stale), (labelled, &Reply::Done)] {
+        assert_eq!(world.apply(Actor::Leader, rest.clone()), *reply);
+        world.lead(true);
+        assert_ne!(hashes(&world)[5], hashes(&drafting)[5]);
+    }
+}
+
+#[test]
+fn firings_that_share_the_fleet_are_archived_with_their_hosts() {
+    let mut world = selecting(3, OTHERS);
+    world.lead(true);
+    (0..5).for_each(|_| world.line("tick 86400000"));
+    let run = world.state.runs_newest_first().next().expect("a run").clone();
+    let seen_index = world.state.applied_index();
+    let selection = engine::command::Selection {
+        seen_index,
+        runs: vec![run.id],
+        ..Default::default()
+    };
+    let command = Command::Archive(Box::new(engine::command::ArchiveCommand::Move(selection)));
+    let envelope = engine::command::Envelope {
+        request: None,
+        actor: Actor::Leader,
+        command,
+    };
+    let applied = world.state.apply(seen_index + 1, world.state.now(), &envelope);
+    let mut batch = applied.archived.expect("a batch");
+    for item in &mut batch.items {
+        *item = engine::state::history::archive::Item::decode(&item.encode()).expect("an item");
+    }
+    assert_eq!(batch.run(run.id).expect("the run").targets, run.targets);
 }

@@ -29,10 +29,21 @@ pub(crate) fn run(program: &Parsed, scope: &Scope<'_>) -> Result<Cel, String> {
 
 /// Evaluates a node of an expression that is outside of all comprehensions.
 pub(super) fn run_part(program: &Parsed, node: &IdedExpr, scope: &Scope<'_>) -> Result<Cel, String> {
+    run_noting(program, node, scope, None)
+}
+
+/// As [`run_part`]. `sought` gets each text that an `in` looks for.
+pub(super) fn run_noting(
+    program: &Parsed,
+    node: &IdedExpr,
+    scope: &Scope<'_>,
+    sought: Option<&mut Vec<Arc<str>>>,
+) -> Result<Cel, String> {
     let steps_max = STEPS_MAX + scope.extra_steps;
     let mut machine = Machine {
         program,
         scope,
+        sought,
         lookups: Lookups::default(),
         meter: Meter::new(steps_max),
     };
@@ -73,6 +84,7 @@ struct Machine<'p, 's> {
     scope: &'s Scope<'s>,
     meter: Meter,
     lookups: Lookups,
+    sought: Option<&'s mut Vec<Arc<str>>>,
 }
 
 impl<'p> Machine<'p, '_> {
@@ -269,6 +281,9 @@ impl<'p> Machine<'p, '_> {
             }
             (operators::IN, [item, container]) => {
                 let (item, container) = (self.eval(item, frame)?, self.eval(container, frame)?);
+                if let (Some(sought), Cel::Text(text)) = (&mut self.sought, &item) {
+                    sought.push(text.clone());
+                }
                 Ok(Cel::Bool(
                     self.contains(&item, &container)? || self.contains_respelled(id, &item, &container)?,
                 ))

@@ -34,6 +34,7 @@ mod program;
 mod required;
 mod shape;
 mod signatures;
+mod sought;
 mod spelling;
 mod syntax_hints;
 mod time;
@@ -65,6 +66,7 @@ pub use pattern::from_re2;
 pub use program::{ParseError, Parsed, Program, parse};
 pub use required::{compared_values, required_values};
 pub use shape::Shape;
+pub use sought::searched_lists;
 pub use syntax_hints::{Braced, braced, type_as_value};
 use value::Cel;
 
@@ -384,7 +386,8 @@ thread_local! {
     static PROGRAMS: RefCell<BTreeMap<String, Rc<Parsed>>> = const { RefCell::new(BTreeMap::new()) };
 }
 
-fn cached(expression: &Expression) -> Result<Rc<Parsed>, String> {
+/// As [`parse`], from the programs that this thread keeps.
+pub fn cached(expression: &Expression) -> Result<Rc<Parsed>, String> {
     PROGRAMS.with(|programs| {
         if let Some(parsed) = programs.borrow().get(&expression.0) {
             return Ok(parsed.clone());

@@ -4,9 +4,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Impact;
 use expr::Problems;
-use expr::eval::{self, EvalError, Scope, Shared};
+use expr::eval::{self, Scope};
 use serde_json::Value;
 
+use super::candidates::{Candidate, Candidates};
 use super::hosts::hosts_in;
 use super::{problem, problems};
 use crate::manifest::{Expression, FanOut, Kind, Manifest, Step, TargetSource, Template};
@@ -16,27 +17,14 @@ const NAMED_MAX: usize = 20;
 /// The most characters shown of a host's evaluation error, which can contain text from that host.
 const WHY_SHOWN: usize = 300;
 
-/// An agent that can be a target.
-#[derive(Clone, Debug)]
-pub struct Candidate<'a> {
-    /// The agent's id.
-    pub id: &'a str,
-    /// The agent as conditions see it: `{id, online, labels, facts, version, peers}`. May be null if no set uses
-    /// `select`.
-    pub agent: Shared,
-    /// `agent` without `id`, if the host chose its own id. Conditions that select hosts for an impact above `collect`
-    /// see this value. None: they see `agent`.
-    pub unconfirmed: Option<Shared>,
-}
-
 /// Resolves a host name to an agent id, or returns the reason why it cannot.
 pub type FindHost<'a> = &'a dyn Fn(&Value) -> Result<String, String>;
 
 /// The target sets of a plan.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Resolved {
-    /// By name: agent ids, sorted and distinct.
-    pub sets: BTreeMap<String, Vec<String>>,
+    /// By name: positions among the [`Candidates`], sorted and distinct.
+    pub sets: BTreeMap<String, Vec<usize>>,
     /// For each set, the hosts left out because its condition cannot be evaluated for them.
     pub untold: BTreeMap<String, UnevaluatedHosts>,
 }
@@ -58,22 +46,21 @@ pub fn resolve_targets(
     manifest: &Manifest,
     inputs: &Value,
     config: &Value,
-    agents: &[Candidate<'_>],
+    candidates: &mut Candidates,
     find: FindHost<'_>,
 ) -> Result<Resolved, Problems> {
     let scope = base(inputs, config);
-    let known: BTreeSet<&str> = agents.iter().map(|agent| agent.id).collect();
     let mut found = Vec::new();
     let mut resolved = Resolved::default();
-    let mut all = BTreeSet::new();
     for (name, set) in &manifest.targets {
         let hosts = match &set.source {
             TargetSource::Hosts(template) => {
-                listed(&scope, template, &known, find).map(|hosts| (hosts, None))
+                listed(&scope, template, &candidates.agents, find).map(|hosts| (hosts, None))
             }
             TargetSource::Select(condition) => {
                 let is_grave = disruptive_step(manifest, name).is_some();
-                selected(&scope, condition, agents, is_grave)
+                let verdicts = candidates.test(condition, is_grave, inputs, config);
+                selected(&scope, condition, &candidates.agents, &verdicts, is_grave)
             }
         };
         let (hosts, untold) = match hosts {
@@ -116,16 +103,14 @@ pub fn resolve_targets(
                 "narrow it, or raise the limit in a new version".to_owned(),
             ));
         }
-        all.extend(hosts.iter().cloned());
-        resolved.sets.insert(name.clone(), hosts.into_iter().collect());
+        resolved.sets.insert(name.clone(), hosts);
         resolved
             .untold
             .extend(untold.map(|untold| (name.clone(), untold)));
     }
-    if let Some(max) = manifest
-        .limits
-        .max_targets
-        .filter(|&max| all.len() > max as usize)
+    if let Some(max) = manifest.limits.max_targets
+        && let all = BTreeSet::from_iter(resolved.sets.values().flatten())
+        && all.len() > max as usize
     {
         let message = format!(
             "the plan has {} hosts, more than `limits.max_targets` of {max}",
@@ -162,7 +147,7 @@ pub fn named_hosts(manifest: &Manifest, inputs: &Value, config: &Value) -> Optio
 }
 
 /// The scope of target sets. It has no results of the run.
-fn base(inputs: &Value, config: &Value) -> Scope<'static> {
+pub(super) fn base(inputs: &Value, config: &Value) -> Scope<'static> {
     let mut scope = Scope::new();
     scope.bind("inputs", inputs);
     scope.bind("config", config);
@@ -190,7 +175,7 @@ pub fn reads_ids(condition: &Expression) -> bool {
 
 fn reads_of_host(condition: &Expression, is_meant: impl Fn(&str) -> bool) -> bool {
     // A condition that does not parse is assumed to read everything.
-    eval::parse(&condition.0).map_or(true, |parsed| {
+    eval::cached(condition).map_or(true, |parsed| {
         parsed
             .paths
             .iter()
@@ -221,9 +206,9 @@ pub fn disruptive_step<'a>(manifest: &'a Manifest, set: &str) -> Option<(&'a Ste
 fn listed(
     scope: &Scope<'_>,
     template: &Template,
-    known: &BTreeSet<&str>,
+    agents: &[Candidate],
     find: FindHost<'_>,
-) -> Result<BTreeSet<String>, String> {
+) -> Result<Vec<usize>, String> {
     let value = scope.render(template).map_err(|error| error.to_string())?;
     let Value::Array(items) = value else {
         return Err("`hosts` must be a list of hosts".to_owned());
@@ -231,11 +216,11 @@ fn listed(
     let mut hosts = BTreeSet::new();
     let (mut unknown, mut refused) = (Vec::new(), Vec::new());
     for item in items {
-        match find(&item) {
-            Ok(id) if known.contains(id.as_str()) => {
-                hosts.insert(id);
+        match find(&item).map(|id| agents.binary_search_by(|agent| agent.id.cmp(&id))) {
+            Ok(Ok(at)) => {
+                hosts.insert(at);
             }
-            Ok(_) => unknown.push(item.to_string()),
+            Ok(Err(_)) => unknown.push(item.to_string()),
             Err(why) => refused.push(why),
         }
     }
@@ -243,7 +228,7 @@ fn listed(
         refused.push(format!("there is no agent {}", named(&unknown, ", ")));
     }
     match refused.is_empty() {
-        true => Ok(hosts),
+        true => Ok(hosts.into_iter().collect()),
         false => Err(named(&refused, "; ")),
     }
 }
@@ -263,42 +248,24 @@ fn named(hosts: &[String], between: &str) -> String {
 fn selected(
     scope: &Scope<'_>,
     condition: &Expression,
-    agents: &[Candidate<'_>],
+    agents: &[Candidate],
+    verdicts: &[Option<bool>],
     is_grave: bool,
-) -> Result<(BTreeSet<String>, Option<UnevaluatedHosts>), String> {
-    let mut hosts = BTreeSet::new();
-    let (mut untold, mut first) = (Vec::new(), None);
-    for Candidate {
-        id,
-        agent,
-        unconfirmed,
-    } in agents
-    {
-        let mut inner = scope.child();
-        let unconfirmed = unconfirmed.as_ref().filter(|_| is_grave);
-        inner.bind_shared("agent", unconfirmed.unwrap_or(agent));
-        match inner.test(condition) {
-            Ok(true) => {
-                hosts.insert((*id).to_owned());
-            }
-            Ok(false) => {}
-            Err(why) => {
-                untold.push((*id).to_owned());
-                let reason = match unconfirmed {
-                    Some(_) if reads_ids(condition) => {
-                        format!(
-                            "the host chose its own id: run `cordon agent confirm {id}` once you have verified the host"
-                        )
-                    }
-                    _ => why.reason.clone(),
-                };
-                first.get_or_insert(EvalError { reason, ..why });
-            }
-        }
-    }
-    let Some(why) = first else {
+) -> Result<(Vec<usize>, Option<UnevaluatedHosts>), String> {
+    let with = |verdict| (0..agents.len()).filter(move |at| verdicts[*at] == verdict);
+    let (hosts, failed) = (with(Some(true)).collect(), with(None).map(|at| &agents[at]));
+    let first = failed
+        .clone()
+        .find_map(|host| Some((host, host.scope(scope, is_grave).test(condition).err()?)));
+    let Some((Candidate { id, unconfirmed, .. }, mut why)) = first else {
         return Ok((hosts, None));
     };
+    if is_grave && unconfirmed.is_some() && reads_ids(condition) {
+        why.reason = format!(
+            "the host chose its own id: run `cordon agent confirm {id}` once you have verified the host"
+        );
+    }
+    let untold = Vec::from_iter(failed.map(|host| host.id.clone()));
     // If evaluation fails for every host, the condition itself is wrong.
     if untold.len() == agents.len() {
         return Err(why.to_string());

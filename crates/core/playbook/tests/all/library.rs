@@ -20,13 +20,17 @@ fn ransomware_contain_becomes_a_plan() {
     let inputs = playbook::bind_inputs(&manifest, &json!({"hosts": ["b", "a", "b"]})).expect("inputs bind");
     assert_eq!(inputs["hosts"], json!(["b", "a"]));
     let agents = ["a", "b"].map(|id| playbook::Candidate {
-        id,
+        id: id.into(),
         agent: Shared::new(&json!({"id": id, "online": true, "labels": {}})),
         unconfirmed: None,
     });
-    let targets = playbook::resolve_targets(&manifest, &inputs, &json!({}), &agents, &playbook::by_id)
+    let mut agents = playbook::Candidates::new(agents);
+    let targets = playbook::resolve_targets(&manifest, &inputs, &json!({}), &mut agents, &playbook::by_id)
         .expect("targets resolve");
-    assert_eq!(targets.sets["all"], ["a", "b"]);
+    assert_eq!(
+        Vec::from_iter(targets.sets["all"].iter().map(|at| agents.id(*at))),
+        ["a", "b"]
+    );
     let kill = manifest
         .step(manifest.step_number("kill").expect("a step"))
         .expect("a step");

@@ -97,10 +97,11 @@ mod tests {
             ("c", json!({})),
         ];
         let fleet = fleet.map(|(id, labels)| playbook::Candidate {
-            id,
+            id: id.into(),
             agent: expr::eval::Shared::new(&json!({"id": id, "labels": labels})),
             unconfirmed: None,
         });
+        let mut fleet = playbook::Candidates::new(fleet);
         for minutes in [1, 30, 60, 360, 1440, 10_080] {
             let text = playbook(
                 Job::library("check").unwrap(),
@@ -113,8 +114,12 @@ mod tests {
             let inputs = playbook::bind_inputs(&manifest, &json!({})).unwrap();
             assert_eq!(inputs["alert"], true);
             let targets =
-                playbook::resolve_targets(&manifest, &inputs, &json!({}), &fleet, &playbook::by_id).unwrap();
-            assert_eq!(targets.sets[TARGETS], ["a"]);
+                playbook::resolve_targets(&manifest, &inputs, &json!({}), &mut fleet, &playbook::by_id)
+                    .unwrap();
+            assert_eq!(
+                Vec::from_iter(targets.sets[TARGETS].iter().map(|at| fleet.id(*at))),
+                ["a"]
+            );
         }
         assert!(
             [0, 7, 90, 300]

@@ -12,6 +12,7 @@ use super::containment::Containment;
 use super::former_keys::FormerKey;
 use super::lowered_demand::LoweredDemand;
 use super::machines::Machines;
+use super::roster::{LazyRoster, Roster};
 use super::sessions::continuity::Continuity;
 use crate::command::{HostStatus, Measure, Measures, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
@@ -331,6 +332,8 @@ pub struct Agents {
     online: usize,
     /// Derived.
     revoked: usize,
+    /// Derived. Each change of the ids, labels or revocations resets it.
+    roster: LazyRoster,
 }
 
 impl Agents {
@@ -387,11 +390,13 @@ impl Agents {
         if let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) {
             agent.revoked = Some(reason.to_owned());
             self.revoked += 1;
+            self.roster = LazyRoster::default();
         }
     }
 
     /// Adds an agent. Its key must not be in use.
     pub(crate) fn insert(&mut self, agent: Agent) {
+        self.roster = LazyRoster::default();
         for key in agent.good_keys().chain(agent.denied_keys.iter().copied()) {
             self.by_key.insert(key, agent.id.clone());
         }
@@ -403,6 +408,11 @@ impl Agents {
             self.isolated.insert(agent.id.clone());
         }
         self.by_id.insert(agent.id.clone(), Arc::new(agent));
+    }
+
+    /// The agents that can be targets.
+    pub(crate) fn roster(&self) -> &Roster {
+        self.roster.0.get_or_init(|| Arc::new(Roster::of(self)))
     }
 
     /// The index of the agents' names.
@@ -417,6 +427,7 @@ impl Agents {
 
     pub(crate) fn set_labels(&mut self, id: &AgentId, labels: &BTreeMap<String, String>) {
         self.change_names(id, |agent| agent.labels.clone_from(labels));
+        self.roster = LazyRoster::default();
     }
 
     pub(crate) fn set_facts(&mut self, id: &AgentId, facts: &str) {

@@ -7,5 +7,6 @@ pub(crate) mod former_keys;
 mod identities;
 mod lowered_demand;
 pub mod machines;
+pub(crate) mod roster;
 mod sessions;
 pub mod tokens;

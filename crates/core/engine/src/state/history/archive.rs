@@ -14,6 +14,7 @@ use crate::command::incidents::{IncidentId, StoredRecord};
 use crate::command::{Actor, ArchiveCommand, Selection};
 use crate::effect::Reply;
 use crate::error::Refusal;
+use crate::host_set::HostSet;
 use crate::id::{Digest, RunId};
 use crate::limits::{AUDIT_ITEM_RECORDS, AUDIT_RECORDS_MAX};
 use crate::snapshot::SnapshotError;
@@ -227,6 +228,13 @@ impl State {
     fn take_trees(&mut self, trees: BTreeMap<RunId, Vec<RunId>>) -> Vec<Item> {
         let ids = BTreeSet::from_iter(trees.values().flatten().copied());
         let mut runs = self.runs.take_finished(&ids);
+        // An item of the archive is read by itself.
+        for run in runs
+            .values_mut()
+            .filter(|run| run.targets.values().any(HostSet::is_shared))
+        {
+            Arc::make_mut(run).targets.values_mut().for_each(HostSet::unshare);
+        }
         let manifests =
             BTreeMap::from_iter(runs.values().map(|run| (run.manifest_hash, run.manifest.clone())));
         let mut approvals = BTreeMap::<RunId, Vec<Approval>>::new();

@@ -16,6 +16,7 @@ use playbook::manifest::{FanOut, Need, NeedState};
 use super::Run;
 use super::steps::{StepState, StepStatus};
 use super::tasks::{Task, TaskStatus};
+use crate::host_set::HostSet;
 use crate::time::Timestamp;
 
 impl Run {
@@ -177,7 +178,7 @@ impl Run {
             return;
         }
         let hosts = match &self.declared(step).over {
-            FanOut::Targets(set) => self.targets.get(set).map_or(0, Vec::len) as u32,
+            FanOut::Targets(set) => self.targets.get(set).map_or(0, HostSet::len) as u32,
             _ => 0,
         };
         self.steps[usize::from(step)].free = BTreeSet::new();
@@ -257,7 +258,7 @@ impl Run {
             }
             FanOut::Once => return false,
         };
-        let hosts = self.targets.get(set).map_or(0, Vec::len) as u32;
+        let hosts = self.targets.get(set).map_or(0, HostSet::len) as u32;
         self.declared(step).follows()
             && ended_well(&self.steps[usize::from(step)])
             && (0..hosts).any(|host| self.host_may_advance(step, host))
@@ -360,7 +361,7 @@ impl Run {
         let FanOut::Targets(set) = &self.declared(step).over else {
             return false;
         };
-        let hosts = self.targets.get(set).map_or(0, Vec::len);
+        let hosts = self.targets.get(set).map_or(0, HostSet::len);
         !state.tasks.is_empty()
             && state.tasks.len() < hosts
             && self.declared(step).follows()

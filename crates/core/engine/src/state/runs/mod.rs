@@ -38,6 +38,7 @@ use self::tasks::Task;
 use self::undo::Undo;
 use crate::access::Scope;
 use crate::command::{LabelRule, TaskError};
+use crate::host_set::HostSets;
 use crate::id::{AgentId, AttemptKey, Digest, RunId, TaskKey, TriggerId};
 use crate::limits::{CALLS_PARALLEL_DEFAULT, DEPTH_MAX, FINISHED_TASK_BYTES_MAX};
 use crate::lists::large_bytes;
@@ -98,7 +99,8 @@ pub struct Run {
     /// The bound and validated inputs, as an object.
     pub inputs: Arc<Value>,
     /// The target sets by name, each sorted and frozen at the start.
-    pub targets: BTreeMap<String, Vec<AgentId>>,
+    #[serde(serialize_with = "crate::host_set::serialize_own")]
+    pub targets: HostSets,
     /// The cluster's named constants at planning time.
     pub config: Arc<Value>,
     /// The event that triggered it; null: a person started it.

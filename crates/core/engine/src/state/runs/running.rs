@@ -11,6 +11,7 @@ use super::{Run, RunStatus, TriggerOrigin};
 use crate::command::{Actor, Custody, StartRun, SubmittedEvidence};
 use crate::effect::Reply;
 use crate::error::Refusal;
+use crate::host_set::{HostSet, HostSets};
 use crate::id::{AgentId, Digest, RunId};
 use crate::limits::{
     ACTIVE_RUNS_MAX, CUSTODY_RECORDS_MAX, HANDED_IN_TEXT_BYTES_MAX, MESSAGE_BYTES_MAX, RUN_TARGETS_MAX,
@@ -91,7 +92,11 @@ impl State {
         let steps = usize::from(manifest.step_count());
         within("steps", steps, STEPS_MAX)?;
         within("active runs", self.runs.active().len() + 1, ACTIVE_RUNS_MAX)?;
-        let hosts = start.targets.values().map(Vec::len).sum();
+        let mut targets = HostSet::by_name(&start.targets);
+        if let Some(sets) = &start.fleet_sets {
+            targets.extend(self.agents.roster().resolve(sets)?);
+        }
+        let hosts = targets.values().map(HostSet::len).sum();
         within("targets of one run", hosts, RUN_TARGETS_MAX)?;
         if let Some(limit) = manifest.limits.max_targets {
             within("targets of the playbook", hosts, limit as usize)?;
@@ -108,13 +113,13 @@ impl State {
             }
         }
         for (name, set) in &manifest.targets {
-            match start.targets.get(name).map(Vec::as_slice) {
+            match targets.get(name) {
                 None => {
                     return Err(Refusal::Invalid(format!(
                         "the target set {name} was not resolved"
                     )));
                 }
-                Some([]) if !set.allow_empty => {
+                Some(hosts) if hosts.is_empty() && !set.allow_empty => {
                     return Err(Refusal::Invalid(format!("the target set {name} is empty")));
                 }
                 Some(hosts) => {
@@ -128,16 +133,12 @@ impl State {
                 }
             }
         }
-        let scope = self.check_targets_in_scope(start, &requester, parent)?;
-        let plan_hash = self.plan_hash(start, manifest)?;
+        let scope = self.check_targets_in_scope(start, &targets, &requester, parent)?;
+        let plan_hash = self.plan_hash(start, &targets, manifest)?;
         let line = parent.map_or_else(BTreeSet::new, |parent| self.line_of(parent.attempt.task.run));
         self.check_claims(manifest, &start.claims, &line)?;
         let deadline = manifest.limits.timeout_ms.map(|ms| self.now.plus_ms(ms));
-        let counts: Vec<_> = start
-            .targets
-            .iter()
-            .map(|(name, hosts)| (name, hosts.len()))
-            .collect();
+        let counts: Vec<_> = targets.iter().map(|(name, hosts)| (name, hosts.len())).collect();
         let mut detail = json!({
             "playbook": manifest.playbook, "version": manifest.version,
             "manifest": start.manifest_hash, "targets": counts,
@@ -185,7 +186,7 @@ impl State {
             plan_hash,
             requester,
             inputs: Arc::new(sorted(&start.inputs)),
-            targets: start.targets.clone(),
+            targets: targets.clone(),
             config: Arc::new(sorted(&start.config)),
             event: Arc::new(sorted(&start.event)),
             group: Arc::new(sorted(&start.group)),
@@ -211,7 +212,7 @@ impl State {
             label_rule: start.label_rule,
             trigger,
         });
-        self.add_requesters_of_settings(start, manifest);
+        self.add_requesters_of_settings(start, &targets, manifest);
         self.timers.change(Timer::Run(start.run), None, deadline);
         ctx.out.runs.insert(start.run);
         self.record(ctx, "run.start", start.run.to_string(), &detail);
@@ -222,7 +223,12 @@ impl State {
     ///
     /// # Errors
     /// The hash differs from the expected one.
-    fn plan_hash(&self, start: &StartRun, manifest: &Manifest) -> Result<Option<Digest>, Refusal> {
+    fn plan_hash(
+        &self,
+        start: &StartRun,
+        targets: &HostSets,
+        manifest: &Manifest,
+    ) -> Result<Option<Digest>, Refusal> {
         let Some(plan_metadata) = &start.plan_metadata else {
             return Ok(None);
         };
@@ -236,7 +242,8 @@ impl State {
             manifest_hash: start.manifest_hash,
             inputs: &start.inputs,
             config: &start.config,
-            targets: &start.targets,
+            targets,
+            roster: start.fleet_sets.as_ref().map(|_| self.agents.roster()),
             steps: &plan_metadata.steps,
             event: &start.event,
             group: &start.group,

@@ -119,18 +119,19 @@ impl World {
             .agents()
             .filter(|a| a.revoked.is_none())
             .map(|a| playbook::Candidate {
-                id: a.id.as_str(),
+                id: a.id.to_string(),
                 agent: Shared::new(
                     &json!({"id": a.id, "online": a.is_online(), "labels": a.labels, "facts": {}}),
                 ),
                 unconfirmed: None,
             })
             .collect();
-        playbook::resolve_targets(manifest, &self.inputs, &json!({}), &agents, &playbook::by_id)
+        let mut agents = playbook::Candidates::new(agents);
+        playbook::resolve_targets(manifest, &self.inputs, &json!({}), &mut agents, &playbook::by_id)
             .expect("targets")
             .sets
             .into_iter()
-            .map(|(name, hosts)| (name, hosts.iter().map(|h| agent(h)).collect()))
+            .map(|(name, hosts)| (name, hosts.iter().map(|at| agent(agents.id(*at))).collect()))
             .collect()
     }
 

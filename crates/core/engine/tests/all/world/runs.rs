@@ -53,6 +53,7 @@ impl World {
                     fired: None,
                     left_out: Vec::new(),
                     label_rule: Default::default(),
+                    fleet_sets: None,
                     guards_reach: false,
                 };
                 self.ask(self.actor.clone(), Command::StartRun(Box::new(start)));

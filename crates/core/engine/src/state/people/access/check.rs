@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::access::{Denial, Party, Permission, Scope};
 use crate::command::{Custody, StartRun, SubmittedEvidence};
+use crate::host_set::HostSets;
 use crate::id::{AgentId, ApprovalId, Digest, RunId};
 use crate::state::runs::children::Parent;
 use crate::state::{Approval, Run, State};
@@ -66,6 +67,7 @@ impl State {
     pub(in crate::state) fn check_targets_in_scope(
         &self,
         start: &StartRun,
+        targets: &HostSets,
         requester: &str,
         parent: Option<Parent>,
     ) -> Result<Scope, Denial> {
@@ -79,11 +81,12 @@ impl State {
             operator: requester,
             scope,
         };
-        start
-            .targets
-            .values()
-            .flatten()
-            .try_for_each(|host| view.check_host(host))?;
+        if !view.is_whole_fleet() {
+            targets
+                .values()
+                .flatten()
+                .try_for_each(|host| view.check_host(host))?;
+        }
         Ok(scope.clone())
     }
 }

@@ -12,6 +12,7 @@ use serde_json::json;
 
 use crate::access::Permission;
 use crate::command::{Actor, DocumentKind, GiveAnswer, HookFormat, StartRun, TakeEvents};
+use crate::host_set::HostSets;
 use crate::id::{AgentId, RunId};
 use crate::level::GUARDS_LEVEL;
 use crate::state::events::hooks::Hook;
@@ -173,7 +174,12 @@ impl State {
     }
 
     /// Nobody reads the plan of a triggered run. So whoever set the constants and labels that it reads has chosen for it.
-    pub(in crate::state) fn add_requesters_of_settings(&mut self, start: &StartRun, manifest: &Manifest) {
+    pub(in crate::state) fn add_requesters_of_settings(
+        &mut self,
+        start: &StartRun,
+        targets: &HostSets,
+        manifest: &Manifest,
+    ) {
         if !self
             .runs
             .get(&start.run)
@@ -192,7 +198,7 @@ impl State {
         let mut people: BTreeSet<&String> = constants.map(|(_, person)| person).collect();
         for (name, set) in &manifest.targets {
             if matches!(&set.source, TargetSource::Select(condition) if condition.0.contains("labels")) {
-                let hosts = start.targets.get(name).into_iter().flatten();
+                let hosts = targets.get(name).into_iter().flatten();
                 people.extend(hosts.filter_map(|host| choices.labels.get(host)).flatten());
             }
         }
