@@ -2,10 +2,7 @@
 //!
 //! A real agent applies real nftables rules in a network namespace, so this needs root.
 
-mod scans;
-
 use std::net::SocketAddr;
-use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, bail, ensure};
@@ -15,7 +12,6 @@ use testbed::{AgentProcess, IsolationSupport, all_online, namespace};
 
 use crate::deployment::{self, Deployment};
 use crate::{door, percentile};
-use scans::Scans;
 
 const ISOLATE: &str = r#"
 playbook: bench-alert
@@ -44,8 +40,8 @@ const PROBE_EVERY: Duration = Duration::from_millis(4);
 /// How long a host may stay connected.
 const ROUND_MAX: Duration = Duration::from_secs(30);
 
-/// Prints one line. With `scanning`, the fleet scans that folder meanwhile.
-pub fn run(rounds: usize, scanning: Option<PathBuf>) -> anyhow::Result<()> {
+/// Prints one line.
+pub fn run(rounds: usize) -> anyhow::Result<()> {
     let support = namespace::survey_with(&std::env::current_exe()?, false);
     if let IsolationSupport::Loopback { why, .. } = support {
         bail!("isolation needs root, namespaces and nft: {why}");
@@ -53,21 +49,17 @@ pub fn run(rounds: usize, scanning: Option<PathBuf>) -> anyhow::Result<()> {
     // Only threads that start after this are in the new network.
     let measuring = std::thread::spawn(move || {
         namespace::enter_network()?;
-        tokio::runtime::Runtime::new()?.block_on(Box::pin(measure(support, rounds, scanning.as_deref())))
+        tokio::runtime::Runtime::new()?.block_on(Box::pin(measure(support, rounds)))
     });
     measuring
         .join()
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic))
 }
 
-async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Path>) -> anyhow::Result<()> {
+async fn measure(support: IsolationSupport, rounds: usize) -> anyhow::Result<()> {
     namespace::loopback_up().await?;
     let mut deployment = Deployment::start_in(support).await?;
     let agent = AgentProcess::prepare(&mut deployment.world, &deployment.cluster, "web-1", "").await?;
-    let mut scans = None;
-    if let Some(folder) = scanning {
-        scans = Some(Scans::prepare(&deployment, agent.id(), folder).await?);
-    }
     agent.enroll(&deployment.cluster, &deployment.operator).await?;
     agent.start().await?;
     all_online(&deployment.operator, std::slice::from_ref(&agent)).await?;
@@ -79,9 +71,6 @@ async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Pat
     let mut api = deployment.api(0).await?;
     let (mut answered_us, mut isolated_us, mut reported_us) = (Vec::new(), Vec::new(), Vec::new());
     for round in 0..rounds {
-        if let Some(scans) = &mut scans {
-            scans.keep_up(&deployment).await?;
-        }
         ensure!(
             agent.machine.probe(outside).await?.reachable,
             "the host is isolated before the alert"
@@ -116,9 +105,6 @@ async fn measure(support: IsolationSupport, rounds: usize, scanning: Option<&Pat
         );
         let release = deployment::start(&mut api, RELEASE, &json!({})).await?;
         deployment::succeeded(&mut api, &release).await?;
-    }
-    if let Some(scans) = scans {
-        scans.finish().await?;
     }
     answered_us.sort_unstable();
     isolated_us.sort_unstable();

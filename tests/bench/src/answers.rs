@@ -24,6 +24,8 @@ const PACKAGES: usize = 600;
 
 /// All hosts share the memory and the open files of this process.
 static QUERYING: Semaphore = Semaphore::const_new(1_500);
+/// They share its threads too. If all made their rows at once, no upload and no heartbeat would leave for seconds.
+static MAKING: Semaphore = Semaphore::const_new(8);
 /// They also share the threads that one agent has for uploads.
 static CHECKING: Semaphore = Semaphore::const_new(16);
 
@@ -33,6 +35,9 @@ pub async fn query(context: &Context) -> Result<Value, ActionError> {
         Vec::from_iter((0..COMMON_ROWS).map(|number| unit(&number.to_string()).to_string()))
     });
     let _turn = QUERYING.acquire().await;
+    let making = MAKING.acquire().await;
+    tokio::task::yield_now().await;
+    drop(making);
     let (host, seed) = (&context.environment.agent_id, seed(context));
     let own = Vec::from_iter((0..OWN_ROWS).map(|number| unit(&format!("{host}-{number}")).to_string()));
     let mut rows = Vec::from_iter(COMMON.iter());

@@ -136,23 +136,23 @@ fn loopback() -> IsolationSupport {
 pub struct Usage {
     /// Of the coordinators, and of this process with its clients and its swarm.
     pub processor_us: u64,
-    /// Of the log.
-    pub entries: u64,
+    /// Of the coordinators alone.
+    pub coordinators_us: u64,
 }
 
 impl Usage {
-    pub async fn of(deployment: &Deployment) -> anyhow::Result<Usage> {
+    pub fn of(deployment: &Deployment) -> anyhow::Result<Usage> {
         let nodes = deployment.cluster.nodes.iter();
         Ok(Usage {
-            processor_us: crate::processor::used_us(nodes.map(testbed::Node::pid))?,
-            entries: deployment.operator.status().await?.applied_index,
+            processor_us: crate::processor::used_us(nodes.clone().map(testbed::Node::pid))?,
+            coordinators_us: crate::processor::used_by_others_us(nodes.map(testbed::Node::pid))?,
         })
     }
 
     pub fn since(self, before: Usage) -> Usage {
         Usage {
             processor_us: self.processor_us - before.processor_us,
-            entries: self.entries - before.entries,
+            coordinators_us: self.coordinators_us - before.coordinators_us,
         }
     }
 }

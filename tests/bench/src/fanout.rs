@@ -1,15 +1,19 @@
-//! One task on every agent of a swarm, from the request to the end of the run: all results are committed.
+//! One task on every agent of a swarm, from the request to the end of the run: all results are committed. Also what a
+//! coordinator needs for that swarm.
 
 use std::time::{Duration, Instant};
 
-use serde_json::json;
+use serde_json::{Value, json};
 
+use crate::compare::rows;
 use crate::deployment::{self, Deployment, Usage};
-use crate::percentile;
 use crate::swarm::Swarm;
+use crate::{memory, percentile};
 
 /// How long a swarm may take to attach.
 pub const ATTACH_MAX: Duration = Duration::from_secs(120);
+/// For how long an idle fleet is watched.
+const IDLE: Duration = Duration::from_secs(15);
 
 const PLAYBOOK: &str = "
 playbook: bench-fanout
@@ -28,7 +32,7 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
         swarm.attach(&deployment, ATTACH_MAX).await?;
         let mut runs = Vec::new();
         let mut took_us = Vec::new();
-        let before = Usage::of(&deployment).await?;
+        let before = Usage::of(&deployment)?;
         for round in 0..rounds {
             let mut api = deployment.api(round).await?;
             let began = Instant::now();
@@ -47,8 +51,9 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
             );
             runs.push(run);
         }
-        let used = Usage::of(&deployment).await?.since(before);
+        let used = Usage::of(&deployment)?.since(before);
         let verdict = swarm.log().check(&deployment.operator, &runs).await?;
+        let needs = needs(&deployment, agents).await?;
         swarm.stop().await?;
         deployment.stop().await?;
         took_us.sort_unstable();
@@ -60,6 +65,8 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
             "max_ms": took_us.last().copied().unwrap_or(0) / 1_000,
             "tasks_per_s": (agents as f64 / (p50_us as f64 / 1e6)).round(),
             "processor_us": used.processor_us / verdict.tasks.max(1),
+            "coordinators_us": used.coordinators_us / verdict.tasks.max(1),
+            "each_coordinator": needs,
             "n": rounds,
             "tasks_checked": verdict.tasks,
             "duplicates": verdict.duplicates,
@@ -68,4 +75,29 @@ pub async fn run(agents: &[usize], rounds: usize) -> anyhow::Result<()> {
         println!("{line}");
     }
     Ok(())
+}
+
+/// What a coordinator uses while the fleet is idle, and for a grouped query. Memory is the largest; the rest are means.
+async fn needs(deployment: &Deployment, agents: usize) -> anyhow::Result<Value> {
+    let nodes = &deployment.cluster.nodes;
+    let peak_mib = || {
+        nodes.iter().try_fold(0, |peak, node| {
+            anyhow::Ok(
+                memory::status_of(node.pid())?
+                    .vmhwm
+                    .map_or(peak, |kib| peak.max(kib / 1024)),
+            )
+        })
+    };
+    let (count, before) = (nodes.len() as u64, Usage::of(deployment)?);
+    tokio::time::sleep(IDLE).await;
+    let idle = Usage::of(deployment)?;
+    let (memory_mib, disk_bytes) = (peak_mib()?, rows::stored_bytes(deployment)?);
+    rows::grouped(deployment, agents).await?;
+    Ok(json!({
+        "idle_millicores": idle.since(before).coordinators_us / count / IDLE.as_millis() as u64,
+        "query_processor_ms": Usage::of(deployment)?.since(idle).coordinators_us / count / 1_000,
+        "memory_mib": memory_mib, "memory_after_query_mib": peak_mib()?,
+        "disk_bytes": disk_bytes / count, "disk_after_query_bytes": rows::stored_bytes(deployment)? / count,
+    }))
 }

@@ -34,8 +34,6 @@ steps:
 "#;
 /// How long the hosts may wait for their orders, and the runs may take to end.
 const ROUND_MAX: Duration = Duration::from_secs(120);
-/// The alerts of the row whose plans each read the whole fleet.
-const SELECTING_ALERTS: usize = 10;
 /// Hosts that are being confirmed at once.
 const CONFIRMING: usize = 16;
 
@@ -47,10 +45,9 @@ pub async fn compare(agents: u32, count: u16) -> anyhow::Result<()> {
     let hosts = BTreeSet::from_iter(swarm.ids().step_by(10));
     allow_isolation(&deployment, &hosts, agents).await?;
     let clients = door::hook(&deployment, "outbreak", "").await?;
-    let few = hosts.iter().copied().take(SELECTING_ALERTS).collect();
-    for (kind, playbook, hosts) in [
-        ("without select", PLAYBOOK.to_owned(), hosts),
-        ("with the selects of ransomware-response", with_selectors()?, few),
+    for (kind, playbook) in [
+        ("without select", PLAYBOOK.to_owned()),
+        ("with the selects of ransomware-response", with_selectors()?),
     ] {
         let work = format!(
             "an alert for each of {} of {agents} simulated agents, until each has its order to isolate; caps raised, {kind}",
@@ -87,7 +84,8 @@ async fn row(
     Rounds::alternate(count, async |rounds| {
         round += 1;
         let (mut api, inputs) = (deployment.api(round).await?, json!({"hosts": hosts}));
-        let start = async { deployment::start(&mut api, playbook, &inputs).await.map(drop) };
+        // Both rows have the same yardstick: a run without `select`.
+        let start = async { deployment::start(&mut api, PLAYBOOK, &inputs).await.map(drop) };
         let one_run = measure(deployment, swarm, hosts, 1, start).await?;
         let body: String = hosts.iter().map(|host| alert(host) + "\n").collect();
         let post = async {
@@ -142,7 +140,7 @@ async fn measure(
     run_count: usize,
     cause: impl Future<Output = anyhow::Result<()>>,
 ) -> anyhow::Result<Value> {
-    let (log, before) = (swarm.log(), Usage::of(deployment).await?);
+    let (log, before) = (swarm.log(), Usage::of(deployment)?);
     let (earlier, began) = (log.len(), Instant::now());
     cause.await?;
     while log.len() < earlier + hosts.len() {
@@ -154,7 +152,7 @@ async fn measure(
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
     deployment.active(0, ROUND_MAX).await?;
-    let used = Usage::of(deployment).await?.since(before);
+    let used = Usage::of(deployment)?.since(before);
     let orders = log.after(earlier);
     let ordered = BTreeSet::from_iter(orders.iter().map(|order| &*order.agent));
     let runs = Vec::from_iter(BTreeSet::from_iter(

@@ -1,8 +1,9 @@
 //! Searches in one event store, in this process, beside a plain read of the store's files.
 
+use std::io::Read as _;
 use std::net::Ipv4Addr;
-use std::path::Path;
-use std::time::Instant;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, Error, bail, ensure};
 use coordinator::events::filter_of;
@@ -11,67 +12,12 @@ use expr::eval::Condition;
 use playbook::manifest::Kind;
 use serde_json::{Value, json};
 
-use crate::compare::read_all;
 use crate::compare::rounds::Rounds;
-use crate::percentile;
 
 const AUTHENTICATION: u64 = 3002;
 const START_MS: u64 = 1_800_000_000_000;
 /// All logins of one block come from here.
 const ATTACKER: Ipv4Addr = Ipv4Addr::new(203, 0, 113, 9);
-
-/// Few events match, so no search ends early. The last one has no shortcut, and evaluates each distinct address.
-const CONDITIONS: [&str; 6] = [
-    "event.status_id == 1 && event.src_endpoint.ip == '10.0.0.0'",
-    "event.src_endpoint.ip == '10.0.0.0' || event.user.name in ['nobody', 'guest']",
-    "event.src_endpoint.port > 65533",
-    "event.message.contains('10.0.0.0 port')",
-    "event.message.matches('user0 from 10[.]0[.]')",
-    "size(event.src_endpoint.ip) == 8 && event.status_id == 1",
-];
-
-/// Prints one line for the store, and one for each condition.
-pub fn run(events: u64, block_events: u64, rounds: usize) -> anyhow::Result<()> {
-    ensure!(block_events > 0, "a block has at least one event");
-    let folder = tempfile::tempdir()?;
-    let blocks = events.div_ceil(block_events);
-    let events = blocks * block_events;
-    let began = Instant::now();
-    let store = Store::open(folder.path())?;
-    let (head, json_bytes) = fill(&store, blocks, block_events)?;
-    store.write_all()?;
-    let written_per_s = (events as f64 / began.elapsed().as_secs_f64()) as u64;
-    let read_us = read_files_us(folder.path())?;
-    let line = json!({
-        "bench": "search-store", "events": events, "json_bytes": json_bytes, "stored_bytes": store.size_bytes(),
-        "written_per_s": written_per_s, "read_files_us": read_us,
-    });
-    println!("{line}");
-
-    for source in CONDITIONS {
-        let condition = Condition::new(source, &Value::Null, &Value::Null).map_err(Error::msg)?;
-        let (mut took_us, mut matched) = (Vec::new(), 0);
-        for _ in 0..rounds {
-            let began = Instant::now();
-            let found = search(&store, head, &condition)?;
-            took_us.push(began.elapsed().as_micros() as u64);
-            ensure!(
-                found.searched == events,
-                "{source} searched only {} events",
-                found.searched
-            );
-            matched = found.events.len();
-        }
-        took_us.sort_unstable();
-        let p50_us = percentile(&took_us, 50);
-        let line = json!({
-            "bench": "search", "where": source, "events": events, "matched": matched, "p50_us": p50_us,
-            "times_read_files": p50_us as f64 / read_us as f64, "n": rounds,
-        });
-        println!("{line}");
-    }
-    Ok(())
-}
 
 /// Prints the rows of `compare`: the search with which `login-response` asks for an address, over all stored events.
 pub async fn compare(events: u64, count: u16) -> anyhow::Result<()> {
@@ -79,7 +25,7 @@ pub async fn compare(events: u64, count: u16) -> anyhow::Result<()> {
     let (source, inputs) = (enrichment()?, json!({"ip": ATTACKER}));
     let folder = tempfile::tempdir()?;
     let store = Store::open(folder.path())?;
-    let (head, _) = fill(&store, events / BLOCK_EVENTS, BLOCK_EVENTS)?;
+    let head = fill(&store, events / BLOCK_EVENTS, BLOCK_EVENTS)?;
     ensure!(store.size_bytes() > 0, "{events} events fill no file; give more");
     let events = head.number * BLOCK_EVENTS;
     let work = format!("one address among {events} stored events");
@@ -138,16 +84,15 @@ fn search(store: &Store, head: Head, condition: &Condition) -> Result<Found, eve
     store.search(&query)
 }
 
-/// Returns the last block, and the size of all events as JSON. The newest blocks stay in memory, as on a coordinator.
-fn fill(store: &Store, blocks: u64, block_events: u64) -> anyhow::Result<(Head, usize)> {
-    let (mut head, mut json_bytes) = (Head::default(), 0);
+/// Returns the last block. The newest blocks stay in memory, as on a coordinator.
+fn fill(store: &Store, blocks: u64, block_events: u64) -> anyhow::Result<Head> {
+    let mut head = Head::default();
     for block in 0..blocks {
         let first = block * block_events;
         let at_ms = START_MS + first * 50;
         let texts: Vec<_> = (first..first + block_events)
             .map(|n| login(n, at_ms, block == blocks / 2))
             .collect();
-        json_bytes += texts.iter().map(String::len).sum::<usize>();
         let events: Vec<_> = texts
             .iter()
             .map(|json| Event {
@@ -171,7 +116,7 @@ fn fill(store: &Store, blocks: u64, block_events: u64) -> anyhow::Result<(Head, 
         }
     }
     store.write_due(0)?;
-    Ok((head, json_bytes))
+    Ok(head)
 }
 
 /// Nearly every address and message is unique, which is the worst case for the columns.
@@ -203,4 +148,26 @@ fn read_files_us(folder: &Path) -> std::io::Result<u64> {
         std::hint::black_box(std::fs::read(entry?.path())?);
     }
     Ok(began.elapsed().as_micros() as u64)
+}
+
+/// How long it takes to read each file of a folder, on all cores.
+fn read_all(folder: &Path) -> anyhow::Result<Duration> {
+    let began = Instant::now();
+    let paths = std::fs::read_dir(folder)?.map(|entry| Ok(entry?.path()));
+    let paths = paths.collect::<std::io::Result<Vec<_>>>()?;
+    let share = paths.len().div_ceil(std::thread::available_parallelism()?.get());
+    std::thread::scope(|scope| {
+        let read = |paths: &[PathBuf]| {
+            let mut buffer = vec![0; 128 << 10];
+            for path in paths {
+                let mut file = std::fs::File::open(path)?;
+                while file.read(&mut buffer)? > 0 {}
+            }
+            anyhow::Ok(())
+        };
+        let threads = Vec::from_iter(paths.chunks(share).map(|paths| scope.spawn(move || read(paths))));
+        let mut ended = threads.into_iter().map(|thread| thread.join());
+        ended.try_for_each(|read| read.unwrap_or_else(|panic| std::panic::resume_unwind(panic)))
+    })?;
+    Ok(began.elapsed())
 }

@@ -35,16 +35,12 @@ use tokio_util::sync::CancellationToken;
 
 use crate::deployment::Deployment;
 
-/// The action that a swarm's agent works on until it is told to stop.
-pub const ENDLESS: &str = "process.list";
 /// Enrolments under way at once, on one connection each.
 const ENROLLING: usize = 8;
 /// How long a token lives.
 const TOKEN_MS: u64 = 3_600_000;
 /// How long a stopped agent may take to say goodbye.
 const GOODBYE_MAX: Duration = Duration::from_secs(30);
-/// The scans of a swarm end evenly over this time.
-const SCAN_MS_MAX: u64 = 5_000;
 /// Runs that are compared at once.
 const CHECKING: usize = 8;
 
@@ -142,20 +138,9 @@ impl Swarm {
         })
     }
 
-    /// Disables the random delay before dialling, which normally spreads the load on a cluster.
-    pub fn without_pause(&mut self) {
-        self.settings.times.spread_ms = 0;
-    }
-
     /// Lets the agents dial these endpoints in the place of the coordinators'.
     pub fn dial(&mut self, endpoints: Vec<String>) {
         self.endpoints = endpoints;
-    }
-
-    /// Takes an agent out of the swarm before it starts. Returns its id and its credentials.
-    pub fn take_one(&mut self) -> anyhow::Result<(String, ClientTls)> {
-        let member = self.members.pop().context("the swarm has no agents")?;
-        Ok((member.identity.spiffe().id().to_owned(), member.tls))
     }
 
     /// The number of agents.
@@ -180,7 +165,6 @@ impl Swarm {
             let executor = Noop {
                 agent: id.into(),
                 log: self.log.clone(),
-                scan_ms: SCAN_MS_MAX * number as u64 / self.members.len() as u64,
             };
             let parts = Parts {
                 agent_id: id.to_owned(),
@@ -197,7 +181,7 @@ impl Swarm {
                 settings: self.settings.clone(),
                 journal: Journal::Memory(MemoryJournal::default()),
                 executor: Arc::new(executor),
-                facts: Facts::Fixed(json!({"hostname": id, "os": "linux"}).to_string().into()),
+                facts: Facts::Fixed(facts(id, number, self.members.len()).to_string().into()),
                 status: agent::status::HostStatus::default(),
                 reloads: None,
                 endpoints_file: None,
@@ -229,6 +213,12 @@ impl Swarm {
     }
 }
 
+/// Each host has connections to the next three.
+fn facts(id: &str, number: usize, count: usize) -> Value {
+    let address = |ahead: usize| std::net::Ipv4Addr::from(10 << 24 | ((number + ahead) % count) as u32);
+    json!({"hostname": id, "os": "linux", "addresses": [address(0)], "connected": ([1, 2, 3].map(address))})
+}
+
 async fn enroll_one(
     client: &mut EnrollServiceClient<tonic::transport::Channel>,
     token: &str,
@@ -254,8 +244,6 @@ async fn enroll_one(
 struct Noop {
     agent: Arc<str>,
     log: Arc<Log>,
-    /// How long a scan takes. A real host spends that time on its own processors.
-    scan_ms: u64,
 }
 
 impl Executor for Noop {
@@ -265,7 +253,7 @@ impl Executor for Noop {
             key: context.key.clone(),
             at: Instant::now(),
         });
-        let (agent, scan_ms) = (self.agent.clone(), self.scan_ms);
+        let agent = self.agent.clone();
         Box::pin(async move {
             match action.as_str() {
                 "host.info" => Ok(json!({
@@ -274,18 +262,9 @@ impl Executor for Noop {
                 })),
                 "host.query" => crate::answers::query(&context).await,
                 "host.check" => crate::answers::check(&context).await,
-                "scan.yara" => {
-                    tokio::time::sleep(Duration::from_millis(scan_ms)).await;
-                    Ok(json!({"matches": [], "scanned": 1, "skipped": [], "truncated": false}))
-                }
                 "host.isolate" => Ok(json!({
                     "isolated": true, "lease_until_ms": 0, "allowed": [], "connections_cut": 0, "ruleset_sha256": "",
                 })),
-                "account.disable" => Ok(json!({"user": "guest", "disabled": true})),
-                ENDLESS => {
-                    context.cancel.cancelled().await;
-                    Err(ActionError::cancelled())
-                }
                 other => Err(ActionError::new(
                     "unsupported",
                     format!("the swarm cannot do {other}"),
@@ -304,15 +283,6 @@ impl Log {
     /// The attempts after the first `count`, in order.
     pub fn after(&self, count: usize) -> Vec<Done> {
         self.done.lock()[count..].to_vec()
-    }
-
-    /// All that was done in this run, in order.
-    pub fn of(&self, run_id: &str) -> Vec<Done> {
-        let done = self.done.lock();
-        done.iter()
-            .filter(|done| done.key.run_id == run_id)
-            .cloned()
-            .collect()
     }
 
     /// Compares the execution log with the cluster's records for all tasks of these runs.

@@ -56,7 +56,9 @@ pub async fn query(agents: usize, count: u16) -> anyhow::Result<()> {
             grouped(&large, agents).await?,
             grouped(&small, agents / 10).await?,
         );
-        rounds.record(&work, "`cordon do host.info`", "took_ms", &all, &Ok(info))?;
+        for figure in ["took_ms", "coordinators_us"] {
+            rounds.record(&work, "`cordon do host.info`", figure, &all, &Ok(info.clone()))?;
+        }
         rounds.record(&work, "a tenth of the hosts", "took_ms", &all, &Ok(tenth))?;
         rounds.record(
             &work,
@@ -93,16 +95,8 @@ pub async fn check(agents: usize, rounds: &mut Rounds) -> anyhow::Result<()> {
     }
     swarm.dial(endpoints);
     swarm.attach(&deployment, ATTACH_MAX).await?;
-    let stored = || -> anyhow::Result<u64> {
-        deployment
-            .cluster
-            .nodes
-            .iter()
-            .map(|node| used_bytes(&node.home().join("data")))
-            .sum()
-    };
     let check = async || {
-        let before = stored()?;
+        let before = stored_bytes(&deployment)?;
         sent.store(0, Ordering::Relaxed);
         let (_, text) = command(&deployment, "check --all -o json").await?;
         let sent_bytes = sent.load(Ordering::Relaxed);
@@ -111,7 +105,9 @@ pub async fn check(agents: usize, rounds: &mut Rounds) -> anyhow::Result<()> {
             judged["checked"] == agents && judged["verdict"] == "clean",
             "the check gave {text}"
         );
-        anyhow::Ok(json!({"sent_bytes": sent_bytes, "stored_bytes": stored()?.saturating_sub(before)}))
+        anyhow::Ok(
+            json!({"sent_bytes": sent_bytes, "stored_bytes": stored_bytes(&deployment)?.saturating_sub(before)}),
+        )
     };
     let (first, second) = (Ok(check().await?), check().await?);
     let work = format!("a check of {agents} simulated agents on which nothing changed");
@@ -122,7 +118,8 @@ pub async fn check(agents: usize, rounds: &mut Rounds) -> anyhow::Result<()> {
     deployment.stop().await
 }
 
-async fn grouped(deployment: &Deployment, agents: usize) -> anyhow::Result<Value> {
+/// Runs and verifies one grouped query. Returns its figures.
+pub async fn grouped(deployment: &Deployment, agents: usize) -> anyhow::Result<Value> {
     let (figures, table) = command(deployment, "query startup --all --group-by path,command").await?;
     let on = |hosts: usize| {
         let hosts = hosts.to_string();
@@ -141,7 +138,7 @@ async fn grouped(deployment: &Deployment, agents: usize) -> anyhow::Result<Value
 
 /// Runs `cordon`, which must succeed. Returns its figures and its standard output.
 async fn command(deployment: &Deployment, line: &str) -> anyhow::Result<(Value, String)> {
-    let (stdout, before) = (tempfile::NamedTempFile::new()?, Usage::of(deployment).await?);
+    let (stdout, before) = (tempfile::NamedTempFile::new()?, Usage::of(deployment)?);
     let began = Instant::now();
     let mut child = tokio::process::Command::new(std::env::current_exe()?)
         .args([COMMAND, "--config"])
@@ -162,10 +159,11 @@ async fn command(deployment: &Deployment, line: &str) -> anyhow::Result<(Value, 
         said.join("\n")
     );
     let (took, peak) = (began.elapsed(), said.pop().unwrap_or_default());
+    let used = Usage::of(deployment)?.since(before);
     let figures = json!({
         "took_ms": took.as_millis(), "first_rows_ms": first_rows.unwrap_or(took).as_millis(),
         "peak_mib": peak.parse::<u64>().context(peak)? / 1024,
-        "processor_us": Usage::of(deployment).await?.since(before).processor_us,
+        "processor_us": used.processor_us, "coordinators_us": used.coordinators_us,
     });
     Ok((figures, std::fs::read_to_string(stdout.path())?))
 }
@@ -186,6 +184,12 @@ async fn relay(listener: TcpListener, coordinator: String, sent: Arc<AtomicU64>)
             Ok(())
         });
     }
+}
+
+/// The data of all coordinators.
+pub fn stored_bytes(deployment: &Deployment) -> anyhow::Result<u64> {
+    let nodes = deployment.cluster.nodes.iter();
+    nodes.map(|node| used_bytes(&node.home().join("data"))).sum()
 }
 
 /// The bytes of the files below a path, without the blocks of zeros with which the log and the databases reserve room.

@@ -1,8 +1,6 @@
 //! What `compare` measures Cordon against. Every peer listens on loopback only, and checks that it lost no work.
 
-pub mod grpc;
 pub mod restate;
-pub mod tls;
 
 use std::net::TcpListener;
 use std::path::{Path, PathBuf};
