@@ -64,6 +64,10 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
     let console = Console::start(&computer, "");
     let page = console.get(&format!("ask/{run}"));
     page.has("An odd file").has("Quarantine &lt;a&gt;");
+    console
+        .get(&format!("ask/{run}?q=ODD+web-1&sort=Title"))
+        .has("An odd file");
+    console.get(&format!("ask/{run}?q=odd+web-2")).has("Nothing fits");
     let remedy = page
         .field("remedy")
         .replace("&quot;", "\"")

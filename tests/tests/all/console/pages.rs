@@ -135,6 +135,12 @@ fn console_hunts_previews_and_exports_within_an_incident() {
         .send("POST", &incident, "verdict=benign&note=a+drill")
         .has("A task of INC-1 is still open");
     assert_eq!(as_json(&computer, "incident show INC-1")["verdict"], "benign");
+    console
+        .get("incidents/INC-1?view=timeline&q=DRILL")
+        .has("a drill");
+    console
+        .get("incidents/INC-1?view=timeline&q=nowrap")
+        .has("Nothing fits");
 }
 
 #[test]
@@ -176,6 +182,16 @@ fn console_says_what_each_alert_started_or_why_not() {
         assert!(row.contains(words), "{row}");
     }
     console.get("alerts?view=decisions").has(">started<").has("web-9");
+    let by_severity = console.get("alerts?sort=Severity");
+    assert!(
+        by_severity
+            .between("<tbody>", "<strong>mild<")
+            .contains("<strong>grave<")
+    );
+    let oldest = console.get("alerts?view=decisions&sort=Oldest");
+    assert!(oldest.between("<tbody>", "</tr>").contains(">started<"));
+    console.get("audit?q=WEB-9").has("trigger.fire");
+    console.get("audit?q=web-8").has("No record fits");
 
     playbook["version"] = 2.into();
     publish(&computer, &playbook);

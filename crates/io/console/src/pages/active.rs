@@ -17,7 +17,7 @@ use crate::{
     ui::{self, Tone, form},
 };
 
-const LISTING: ui::Listing<view::Measure> = ui::Listing {
+const LISTING: ui::Listing<'_, view::Measure> = ui::Listing {
     path: "active",
     text: Some(("kind, subject or place", |one| {
         let place = one

@@ -14,7 +14,7 @@ use crate::{
     ui::{self, Tone},
 };
 
-const LISTING: ui::Listing<view::Approval> = ui::Listing {
+const LISTING: ui::Listing<'_, view::Approval> = ui::Listing {
     path: "approvals",
     text: Some(("request, playbook or person", |one| {
         format!(

@@ -1,7 +1,7 @@
 //! The audit: who did what, the newest first.
 
 use axum::{Router, extract::State, routing::get};
-use client::{Client, audit, timeline, view::AuditRecord};
+use client::{audit, timeline, view::AuditRecord};
 use maud::{Markup, html};
 use proto::v1::ListAuditRequest;
 
@@ -9,7 +9,7 @@ use crate::{
     error::{Error, Result},
     link,
     page::{Page, Section},
-    params::Params,
+    params::{self, Params},
     state::Console,
     ui::{self, form},
 };
@@ -30,7 +30,7 @@ pub fn routes() -> Router<Console> {
 }
 
 async fn show(State(console): State<Console>, query: Params) -> Page {
-    let found = found(&mut console.client(), &query).await;
+    let found = found(&console, &query).await;
     let body = html! {
         (form::filter(PATH, "Search", html! {
             (form::text("Person", "person", query.text("person"), ""))
@@ -38,6 +38,7 @@ async fn show(State(console): State<Console>, query: Params) -> Page {
             (form::text("Action, such as host.isolate", "action", query.text("action"), ""))
             (form::select("Time", "since", query.text("since"), &SPANS))
             @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
+            (listing(PATH).controls(&query))
         }))
         (found.unwrap_or_else(|error| error.notice()))
     };
@@ -45,7 +46,7 @@ async fn show(State(console): State<Console>, query: Params) -> Page {
     Page::new(Section::Audit, "Audit", command, body)
 }
 
-async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
+async fn found(console: &Console, query: &Params) -> Result<Markup> {
     let since_ms = match query.text("since") {
         "" => 0,
         span => {
@@ -60,30 +61,61 @@ async fn found(client: &mut Client, query: &Params) -> Result<Markup> {
         action: query.text("action").to_owned(),
         run_id: query.text("run").to_owned(),
         since_ms,
-        before_sequence: query.number("before")?,
         ..ListAuditRequest::default()
     };
-    let (records, next) = newest(client, &filter).await?;
+    let (records, links) = read(console, &filter, PATH, query).await?;
     Ok(html! {
         @if records.is_empty() {
             (ui::empty("No record fits.", html! { "Search for less, or " a href=(PATH) { "show all records" } "." }))
         } @else {
             (table(&records))
         }
-        (ui::cursor(PATH, query, "before", &next))
+        (links)
     })
 }
 
-/// A page of records, the newest first, and the sequence before which the next page begins.
-pub(super) async fn newest(
-    client: &mut Client,
+/// How a list of records at this path is searched and sorted.
+pub(super) fn listing(path: &str) -> ui::Listing<'_, AuditRecord> {
+    ui::Listing {
+        path,
+        text: Some(("words", |record| {
+            let (who, detail) = (record.who(), timeline::in_words(record));
+            format!(
+                "{who} {} {} {} {detail}",
+                record.verb, record.action, record.subject
+            )
+        })),
+        usual: "Newest",
+        orders: &[
+            ("Oldest", |a, b| a.sequence.cmp(&b.sequence)),
+            ("Who", |a, b| a.who().cmp(&b.who())),
+            ("What", |a, b| (&a.verb, &a.action).cmp(&(&b.verb, &b.action))),
+            ("About", |a, b| a.subject.cmp(&b.subject)),
+        ],
+    }
+}
+
+/// The page of records that the query asks for, and the links to other pages.
+pub(super) async fn read(
+    console: &Console,
     filter: &ListAuditRequest,
-) -> Result<(Vec<AuditRecord>, String)> {
-    let page = audit::newest(client, ui::ROWS + 1, filter).await?.records;
-    let records = Vec::from_iter(page.iter().rev().take(ui::ROWS as usize).map(AuditRecord::new));
-    let next = records.last().filter(|_| page.len() > records.len());
-    let next = next.map(|last| last.sequence.to_string()).unwrap_or_default();
-    Ok((records, next))
+    path: &str,
+    query: &Params,
+) -> Result<(Vec<AuditRecord>, Markup)> {
+    let fetch = |before: String, limit: u32| async move {
+        let filter = ListAuditRequest {
+            before_sequence: params::number("before", &before)?,
+            ..filter.clone()
+        };
+        let page = audit::newest(&mut console.client(), limit + 1, &filter)
+            .await?
+            .records;
+        let records = Vec::from_iter(page.iter().rev().take(limit as usize).map(AuditRecord::new));
+        let next = records.last().filter(|_| page.len() > records.len());
+        let next = next.map(|last| last.sequence.to_string()).unwrap_or_default();
+        Ok((records, next))
+    };
+    listing(path).read(query, "before", fetch).await
 }
 
 pub(super) fn table(records: &[AuditRecord]) -> Markup {

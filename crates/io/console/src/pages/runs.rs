@@ -15,7 +15,7 @@ use crate::{
     ui,
 };
 
-const LISTING: ui::Listing<v1::Run> = ui::Listing {
+const LISTING: ui::Listing<'_, v1::Run> = ui::Listing {
     path: "runs",
     text: Some(("playbook, status, person or id", |run| {
         let state = Vec::from_iter(badges(run).into_iter().map(|(_, words)| words)).join(" ");
@@ -39,10 +39,10 @@ pub fn table(runs: &[v1::Run]) -> Markup {
         @for run in runs {
             @let ended = run.steps.iter().filter(|step| !matches!(StepStatus::of(&step.status), StepStatus::Waiting | StepStatus::Running));
             tr {
-                td.nowrap { a href=(link::run(&run.id)) { strong { (run.playbook) } } }
+                td.nowrap.prose { a href=(link::run(&run.id)) { strong { (run.playbook) } } }
                 td { (state(run)) }
-                td.nowrap { (ended.count()) " of " (run.steps.len()) }
-                td { (run.requester) }
+                td.nowrap data-label="Steps" { (ended.count()) " of " (run.steps.len()) }
+                td data-label="By" { (run.requester) }
                 td { (ui::ago(run.created_at_ms)) }
                 td { (ui::run(&run.id)) }
             }

@@ -8,11 +8,12 @@ use super::{ROWS, form, warnings, window};
 use crate::{error::Result, params::Params};
 
 /// The most rows that are read from the cluster to search or sort them.
-const ARRANGED_ROWS_MAX: usize = 10_000;
+pub const ARRANGED_ROWS_MAX: usize = 10_000;
 const ROWS_PER_CALL: u32 = 500;
 /// The query's field with the words to find.
 pub const SEARCH: &str = "q";
-const SORT: &str = "sort";
+/// The query's field with the order.
+pub const SORT: &str = "sort";
 
 /// An order, with its words.
 pub type Order<T> = (&'static str, fn(&T, &T) -> Ordering);
@@ -21,13 +22,13 @@ pub type Order<T> = (&'static str, fn(&T, &T) -> Ordering);
 pub type Search<T> = (&'static str, fn(&T) -> String);
 
 /// How the rows of one list are searched and sorted.
-pub struct Listing<T: 'static> {
-    pub path: &'static str,
+pub struct Listing<'a, T> {
+    pub path: &'a str,
     /// None: the cluster searches this list.
     pub text: Option<Search<T>>,
     /// The words for the order in which the rows come.
     pub usual: &'static str,
-    pub orders: &'static [Order<T>],
+    pub orders: &'a [Order<T>],
 }
 
 /// Whether the query searches or sorts. Such a page reads the whole list, so it should not be live.
@@ -41,13 +42,20 @@ pub fn fits(text: &str, query: &Params) -> bool {
     words.split_whitespace().all(|word| text.contains(word))
 }
 
-impl<T> Listing<T> {
+/// The warning for a list that is too long to be arranged as a whole.
+pub fn only_first(rows: usize) -> String {
+    format!("only the first {rows} rows were searched and sorted: narrow the list, or use the command below")
+}
+
+impl<T> Listing<'_, T> {
     /// The fields for a [`form::filter`].
     pub fn controls(&self, query: &Params) -> Markup {
         let mut options = vec![("", self.usual)];
         options.extend(self.orders.iter().map(|(words, _)| (*words, *words)));
         html! {
-            @if let Some((what, _)) = self.text { (form::text(&format!("Search for {what}"), SEARCH, query.text(SEARCH), "")) }
+            @if let Some((what, _)) = self.text {
+                div.grow { (form::text(&format!("Search for {what}"), SEARCH, query.text(SEARCH), "")) }
+            }
             (form::select("Sort by", SORT, query.text(SORT), &options))
         }
     }
@@ -64,10 +72,30 @@ impl<T> Listing<T> {
         match query.has(SEARCH) {
             true => super::empty(
                 "Nothing fits",
-                html! { "Search for less, or " a href=(self.path) { "show all" } "." },
+                html! { "Search for less, or " a href=(query.link(self.path, SEARCH, "")) { "show all" } "." },
             ),
             false => usual,
         }
+    }
+
+    /// Puts the rows in the query's order.
+    pub fn sort(&self, rows: &mut [T], query: &Params) {
+        if let Some((_, order)) = self.orders.iter().find(|(words, _)| *words == query.text(SORT)) {
+            rows.sort_by(order);
+        }
+    }
+
+    /// The form, the page of these rows as `draw` shows it, and the links. The form keeps the query's `view`.
+    pub fn show(&self, rows: Vec<T>, query: &Params, draw: impl Fn(&[T]) -> Markup) -> Result<Markup> {
+        if rows.is_empty() {
+            return Ok(draw(&rows));
+        }
+        let (shown, links) = self.arrange(rows, query)?;
+        Ok(html! {
+            (self.form(query, "view"))
+            @if shown.is_empty() { (self.empty(query, html! {})) } @else { (draw(&shown)) }
+            (links)
+        })
     }
 
     /// The page of these rows that the query asks for, and the links to other pages.
@@ -75,9 +103,7 @@ impl<T> Listing<T> {
         if let Some((_, text)) = self.text.filter(|_| query.has(SEARCH)) {
             rows.retain(|row| fits(&text(row), query));
         }
-        if let Some((_, order)) = self.orders.iter().find(|(words, _)| *words == query.text(SORT)) {
-            rows.sort_by(order);
-        }
+        self.sort(&mut rows, query);
         let links = window(&rows, self.path, query)?.1;
         Ok((
             rows.into_iter()
@@ -112,12 +138,7 @@ impl<T> Listing<T> {
             rows.extend(more);
             next = after;
         }
-        let gap = (!next.is_empty()).then(|| {
-            format!(
-                "only the first {} rows were searched and sorted: narrow the list, or use the command below",
-                rows.len()
-            )
-        });
+        let gap = (!next.is_empty()).then(|| only_first(rows.len()));
         let (rows, links) = self.arrange(rows, query)?;
         Ok((rows, html! { (warnings(gap.as_slice())) (links) }))
     }
@@ -127,7 +148,7 @@ impl<T> Listing<T> {
 mod tests {
     use super::*;
 
-    const NUMBERS: Listing<u32> = Listing {
+    const NUMBERS: Listing<'_, u32> = Listing {
         path: "numbers",
         text: Some(("number", |number| format!("Number {number}"))),
         usual: "Smallest",

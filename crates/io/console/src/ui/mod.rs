@@ -17,7 +17,7 @@ use maud::{Markup, Render, html};
 pub use self::{
     data::data,
     list::*,
-    listing::{Listing, SEARCH, fits, is_arranged},
+    listing::{ARRANGED_ROWS_MAX, Listing, SEARCH, SORT, fits, is_arranged, only_first},
     text::*,
 };
 use crate::link;

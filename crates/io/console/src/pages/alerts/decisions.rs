@@ -1,6 +1,6 @@
 //! What the triggers decided, as the audit has it.
 
-use client::{Client, view::AuditRecord};
+use client::view::AuditRecord;
 use maud::{Markup, html};
 use proto::v1::ListAuditRequest;
 
@@ -8,6 +8,7 @@ use crate::{
     error::Result,
     pages::audit,
     params::Params,
+    state::Console,
     ui::{self, Tone},
 };
 
@@ -19,21 +20,19 @@ pub(super) fn filter() -> ListAuditRequest {
     }
 }
 
-pub(super) async fn show(client: &mut Client, query: &Params) -> Result<Markup> {
-    let filter = ListAuditRequest {
-        before_sequence: query.number("before")?,
-        ..filter()
-    };
-    let (records, next) = audit::newest(client, &filter).await?;
+pub(super) async fn show(console: &Console, query: &Params) -> Result<Markup> {
+    let listing = audit::listing(super::PATH);
+    let (records, links) = audit::read(console, &filter(), super::PATH, query).await?;
     Ok(html! {
+        (listing.form(query, "view"))
         @if records.is_empty() {
-            (ui::empty("No trigger has fired.", html! { "See what the " a href="alerts?view=triggers" { "triggers" } " listen to." }))
+            (listing.empty(query, ui::empty("No trigger has fired.", html! { "See what the " a href="alerts?view=triggers" { "triggers" } " listen to." })))
         } @else {
             (ui::table(&["Time", "Decision"], html! {
                 @for record in &records { tr { td { (ui::time(record.at_ms)) } td.wide.prose { (outcome(record)) } } }
             }))
         }
-        (ui::cursor(super::PATH, query, "before", &next))
+        (links)
     })
 }
 

@@ -25,6 +25,8 @@ use crate::{
 const EVENTS_SHOWN: usize = 20;
 /// The most events that a search returns.
 const EVENTS_MAX: usize = 10_000;
+/// The newest events of a class that are read to sort them.
+const EVENTS_SORTED: usize = 1_000;
 /// The newest decisions in which events are looked up, and the most runs that are read to find their events.
 const DECISIONS_READ: u32 = 500;
 const RUNS_READ: usize = 50;
@@ -37,6 +39,23 @@ const SPANS: [(&str, &str); 4] = [
     ("7d", "Last 7 days"),
     ("30d", "Last 30 days"),
 ];
+
+const LISTING: ui::Listing<'_, Event> = ui::Listing {
+    path: PATH,
+    text: None,
+    usual: "Newest",
+    orders: &[
+        ("Oldest", |a, b| {
+            engine::events::time_ms(&a.value).cmp(&engine::events::time_ms(&b.value))
+        }),
+        ("Severity", |a, b| {
+            triage::severity_of(&b.value).cmp(&triage::severity_of(&a.value))
+        }),
+        ("Host", |a, b| {
+            view::event_cells(&a.value).cmp(&view::event_cells(&b.value))
+        }),
+    ],
+};
 
 struct Event {
     class: String,
@@ -81,6 +100,7 @@ pub(super) async fn show(
             div.grow { (form::select("Class", "class", query.text("class"), &options)) }
             (form::select("Time", "within", within, &SPANS))
             div.grow { (form::text("Where, such as event.severity_id >= 4", "where", query.text("where"), "")) }
+            (LISTING.controls(query))
         }))
         (found.unwrap_or_else(|error| error.notice()))
     };
@@ -109,12 +129,18 @@ async fn found(
     let within_ms = values::parse_duration(within)
         .map_err(|error| Error::invalid(error.to_string(), "write 24h or 7d"))?;
     let (mut events, mut warnings) = (Vec::new(), Vec::new());
+    let is_sorted = query.has(ui::SORT);
+    let limit = if is_sorted {
+        EVENTS_SORTED
+    } else {
+        (skip + EVENTS_SHOWN + 1).min(EVENTS_MAX)
+    };
     for class in classes {
         let request = SearchEventsRequest {
             class: (*class).to_owned(),
             condition: query.text("where").to_owned(),
             within_ms,
-            limit: (skip + EVENTS_SHOWN + 1).min(EVENTS_MAX) as u32,
+            limit: limit as u32,
             connections: Vec::new(),
         };
         let reply = client
@@ -123,6 +149,11 @@ async fn found(
         warnings.extend(
             (!reply.incomplete.is_empty()).then(|| format!("the search is incomplete: {}", reply.incomplete)),
         );
+        if is_sorted && reply.events_json.len() == limit {
+            warnings.push(format!(
+                "only the newest {limit} events of {class} were sorted: narrow the search"
+            ));
+        }
         events.extend(reply.events_json.into_iter().map(|text| Event {
             class: request.class.clone(),
             value: Json::new(&text).value(),
@@ -131,6 +162,7 @@ async fn found(
         }));
     }
     events.sort_by_key(|event| std::cmp::Reverse(engine::events::time_ms(&event.value)));
+    LISTING.sort(&mut events, query);
     let next = if events.len() > skip + EVENTS_SHOWN {
         (skip + EVENTS_SHOWN).to_string()
     } else {
@@ -195,9 +227,12 @@ async fn add_decisions(client: &mut Client, events: &mut [Event]) -> Result<()> 
                     .iter()
                     .all(|known| known.subject != record.subject)
             };
-            let mut oldest_first = events.iter_mut().zip(&sent).rev();
-            if let Some((event, _)) = oldest_first
-                .find(|(event, sent)| sent.iter().any(|(_, value)| *value == cause) && is_free(event))
+            if let Some((event, _)) = events
+                .iter_mut()
+                .zip(&sent)
+                .rev()
+                .filter(|(event, sent)| sent.iter().any(|(_, value)| *value == cause) && is_free(event))
+                .min_by_key(|(event, _)| engine::events::time_ms(&event.value))
             {
                 event.decisions.push(record.clone());
             }

@@ -18,7 +18,7 @@ use crate::{
 };
 
 const PATH: &str = "alerts";
-const TRIGGERS: ui::Listing<view::Trigger> = ui::Listing {
+const TRIGGERS: ui::Listing<'_, view::Trigger> = ui::Listing {
     path: PATH,
     text: Some(("trigger or event", |trigger| {
         format!("{} {} {}", trigger.id, trigger.on, trigger.what)
@@ -46,7 +46,7 @@ async fn show(State(console): State<Console>, query: Params) -> Result<Page> {
     let view = query.text("view");
     let (content, command) = match view {
         "decisions" => (
-            decisions::show(client, &query).await?,
+            decisions::show(&console, &query).await?,
             "cordon audit list --action trigger.fire".to_owned(),
         ),
         "triggers" => (
@@ -93,7 +93,7 @@ pub(super) fn trigger_table(triggers: &[view::Trigger], query: &Params) -> Resul
             tr {
                 td { (trigger_link(&trigger.id)) }
                 td { @if trigger.armed { (ui::badge(Tone::Good, "armed")) } @else { (ui::badge(Tone::Warn, "disabled")) } }
-                td.wide {
+                td.wide.prose {
                     (trigger.on) " " span.mono { (ui::short(&trigger.what, 240)) }
                     @if let Some(by) = &trigger.disabled_by {
                         p.muted { "Disabled by " (by) ": " (ui::short(trigger.disabled_reason.as_deref().unwrap_or_default(), 200)) }
@@ -102,11 +102,11 @@ pub(super) fn trigger_table(triggers: &[view::Trigger], query: &Params) -> Resul
                         p.muted { "Last problem, " (ui::ago(trigger.problem_at_ms.unwrap_or(0))) ": " (ui::prose(&ui::short(problem, 300))) }
                     }
                 }
-                td { (trigger.matched) }
-                td { (trigger.fired) }
-                td { (trigger.deduplicated) }
-                td { (trigger.dropped + trigger.refused + trigger.broken + trigger.missed) }
-                td { @if let Some(run) = &trigger.last_run_id { (ui::run(run)) } }
+                td data-label="Matched" { (trigger.matched) }
+                td data-label="Runs" { (trigger.fired) }
+                td data-label="Duplicates" { (trigger.deduplicated) }
+                td data-label="Not started" { (trigger.dropped + trigger.refused + trigger.broken + trigger.missed) }
+                td data-label="Last run" { @if let Some(run) = &trigger.last_run_id { (ui::run(run)) } }
             }
         }
     };
@@ -141,9 +141,9 @@ async fn senders(client: &mut Client) -> Result<Markup> {
                         tr {
                             td.nowrap { strong { (hook.name) } }
                             td.nowrap { (hook.format) }
-                            td { (hook.events) }
-                            td { (ui::ago(hook.last_event_at_ms.unwrap_or(0))) }
-                            td.wide { (ui::ago(hook.last_problem_at_ms.unwrap_or(0))) " " (ui::short(&hook.last_problem, 300)) }
+                            td data-label="Events" { (hook.events) }
+                            td data-label="Last" { (ui::ago(hook.last_event_at_ms.unwrap_or(0))) }
+                            td.wide.prose { (ui::ago(hook.last_problem_at_ms.unwrap_or(0))) " " (ui::short(&hook.last_problem, 300)) }
                         }
                     }
                 }))
@@ -158,10 +158,10 @@ async fn senders(client: &mut Client) -> Result<Markup> {
                     @for source in sources.iter().take(rows) {
                         tr {
                             td.nowrap { strong { (source.name) } }
-                            td.mono.wide { (ui::short(&source.log, 200)) }
-                            td { (source.hosts_following) " of " (source.hosts_chosen) }
-                            td { (source.events) }
-                            td { (source.losses) }
+                            td.mono.wide.prose { (ui::short(&source.log, 200)) }
+                            td data-label="Hosts" { (source.hosts_following) " of " (source.hosts_chosen) }
+                            td data-label="Events" { (source.events) }
+                            td data-label="Losses" { (source.losses) }
                         }
                     }
                 }))

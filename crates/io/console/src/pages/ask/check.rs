@@ -71,14 +71,39 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
         Verdict::Clean => Tone::Good,
     };
     let groups = Vec::from_iter(grouped(&judged.findings));
-    let (shown, links) = ui::window(&groups, &link::to("ask", &run.id), query)?;
+    let listing: ui::Listing<'_, &[Finding]> = ui::Listing {
+        path: &link::to("ask", &run.id),
+        text: Some(("host, place or technique", |group| {
+            let words = group.iter().flat_map(|one| {
+                let found = &one.r#match;
+                [
+                    &one.host,
+                    &found.title,
+                    &found.technique,
+                    &found.place,
+                    &found.detail,
+                ]
+                .map(String::as_str)
+            });
+            Vec::from_iter(words).join(" ")
+        })),
+        usual: "Rank",
+        orders: &[
+            ("Host", |a, b| a[0].host.cmp(&b[0].host)),
+            ("Title", |a, b| a[0].r#match.title.cmp(&b[0].r#match.title)),
+        ],
+    };
+    let list = listing.show(
+        groups,
+        query,
+        |shown| html! { @for group in shown { (implant(group)) } },
+    )?;
     let body = html! {
         (ui::notice(tone, html! {
             p { strong { (check::sentence(&judged)) } }
             @for line in check::notes(run, &judged) { p { (ui::short(&line, 400)) } }
         }))
-        @for group in shown { (implant(group)) }
-        (links)
+        (list)
         p.muted { "If all is as it should be, make it the baseline:" }
         (ui::command(&ui::shell(["cordon", "check", "--accept", &run.id])))
     };

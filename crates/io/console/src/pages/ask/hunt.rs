@@ -166,13 +166,27 @@ fn indicator_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<
 }
 
 fn match_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<Markup> {
-    let (shown, links) = ui::window(matches, path, query)?;
-    let rows = html! {
-        @for (host, found) in shown {
-            tr { td { (ui::host(host)) } td.mono.long { (ui::short(&found.indicator, 160)) } td.mono.long { (place(found)) } }
+    let listing: ui::Listing<'_, Match<'_>> = ui::Listing {
+        path,
+        text: Some(("host, indicator or place", |(host, found)| {
+            format!("{host} {} {}", found.indicator, location(found))
+        })),
+        usual: "Host",
+        orders: &[
+            ("Indicator", |a, b| a.1.indicator.cmp(&b.1.indicator)),
+            ("Place", |a, b| place(a.1).cmp(&place(b.1))),
+        ],
+    };
+    let rows = |shown: &[Match<'_>]| {
+        html! {
+            @for (host, found) in shown {
+                tr { td { (ui::host(host)) } td.mono.long { (ui::short(&found.indicator, 160)) } td.mono.long { (place(found)) } }
+            }
         }
     };
-    Ok(html! { (ui::table(&["Host", "Indicator", "Where"], rows)) (links) })
+    listing.show(matches.to_vec(), query, |shown| {
+        ui::table(&["Host", "Indicator", "Where"], rows(shown))
+    })
 }
 
 fn place(found: &Found) -> String {

@@ -2,6 +2,7 @@
 
 mod check;
 mod hunt;
+mod order;
 mod remove;
 mod rows;
 

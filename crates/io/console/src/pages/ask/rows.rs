@@ -13,6 +13,7 @@ use adhoc::{
 use client::view::Run;
 use maud::{Markup, html};
 
+use super::order;
 use crate::{
     error::{Error, Result},
     link,
@@ -39,19 +40,20 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
         ..View::default()
     };
     let command = ui::shell(["cordon", "results", &id]) + &query.flags(&["where"]);
-    let filter = |by: &str| {
+    let filter = |by: &str, more: Markup| {
         form::filter(
             &path,
             "Apply",
             html! {
                 div.grow { (form::text("Only rows where", "where", query.text("where"), "")) }
                 div.grow { (form::text("Group by", "group-by", by, "")) }
+                (more)
             },
         )
     };
     let results = match load(console, run, view).await {
         Err(error) if error.kind == client::ErrorKind::Invalid => {
-            let body = html! { (filter(query.text("group-by"))) (Error(error).notice()) };
+            let body = html! { (filter(query.text("group-by"), html! {})) (Error(error).notice()) };
             return Ok(Page::new(Section::Ask, title, command, body));
         }
         results => results?,
@@ -71,6 +73,8 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
     // There is nothing to compare one host with.
     let is_compared = step.answers.len() > 1 || !results.view.group_by.is_empty();
     let shown = match query.text("view") {
+        // The form of the rows stays with them, unless it was given other columns to group by.
+        "" if query.has("rows-by") && query.text("rows-by") == query.text("group-by") => "rows",
         "" if is_compared => "groups",
         "" => "rows",
         view => view,
@@ -80,6 +84,8 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
         link::with(&path, &[fields[0], fields[1], ("view", view), ("group", group)])
     };
     let groups = step.groups(&by);
+    let mut columns = step.columns.shown(step.outline().as_slice(), false);
+    columns.truncate(COLUMNS_SHOWN);
     let content = match shown {
         "missing" => missing_table(&missing, &path, query)?,
         _ if step.row_count() == 0 => no_rows(&results),
@@ -93,14 +99,17 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
             // The paths and accounts of a container's table are not those of its host.
             let inputs = results.run.inputs.value();
             let table = inputs["table"].as_str().filter(|_| inputs["container"].is_null());
-            row_table(step, table.unwrap_or_default(), only, &path, query)?
+            row_table(step, &columns, table.unwrap_or_default(), only, &path, query)?
         }
     };
     let unanswered = format!("Not answered in full ({})", missing.len());
     let tab = |words, view| (words, address(view, ""), shown == view);
     let body = html! {
         (summary(&results))
-        (filter(&by.join(", ")))
+        (filter(&by.join(", "), html! {
+            @if shown != "missing" { (order::control(if shown == "groups" { &by } else { &columns }, query)) }
+            @if shown == "rows" { (form::hidden("rows-by", &by.join(", "))) }
+        }))
         (ui::tabs(&[tab("Rarest first", "groups"), tab("All rows", "rows"), tab(&unanswered, "missing")]))
         (content)
     };
@@ -179,20 +188,19 @@ fn group_table(
     query: &Params,
     rows_of: impl Fn(usize) -> String,
 ) -> Result<Markup> {
-    let (shown, links) = ui::window(groups, path, query)?;
-    let (skipped, by) = (
-        query.number::<usize>(ui::SKIP)?,
-        &by[..by.len().min(COLUMNS_SHOWN)],
-    );
+    let mut groups = Vec::from_iter(groups.iter().enumerate());
+    order::sort(&mut groups, |(_, group)| &group.values, query);
+    let (shown, links) = ui::window(&groups, path, query)?;
+    let by = &by[..by.len().min(COLUMNS_SHOWN)];
     let names = ["Hosts", "Rows"]
         .into_iter()
         .chain(by.iter().map(String::as_str))
         .chain(["On"]);
     let rows = html! {
-        @for (at, group) in shown.iter().enumerate() {
+        @for (at, group) in shown {
             tr {
                 td.count { (group.agents.len()) (chart::bar(Tone::Busy, group.agents.len() as u64, hosts as u64)) }
-                td { a href=(rows_of(skipped + at)) { (group.rows) } }
+                td { a href=(rows_of(*at)) { (group.rows) } }
                 (cells(&group.values, by))
                 td.nowrap { (ui::few_hosts(group.agents.iter(), group.agents.len())) }
             }
@@ -203,15 +211,27 @@ fn group_table(
 
 fn row_table(
     step: &StepResult,
+    columns: &[String],
     table: &str,
     only: Option<&Group>,
     path: &str,
     query: &Params,
 ) -> Result<Markup> {
-    let (range, links) = ui::window_of(only.map_or(step.row_count(), |group| group.rows), path, query)?;
-    let shown = step.page(only, range);
-    let mut columns = step.columns.shown(step.outline().as_slice(), false);
-    columns.truncate(COLUMNS_SHOWN);
+    let count = only.map_or(step.row_count(), |group| group.rows);
+    let listed = if query.has(ui::SORT) {
+        count.min(ui::ARRANGED_ROWS_MAX)
+    } else {
+        count
+    };
+    let (range, links) = ui::window_of(listed, path, query)?;
+    let read = if query.has(ui::SORT) {
+        0..listed
+    } else {
+        range.clone()
+    };
+    let mut rows = step.page(only, read.clone());
+    order::sort(&mut rows, |row| row, query);
+    let shown = Vec::from_iter(rows.into_iter().skip(range.start - read.start).take(range.len()));
     let remedies = Vec::from_iter(
         shown
             .iter()
@@ -224,12 +244,13 @@ fn row_table(
         @for (row, remedies) in shown.iter().zip(&remedies) {
             @let host = words::cell(AGENT, row.get(AGENT));
             tr {
-                (cells(row, &columns))
+                (cells(row, columns))
                 @if has_actions { td.nowrap { @for remedy in remedies { (super::remove::button(&host, remedy)) } } }
             }
         }
     };
     Ok(html! {
+        @if listed < count { (ui::warnings(&[ui::only_first(listed)])) }
         @if only.is_some() { p.muted { "These are the rows of one group." } }
         (ui::table(&Vec::from_iter(names.iter().map(String::as_str)), rows))
         (links)

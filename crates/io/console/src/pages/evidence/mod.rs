@@ -25,7 +25,7 @@ use crate::{
 
 const PATH: &str = "evidence";
 
-const LISTING: ui::Listing<EvidenceRecord> = ui::Listing {
+const LISTING: ui::Listing<'_, EvidenceRecord> = ui::Listing {
     path: PATH,
     text: None,
     usual: "Newest",
@@ -116,7 +116,7 @@ fn table(files: &[EvidenceRecord]) -> Markup {
         html! {
             @for file in files {
                 tr {
-                    td.long {
+                    td.long.prose {
                         a.mono href=(link::evidence(&file.sha256)) { (ui::short(&file.path, 200)) }
                         @if file.quarantined { " " (ui::badge(Tone::Bad, "in quarantine")) }
                         @if file.changed_during_read { " " (ui::badge(Tone::Warn, "changed while read")) }

@@ -34,7 +34,7 @@ pub(super) async fn show(
     let (content, command) = match view {
         "tables" => (tables(id), ui::shell(["cordon", "query", "processes", id])),
         "history" => (
-            history(client, id, &query).await?,
+            history(&console, id, &query).await?,
             ui::shell(["cordon", "audit", "list", "--host", id]),
         ),
         _ => (
@@ -164,19 +164,19 @@ fn tables(id: &str) -> Markup {
     )
 }
 
-async fn history(client: &mut Client, id: &str, query: &Params) -> Result<Markup> {
+async fn history(console: &Console, id: &str, query: &Params) -> Result<Markup> {
     let request = ListRunsRequest {
         hosts: vec![id.to_owned()],
         limit: ROWS_SHOWN,
         ..ListRunsRequest::default()
     };
-    let runs = client.call(Api::list_runs, &request).await?.runs;
+    let runs = console.client().call(Api::list_runs, &request).await?.runs;
     let filter = ListAuditRequest {
         host: id.to_owned(),
-        before_sequence: query.number("before")?,
         ..ListAuditRequest::default()
     };
-    let (records, next) = audit::newest(client, &filter).await?;
+    let path = link::host(id);
+    let (records, links) = audit::read(console, &filter, &path, query).await?;
     let runs = match runs.is_empty() {
         true => ui::empty(
             "No run has touched this host.",
@@ -187,8 +187,9 @@ async fn history(client: &mut Client, id: &str, query: &Params) -> Result<Markup
     Ok(html! {
         (ui::card("Newest runs", runs))
         (ui::card("All that was recorded", html! {
+            (audit::listing(&path).form(query, "view"))
             (audit::table(&records))
-            (ui::cursor(&link::host(id), query, "before", &next))
+            (links)
         }))
     })
 }

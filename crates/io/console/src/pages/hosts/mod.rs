@@ -33,7 +33,7 @@ const STATES: [(&str, &str); 6] = [
     ("revoked", "Revoked"),
 ];
 
-const LISTING: ui::Listing<Agent> = ui::Listing {
+const LISTING: ui::Listing<'_, Agent> = ui::Listing {
     path: PATH,
     text: None,
     usual: "Name",
@@ -139,7 +139,7 @@ fn row(agent: &Agent) -> Markup {
         tr {
             td { strong { (ui::host(&agent.id)) } }
             td { div.row { (badges(agent)) } }
-            td.wide {
+            td.wide.prose {
                 @for (key, value) in agent.labels.iter().take(LABELS_SHOWN) {
                     span.label { (ui::short(&format!("{key}={value}"), 48)) } " "
                 }

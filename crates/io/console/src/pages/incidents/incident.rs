@@ -49,16 +49,16 @@ pub(super) async fn show(
     let client = &mut *console.client();
     let incident = get(client, &id).await?;
     let (path, view) = (link::incident(&incident.id), query.text("view"));
-    let whole = |part: Part| {
-        let (rows, links) = ui::window(&part.rows, &path, &query)?;
-        Ok::<_, Error>(ui::card(part.title, html! { (part.table(rows)) (links) }))
-    };
+    let whole = |part: Part| part.whole(&path, &query);
     let content = match view {
         "timeline" => whole(parts::timeline(client, &incident).await?)?,
         "evidence" => whole(parts::evidence(client, &incident).await?)?,
         "alerts" if let Some(all) = &incident.story => {
-            let (rows, links) = ui::window(&all.rows, &path, &query)?;
-            ui::card("Alerts", html! { (story::alerts(&incident, all, rows)) (links) })
+            let draw = |rows: &[_]| story::alerts(&incident, all, rows);
+            ui::card(
+                "Alerts",
+                story::listing(&path).show(all.rows.clone(), &query, draw)?,
+            )
         }
         "hosts" => whole(parts::hosts(&incident))?,
         "indicators" => whole(parts::indicators(&incident))?,

@@ -38,7 +38,7 @@ const SEVERITIES: [(&str, &str); 6] = [
     ("fatal", "Fatal"),
 ];
 
-const LISTING: ui::Listing<IncidentSummary> = ui::Listing {
+const LISTING: ui::Listing<'_, IncidentSummary> = ui::Listing {
     path: PATH,
     text: Some(("title, owner, host or indicator", |one| {
         let known = [&one.priority, &one.reason, &one.owner, &one.verdict]
@@ -175,7 +175,7 @@ pub(super) fn queue(incidents: &[IncidentSummary]) -> Markup {
                     strong { a href=(link::incident(&incident.id)) { (incident.id) ": " (ui::short(&incident.title, 200)) } }
                     @if let Some(reason) = &incident.reason { div.muted { (ui::short(reason, 160)) } }
                 }
-                td.nowrap { @if let Some(score) = incident.score {
+                td.nowrap data-label="Score" { @if let Some(score) = incident.score {
                     strong { (score) } div.muted { (incident.alerts) " alert" @if incident.alerts != 1 { "s" } }
                 } }
                 td {

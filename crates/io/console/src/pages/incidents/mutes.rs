@@ -22,7 +22,7 @@ const DAYS: [(&str, &str); 4] = [
     ("90", "90 days"),
 ];
 
-const LISTING: ui::Listing<view::Mute> = ui::Listing {
+const LISTING: ui::Listing<'_, view::Mute> = ui::Listing {
     path: "mutes",
     text: Some(("alert, reason or person", |mute| {
         format!("{} {} {}", mute.alerts(), mute.reason, mute.by)

@@ -12,6 +12,7 @@ use crate::{
     error::{Error, Result},
     link,
     pages::evidence::link_to,
+    params::Params,
     ui::{self, Tone, form},
 };
 
@@ -45,6 +46,20 @@ impl Part {
         }
     }
 
+    /// All its rows, page by page.
+    pub fn whole(&self, path: &str, query: &Params) -> Result<Markup> {
+        let listing: ui::Listing<'_, (usize, &Markup)> = ui::Listing {
+            path,
+            text: Some(("words", |(_, row)| visible_text(row))),
+            usual: "Usual order",
+            orders: &[("Reverse order", |a, b| b.0.cmp(&a.0))],
+        };
+        let list = listing.show(self.rows.iter().enumerate().collect(), query, |shown| {
+            self.table(&Vec::from_iter(shown.iter().map(|&(_, row)| row.clone())))
+        })?;
+        Ok(ui::card(self.title, list))
+    }
+
     /// Some of its rows.
     pub fn table(&self, rows: &[Markup]) -> Markup {
         html! {
@@ -53,6 +68,16 @@ impl Part {
             @if self.unlisted > 0 { p.muted { "There are " (self.unlisted) " more than the cluster lists here." } }
         }
     }
+}
+
+/// Maud escapes these four characters everywhere else, so each `<` begins a tag.
+fn visible_text(row: &Markup) -> String {
+    let texts = Vec::from_iter(row.0.split(['<', '>']).step_by(2));
+    [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")]
+        .iter()
+        .fold(texts.join(" "), |text, (escaped, plain)| {
+            text.replace(escaped, plain)
+        })
 }
 
 pub(super) fn hosts(incident: &Overview) -> Part {

@@ -108,3 +108,19 @@ fn next_actions(incident: &Overview, story: &Story) -> Markup {
 fn mute_link(row: &StoryRow) -> String {
     link::with("mutes/new", &row.selector_fields())
 }
+
+/// How the rows of [`alerts`] are searched and sorted.
+pub(super) fn listing(path: &str) -> ui::Listing<'_, StoryRow> {
+    ui::Listing {
+        path,
+        text: Some(("rule, product or host", |row| {
+            format!("{} {} {} {}", row.title, row.product, row.place, row.severity)
+        })),
+        usual: "Usual order",
+        orders: &[
+            ("Newest", |a, b| b.last_ms.cmp(&a.last_ms)),
+            ("Most alerts", |a, b| b.alerts.cmp(&a.alerts)),
+            ("About", |a, b| a.place.cmp(&b.place)),
+        ],
+    }
+}

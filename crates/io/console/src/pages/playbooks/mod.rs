@@ -40,7 +40,7 @@ static LIBRARY: LazyLock<Vec<(&str, String)>> = LazyLock::new(|| {
         .collect()
 });
 
-const LISTING: ui::Listing<PublishedPlaybook> = ui::Listing {
+const LISTING: ui::Listing<'_, PublishedPlaybook> = ui::Listing {
     path: PATH,
     text: Some(("name or publisher", |one| {
         format!("{} {}", one.name, one.published_by)
@@ -90,14 +90,14 @@ async fn list(State(console): State<Console>, query: Params) -> Result<Page> {
                 @for one in &shown {
                     @let is_armed = triggers.iter().any(|trigger| trigger.disabled_by.is_empty() && trigger.id.split('/').next() == Some(&one.name));
                     tr {
-                        td { strong { a.nowrap href=(link::playbook(&one.name)) { (one.name) } } }
-                        td { (one.version) }
+                        td.prose { strong { a.nowrap href=(link::playbook(&one.name)) { (one.name) } } }
+                        td data-label="Version" { (one.version) }
                         td { @if is_armed { (ui::badge(Tone::Good, "by a trigger")) } @else { (ui::badge(Tone::Plain, "by hand")) } }
                         @if let Some(total) = figures_of(&one.name) {
-                            td { (total.runs) }
-                            td.nowrap { (figures::median(total.duration.as_ref())) }
-                            td { (figures::share(total.agreement)) }
-                        } @else { td { @if report.is_ok() { "0" } } td {} td {} }
+                            td data-label="Runs" { (total.runs) }
+                            td.nowrap data-label="Median" { (figures::median(total.duration.as_ref())) }
+                            td data-label="Accuracy" { (figures::share(total.agreement)) }
+                        } @else { td data-label="Runs" { @if report.is_ok() { "0" } } td {} td {} }
                         td.nowrap { (ui::ago(one.published_at_ms)) span.muted { " by " (one.published_by) } }
                     }
                 }
