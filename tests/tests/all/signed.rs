@@ -285,6 +285,13 @@ fn installer_names_a_backup_repository_and_corrects_only_its_own() {
         std::fs::read_to_string(&file).unwrap()
     };
     assert!(after("/mistyped").contains("/mistyped"));
+    let (url, secret) = (
+        "rest:https://user:secret-word@backup/",
+        file.with_file_name("main.repository"),
+    );
+    assert!(!after(url).contains("secret-word"));
+    assert_eq!(std::fs::read_to_string(&secret).unwrap(), url);
+    assert_eq!(secret.metadata().unwrap().permissions().mode() & 0o777, 0o600);
     let own = after("/correct/{host}").replace(" # from the installer", "");
     assert_eq!(
         ["/correct/", "/mistyped", "{host}"].map(|text| own.contains(text)),
@@ -292,9 +299,4 @@ fn installer_names_a_backup_repository_and_corrects_only_its_own() {
     );
     std::fs::write(&file, &own).unwrap();
     assert_eq!(after("/other"), own);
-    computer.refused(
-        &format!("agent installer --no-agent {flags}=rest:https://ann:pw@backup/"),
-        2,
-        "has a password",
-    );
 }

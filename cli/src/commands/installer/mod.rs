@@ -73,7 +73,7 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     let mut included = read_included(&paths)?;
     included.extend(args.allow_logs.then(|| ("logs", USUAL_LOGS.into())));
     if !args.backup.is_empty() {
-        included.insert("backup", backup_table(&args.backup)?.into());
+        included.extend(backup_files(&args.backup)?);
     }
     let given_root = args
         .operator_root
@@ -144,9 +144,9 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     Ok(exit_codes::OK)
 }
 
-/// The table for `--backup`. The host's agent checks the other keys.
-fn backup_table(pairs: &[String]) -> Result<String> {
-    let keys = key_values(pairs)?;
+/// What the script needs for `--backup`. The host's agent checks the other keys.
+fn backup_files(pairs: &[String]) -> Result<Vec<(&'static str, Vec<u8>)>> {
+    let mut keys = key_values(pairs)?;
     if !keys.contains_key("password_file")
         || keys.contains_key("repository") == keys.contains_key("repository_file")
     {
@@ -157,14 +157,15 @@ fn backup_table(pairs: &[String]) -> Result<String> {
     let login = keys
         .get("repository")
         .and_then(|url| url.split_once("://")?.1.rsplit_once('@'));
+    let mut files = Vec::new();
+    // Every user of a host can read agent.toml, so a URL with a password gets a file of its own.
     if login.is_some_and(|(login, _)| login.contains(':')) {
-        return Err(
-            usage("`repository` has a password, and every user of a host can read agent.toml")
-                .with_hint("give `--backup repository_file=PATH`, with a file on the host"),
-        );
+        files.extend(keys.remove("repository").map(|url| ("repository", url.into())));
+        keys.insert("repository_file".to_owned(), "main.repository".to_owned());
     }
     let table: toml::Table = keys.into_iter().map(|(key, value)| (key, value.into())).collect();
-    Ok(format!("[backup.main]\n{table}"))
+    files.push(("backup", format!("[backup.main]\n{table}").into()));
+    Ok(files)
 }
 
 fn agent_beside_this_program() -> Option<PathBuf> {

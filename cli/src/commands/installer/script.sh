@@ -89,6 +89,10 @@ name_backup() {
     say "$config names its backup repository already, and keeps it"
     return 0
   fi
+  if [ -f "$files/repository" ]; then
+    sed -i "s/{host}/$(uname -n)/g" "$files/repository"
+    install -m 600 "$files/repository" /etc/cordon/main.repository
+  fi
   { grep -v "$mark\$" $config || true; sed "s/{host}/$(uname -n)/g; s/\$/$mark/" "$files/backup"; } | replace_config backup.main
   start=restart
 }
