@@ -33,7 +33,12 @@ pub(super) async fn scan(context: &Context, task: &Task<'_>) -> Result<Scanned, 
     if yara.is_some() || clamd.is_some() {
         let file = Arc::new(artifact::load(context, artifact).await?);
         if let Some(ruleset) = &yara {
-            scans.push(("yara", with_yara(context, ruleset, artifact, file.clone()).await));
+            scans.push((
+                "yara",
+                with_yara(context, ruleset, artifact, file.clone())
+                    .await
+                    .map(Some),
+            ));
         }
         if let Some(connection) = &clamd {
             scans.push((connection, with_clamd(context, connection, &file).await));
@@ -61,7 +66,8 @@ pub(super) async fn scan(context: &Context, task: &Task<'_>) -> Result<Scanned, 
     let mut failure = None;
     for (source, scan) in scans {
         match scan {
-            Ok(matches) => output.matches.extend(matches),
+            Ok(Some(matches)) => output.matches.extend(matches),
+            Ok(None) => output.unanswered.push(source.to_owned()),
             Err(error) => {
                 output.unanswered.push(source.to_owned());
                 failure.get_or_insert(error);
@@ -90,19 +96,29 @@ fn add_answers(output: &mut Scanned, finding: Finding) {
     }
 }
 
-async fn with_clamd(context: &Context, connection: &str, file: &Loaded) -> Result<Vec<Match>, CallError> {
+/// None: nothing matched, but clamd may have scanned only a part.
+async fn with_clamd(
+    context: &Context,
+    connection: &str,
+    file: &Loaded,
+) -> Result<Option<Vec<Match>>, CallError> {
     let connections = context.connections();
     let clamd = connections.module::<Clamd>(connection)?;
     let scanning = Box::pin(clamd.scan(&file.content));
     let found = connections.measure(connection, scanning).await?;
-    Ok(found
-        .into_iter()
-        .map(|name| Match {
-            source: connection.to_owned(),
-            name,
-            tags: Vec::new(),
-        })
-        .collect())
+    if found.is_none() && !Box::pin(clamd.reports_limits()).await? {
+        return Ok(None);
+    }
+    Ok(Some(
+        found
+            .into_iter()
+            .map(|name| Match {
+                source: connection.to_owned(),
+                name,
+                tags: Vec::new(),
+            })
+            .collect(),
+    ))
 }
 
 async fn with_yara(

@@ -2,6 +2,7 @@
 
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use async_trait::async_trait;
@@ -30,7 +31,11 @@ pub(crate) struct Config {
 }
 
 /// A connection to clamd.
-pub struct Clamd(Socket);
+pub struct Clamd {
+    socket: Socket,
+    /// Kept once it is true, because such a clamd logs each test as a find.
+    reports_limits: AtomicBool,
+}
 
 enum Socket {
     Tcp(String, u16),
@@ -59,7 +64,7 @@ impl ModuleConfig for Config {
     }
 
     fn build(&self, setup: &Setup<'_>) -> Result<Arc<dyn Connector>, ConfigError> {
-        Ok(Arc::new(Clamd(self.socket(setup.transport)?)))
+        Ok(Arc::new(Clamd::new(self.socket(setup.transport)?)))
     }
 }
 
@@ -78,26 +83,49 @@ impl Connector for Clamd {
 
     async fn preflight(&self) -> Result<String, CallError> {
         self.scan(b"A harmless text.\n").await?;
-        // An attacker can pack a file this deep. clamd must then say that it gave up.
-        let nested = (0..NESTED_ARCHIVES).fold(b"A harmless text.\n".to_vec(), |inner, _| tar(&inner));
-        match self.scan(&nested).await {
-            Ok(None) => Err(CallError::failed(
-                codes::REFUSED,
-                "clamd calls a file clean that it scans only in part: set `AlertExceedsMax yes` and `ScanArchive yes` in clamd.conf",
-            )),
-            Err(error) if error.code != codes::TOO_LARGE => Err(error),
-            _ => Ok("clamd scanned a short text, and reports a file that is beyond its limits".to_owned()),
+        self.reports_limits.store(false, Ordering::Relaxed);
+        Ok(match self.reports_limits().await? {
+            true => "clamd scanned a short text, and reports a file that is beyond its limits",
+            false => {
+                "clamd scanned a short text. Its matches count, but other files stay unknown, because it also calls a file clean \
+                 that it scans only in part. To change that, set `AlertExceedsMax yes` and `ScanArchive yes` in clamd.conf"
+            }
         }
+        .to_owned())
     }
 }
 
 impl Clamd {
+    fn new(socket: Socket) -> Clamd {
+        Clamd {
+            socket,
+            reports_limits: AtomicBool::new(false),
+        }
+    }
+
+    /// Whether clamd says so when it gives up. Only then does a scan without a match mean clean.
+    ///
+    /// # Errors
+    /// clamd did not answer.
+    pub async fn reports_limits(&self) -> Result<bool, CallError> {
+        if !self.reports_limits.load(Ordering::Relaxed) {
+            // An attacker can pack a file this deep.
+            let nested = (0..NESTED_ARCHIVES).fold(b"A harmless text.\n".to_vec(), |inner, _| tar(&inner));
+            match self.scan(&nested).await {
+                Ok(None) => return Ok(false),
+                Err(error) if error.code != codes::TOO_LARGE => return Err(error),
+                _ => self.reports_limits.store(true, Ordering::Relaxed),
+            }
+        }
+        Ok(true)
+    }
+
     /// The name of the signature that matches, if any.
     ///
     /// # Errors
     /// The content was not scanned to its end.
     pub async fn scan(&self, content: &[u8]) -> Result<Option<String>, CallError> {
-        let reply = match &self.0 {
+        let reply = match &self.socket {
             Socket::Tcp(host, port) => exchange(crate::dial(host, *port).await?, content).await,
             Socket::Unix(path) => match UnixStream::connect(path).await {
                 Ok(stream) => exchange(stream, content).await,
@@ -186,7 +214,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn preflight_fails_if_clamd_calls_everything_clean() {
+    async fn clamd_that_calls_everything_clean_is_not_believed() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("clamd");
         let listener = tokio::net::UnixListener::bind(&path).unwrap();
@@ -197,8 +225,9 @@ mod tests {
                 stream.read_to_end(&mut Vec::new()).await.unwrap();
             }
         });
-        let error = Clamd(Socket::Unix(path)).preflight().await.unwrap_err();
-        assert!(error.message.contains("AlertExceedsMax"), "{error}");
+        let clamd = Clamd::new(Socket::Unix(path));
+        assert!(clamd.preflight().await.unwrap().contains("AlertExceedsMax"));
+        assert!(!clamd.reports_limits().await.unwrap());
     }
 
     #[test]
