@@ -35,7 +35,7 @@ async fn show(State(console): State<Console>, query: Params) -> Page {
         (form::filter(PATH, "Search", html! {
             (form::text("Person", "person", query.text("person"), ""))
             (form::text("Host", "host", query.text("host"), ""))
-            (form::text("Action, such as host.isolate", "action", query.text("action"), ""))
+            (form::text("Action", "action", query.text("action"), ""))
             (form::select("Time", "since", query.text("since"), &SPANS))
             @if query.has("run") { (form::text("Run", "run", query.text("run"), "")) }
             (listing(PATH).controls(&query))

@@ -78,8 +78,11 @@ impl<T> Listing<'_, T> {
         }
     }
 
-    /// Puts the rows in the query's order.
-    pub fn sort(&self, rows: &mut [T], query: &Params) {
+    /// Keeps the rows that the query searches for, in its order.
+    pub fn apply(&self, rows: &mut Vec<T>, query: &Params) {
+        if let Some((_, text)) = self.text.filter(|_| query.has(SEARCH)) {
+            rows.retain(|row| fits(&text(row), query));
+        }
         if let Some((_, order)) = self.orders.iter().find(|(words, _)| *words == query.text(SORT)) {
             rows.sort_by(order);
         }
@@ -100,10 +103,7 @@ impl<T> Listing<'_, T> {
 
     /// The page of these rows that the query asks for, and the links to other pages.
     pub fn arrange(&self, mut rows: Vec<T>, query: &Params) -> Result<(Vec<T>, Markup)> {
-        if let Some((_, text)) = self.text.filter(|_| query.has(SEARCH)) {
-            rows.retain(|row| fits(&text(row), query));
-        }
-        self.sort(&mut rows, query);
+        self.apply(&mut rows, query);
         let links = window(&rows, self.path, query)?.1;
         Ok((
             rows.into_iter()

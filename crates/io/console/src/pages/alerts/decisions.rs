@@ -21,7 +21,9 @@ pub(super) fn filter() -> ListAuditRequest {
 }
 
 pub(super) async fn show(console: &Console, query: &Params) -> Result<Markup> {
-    let listing = audit::listing(super::PATH);
+    let mut listing = audit::listing(super::PATH);
+    // Of the audit's columns, this table has only the time.
+    listing.orders = &listing.orders[..1];
     let (records, links) = audit::read(console, &filter(), super::PATH, query).await?;
     Ok(html! {
         (listing.form(query, "view"))

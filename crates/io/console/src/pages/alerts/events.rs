@@ -25,8 +25,8 @@ use crate::{
 const EVENTS_SHOWN: usize = 20;
 /// The most events that a search returns.
 const EVENTS_MAX: usize = 10_000;
-/// The newest events of a class that are read to sort them.
-const EVENTS_SORTED: usize = 1_000;
+/// The newest events of a class that are read to search or sort them.
+const EVENTS_ARRANGED: usize = 1_000;
 /// The newest decisions in which events are looked up, and the most runs that are read to find their events.
 const DECISIONS_READ: u32 = 500;
 const RUNS_READ: usize = 50;
@@ -42,7 +42,7 @@ const SPANS: [(&str, &str); 4] = [
 
 const LISTING: ui::Listing<'_, Event> = ui::Listing {
     path: PATH,
-    text: None,
+    text: Some(("words", |event| event.text.clone())),
     usual: "Newest",
     orders: &[
         ("Oldest", |a, b| {
@@ -129,9 +129,9 @@ async fn found(
     let within_ms = values::parse_duration(within)
         .map_err(|error| Error::invalid(error.to_string(), "write 24h or 7d"))?;
     let (mut events, mut warnings) = (Vec::new(), Vec::new());
-    let is_sorted = query.has(ui::SORT);
-    let limit = if is_sorted {
-        EVENTS_SORTED
+    let is_arranged = ui::is_arranged(query);
+    let limit = if is_arranged {
+        EVENTS_ARRANGED
     } else {
         (skip + EVENTS_SHOWN + 1).min(EVENTS_MAX)
     };
@@ -149,9 +149,9 @@ async fn found(
         warnings.extend(
             (!reply.incomplete.is_empty()).then(|| format!("the search is incomplete: {}", reply.incomplete)),
         );
-        if is_sorted && reply.events_json.len() == limit {
+        if is_arranged && reply.events_json.len() == limit {
             warnings.push(format!(
-                "only the newest {limit} events of {class} were sorted: narrow the search"
+                "only the newest {limit} events of {class} were searched and sorted: choose a shorter time, or write a condition"
             ));
         }
         events.extend(reply.events_json.into_iter().map(|text| Event {
@@ -162,7 +162,7 @@ async fn found(
         }));
     }
     events.sort_by_key(|event| std::cmp::Reverse(engine::events::time_ms(&event.value)));
-    LISTING.sort(&mut events, query);
+    LISTING.apply(&mut events, query);
     let next = if events.len() > skip + EVENTS_SHOWN {
         (skip + EVENTS_SHOWN).to_string()
     } else {
@@ -172,7 +172,7 @@ async fn found(
     if events.is_empty() {
         return Ok(html! {
             (ui::warnings(&warnings))
-            (ui::empty("No such event came in.", html! {
+            (ui::empty(if warnings.is_empty() { "No such event came in." } else { "No such event was found." }, html! {
                 "Search a longer time, or connect a " a href="alerts?view=senders" { "sender" } ". Reported mails and webhooks are under "
                 a href="alerts?view=decisions" { "What was triggered" } "."
             }))

@@ -30,6 +30,21 @@ const TRIGGERS: ui::Listing<'_, view::Trigger> = ui::Listing {
         ("Disabled first", |a, b| a.armed.cmp(&b.armed)),
     ],
 };
+const HOOKS: ui::Listing<'_, proto::v1::Hook> = ui::Listing {
+    path: PATH,
+    text: Some(("name, format or log", |hook| {
+        format!("{} {}", hook.name, hook.format)
+    })),
+    usual: "Name",
+    orders: &[("Most events", |a, b| b.events.cmp(&a.events))],
+};
+/// These share the form of the hooks.
+const SOURCES: ui::Listing<'_, proto::v1::LogSource> = ui::Listing {
+    path: PATH,
+    text: Some(("", |source| format!("{} {}", source.name, source.log))),
+    usual: HOOKS.usual,
+    orders: &[(HOOKS.orders[0].0, |a, b| b.events.cmp(&a.events))],
+};
 
 pub fn routes() -> Router<Console> {
     Router::new().route("/alerts", get(show))
@@ -54,7 +69,7 @@ async fn show(State(console): State<Console>, query: Params) -> Result<Page> {
             "cordon trigger list".to_owned(),
         ),
         "senders" => (
-            senders(client).await?,
+            senders(client, &query).await?,
             "cordon hook list; cordon source list".to_owned(),
         ),
         _ => Box::pin(events::show(client, &triggers, &query)).await,
@@ -123,18 +138,21 @@ pub(super) fn trigger_table(triggers: &[view::Trigger], query: &Params) -> Resul
     Ok(html! { (ui::table(&columns, rows)) (links) })
 }
 
-async fn senders(client: &mut Client) -> Result<Markup> {
-    let hooks = client.call(Api::list_hooks, &ListHooksRequest {}).await?.hooks;
-    let sources = client
+async fn senders(client: &mut Client, query: &Params) -> Result<Markup> {
+    let mut hooks = client.call(Api::list_hooks, &ListHooksRequest {}).await?.hooks;
+    let mut sources = client
         .call(Api::list_sources, &ListSourcesRequest::default())
         .await?
         .sources;
+    HOOKS.apply(&mut hooks, query);
+    SOURCES.apply(&mut sources, query);
     let rows = ui::ROWS as usize;
     let more = |total: usize| html! { @if total > rows { p.muted { "The command below lists " (total - rows) " more." } } };
     Ok(html! {
+        (HOOKS.form(query, "view"))
         (ui::card("Hooks for other products", html! {
             @if hooks.is_empty() {
-                (ui::empty("There is no hook.", html! { code { "cordon hook create" } " gives a product an address for its alerts." }))
+                (HOOKS.empty(query, ui::empty("There is no hook.", html! { code { "cordon hook create" } " gives a product an address for its alerts." })))
             } @else {
                 (ui::table(&["Hook", "Format", "Events", "Last event", "Last refusal"], html! {
                     @for hook in hooks.iter().take(rows) {
@@ -152,7 +170,7 @@ async fn senders(client: &mut Client) -> Result<Markup> {
         }))
         (ui::card("Logs of hosts", html! {
             @if sources.is_empty() {
-                (ui::empty("No log is followed.", html! { code { "cordon source publish" } " makes hosts send the lines of a log." }))
+                (SOURCES.empty(query, ui::empty("No log is followed.", html! { code { "cordon source publish" } " makes hosts send the lines of a log." })))
             } @else {
                 (ui::table(&["Source", "Log", "Hosts that follow it", "Events", "Losses"], html! {
                     @for source in sources.iter().take(rows) {

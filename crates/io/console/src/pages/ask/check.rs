@@ -117,7 +117,7 @@ fn implant(group: &[Finding]) -> Markup {
             @let found = &finding.r#match;
             tr {
                 td.mono.long { (ui::short(&found.place, 200)) div.muted { (ui::short(&found.detail, 400)) } }
-                td.wide {
+                td.wide.prose {
                     @if !is_related(finding) {
                         (ui::short(&found.title, 200)) " (" (ui::short(&found.technique, 9)) "). " (ui::short(&found.why, 400))
                         @if let Some(advice) = &found.advice { div { "By hand: " (ui::prose(&ui::short(advice, 400))) } }

@@ -35,6 +35,8 @@ const PLACES: [(&str, &str); 5] = [
 
 /// A match, and the id of its host.
 type Match<'a> = (&'a str, &'a Found);
+/// A kind and a value, with their hosts and matches.
+type Indicator<'a> = ((&'a str, &'a str), (BTreeSet<&'a str>, Vec<&'a Found>));
 
 pub(super) fn form(query: &Params, hosts: &Markup) -> Markup {
     let hint = "Hashes, addresses, domains, URLs or paths: one on each line, or paste CSV, STIX or MISP.";
@@ -150,19 +152,36 @@ fn indicator_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<
     }
     let mut groups = Vec::from_iter(groups);
     groups.sort_by_key(|(_, (hosts, places))| (hosts.len(), places.len()));
-    let (shown, links) = ui::window(&groups, path, query)?;
-    let rows = html! {
-        @for ((kind, indicator), (hosts, places)) in shown {
-            tr {
-                td { (hosts.len()) }
-                td { (places.len()) }
-                td.long { span.muted { (ui::short(kind, 16)) } " " span.mono { (ui::short(indicator, 160)) } }
-                td.mono.long { (place(places[0])) }
-                td.nowrap { (ui::few_hosts(hosts.iter().copied(), hosts.len())) }
+    let listing: ui::Listing<'_, Indicator<'_>> = ui::Listing {
+        path,
+        text: Some(("indicator", |((kind, indicator), _)| {
+            format!("{kind} {indicator}")
+        })),
+        usual: "Rarest",
+        orders: &[
+            ("Most hosts", |(_, (a, _)), (_, (b, _))| b.len().cmp(&a.len())),
+            ("Indicator", |(a, _), (b, _)| a.cmp(b)),
+        ],
+    };
+    let rows = |shown: &[Indicator<'_>]| {
+        html! {
+            @for ((kind, indicator), (hosts, places)) in shown {
+                tr {
+                    td data-label="Hosts" { (hosts.len()) }
+                    td data-label="Matches" { (places.len()) }
+                    td.long.prose { span.muted { (ui::short(kind, 16)) } " " span.mono { (ui::short(indicator, 160)) } }
+                    td.mono.long { (place(places[0])) }
+                    td.nowrap { (ui::few_hosts(hosts.iter().copied(), hosts.len())) }
+                }
             }
         }
     };
-    Ok(html! { (ui::table(&["Hosts", "Matches", "Indicator", "First match", "On"], rows)) (links) })
+    listing.show(groups, query, |shown| {
+        ui::table(
+            &["Hosts", "Matches", "Indicator", "First match", "On"],
+            rows(shown),
+        )
+    })
 }
 
 fn match_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<Markup> {
@@ -180,7 +199,7 @@ fn match_table(matches: &[Match<'_>], path: &str, query: &Params) -> Result<Mark
     let rows = |shown: &[Match<'_>]| {
         html! {
             @for (host, found) in shown {
-                tr { td { (ui::host(host)) } td.mono.long { (ui::short(&found.indicator, 160)) } td.mono.long { (place(found)) } }
+                tr { td { (ui::host(host)) } td.mono.long { (ui::short(&found.indicator, 160)) } td.mono.long.prose { (place(found)) } }
             }
         }
     };

@@ -102,17 +102,20 @@ fn table_form(query: &Params, hosts: &Markup) -> Markup {
     )
 }
 
+/// Whether these pages can show the run's answers.
+pub(super) fn is_question(run: &proto::v1::Run) -> bool {
+    run.playbook == adhoc::hunt::PLAYBOOK
+        || run.steps.iter().any(|step| step.action == JUDGE)
+        || matches!(&run.steps[..], [step] if step.action == "host.query")
+}
+
 async fn earlier(client: &mut Client) -> Result<Markup> {
     let request = ListRunsRequest {
         limit: RUNS_READ,
         ..ListRunsRequest::default()
     };
     let mut runs = client.call(Api::list_runs, &request).await?.runs;
-    runs.retain(|run| {
-        run.playbook == adhoc::hunt::PLAYBOOK
-            || run.steps.iter().any(|step| step.action == JUDGE)
-            || matches!(&run.steps[..], [step] if step.action == "host.query")
-    });
+    runs.retain(is_question);
     if runs.is_empty() {
         return Ok(ui::empty(
             "Nothing was asked lately.",

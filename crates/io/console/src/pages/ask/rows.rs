@@ -107,7 +107,7 @@ pub(super) async fn show(console: &Console, run: Run, query: &Params) -> Result<
     let body = html! {
         (summary(&results))
         (filter(&by.join(", "), html! {
-            @if shown != "missing" { (order::control(if shown == "groups" { &by } else { &columns }, query)) }
+            @if shown != "missing" { (order::controls(if shown == "groups" { &by } else { &columns }, query)) }
             @if shown == "rows" { (form::hidden("rows-by", &by.join(", "))) }
         }))
         (ui::tabs(&[tab("Rarest first", "groups"), tab("All rows", "rows"), tab(&unanswered, "missing")]))
@@ -189,7 +189,7 @@ fn group_table(
     rows_of: impl Fn(usize) -> String,
 ) -> Result<Markup> {
     let mut groups = Vec::from_iter(groups.iter().enumerate());
-    order::sort(&mut groups, |(_, group)| &group.values, query);
+    order::apply(&mut groups, |(_, group)| &group.values, query);
     let (shown, links) = ui::window(&groups, path, query)?;
     let by = &by[..by.len().min(COLUMNS_SHOWN)];
     let names = ["Hosts", "Rows"]
@@ -199,14 +199,14 @@ fn group_table(
     let rows = html! {
         @for (at, group) in shown {
             tr {
-                td.count { (group.agents.len()) (chart::bar(Tone::Busy, group.agents.len() as u64, hosts as u64)) }
-                td { a href=(rows_of(*at)) { (group.rows) } }
+                td.count data-label="Hosts" { (group.agents.len()) (chart::bar(Tone::Busy, group.agents.len() as u64, hosts as u64)) }
+                td data-label="Rows" { a href=(rows_of(*at)) { (group.rows) } }
                 (cells(&group.values, by))
-                td.nowrap { (ui::few_hosts(group.agents.iter(), group.agents.len())) }
+                td.nowrap.prose data-label="On" { (ui::few_hosts(group.agents.iter(), group.agents.len())) }
             }
         }
     };
-    Ok(html! { (ui::table(&Vec::from_iter(names), rows)) (links) })
+    Ok(html! { (table_or_hint(&Vec::from_iter(names), rows)) (links) })
 }
 
 fn row_table(
@@ -218,20 +218,16 @@ fn row_table(
     query: &Params,
 ) -> Result<Markup> {
     let count = only.map_or(step.row_count(), |group| group.rows);
-    let listed = if query.has(ui::SORT) {
-        count.min(ui::ARRANGED_ROWS_MAX)
+    let (shown, links) = if ui::is_arranged(query) {
+        let mut rows = step.page(only, 0..ui::ARRANGED_ROWS_MAX);
+        order::apply(&mut rows, |row| row, query);
+        let (shown, links) = ui::window(&rows, path, query)?;
+        (shown.to_vec(), links)
     } else {
-        count
+        let (range, links) = ui::window_of(count, path, query)?;
+        (step.page(only, range), links)
     };
-    let (range, links) = ui::window_of(listed, path, query)?;
-    let read = if query.has(ui::SORT) {
-        0..listed
-    } else {
-        range.clone()
-    };
-    let mut rows = step.page(only, read.clone());
-    order::sort(&mut rows, |row| row, query);
-    let shown = Vec::from_iter(rows.into_iter().skip(range.start - read.start).take(range.len()));
+    let is_cut = ui::is_arranged(query) && count > ui::ARRANGED_ROWS_MAX;
     let remedies = Vec::from_iter(
         shown
             .iter()
@@ -250,11 +246,18 @@ fn row_table(
         }
     };
     Ok(html! {
-        @if listed < count { (ui::warnings(&[ui::only_first(listed)])) }
+        @if is_cut { (ui::warnings(&[ui::only_first(ui::ARRANGED_ROWS_MAX)])) }
         @if only.is_some() { p.muted { "These are the rows of one group." } }
-        (ui::table(&Vec::from_iter(names.iter().map(String::as_str)), rows))
+        (table_or_hint(&Vec::from_iter(names.iter().map(String::as_str)), rows))
         (links)
     })
+}
+
+fn table_or_hint(names: &[&str], rows: Markup) -> Markup {
+    match rows.0.is_empty() {
+        true => ui::empty("Nothing fits", html! { "Search for less." }),
+        false => ui::table(names, rows),
+    }
 }
 
 fn cells(row: &Row, columns: &[String]) -> Markup {
@@ -262,9 +265,9 @@ fn cells(row: &Row, columns: &[String]) -> Markup {
     html! {
         @for name in columns {
             @let text = words::cell(name, row.get(name));
-            @if name == AGENT { td { (ui::host(&text)) } }
-            @else if text.len() > 20 { td.mono.long { (ui::short(&text, chars_max)) } }
-            @else { td.mono.nowrap { (ui::short(&text, chars_max)) } }
+            @if name == AGENT { td.prose { (ui::host(&text)) } }
+            @else if text.len() > 20 { td.mono.long data-label=(ui::short(name, 20)) { (ui::short(&text, chars_max)) } }
+            @else { td.mono.nowrap data-label=(ui::short(name, 20)) { (ui::short(&text, chars_max)) } }
         }
     }
 }

@@ -185,7 +185,7 @@ async fn history(console: &Console, id: &str, query: &Params) -> Result<Markup> 
         false => runs::table(&runs),
     };
     Ok(html! {
-        (ui::card("Newest runs", runs))
+        @if !ui::is_arranged(query) && !query.has("before") { (ui::card("Newest runs", runs)) }
         (ui::card("All that was recorded", html! {
             (audit::listing(&path).form(query, "view"))
             (audit::table(&records))

@@ -74,7 +74,10 @@ async fn show(State(console): State<Console>, Path(id): Path<String>, params: Pa
     ]);
     Ok(Page::new(Section::Runs, &run.playbook, command, body)
         .state(super::runs::state(&run))
-        .actions(control::buttons(&run))
+        .actions(html! {
+            @if super::ask::is_question(&run) { a.button href=(link::to("ask", &run.id)) { "See the answers" } }
+            (control::buttons(&run))
+        })
         .live())
 }
 
