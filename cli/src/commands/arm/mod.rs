@@ -3,13 +3,13 @@
 //! It makes the calls that a person would make one by one, so roles, approvals and the audit apply as usual. It skips
 //! what is there, so it is safe to repeat. The cluster judges whether the result is ready.
 
+mod backups;
 mod feeds;
 mod needs;
 mod settings;
 
 use std::{collections::BTreeSet, ops::ControlFlow};
 
-use adhoc::snapshots;
 use client::{
     Api, Client, request_id,
     view::{Json, RunStatus},
@@ -18,7 +18,7 @@ use expr::eval::Scope;
 use playbook::manifest::{Kind as StepKind, Manifest};
 use proto::v1;
 use serde::Serialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use self::needs::{Kind, Need};
 use super::{
@@ -30,9 +30,6 @@ use crate::{
     exit_codes,
     output::{Format, Output, clean},
 };
-
-/// Answers the question of `ransomware-response` for the last good backup.
-const BACKUP_ADMIN: &str = "backup-admin";
 
 struct Arming<'a> {
     out: Output,
@@ -257,73 +254,6 @@ impl Arming<'_> {
             return Ok(());
         }
         self.say(format!("Approval requests go to {}.", told.join(" and ")))
-    }
-
-    /// Few teams back up every host, so the story is ready once one host can be restored. The others are named.
-    async fn test_backups(&mut self) -> Result<()> {
-        if self.args.no_test || self.config[needs::BACKUP_SERVER].is_null() {
-            return Ok(());
-        }
-        let mut agents = self.agents().await?;
-        agents.retain(|agent| !agent.unconfirmed);
-        let hosts = agents.iter().map(|agent| agent.id.clone()).collect();
-        let offline = Vec::from_iter(
-            agents
-                .iter()
-                .filter(|agent| !agent.online)
-                .map(|agent| agent.id.clone()),
-        );
-        let with = Map::from_iter([
-            ("point".to_owned(), json!(jiff::Timestamp::now().to_string())),
-            ("paths".to_owned(), self.config["data_paths"].clone()),
-        ]);
-        let found = snapshots::ask(self.client, with, hosts, &offline).await;
-        let mut problems = snapshots::problems(&found);
-        problems.extend((!found.unknown.is_empty()).then_some(found.unknown));
-        let ready = found
-            .hosts
-            .iter()
-            .filter(|host| !host.snapshots.is_empty())
-            .count();
-        if ready == 0 {
-            self.report.lacks.push("no host has shown a backup to restore. The script of `cordon agent installer --backup` gives a host its repository".to_owned());
-            self.report.lacks.extend(problems);
-            return Ok(());
-        }
-        self.say(format!(
-            "{ready} of {} hosts have shown a backup to restore.",
-            agents.len()
-        ))?;
-        problems.into_iter().try_for_each(|problem| self.say(problem))
-    }
-
-    /// Only in a team of one may a person take a role. Elsewhere, publishing names the role that nobody holds.
-    async fn appoint_backup_admin(&mut self) -> Result<()> {
-        let policy = self
-            .client
-            .call(Api::get_policy, &v1::GetPolicyRequest {})
-            .await?
-            .policy;
-        let roles = self
-            .client
-            .call(Api::list_roles, &v1::ListRolesRequest {})
-            .await?
-            .bindings;
-        if self.config[needs::BACKUP_SERVER].is_null()
-            || policy.and_then(|policy| policy.approvers) != Some(0)
-            || roles.iter().any(|binding| binding.role == BACKUP_ADMIN)
-        {
-            return Ok(());
-        }
-        let request = v1::GrantRoleRequest {
-            operator_id: self.client.identity().spiffe().id().to_owned(),
-            role: BACKUP_ADMIN.to_owned(),
-            request_id: request_id(),
-        };
-        self.client.call(Api::grant_role, &request).await?;
-        self.say(format!(
-            "You hold the role {BACKUP_ADMIN} now, so you choose the backup to restore."
-        ))
     }
 
     async fn publish(mut self, playbook_yaml: String, has_triggers: bool) -> Result<u8> {

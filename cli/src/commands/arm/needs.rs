@@ -24,7 +24,7 @@ pub enum Kind {
     Switch(System),
     /// Ids, labels or `*`. The default is this label if a host has it, else the SSH servers, else all hosts.
     Hosts(&'static str),
-    /// Absolute paths, with their default.
+    /// Absolute paths, with the usual ones. The default is what the backups have of these.
     Paths(&'static str),
     /// `ADDRESS:PORT`.
     Endpoint,
@@ -174,16 +174,16 @@ const RANSOMWARE: &[Need<'_>] = &[
         "the product that detects ransomware: wazuh, defender, elastic, ocsf or another mapping",
         "only your own log sources and hooks feed it",
     ),
-    required(
-        "data_paths",
-        Kind::Paths("/home, /srv"),
-        "the folders to scan, collect from and restore",
-    ),
     optional(
         BACKUP_SERVER,
         Kind::Endpoint,
         "the server of the hosts' restic backups, as ADDRESS:PORT",
         "nothing is restored",
+    ),
+    required(
+        "data_paths",
+        Kind::Paths("/home, /srv"),
+        "the folders to scan, collect from and restore",
     ),
     optional(
         "switch",

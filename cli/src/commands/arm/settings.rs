@@ -93,7 +93,7 @@ impl Arming<'_> {
                 .config
                 .get(SSH_SERVERS)
                 .map_or("*".to_owned(), |hosts| entries(hosts).join(", ")),
-            Kind::Paths(paths) => paths.to_owned(),
+            Kind::Paths(paths) => self.restorable(paths).await?,
             Kind::Logins => feeds::JOURNAL.to_owned(),
             Kind::Alerts => {
                 let hooks = self
