@@ -33,6 +33,8 @@ pub(super) struct Firings {
     /// The playbooks whose next run waits for room on the disks.
     without_room: BTreeSet<String>,
     current: Option<Current>,
+    /// Batches shrink while enrolments make them stale, and grow again with each that starts.
+    halvings: u32,
     /// The firings of the last batch that start no run, each with the reason. The state may leave some pending.
     without_run: Vec<(u64, String)>,
 }
@@ -107,7 +109,7 @@ impl Firings {
                         return;
                     }
                     let count = match current.tries == 0 && ctx.state.feature_level() >= STARTS_LEVEL {
-                        true => BATCH_MAX.min(ACTIVE_RUNS_MAX - active),
+                        true => (BATCH_MAX >> self.halvings).min(ACTIVE_RUNS_MAX - active),
                         false => 1,
                     };
                     let firings = Vec::from_iter(ctx.state.triggers().firings_from(firing).take(count));
@@ -173,6 +175,10 @@ impl Firings {
         let Some(current) = &mut self.current else { return };
         let Stage::Proposed(no_run) = &mut current.stage else {
             return;
+        };
+        self.halvings = match &answer {
+            ProposalResult::Reply(Reply::Refused(Refusal::Stale)) => BATCH_MAX.ilog2().min(self.halvings + 3),
+            _ => self.halvings.saturating_sub(u32::from(current.tries == 0)),
         };
         let refused = match (answer, no_run.take()) {
             // `NotFired` is refused only if the firing is already resolved.

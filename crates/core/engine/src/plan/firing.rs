@@ -28,6 +28,8 @@ const BATCH_BYTES_MAX: usize = 256 << 10;
 const BATCH_WORK_MAX: usize = 256;
 /// Reading a host of the fleet costs about this much work. A batch that has read the fleet may take as long again.
 const HOST_WORK: usize = 4;
+/// `apply` hashes the hosts of every run, and an emergency stop waits behind it.
+const BATCH_HOSTS_MAX: usize = 2_000_000;
 
 /// A firing's request for a run, copied out of the state.
 #[derive(Clone, Debug)]
@@ -232,7 +234,7 @@ pub(crate) fn draft_batch(
         }
         let (fleet, evaluations) = earlier.pool.usage();
         let is_long = earlier.work + evaluations >= BATCH_WORK_MAX + fleet * HOST_WORK;
-        if is_last || is_long || bytes >= BATCH_BYTES_MAX {
+        if is_last || is_long || bytes >= BATCH_BYTES_MAX || batch.len() * fleet >= BATCH_HOSTS_MAX {
             break;
         }
     }
