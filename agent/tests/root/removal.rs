@@ -30,6 +30,7 @@ pub const TESTS: &[Test] = tests![
     trait_returns_only_to_the_same_file,
     setting_loses_a_line_only_on_request,
     cron_lines_return_in_any_order,
+    blocks_of_a_profile_return_in_any_order,
     cron_confirms_no_line_of_a_secret_file,
     protected_user_keeps_the_units_of_their_logins,
     pause_stops_a_tree_and_undo_resumes_it,
@@ -518,6 +519,27 @@ fn cron_lines_return_in_any_order() {
             assert_eq!(host.refusal("service.disable", &with), code, "{with}");
         }
     });
+}
+
+fn blocks_of_a_profile_return_in_any_order() {
+    let host = Host::new();
+    let blocks = [
+        "if a; then\n  b\nfi\n",
+        "if a; then\n\n  c\nfi\n",
+        "if d; then\n  b\nfi\n",
+    ];
+    std::fs::write(host.path("d/.profile"), blocks.concat()).unwrap();
+    let with = blocks.map(|text| json!({"path": host.path("d/.profile"), "text": text}));
+    for order in [[0, 2], [2, 0]] {
+        host.run("service.disable", &with[0]);
+        host.run("service.disable", &with[2]);
+        assert_eq!(host.shell("cat d/.profile"), blocks[1]);
+        assert_eq!(host.observed(), [true; 2]);
+        for at in order {
+            host.run("service.enable", &with[at]);
+        }
+        assert_eq!(host.shell("cat d/.profile"), blocks.concat());
+    }
 }
 
 fn pause_stops_a_tree_and_undo_resumes_it() {

@@ -79,10 +79,7 @@ fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
 
 fn wanted(line: &str) -> Result<Wanted, ActionError> {
     match line.trim() {
-        line if line.is_empty() || line.contains('\n') => Err(ActionError::new(
-            "invalid_parameters",
-            "`text` must be one line that is not blank",
-        )),
+        "" => Err(ActionError::new("invalid_parameters", "`text` must not be blank")),
         line => Ok(Wanted::Text(line.to_owned())),
     }
 }

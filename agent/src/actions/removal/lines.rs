@@ -29,7 +29,7 @@ pub(super) const LINES_SHOWN_MAX: usize = 10;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Wanted {
-    /// Those with this text, without the blanks around it.
+    /// Those with this text, without the blanks around each line. Several lines must follow each other.
     Text(String),
     /// Those with this key.
     Key { user: String, fingerprint: String },
@@ -98,7 +98,12 @@ impl Text {
     }
 
     pub fn has(&self, wanted: &Wanted) -> bool {
-        self.lines.iter().any(|line| wanted.fits(line))
+        wanted.marks(&self.lines).contains(&true)
+    }
+
+    /// Whether a block of lines is out. Some of its lines, such as `fi`, may also stand elsewhere.
+    fn lacks_block(&self, wanted: &Wanted) -> bool {
+        matches!(wanted, Wanted::Text(text) if text.contains('\n')) && !self.has(wanted)
     }
 
     fn write(&self, lines: &[&[u8]]) -> Result<(), ActionError> {
@@ -147,8 +152,9 @@ impl Records<Lines> {
         let known: BTreeSet<Vec<u8>> = record.iter().map(|(_, line)| line.clone()).collect();
         let (mut kept, mut taken) = (Vec::new(), Vec::new());
         let indexes = (0..).filter(|index| !gaps.contains(index));
-        for ((number, line), index) in (1..).zip(&text.lines).zip(indexes) {
-            if !wanted.fits(line) {
+        let marked = text.lines.iter().zip(wanted.marks(&text.lines));
+        for ((number, (line, is_wanted)), index) in (1..).zip(marked).zip(indexes) {
+            if !is_wanted {
                 kept.push(line.as_slice());
                 continue;
             }
@@ -208,10 +214,11 @@ impl Records<Lines> {
         let gaps = self.gaps(&text);
         let mut lines: Vec<&[u8]> = text.lines.iter().map(Vec::as_slice).collect();
         let present: BTreeSet<&[u8]> = lines.iter().map(|line| line.trim_ascii()).collect();
+        let lacks_block = text.lacks_block(&removed.wanted);
         for (index, line) in removed
             .lines
             .iter()
-            .filter(|(_, line)| !present.contains(line.trim_ascii()))
+            .filter(|(_, line)| lacks_block || !present.contains(line.trim_ascii()))
         {
             let at = index - gaps.range(..index).count();
             lines.insert(at.min(lines.len()), line);
@@ -227,22 +234,39 @@ impl Records<Lines> {
         let (path, present) = (bytes_of(&text.place.path), BTreeSet::from_iter(&text.lines));
         let of_file = self.all.iter().filter(|record| record.thing.path == path);
         of_file
-            .flat_map(|record| &record.thing.lines)
-            .filter(|(_, line)| !present.contains(line))
+            .flat_map(|record| {
+                let (lacks_block, present) = (text.lacks_block(&record.thing.wanted), &present);
+                (record.thing.lines.iter()).filter(move |(_, line)| lacks_block || !present.contains(line))
+            })
             .map(|(index, _)| *index)
             .collect()
     }
 }
 
 impl Wanted {
-    fn fits(&self, line: &[u8]) -> bool {
-        match self {
-            // Outputs show bytes that are not UTF-8 in one of these two ways.
-            Wanted::Text(text) => {
-                String::from_utf8_lossy(line).trim() == text || ExactPath::new(line).path.trim() == text
+    /// For each line, whether it is meant.
+    fn marks(&self, lines: &[Vec<u8>]) -> Vec<bool> {
+        let block = match self {
+            Wanted::Text(text) => Vec::from_iter(text.split('\n').map(str::trim)),
+            Wanted::Key { fingerprint, .. } => {
+                return Vec::from_iter(
+                    lines
+                        .iter()
+                        .map(|line| fingerprint_of(line).as_ref() == Some(fingerprint)),
+                );
             }
-            Wanted::Key { fingerprint, .. } => fingerprint_of(line).as_ref() == Some(fingerprint),
+        };
+        // Outputs show bytes that are not UTF-8 in one of these two ways.
+        let fits = |(line, text): (&Vec<u8>, &&str)| {
+            String::from_utf8_lossy(line).trim() == *text || ExactPath::new(line).path.trim() == *text
+        };
+        let mut marks = vec![false; lines.len()];
+        for (at, window) in lines.windows(block.len()).enumerate() {
+            if window.iter().zip(&block).all(fits) {
+                marks[at..at + block.len()].fill(true);
+            }
         }
+        marks
     }
 }
 

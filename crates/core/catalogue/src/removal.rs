@@ -44,16 +44,20 @@ pub const COMMAND_FILES: &[&str] = &[
 /// The files from which `service.disable` takes a line only with `secrets: true`, which signatures cover.
 pub const SETTING_FILES: &[&str] = &[
     "/etc/aliases",
+    "/etc/apache2",
     "/etc/default",
     "/etc/environment",
     "/etc/hosts",
     "/etc/hosts.allow",
     "/etc/hosts.deny",
+    "/etc/httpd",
     "/etc/inetd.conf",
     "/etc/ld.so.conf",
     "/etc/modules",
     "/etc/network/interfaces",
+    "/etc/nginx",
     "/etc/pam.d",
+    "/etc/php*",
     "/etc/security/pam_env.conf",
     "/etc/ssh/ssh*_config",
     "/etc/sudo.conf",
@@ -224,7 +228,7 @@ parameters! {
         sha256: Option<String> = None => sha256(),
         /// Instead of `unit`: a crontab, `rc.local`, or a shell's profile such as `.bashrc`.
         path: Option<File> = None => given_file(),
-        /// With `path`: the line, as it is written there.
+        /// With `path`: the line, as it is written there. Several lines count only where they follow each other.
         text: Option<String> = None => filled_text(64 * TEXT_LENGTH_MAX),
         /// Let `path` also be a file that decides about access, such as those of PAM, `sudoers` and `/etc/hosts`. On a host
         /// that demands signatures, the task then waits for them. Default: false.
