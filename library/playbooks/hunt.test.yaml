@@ -3,6 +3,7 @@ playbook: hunt
 fleet: {a1: {labels: {site: berlin}}, b2: {labels: {site: paris}}, c3: }
 inputs: {indicators: "sha256:1111111111111111111111111111111111111111111111111111111111111111"}
 fakes:
+  check: {output: {findings: []}}
   search: {output: {found: 0, complete: true}}
 
 cases:
@@ -13,7 +14,7 @@ cases:
     expect:
       run: succeeded
       notified: [{to: "log:soc", severity: high, text: "found, matches on 1 of 3"}, {to: "webhook:soc"}]
-      outputs_exact: {verdict: found, found_on: [a1], in_part: [a1], not_searched: [b2]}
+      outputs_exact: {findings: [], not_checked: [], verdict: found, found_on: [a1], in_part: [a1], not_searched: [b2]}
 
   labels choose the hosts:
     inputs: {labels: [site=berlin]}
@@ -52,3 +53,19 @@ cases:
   an agent that was restarted searches again:
     fakes: {search: {host: a1, attempts: [{error: interrupted}, {output: {found: 0, complete: true}}]}}
     expect: {run: succeeded, outputs: {verdict: not_found}}
+
+  what starts the program is named:
+    fakes:
+      search: {host: a1, output: {found: 1, complete: true}}
+      check: {output: {findings: [{table: startup, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}}
+    expect:
+      run: succeeded
+      asked: [{step: check, times: 1}]
+      outputs: {findings: [{host: a1, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}
+
+  an agent without checks changes no result:
+    inputs: {hosts: [a1]}
+    fakes:
+      search: {host: a1, output: {found: 1, complete: true}}
+      check: {error: unsupported}
+    expect: {run: succeeded, outputs: {verdict: found, not_checked: [a1]}}

@@ -1,6 +1,6 @@
 # Searches files, processes, sockets and logs for a list of indicators. It only observes. `cordon hunt` runs it.
 playbook: hunt
-version: 1
+version: 2
 info: {category: threat-hunting, impact: 10, owner: soc, description: Search the fleet for a list of indicators}
 inputs:
   indicators: {type: string, pattern: "sha256:[0-9a-f]{64}"}            # give --input indicators=@FILE
@@ -35,6 +35,15 @@ steps:
     retry: {max: 2, initial: 1s, when: 'error.code == "interrupted"'}   # the agent was restarted
     timeout: {queue: 1m, heartbeat: 1m, attempt: 2h}
     on_failure: continue
+  check:                                    # what starts or runs the matches
+    needs: [search.done]
+    targets: all
+    when: steps.search.here.status == "succeeded" && steps.search.here.output.found > 0
+    do: host.check
+    with: {tables: [accounts, processes, sockets, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
+    timeout: {queue: 1m, heartbeat: 1m, attempt: 5m}
+    on_failure: continue
   verdict:
     needs: [search.done]
     decide:
@@ -56,3 +65,7 @@ outputs:
   found_on: "${steps.search.ok.filter(i, i.output.found > 0).map(i, i.target.id)}"
   in_part: "${steps.search.ok.filter(i, !i.output.complete).map(i, i.target.id)}"
   not_searched: "${steps.search.items.filter(i, i.status != 'succeeded').map(i, i.target.id)}"
+  findings: >-
+    ${steps.check.ok.filter(i, size(i.output.findings) > 0).take(200).map(i, i.output.findings.take(20).map(f,
+    {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place, 'detail': f.detail})).flatten().take(1000, 20000)}
+  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

@@ -3,6 +3,7 @@ playbook: ioc-sweep
 fleet: {a1: , b2: , c3: }
 inputs: {hosts: [a1, b2, c3]}
 fakes:
+  check: {output: {findings: []}}
   hashes: {output: {matches: [], visited: 9, errors: [{path: /srv, code: not_found}]}}
   large_files: {output: {matches: [], visited: 9}}
   yara: {output: {matches: [], scanned: 9, skipped: [{path: /srv, code: not_found}]}}
@@ -24,7 +25,7 @@ cases:
         - {step: hashes, times: 3}
         - {step: evidence, host: a1, with: {paths: [/opt/bad]}}
       notified: [{to: "log:soc", severity: high, text: "found, on 2 of 3"}]
-      outputs_exact: {verdict: found, found_on: [a1, b2], by_hash: [a1], by_rule: [a1, b2], cut_short: [a1], not_asked: 0, not_searched: [], in_part: [], nowhere: [], collected_in_part: []}
+      outputs_exact: {findings: [], not_checked: [], verdict: found, found_on: [a1, b2], by_hash: [a1], by_rule: [a1, b2], cut_short: [a1], not_asked: 0, not_searched: [], in_part: [], nowhere: [], collected_in_part: []}
 
   nothing is found, and nothing is touched:
     inputs: {sha256: [*bad], rules: "rule x { condition: true }"}
@@ -146,3 +147,20 @@ cases:
     inputs: {sha256: [*bad], accept_gaps: [too_large]}
     fakes: {large_files: {host: a1, output: {matches: [{path: /srv/big}], visited: 9}}}
     expect: {run: succeeded, outputs: {verdict: not_found, in_part: [a1]}}
+
+  what starts the program is named:
+    inputs: {sha256: [*bad]}
+    fakes:
+      hashes: {host: a1, output: {matches: [{path: /tmp/x, sha256: *bad}]}}
+      check: {output: {findings: [{table: startup, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}}
+    expect:
+      run: succeeded
+      asked: [{step: check, times: 1}]
+      outputs: {findings: [{host: a1, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}
+
+  an agent without checks changes no result:
+    inputs: {hosts: [a1], sha256: [*bad]}
+    fakes:
+      hashes: {host: a1, output: {matches: [{path: /tmp/x, sha256: *bad}]}}
+      check: {error: unsupported}
+    expect: {run: succeeded, outputs: {verdict: found, not_checked: [a1]}}

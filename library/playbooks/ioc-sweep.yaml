@@ -95,6 +95,15 @@ steps:
           || (inputs.rules != "" && size(steps.yara.ok) < size(inputs.hosts)) || inputs.sha256_unread > 0
         set: {verdict: incomplete, hosts: [], severity: medium}
       - else: {verdict: not_found, hosts: [], severity: low}
+  check:                                    # what starts or runs the matches
+    needs: [verdict]
+    targets: all
+    when: target.id in steps.verdict.output.hosts
+    do: host.check
+    with: {tables: [accounts, processes, sockets, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
+    timeout: {queue: 1m, heartbeat: 1m, attempt: 5m}
+    on_failure: continue
   summary:
     needs: [verdict, coverage]
     decide:
@@ -115,3 +124,7 @@ outputs:
     ${((steps.hashes.ok + steps.yara.ok).filter(i, inputs.collect && [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
     .exists(paths, size(paths.take(500, 125000)) < size(paths)))
     + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}
+  findings: >-
+    ${steps.check.ok.filter(i, size(i.output.findings) > 0).take(200).map(i, i.output.findings.take(20).map(f,
+    {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place, 'detail': f.detail})).flatten().take(1000, 20000)}
+  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

@@ -3,6 +3,7 @@ playbook: ransomware-contain
 fleet: {a1: , b2: , c3: }
 inputs: {hosts: [a1, b2, c3]}
 fakes:
+  check: {output: {findings: []}}
   scan:
     - host: a1
       after: 3m
@@ -47,7 +48,7 @@ cases:
         - {step: sweep, host: b2, with: {sha256: [*dropper]}}
         - {step: sweep, host: a1, times: 0}
         - {step: keep_ransom_notes, host: a1, with: {paths: [/srv/data/README_RESTORE.txt, /srv/hr/README_RESTORE.txt], roots: [/home, /srv]}}
-      outputs_exact: {verdict: infected, collected_in_part: [], infected: [a1], isolated: [a1], not_isolated: [], killed: [a1], not_killed: [], not_kept: [], also_present: [c3], not_swept: [], not_scanned: [], nowhere: [], still_isolated: []}
+      outputs_exact: {findings: [], not_checked: [], verdict: infected, collected_in_part: [], infected: [a1], isolated: [a1], not_isolated: [], killed: [a1], not_killed: [], not_kept: [], also_present: [c3], not_swept: [], not_scanned: [], nowhere: [], still_isolated: []}
       took: {at_least: 3m, at_most: 5m}
 
   a clean fleet is left alone:
@@ -307,3 +308,17 @@ cases:
     inputs: {accept_gaps: [too_large]}
     fakes: {scan: {output: {matches: [], scanned: 9, skipped: [{path: /srv/big, code: too_large}, {path: /home/eve/.ssh/id_x, code: secret}]}}}
     expect: {run: succeeded, outputs: {verdict: incomplete}}
+
+  what starts the program is named:
+    fakes:
+      check: {output: {findings: [{table: startup, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}}
+    expect:
+      run: succeeded
+      asked: [{step: check, times: 1}]
+      outputs: {findings: [{host: a1, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}
+
+  an agent without checks changes no result:
+    inputs: {hosts: [a1]}
+    fakes:
+      check: {error: unsupported}
+    expect: {run: succeeded, outputs: {killed: [a1], not_checked: [a1]}}

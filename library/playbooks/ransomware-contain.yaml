@@ -234,6 +234,15 @@ steps:
     strategy: {max_parallel: 500, fail_when: ok == 0 && failed + unknown > 0}
     timeout: {queue: 10m, attempt: 30m}
     on_failure: continue
+  check:                                    # what would start it again; no containment waits for it
+    needs: [kill.done, processes.done]
+    targets: all
+    when: steps.processes.here.status != "skipped"
+    do: host.check
+    with: {tables: [accounts, processes, sockets, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
+    timeout: {queue: 1m, heartbeat: 1m, attempt: 5m}
+    on_failure: continue
   hold_for_review:                          # a moment in which a person can look at the isolated hosts
     needs: [kill.done, kill_with_approval.done, isolate_critical.done, isolate_others.done, sweep.done, keep_ransom_notes.done]
     when: inputs.hold
@@ -281,3 +290,7 @@ outputs:
     ${((steps.scan.ok + steps.scan_critical.ok).filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
     .exists(paths, size(paths.take(1000, 250000)) < size(paths)))
     + steps.keep_ransom_notes.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}
+  findings: >-
+    ${steps.check.ok.filter(i, size(i.output.findings) > 0).take(200).map(i, i.output.findings.take(20).map(f,
+    {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place, 'detail': f.detail})).flatten().take(1000, 20000)}
+  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

@@ -3,6 +3,7 @@ playbook: un-isolate
 fleet: {a1: , b2: , c3: }
 inputs: {hosts: [a1, b2, c3], reason: cleaned and patched}
 fakes:
+  inspect: {output: {findings: []}}
   release: {output: {released: true, was_isolated: true}}
 people:
   release: [{by: ann, role: incident-commander, approve: seen and clean}, {by: ben, role: incident-commander, approve: the same here}]
@@ -17,7 +18,7 @@ cases:
         - {action: host.release, host: a1, times: 1}
         - {action: host.release, times: 3}
       notified: [{to: "log:soc", text: 3 of 3 host}]
-      outputs_exact: {released: [a1, b2, c3], was_not_isolated: [], foreign_edits: [], still_infected: [], not_released: [], nowhere: []}
+      outputs_exact: {findings: [], not_checked: [], released: [a1, b2, c3], was_not_isolated: [], foreign_edits: [], still_infected: [], not_released: [], nowhere: []}
       took: {at_least: 10m}
 
   without approve_all only a critical host waits for people:
@@ -132,3 +133,24 @@ cases:
     inputs: {sha256: [*bad], accept_gaps: [other_mount]}
     fakes: *gap
     expect: {run: succeeded, outputs: {released: [a1, b2, c3]}}
+
+  people are warned of a compromised host, and still decide:
+    inputs: {webhook: soc}
+    fakes:
+      inspect: &unclean
+        - {host: b2, output: {findings: [{table: startup, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}}
+        - {host: c3, output: {findings: [], gaps: [{path: /etc/cron.d, code: denied}]}}
+    expect:
+      run: succeeded
+      steps: {warn: succeeded, page_warning: succeeded}
+      outputs: {released: [a1, b2, c3], not_checked: [c3], findings: [{host: b2, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}
+
+  with require_clean a finding or a gap keeps a host isolated:
+    inputs: {require_clean: true, webhook: soc}
+    people: {release: {by: ann, approve: seen and clean}}
+    fakes: {inspect: *unclean, page_warning: {error: io}}
+    expect: {run: succeeded, outputs: {released: [a1], not_released: [b2, c3]}}
+
+  agents without checks are released:
+    fakes: {inspect: {error: unsupported}}
+    expect: {run: succeeded, outputs: {released: [a1, b2, c3], not_checked: [a1, b2, c3]}}

@@ -9,6 +9,7 @@ inputs:
   sha256: {type: list<sha256>, default: [], max: 1000, distinct: true}   # what must be gone first; none: nothing is searched
   roots:  {type: list<path>, default: &usual [/home, /root, /opt, /srv, /tmp, /var/tmp, /dev/shm, /usr/local], min: 1, max: 64}
   approve_all: {type: bool, default: true}                        # false: people are asked about critical hosts only
+  require_clean: {type: bool, default: false}                     # true: a high finding or a gap of the checks keeps a host isolated
   accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}   # a named connection that is told too; empty: only the log
 limits: {timeout: 12h}
@@ -34,12 +35,37 @@ steps:
             ${size(steps.check.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
             steps.check.ok.all(i, i.output.errors.exists(e, e.path == r && !(e.code in ["other_mount", "partly_outside_policy"]))))}
+  inspect:                                  # without `require_clean` it only informs, and walks no disk
+    needs: [check.done]
+    targets: all
+    when: inputs.require_clean || inputs.approve_all
+    do: host.check
+    with: {tables: "${inputs.require_clean ? [] : ['accounts', 'processes', 'sockets', 'ssh_keys', 'startup']}", inventory: false}
+    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
+    timeout: {queue: 1m, heartbeat: 1m, attempt: 30m}
+    on_failure: continue
+  inspected:
+    needs: [inspect.done]
+    decide:
+      - else:                               # the gravest finding comes first
+          compromised: "${steps.inspect.ok.filter(i, i.output.findings.take(1).exists(f, f.severity == 'high')).map(i, i.target.id)}"
+          whole: "${steps.inspect.ok.filter(i, i.coverage.gaps.all(g, g.code in inputs.accept_gaps)).map(i, i.target.id)}"
+  warn:
+    needs: [inspected]
+    when: size(steps.inspected.output.compromised) > 0
+    notify: {to: ["log:soc"], severity: high, text: &warning "un-isolate ${run.id}: ${size(steps.inspected.output.compromised)} host(s) still have high findings: cordon results ${run.id} --step inspect"}
+  page_warning:
+    needs: [inspected]
+    when: inputs.webhook != "" && size(steps.inspected.output.compromised) > 0
+    notify: {to: ["webhook:${inputs.webhook}"], severity: high, text: *warning}
+    on_failure: continue
   release:
-    needs: [check.done, unscanned]
+    needs: [check.done, unscanned, inspected]
     targets: all
     when: >-
-      size(inputs.sha256) == 0 || (size(steps.unscanned.output.roots) == 0
-      && steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) == 0)
+      (!inputs.require_clean || (target.id in steps.inspected.output.whole && !(target.id in steps.inspected.output.compromised)))
+      && (size(inputs.sha256) == 0 || (size(steps.unscanned.output.roots) == 0
+      && steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) == 0))
     do: host.release
     with: {reason: "${run.id}: ${inputs.reason}"}
     gate:
@@ -65,3 +91,7 @@ outputs:
   still_infected: "${steps.check.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id)}"
   not_released: "${inputs.hosts.filter(h, !(h in steps.summary.output.released))}"
   nowhere: "${steps.unscanned.output.roots}"
+  findings: >-
+    ${steps.inspect.ok.filter(i, size(i.output.findings) > 0).take(200).map(i, i.output.findings.take(20).map(f,
+    {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place, 'detail': f.detail})).flatten().take(1000, 20000)}
+  not_checked: "${steps.inspect.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

@@ -129,7 +129,7 @@ fn content(path: &Path) -> Result<Vec<u8>> {
 
 /// Starts the run and returns its id.
 async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: List) -> Result<String> {
-    let mut job = Job::library(PLAYBOOK)?;
+    let mut job = Job::hunt(client).await?;
     if let Some(choice) = choice {
         job.set_hosts(choice.resolve(client).await.map_err(compat::hunt_refusal)?);
     }

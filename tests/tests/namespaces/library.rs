@@ -35,7 +35,10 @@ async fn outputs(operator: &OperatorClient, text: &str, inputs: &Value) -> anyho
 async fn ended(operator: &OperatorClient, id: &str) -> anyhow::Result<Value> {
     let run = operator.ended(id, RUN_MAX).await?;
     anyhow::ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
-    Ok(serde_json::from_str(&run.outputs_json)?)
+    let mut outputs: serde_json::Map<String, Value> = serde_json::from_str(&run.outputs_json)?;
+    // What the checks see depends on the computer that runs the test.
+    outputs.retain(|name, _| name != "findings" && name != "not_checked");
+    Ok(outputs.into())
 }
 
 /// Those people approve whatever the run waits for.

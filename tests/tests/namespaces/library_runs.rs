@@ -131,9 +131,9 @@ async fn ioc_sweep(stage: &Stage) -> anyhow::Result<()> {
     let expected = json!({
         "verdict": "found", "found_on": ["host-1", "host-2"], "by_hash": ["host-1"], "by_rule": ["host-2"],
         "cut_short": [], "not_asked": 0, "not_searched": [], "in_part": [], "nowhere": [],
-        "collected_in_part": [],
+        "collected_in_part": [], "findings": null, "not_checked": ["host-1", "host-2"],
     });
-    assert_eq!(outputs(&run)?, expected);
+    assert_eq!(outputs_with_cron_line(&run)?, expected);
     stage
         .kept(
             &run,
@@ -315,9 +315,9 @@ async fn un_isolate(stage: &Stage, evil: &str) -> anyhow::Result<()> {
         .await?;
     let expected = json!({
         "released": ["host-1"], "was_not_isolated": [], "foreign_edits": [], "still_infected": ["host-2"],
-        "not_released": ["host-2"], "nowhere": [],
+        "not_released": ["host-2"], "nowhere": [], "findings": null, "not_checked": ["host-1", "host-2"],
     });
-    assert_eq!(outputs(&run)?, expected);
+    assert_eq!(outputs_with_cron_line(&run)?, expected);
     assert!(stage.reaches(one).await?, "it is back");
     assert!(!stage.reaches(two).await?, "the file is still there");
 
@@ -601,6 +601,17 @@ fn ids() -> Vec<String> {
 
 fn outputs(run: &v1::Run) -> anyhow::Result<Value> {
     Ok(serde_json::from_str(&run.outputs_json)?)
+}
+
+/// The outputs without `findings`, which must name the cron line that the first story planted.
+fn outputs_with_cron_line(run: &v1::Run) -> anyhow::Result<Value> {
+    let mut outputs = outputs(run)?;
+    let findings = outputs["findings"].take();
+    assert!(
+        list(&findings).any(|one| one["host"] == "host-2" && one["place"] == "/var/spool/cron/root:1"),
+        "{findings}"
+    );
+    Ok(outputs)
 }
 
 fn list(value: &Value) -> impl Iterator<Item = &Value> {

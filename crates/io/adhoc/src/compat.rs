@@ -1,12 +1,26 @@
 //! What only older clusters need.
 
 use catalogue::coverage;
+use client::view::{Run, Step};
 use client::{Api, Client, ErrorKind, Result};
 use proto::v1::WhoAmIRequest;
 
 /// What to tell the person if [`fit_to_cluster`] changed the text.
 pub const OLDER_CLUSTER: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
     as complete: it calls no host clean, and releases none that it had to search";
+
+/// Whether a step is a check that only adds to a released playbook. The run's results and their exit code leave it out,
+/// because it fails on older agents. The outputs `findings` and `not_checked` report it.
+pub(crate) fn is_extra(run: &Run, step: &Step) -> bool {
+    match (run.playbook.as_str(), step.name.as_str()) {
+        (
+            "cryptominer" | "hunt" | "ioc-sweep" | "ransomware-contain" | "suspicious-process" | "webshell",
+            "check",
+        ) => true,
+        ("un-isolate", "inspect") => run.inputs.value()["require_clean"] != true,
+        _ => false,
+    }
+}
 
 /// Lets a playbook of the library start while the cluster is being upgraded: see [`playbook::without_coverage`].
 /// Returns whether the text was changed.

@@ -138,6 +138,18 @@ impl Job {
         Ok(job)
     }
 
+    /// The library's playbook that hunts. It leaves out the checks while the cluster is being upgraded.
+    ///
+    /// # Errors
+    /// A call failed.
+    pub async fn hunt(client: &mut client::Client) -> Result<Job> {
+        let mut text = playbook::library::find(crate::hunt::PLAYBOOK).map(str::to_owned);
+        if let Some(text) = &mut text {
+            crate::compat::fit_to_cluster(client, text).await?;
+        }
+        Job::of_text(crate::hunt::PLAYBOOK, text.as_deref())
+    }
+
     /// The library's playbook that ends the isolation of hosts. It needs the input `reason`.
     ///
     /// # Errors

@@ -507,7 +507,11 @@ fn chosen_steps<'a>(run: &'a Run, only: Option<&str>) -> Result<Vec<&'a Step>> {
     let Some(name) = only else {
         let has_result =
             |step: &&Step| step.kind == "do" || step.tasks.total > 0 || !step.output.value().is_null();
-        return Ok(run.steps.iter().filter(has_result).collect());
+        let steps = run
+            .steps
+            .iter()
+            .filter(|step| !crate::compat::is_extra(run, step));
+        return Ok(steps.filter(has_result).collect());
     };
     let step = run.steps.iter().find(|step| step.name == name);
     step.map(|step| vec![step]).ok_or_else(|| {

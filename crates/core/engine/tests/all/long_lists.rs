@@ -423,6 +423,10 @@ fn the_library_names_hosts_with_more_paths_than_it_collects() {
         fleet
             .world
             .line(&format!("ended r/evidence/{host} succeeded {output}"));
+        let checked = json!({"findings": [], "rows": 0, "gaps": [], "truncated": false});
+        fleet
+            .world
+            .line(&format!("ended r/check/{host} succeeded {checked}"));
     }
     fleet.world.line("called r/log_summary/0 succeeded {}");
     assert_eq!(fleet.outputs()["collected_in_part"], json!(["a1"]));

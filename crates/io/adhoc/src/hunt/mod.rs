@@ -73,6 +73,12 @@ impl Conclusion {
                 plural(unread as u32, "value")
             ));
         }
+        if run.outputs.value()["findings"].get(0).is_some() {
+            lines.push(format!(
+                "The checks found more on the hosts with a match: cordon results {} --step check",
+                run.id
+            ));
+        }
         Conclusion {
             verdict,
             sentence,

@@ -64,7 +64,7 @@ pub(super) async fn start(State(console): State<Console>, form: Params) -> Resul
     let read = lists::add(&mut list, name, content, &[], &mut notes)?;
     let client = &mut *console.client();
     let (chosen, flags) = super::choose(client, &form).await?;
-    let mut job = Job::library(hunt::PLAYBOOK)?;
+    let mut job = Job::hunt(client).await?;
     job.set_hosts(chosen.hosts);
     job.warnings.extend(chosen.warnings);
     if read.unread_total + read.left_out_total + read.private > 0 {
