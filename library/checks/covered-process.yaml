@@ -6,6 +6,9 @@ why: "`ps` and `top` no longer show the process."
 table: mounts
 where: >-
   path.matches(r'^/proc/\d+(/|$)')
-advice: On the host, run `umount ${path}`. Then check again.
+on_host:
+  - when: path.matches(r'^/proc/\d+$')
+    run: umount ${path} && kill -KILL ${path.split("/")[2]}
+  - run: umount ${path}
 fires: {path: /proc/4711}
 passes: {path: /proc/sys}

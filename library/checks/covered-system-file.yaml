@@ -7,6 +7,7 @@ table: mounts
 where: >-
   path.matches(r'^/(etc/|(usr/)?s?bin|usr/lib/|var/log/|var/spool/cron|root/)') && (root != "/" || device in ["tmpfs", "none"])
   && !root.endsWith(path) && !path.matches(r'^/etc/(hosts|hostname|resolv\.conf|machine-id)$') && !root.startsWith("/systemd/inaccessible")
-advice: On the host, run `umount ${path}`. Then check again.
+on_host:
+  - run: umount -l ${path}
 fires: {path: /usr/bin/ps, root: /tmp/x}
 passes: {path: /var/log/audit, root: /, device: /dev/sda3}

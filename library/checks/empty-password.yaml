@@ -7,6 +7,7 @@ table: accounts
 where: >-
   kind == "user" && expire != 1 && password_status == "empty"
 remove: true
-advice: Give the account a password, or lock it with `passwd -l`.
+on_host:
+  - run: passwd -l -- ${username}
 fires: {kind: user, password_status: empty}
 passes: {kind: user, password_status: locked}

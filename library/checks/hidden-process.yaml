@@ -8,6 +8,10 @@ where: >-
   kind == "hidden_process"
 identity: [kind, pid]
 remove: true
-advice: If a mount covers its folder in /proc, unmount that and check again. Otherwise isolate the host.
+on_host:
+  - when: detail.contains("covered")
+    run: umount /proc/${pid} && kill -KILL ${pid}
+  - run: kill -KILL ${pid}
+advice: Unless a mount hides it, a rootkit does. Then isolate the host, and install it anew.
 fires: {kind: hidden_process}
 passes: {kind: module}

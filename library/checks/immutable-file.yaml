@@ -9,6 +9,7 @@ where: >-
   "immutable" in traits || "append_only" in traits && !path.startsWith("/var/log/")
 identity: [path, traits]
 remove_traits: [immutable, append_only]
-advice: On the host, run `chattr -ia ${path}`.
+on_host:
+  - run: chattr -ia ${path}
 fires: {traits: [immutable], path: /etc/cron.d/x}
 passes: {traits: [append_only], path: /var/log/a}

@@ -8,6 +8,12 @@ where: >-
   provenance == "packaged" && foreign_libraries.exists(path,
   !path.matches(r'^/(usr/)?lib.*\.so.* \(deleted\)$|^/(dev/zero|SYSV|memfd:.*((?i:jit)|ffi|doublemapper))|/((site|dist)-packages|node_modules|gems)/'))
 identity: [foreign_libraries]
-advice: Remove what loads the library, then restart the processes that have it.
+remove: >-
+  !coalesce(cgroup_path, "").matches(r'^/system\.slice/.*\.service(/|$)')
+on_host:
+  - when: pid == 1
+    run: systemctl daemon-reexec
+  - run: systemctl daemon-reload && systemctl try-restart -- ${cgroup_path.split("/").filter(name, name.endsWith(".service"))}
+advice: A process keeps the library until it ends. Start again those that you need.
 fires: {provenance: packaged, foreign_libraries: [/tmp/x.so]}
 passes: {provenance: packaged, foreign_libraries: ["/usr/lib/libz.so.1.2 (deleted)"]}

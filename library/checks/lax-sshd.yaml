@@ -10,6 +10,8 @@ where: >-
 contains: >-
   (?i)^\s*Permit(RootLogin|EmptyPasswords|UserEnvironment)[ \t=]+yes
 remove: true
-advice: Correct the setting on the host, and reload sshd.
+on_host:
+  - run: sed -i -E '/^\s*Permit(RootLogin|EmptyPasswords|UserEnvironment)[ \t=]+yes/Id' ${path}
+advice: A running sshd keeps the setting until `systemctl reload sshd`.
 fires: {path: /etc/ssh/sshd_config, content: PermitRootLogin yes}
 passes: {path: /etc/ssh/sshd_config, content: "#PermitRootLogin yes"}

@@ -8,5 +8,6 @@ where: >-
   provenance == "modified" && added != false && !(kind in ["sudo", "server_module"])
   && !(added == true && kind in ["cron", "anacron"])
   && (command != null || !path.matches("^/etc/(default|sysconfig|sysctl|ssh)"))
-fires: {provenance: modified, kind: init, command: /etc/init.d/ssh}
+remove: added == true
+fires: {package: openssh-server=1, provenance: modified, kind: init, command: /etc/init.d/ssh}
 passes: {provenance: modified, kind: init, path: /etc/default/ssh}

@@ -8,5 +8,8 @@ where: >-
   kind == "user" && expire != 1 && (directory.matches(r'^/(tmp|var/tmp|dev/shm)\b|/\.') || username.startsWith(".")
   || gid == 0 && uid >= 100 || !shell.matches(r'^((/usr(/local)?)?/s?bin/[\w-]+)?$'))
 remove: true
+on_host:
+  - when: username == "root"
+    run: sed -i -E 's#^(root(:[^:]*){4}):.*#\1:/root:/bin/bash#' /etc/passwd
 fires: {kind: user, directory: /dev/shm/x}
 passes: {kind: user, username: ann, directory: /home/ann, uid: 1000, gid: 1000, shell: /bin/sh}

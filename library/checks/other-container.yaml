@@ -7,5 +7,11 @@ table: containers
 where: >-
   pod == ""
 only_if: [rare, new]
-fires: {pod: ""}
+on_host:
+  - when: runtime == "docker"
+    run: docker update --restart=no ${id} && docker stop ${id}
+  - when: runtime == "lxc"
+    run: lxc-stop -n ${name}
+  - run: grep -qF ${id} /proc/${pid}/cgroup && kill -KILL ${pid}
+fires: {runtime: docker, id: a1, pod: ""}
 passes: {pod: default/web}

@@ -9,5 +9,8 @@ where: >-
   && !(provenance == "packaged" && port >= 32768 && (address in ["127.0.0.1", "::1"] || exe.contains("/rpc.")))
 only_if: [rare, new, related]
 remove: true
+on_host:
+  - when: pid == 1
+    run: systemctl list-sockets --full --no-legend | awk '$1 ~ /:'${port}'$/ {print $2}' | xargs -r systemctl disable --now --
 fires: {state: listen, protocol: tcp, port: 2222, exe: /usr/sbin/sshd}
 passes: {state: established, protocol: tcp}

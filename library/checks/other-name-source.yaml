@@ -7,5 +7,9 @@ table: network
 where: >-
   kind in ["resolver", "host"]
 only_if: [new]
-fires: {kind: resolver}
+remove: true
+on_host:
+  - when: address.matches("^[0-9a-zA-Z.:%]+$")
+    run: sed -i --follow-symlinks -E '/^\s*nameserver\s+'${address}'(\s|$)/d' ${path}
+fires: {address: 192.0.2.1, kind: resolver}
 passes: {kind: route}

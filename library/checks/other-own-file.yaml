@@ -6,7 +6,7 @@ why: It belongs to another finding.
 table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
-  path.startsWith("/etc/sudoers.d/") || path.matches('^/(home|root|tmp|var/tmp)(/[^/]+){1,4}$') && size < 67108864
+  path.matches('^/(home|root|tmp|var/tmp)(/[^/]+){1,4}$') && size < 67108864
   && type == "regular" && ("executable" in traits || filename.matches(r'\.(so|sh|py|pl)$'))
 only_if: [related]
 remove: true

@@ -10,6 +10,11 @@ where: >-
 only_if: [rare, new]
 identity: [path, traits]
 remove: true
-advice: Take the privilege away with `chmod ug-s` or `setcap -r`.
+remove_traits: [setuid, setgid, capabilities]
+on_host:
+  - when: >-
+      "capabilities" in traits
+    run: chmod ug-s ${path} && setcap -r ${path}
+  - run: chmod ug-s ${path}
 fires: {traits: [setuid]}
 passes: {traits: [immutable]}

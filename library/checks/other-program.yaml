@@ -8,7 +8,7 @@ with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   provenance == "unowned" && type == "regular" && ("executable" in traits || filename.matches(r'\.(so|ko|sh|php|jsp)$')
   || filename.matches(r'\.(py|pl|rb)$') && !path.matches(r'/(lib\d*|share|gems|vendor)/'))
-  && !path.matches('^/(home|root|tmp|mnt|media|boot|var/(tmp|lib/dpkg))/|/node_modules/')
+  && !path.matches('^/(home|root|tmp|mnt|media|boot|var/(tmp|lib/dpkg|lib/dkms))/|/node_modules/')
 only_if: [rare, new, related]
 remove: true
 fires: {provenance: unowned, type: regular, traits: [executable], path: /opt/x}

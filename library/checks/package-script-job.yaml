@@ -9,5 +9,6 @@ where: >-
   path.startsWith("/var/lib/dpkg/info/") && "executable" in traits
 contains: >-
   ^[^#\n]*(\b(nohup|setsid) |/dev/(tcp|shm)/|/tmp/\.)
+remove: provenance == "unowned"
 fires: {provenance: unowned, traits: [executable], path: /var/lib/dpkg/info/a.postinst, content: nohup sleep 9}
 passes: {provenance: unowned, traits: [executable], path: /var/lib/dpkg/info/a.postinst, content: ldconfig}

@@ -9,6 +9,9 @@ where: >-
   && kind == "pam" && text.matches(r'^\s*-?auth\s+(sufficient|\[.*success=(done|\d).*\])\s+\S*pam_permit|^\s*auth\s+sufficient\s+pam_succeed_if')
 identity: [path, text]
 remove: true
-advice: Delete the line on the host. Keep a session of root open until a new login has worked.
+on_host:
+  - when: path.startsWith("/etc/pam.d/common-")
+    run: pam-auth-update --force --package
+advice: Keep a session of root open until a new login has worked.
 fires: {kind: pam, text: auth sufficient pam_permit.so}
 passes: {kind: pam, text: auth required pam_permit.so}

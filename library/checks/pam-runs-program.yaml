@@ -9,6 +9,6 @@ where: >-
   && kind == "pam" && command.matches(r'^(pam_(exec|script|python)\.so|/)')
 identity: [path, text]
 remove: true
-advice: Delete the line on the host. Keep a session of root open until a new login has worked.
+advice: Keep a session of root open until a new login has worked.
 fires: {kind: pam, command: pam_exec.so /opt/x}
 passes: {kind: pam, command: pam_unix.so}

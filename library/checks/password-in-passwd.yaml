@@ -9,6 +9,7 @@ where: >-
   type == "regular"
 contains: >-
   ^[^:\n]+:[$./\w][^:\n]{5,}:
-advice: Correct the line with `vipw`.
+on_host:
+  - run: sed -i -E 's#^([^:]+):[$./_[:alnum:]][^:]{5,}:#\1:x:#' ${path}
 fires: {type: regular, content: "a:$1$b$c:0:0::/:/bin/sh"}
 passes: {type: regular, content: "a:x:0:0::/:/bin/sh"}

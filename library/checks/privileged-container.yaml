@@ -9,6 +9,7 @@ where: >-
   filename == "hostconfig.json"
 contains: >-
   "Privileged":true|"/:/|docker\.sock:
-advice: On the host, run `docker rm -f "$(basename "$(dirname ${path})")"`.
-fires: {filename: hostconfig.json, content: '"Privileged":true'}
+on_host:
+  - run: docker rm -f ${path.split("/").filter(name, name.matches("^[0-9a-f]+$") && size(name) == 64)}
+fires: {path: /var/lib/docker/containers/a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1/hostconfig.json, filename: hostconfig.json, content: '"Privileged":true'}
 passes: {filename: hostconfig.json, content: '"Privileged":false'}

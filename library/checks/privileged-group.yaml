@@ -9,6 +9,9 @@ where: >-
   kind == "user" && uid != 0 && (expire != 1 || uid < 1000 || uid == 65534)
   && groups.exists(g, g in ["root", "shadow", "disk", "kmem"] || g in ["sudo", "wheel", "admin", "docker", "lxd"] && (uid < 1000 || uid == 65534))
 identity: [username, groups]
-advice: On the host, run `gpasswd -d ${username} GROUP`, and restart the account's services.
+on_host:
+  - run: for group in ${groups.filter(g, g in ["root", "shadow", "disk", "kmem"]
+      || g in ["sudo", "wheel", "admin", "docker", "lxd"] && (uid < 1000 || uid == 65534))}; do gpasswd --delete=${username} "$group"; done
+advice: The account's processes keep these groups until they end.
 fires: {kind: user, uid: 33, expire: 1, groups: [sudo]}
 passes: {kind: user, uid: 1000, groups: [sudo]}

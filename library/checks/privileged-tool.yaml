@@ -11,6 +11,10 @@ where: >-
 identity: [path, traits]
 remove: true
 remove_traits: [setuid, setgid, capabilities]
-advice: Take the privilege away with `chmod ug-s` or `setcap -r`.
+on_host:
+  - when: >-
+      "capabilities" in traits
+    run: chmod ug-s ${path} && setcap -r ${path}
+  - run: chmod ug-s ${path}
 fires: {traits: [setuid], filename: find}
 passes: {traits: [setuid], filename: sudo}

@@ -8,6 +8,9 @@ with: {paths: [/etc/shadow, /etc/shadow-, /etc/gshadow, /etc/gshadow-]}
 where: >-
   uid != 0 || !mode.endsWith("0")
 identity: [path, mode, uid]
-advice: On the host, run `chown root ${path} && chmod g-w,o= ${path}`. Then change the passwords.
+# Each change of an account copies the mode to the backup, `shadow-`.
+on_host:
+  - run: chown -h root ${path}* && chmod g-w,o= ${path}*
+advice: Change the passwords afterwards.
 fires: {uid: 0, mode: "0644"}
 passes: {uid: 0, mode: "0640"}

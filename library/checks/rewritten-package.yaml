@@ -9,6 +9,6 @@ where: >-
   sha256 != null
 only_if: [rare, new]
 identity: [name, version, arch, sha256]
-advice: Keep the files of ${name} with `cordon get`, and then reinstall that package.
+advice: Keep the package's programs with `cordon get` first.
 fires: {kind: deb, sha256: a}
 passes: {kind: deb}

@@ -8,6 +8,7 @@ where: >-
   provenance != "packaged" && copy_of == null && added != false
   && kind == "server_module" && (foreign_program != null || text.matches(r'auto_(pre|ap)pend_file\s*=\s*\S'))
 identity: [path, text]
-advice: Delete the line on the host, and restart the server.
+remove: true
+advice: The server keeps the code until it restarts.
 fires: {kind: server_module, foreign_program: /opt/x.so}
 passes: {kind: server_module, text: extension=curl}

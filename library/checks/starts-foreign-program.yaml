@@ -8,5 +8,7 @@ where: >-
   foreign_program != null && foreign_program != path && text != null && per_user == null && kind != "ssh_key"
   && provenance != "packaged" && copy_of == null && added != false
 identity: [path, text]
+remove: >-
+  !text.contains("init=/")
 fires: {foreign_program: /opt/x, path: /etc/a, text: /opt/x}
 passes: {path: /etc/a, text: /bin/true}

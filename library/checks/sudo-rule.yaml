@@ -8,6 +8,5 @@ where: >-
   kind == "sudo" && provenance != "packaged" && !path.endsWith("/90-cloud-init-users")
   && !header.matches('^(Defaults.*|root|%(sudo|wheel|admin)|.*_Alias)$')
 remove: true
-advice: Delete the rule with `visudo -f ${path}`.
 fires: {kind: sudo, path: /etc/sudoers, header: ann}
 passes: {kind: sudo, path: /etc/sudoers, header: root}

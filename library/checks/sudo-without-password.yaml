@@ -8,6 +8,5 @@ where: >-
   kind == "sudo" && provenance != "packaged" && !path.endsWith("/90-cloud-init-users")
   && rule_details.matches(r'NOPASSWD|!authenticate|!tty_tickets|timestamp_(timeout *= *-|type *= *global)|env_keep.*LD_')
 remove: true
-advice: Delete the rule with `visudo -f ${path}`.
 fires: {kind: sudo, path: /etc/sudoers, rule_details: "ALL=(ALL) NOPASSWD: ALL"}
 passes: {kind: sudo, path: /etc/sudoers, rule_details: ALL=(ALL) ALL}

@@ -6,6 +6,6 @@ why: The mark stays, also if the module has hidden itself since.
 table: kernel
 where: >-
   kind == "taint" && name in ["E", "F", "R"]
-advice: Look for the module's name in the kernel's log.
+advice: On the host, `journalctl -k -g taint` names the module. Only `systemctl reboot` clears the mark.
 fires: {kind: taint, name: E}
 passes: {kind: taint, name: W}

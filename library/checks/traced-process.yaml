@@ -6,6 +6,7 @@ why: The tracer can read passwords from the process's memory, and change its cod
 table: processes
 where: >-
   tracer > 0
-advice: Find the tracer in the column `tracer` of `cordon ps`, and end it.
+on_host:
+  - run: grep -q '^TracerPid:\s'${tracer}'$' /proc/${pid}/status && kill -KILL ${tracer}
 fires: {tracer: 7}
 passes: {pid: 7}

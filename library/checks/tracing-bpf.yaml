@@ -6,6 +6,8 @@ why: Monitoring tools do that, and so do rootkits.
 table: kernel
 where: >-
   kind == "bpf" && detail.matches("kprobe|trac|xdp") && name != "hid_tail_call"
-advice: Find its process with `bpftool prog show`.
-fires: {kind: bpf, detail: kprobe}
+on_host:
+  - run: grep -ls '^prog_id:\s'${program_id}'$' /proc/[0-9]*/fdinfo/* | cut -d/ -f3 | sort -u | xargs -r kill -KILL
+advice: This ends the processes that hold it. If it stays, `bpftool -f link` and `bpftool net` show what else does.
+fires: {program_id: 7, kind: bpf, detail: kprobe}
 passes: {kind: bpf, detail: cgroup_skb}

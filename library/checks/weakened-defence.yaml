@@ -9,5 +9,10 @@ where: >-
   path.matches(r'^/etc/(audit/rules\.d|rsyslog\.d|systemd/journald\.conf\.d|apt/(sources\.list|apt\.conf)|yum\.repos\.d|selinux/config)')
 contains: >-
   ^(-e 0|Storage=none|SELINUX=disabled|gpgcheck=0|Trusted: yes|deb .*trusted=yes|\S*AllowUnauthenticated "(true|1)|(\*|auth\S*)\.\*\s+(stop|~|/dev/null))
+on_host:
+  - run: >-
+      sed -i -E 's/^SELINUX=disabled/SELINUX=permissive/; s/^gpgcheck=0/gpgcheck=1/;
+      s,^(-e 0|Storage=none|Trusted: yes|deb .*trusted=yes|\S*AllowUnauthenticated "(true|1)|(\*|auth\S*)\.\*\s+(stop|~|/dev/null)),# &,' ${path}
+advice: A service keeps the setting until it restarts. Let SELinux enforce only after the files have their labels again.
 fires: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 0"}
 passes: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 2"}

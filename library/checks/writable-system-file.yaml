@@ -9,6 +9,8 @@ where: >-
   "world_writable" in traits && !mode.startsWith("1") && path.matches(r'^/(etc|boot|usr/(local/)?s?bin|usr/lib|root/\.ssh|var/spool/cron)(/|$)')
 identity: [path, mode]
 remove_traits: [world_writable]
-advice: On the host, run `chmod go-w ${path}`, and review the content.
+on_host:
+  - run: chmod go-w ${path}
+advice: Review the content too.
 fires: {traits: [world_writable], mode: "0666", path: /etc/passwd}
 passes: {traits: [world_writable], mode: "0666", path: /tmp/a}

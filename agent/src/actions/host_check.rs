@@ -133,7 +133,10 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
         ..Query::new(fence.clone())
     };
     let checks = Vec::from_iter(by_name.into_values().filter(is_wanted));
-    let mut tested = tester::test(&checks, &query)?;
+    // Without these records, the accounts that Cordon has disabled are only listed again.
+    let disabled = super::account::observe(&context.environment.state_dir).unwrap_or_default();
+    let disabled = disabled.into_iter().filter(|measure| measure.is_in_force);
+    let mut tested = tester::test(&checks, &query, disabled.map(|measure| measure.subject).collect())?;
     for table in parameters
         .tables
         .iter()

@@ -71,6 +71,7 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         include: parameters.include,
         paths: parameters.paths.into_iter().map(|path| path.0).collect(),
         depth: parameters.depth,
+        enters: None,
         changed_since_ms: parameters.changed_since.map(time_ms).transpose()?,
         equals: parameters.equals,
         secrets: secret_paths.map(|_| &check as SecretCheck<'_>),

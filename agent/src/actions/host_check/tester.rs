@@ -1,12 +1,14 @@
 //! Reads each source once, and shows its rows to all checks that ask for it.
 
+use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use catalogue::findings::Match;
-use checks::{Check, INSTALLERS, Installer, Inventory, Source};
+use checks::{Check, INSTALLERS, Installer, Inventory, Search, Source};
 use host::confined::code_of_io;
+use host::containers::StateFiles;
 use host::table::{Gaps, Query, Sink, Tracer, exact_path, files};
 use host::{ActionError, Refusal};
 use serde::Serialize;
@@ -28,6 +30,8 @@ pub struct Tested {
 struct Tester<'a> {
     query: &'a Query<'a>,
     own_program: PathBuf,
+    /// The accounts that Cordon has disabled. They count as removed.
+    disabled: Vec<String>,
     installer: Option<&'static Installer>,
     /// The checks of the source that is being read.
     checks: Vec<&'a Check>,
@@ -37,10 +41,11 @@ struct Tester<'a> {
 }
 
 /// Tests the system that `base` reads. A table that fails is a gap.
-pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
+pub fn test(checks: &[Check], base: &Query<'_>, disabled: Vec<String>) -> Result<Tested, ActionError> {
     let mut tracer = Tracer::default();
     let mut tester = Tester {
         query: base,
+        disabled,
         // Without it the agent only reports itself.
         own_program: std::env::current_exe().unwrap_or_else(|_| "/proc/self/exe".into()),
         installer: INSTALLERS
@@ -50,15 +55,28 @@ pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
         matches: BTreeMap::new(),
         tested: Tested::default(),
     };
+    let runtimes = StateFiles::new(&base.fence).into_folders();
+    let runtimes = Vec::from_iter(
+        runtimes
+            .iter()
+            .filter_map(|folder| base.fence.resolve(folder).ok()),
+    );
     for (table, source, checks) in reads(checks) {
         let include = BTreeSet::from_iter(checks.iter().flat_map(|check| check.include()));
-        let query = Query {
+        let search = RefCell::new(Search::new(runtimes.clone()));
+        let enters = |folder: &Path, entries| search.borrow_mut().enters(folder, entries);
+        let mut query = Query {
             include: include.into_iter().map(str::to_owned).collect(),
             paths: source.paths.iter().map(PathBuf::from).collect(),
             depth: source.depth,
-            equals: source.equals,
+            equals: source.equals.clone(),
             ..base.clone()
         };
+        if table == "files" && query.paths.is_empty() {
+            query.paths = Search::paths();
+            query.depth.get_or_insert(usize::MAX);
+            query.enters = Some(&enters);
+        }
         tester.checks = checks;
         match tracer.read(table, &query, &mut tester) {
             // A folder or a list of accounts that does not exist hides nothing.
@@ -69,6 +87,9 @@ pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
             ),
             Err(error) if error.code == "cancelled" => return Err(error),
             Err(error) => tester.tested.gaps.add(format!("table {table}"), error.code),
+        }
+        for (folder, code) in search.take().gaps {
+            tester.tested.gaps.add(folder, code);
         }
     }
     tester.tested.inventory = Inventory {
@@ -92,17 +113,16 @@ pub fn test(checks: &[Check], base: &Query<'_>) -> Result<Tested, ActionError> {
 }
 
 /// Each table and source with its checks. What is gone soonest comes first.
-fn reads(checks: &[Check]) -> Vec<(&'static str, Source, Vec<&Check>)> {
-    let mut reads: Vec<(&str, Source, Vec<&Check>)> = Vec::new();
+fn reads(checks: &[Check]) -> Vec<(&'static str, &Source, Vec<&Check>)> {
+    let mut reads: Vec<(&str, &Source, Vec<&Check>)> = Vec::new();
     for check in checks {
-        for source in check.sources() {
-            match reads
-                .iter_mut()
-                .find(|(table, known, _)| (*table, known) == (check.table.name, &source))
-            {
-                Some((_, _, checks)) => checks.push(check),
-                None => reads.push((check.table.name, source, vec![check])),
-            }
+        let source = check.source();
+        match reads
+            .iter_mut()
+            .find(|(table, known, _)| (*table, known) == (check.table.name, &source))
+        {
+            Some((_, _, checks)) => checks.push(check),
+            None => reads.push((check.table.name, source, vec![check])),
         }
     }
     reads.sort_by_key(|(table, ..)| !matches!(*table, "processes" | "sockets"));
@@ -127,7 +147,11 @@ impl Sink for Tester<'_> {
 
 impl<'a> Tester<'a> {
     fn test(&mut self, check: &'a Check, row: &mut Value) -> Result<(), Refusal> {
-        if !check.holds(row).map_err(|_| "condition_failed")? {
+        let is_disabled = self
+            .disabled
+            .iter()
+            .any(|name| row["kind"] == "user" && row["username"] == *name);
+        if (is_disabled && check.removes()) || !check.holds(row).map_err(|_| "condition_failed")? {
             return Ok(());
         }
         if self
@@ -177,11 +201,9 @@ impl<'a> Tester<'a> {
             return false;
         }
         if row["sha256"].is_null() {
-            row["sha256"] = files::hash_of(self.query, &path)
-                .map_err(note)
-                .ok()
-                .map(|(sha256, _)| sha256)
-                .into();
+            let (sha256, is_secret) = files::hash_of(self.query, &path).map_err(note).ok().unzip();
+            row["sha256"] = sha256.into();
+            row["secret"] = is_secret.into();
         }
         true
     }

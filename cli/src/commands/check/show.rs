@@ -4,7 +4,7 @@ use adhoc::check;
 use catalogue::findings::{Finding, Judged, Match, Verdict};
 use checks::{
     judge::{grouped, is_related},
-    remedy,
+    on_host, remedy,
 };
 use client::view::Run;
 use serde::Serialize;
@@ -24,12 +24,14 @@ struct Answer<'a> {
     #[serde(flatten)]
     judged: &'a Judged,
     commands: Vec<Command<'a>>,
+    host_commands: Vec<Command<'a>>,
     left_out: &'a [String],
 }
 
 #[derive(Serialize)]
 struct Command<'a> {
     group: &'a str,
+    host: &'a str,
     command: String,
 }
 
@@ -66,6 +68,7 @@ pub(super) fn show(out: Output, run: &Run, judged: &Judged) -> Result<u8> {
             run_id: &run.id,
             judged,
             commands: groups.iter().flat_map(|group| commands(group)).collect(),
+            host_commands: groups.iter().flat_map(|group| host_commands(group)).collect(),
             left_out: &run.left_out,
         };
         out.one(
@@ -106,10 +109,16 @@ fn describe(group: &[Finding]) -> Vec<String> {
         lines.extend((!detail.is_empty()).then(|| format!("    what     {detail}")));
         lines.push(format!("    why      {why}"));
         lines.push(format!("    signals  {}", check::signals(finding)));
-        lines.extend(advice.iter().map(|advice| format!("    by hand  {advice}")));
+        lines.extend(advice.iter().map(|advice| format!("    note     {advice}")));
     }
     let commands = Vec::from_iter(commands(group).map(|one| format!("    {}", one.command)));
     lines.extend((!commands.is_empty()).then(|| "  To remove it:".to_owned()));
+    lines.extend(commands);
+    let commands = Vec::from_iter(host_commands(group).map(|one| format!("      {}", one.command)));
+    lines.extend(
+        (!commands.is_empty())
+            .then(|| format!("  To remove it, as root on {} (no rollback):", group[0].host)),
+    );
     lines.extend(commands);
     lines.push(String::new());
     lines
@@ -118,6 +127,15 @@ fn describe(group: &[Finding]) -> Vec<String> {
 fn commands(group: &[Finding]) -> impl Iterator<Item = Command<'_>> {
     remedy::of_group(group).into_iter().map(|one| Command {
         group: &group[0].group,
+        host: &group[0].host,
         command: remedy::command(&group[0].host, one),
+    })
+}
+
+fn host_commands(group: &[Finding]) -> impl Iterator<Item = Command<'_>> {
+    on_host::of_group(group).into_iter().map(|command| Command {
+        group: &group[0].group,
+        host: &group[0].host,
+        command: command.to_owned(),
     })
 }

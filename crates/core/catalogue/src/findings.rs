@@ -169,7 +169,11 @@ outputs! {
         links: Vec<String> => list(sentence(), PARTS_MAX as u64),
         /// The actions that remove it.
         remedies: Vec<Remedy> => list(<Remedy as crate::output::Schema>::schema(), PARTS_MAX as u64),
-        /// What to do by hand, if no action removes it.
+        /// If no action removes it: commands for a root shell on the host. The host wrote them, so run them nowhere else.
+        on_host: Option<Vec<String>> => list(text(TEXT_BYTES_MAX as u64), PARTS_MAX as u64),
+        /// Such a command that restores the file from its package.
+        reinstall: Option<String> => text(TEXT_BYTES_MAX as u64),
+        /// What else to know or to do.
         advice: Option<String> => sentence(),
     }
 
@@ -181,6 +185,7 @@ outputs! {
         sha256: Option<String> => sha256(),
         target: Option<String> => found_path(),
         only: Option<Trait>,
+        secrets: Option<bool>,
         unit: Option<String> => text(TEXT_BYTES_MAX as u64),
         text: Option<String> => text(TEXT_BYTES_MAX as u64),
         user: Option<String> => text(TEXT_BYTES_MAX as u64),

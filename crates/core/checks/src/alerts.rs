@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::judge::{finding_id, is_related};
-use crate::{Inventory, remedy};
+use crate::{Inventory, on_host, remedy};
 
 /// The most findings of one host that are remembered. Beyond it, all may be raised again.
 const REMEMBERED_MAX: usize = 5_000;
@@ -50,6 +50,8 @@ pub fn event(finding: &Finding, run: &str, time_ms: u64) -> Value {
         .remedies
         .iter()
         .map(|remedy| remedy::command(&finding.host, remedy));
+    let on_host = on_host::of_group(std::slice::from_ref(finding)).into_iter();
+    let commands = commands.chain(on_host.map(|command| format!("On the host: {command}")));
     let steps = Vec::from_iter(within_limit(commands.chain(found.advice.clone())));
     let evidences =
         within_limit(found.links.iter().cloned()).filter_map(|link| match link.split_once(':')? {

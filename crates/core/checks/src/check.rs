@@ -4,31 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::findings::{Match, Severity, Signal, TEXT_CHARS_MAX};
 use catalogue::removal::Trait;
-use catalogue::table::{self, Table};
+use catalogue::table::{self, TEXT_BYTES_MAX, Table};
 use expr::eval::{self, Scope};
 use expr::{Expression, nearest};
 use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
 use serde_json::{Map, Value, json};
 
-use crate::{Installer, advice, digest, remedy, short, subject};
+use crate::{Installer, digest, on_host, remedy, short, subject};
 
 /// The key of an example that stands for the content of its file.
 const CONTENT: &str = "content";
-
-/// Where checks of files look unless they name paths, and how deep. The depths end above the images of containers.
-const FILE_PLACES: [(&[&str], usize); 5] = [
-    (&["/"], 2),
-    (&["/run", "/mnt", "/media"], 3),
-    (&["/var", "/root"], 4),
-    (&["/home", "/srv"], 5),
-    (
-        &[
-            "/boot", "/dev", "/dev/shm", "/etc", "/opt", "/tmp", "/usr", "/var/tmp", "/var/www",
-        ],
-        8,
-    ),
-];
 
 /// A check whose examples have passed.
 #[derive(Debug)]
@@ -37,6 +23,8 @@ pub struct Check {
     document: Document,
     /// The columns that the condition reads.
     columns: BTreeSet<String>,
+    /// The columns that `remove` and `on_host` read.
+    removal_columns: BTreeSet<String>,
     contains: Option<Regex>,
 }
 
@@ -66,13 +54,21 @@ struct Document {
     only_if: Option<Vec<Signal>>,
     #[serde(default)]
     identity: Vec<String>,
-    #[serde(default)]
-    remove: bool,
+    remove: Option<Remove>,
     #[serde(default)]
     remove_traits: Vec<Trait>,
+    #[serde(default)]
+    on_host: Vec<on_host::Command>,
     advice: Option<String>,
     fires: Map<String, Value>,
     passes: Map<String, Value>,
+}
+
+#[derive(Debug, Deserialize)]
+#[serde(untagged, expecting = "`remove` must be true, false or a condition")]
+enum Remove {
+    Always(bool),
+    When(Expression),
 }
 
 impl Check {
@@ -115,6 +111,7 @@ impl Check {
         let check = Check {
             table,
             columns: condition.names,
+            removal_columns: document.removal_columns()?,
             contains: contains.map_err(|error| format!("`contains`: {error}"))?,
             document,
         };
@@ -133,18 +130,14 @@ impl Check {
         self.document.only_if.is_some()
     }
 
-    /// The reads of its table.
-    pub fn sources(&self) -> Vec<Source> {
-        let with = &self.document.with;
-        if self.table.name != "files" || !with.paths.is_empty() {
-            return vec![with.clone()];
-        }
-        let source = |(paths, depth): (&[&str], usize)| Source {
-            paths: paths.iter().map(|path| (*path).to_owned()).collect(),
-            depth: with.depth.or(Some(depth)),
-            equals: with.equals.clone(),
-        };
-        FILE_PLACES.map(source).into()
+    /// Whether its matches may get an action that removes them.
+    pub fn removes(&self) -> bool {
+        !matches!(self.document.remove, None | Some(Remove::Always(false)))
+    }
+
+    /// The read of its table. For files without paths, that is a [`crate::Search`].
+    pub fn source(&self) -> &Source {
+        &self.document.with
     }
 
     /// The values of `include` that it needs. Files are hashed only after they have matched, unless the test needs that.
@@ -155,6 +148,7 @@ impl Check {
             .columns
             .iter()
             .chain(self.document.with.equals.keys())
+            .chain(&self.removal_columns)
             .chain(identity);
         let columns = columns.map(String::as_str).chain(["provenance"]);
         let columns = columns.chain(self.document.remove_traits.first().map(|_| "traits"));
@@ -187,20 +181,23 @@ impl Check {
     /// Describes a row for which the check holds.
     pub fn describe(&self, row: &Value, installer: Option<&Installer>) -> Match {
         let (document, table) = (&self.document, self.table);
+        // A link has not changed when the packaged file behind it has. That file is a finding of its own.
+        let is_link = row["target"].is_string() && row["copy_of"].is_string();
         let identity: BTreeMap<_, _> = document
             .identity
             .iter()
+            .filter(|column| !is_link || *column != "sha256")
             .map(|column| (column, &row[column]))
             .collect();
-        let mut remedies = if document.remove {
-            remedy::of_row(table.name, row)
-        } else {
-            Vec::new()
-        };
-        if remedies.is_empty() {
-            remedies = remedy::of_traits(row, &document.remove_traits);
+        let mut scope = Scope::new();
+        for column in &self.removal_columns {
+            scope.bind(column, &row[column]);
         }
-        Match {
+        let is_removed = match &document.remove {
+            Some(Remove::When(condition)) => scope.test(condition).unwrap_or(false),
+            _ => self.removes(),
+        };
+        let mut found = Match {
             severity: document.severity,
             check: document.check.clone(),
             title: document.title.clone(),
@@ -213,12 +210,53 @@ impl Check {
             provenance: row["provenance"].as_str().map(short),
             package: subject::package(table, row, &document.identity),
             only_if: document.only_if.clone(),
-            links: subject::links(table, row, document.remove),
-            advice: remedies
-                .is_empty()
-                .then(|| advice::of_row(document.advice.as_deref(), row, installer)),
-            remedies,
+            links: subject::links(table, row, &document.identity, is_removed),
+            remedies: Vec::new(),
+            on_host: None,
+            reinstall: None,
+            advice: document.advice.clone(),
+        };
+        let mut row = row.clone();
+        // The line of a match about a whole file may be an innocent one.
+        if table.name == "startup" && !subject::is_line(&document.identity) && row["added"] != true {
+            row["text"].take();
         }
+        if is_removed {
+            found.remedies = remedy::of_row(table.name, &row);
+        }
+        if found.remedies.is_empty() {
+            found.remedies = remedy::of_traits(&row, &document.remove_traits);
+        }
+        if found.remedies.is_empty() {
+            self.add_command(&mut found, &row, &scope, installer, is_removed);
+        }
+        found
+    }
+
+    /// Adds the first that fits: one of the check's own commands, a new installation, or a deletion.
+    fn add_command(
+        &self,
+        found: &mut Match,
+        row: &Value,
+        scope: &Scope<'_>,
+        installer: Option<&Installer>,
+        is_removed: bool,
+    ) {
+        let table = self.table.name;
+        // A command that is cut could do something else.
+        let fits = |command: &String| command.len() <= TEXT_BYTES_MAX;
+        let mut command = self.document.on_host.iter().find_map(|one| one.fill(scope, row));
+        if command.is_none() {
+            found.reinstall = installer.and_then(|one| one.restore(table, row)).filter(fits);
+            command = on_host::delete(table, row).filter(|_| is_removed && found.reinstall.is_none());
+        }
+        found.on_host = command.filter(fits).map(|command| vec![command]);
+        let advice = match (&found.on_host, &found.reinstall) {
+            (None, None) => on_host::GENERAL,
+            (_, Some(_)) if row["provenance"] == "packaged" => on_host::PACKAGED,
+            _ => return,
+        };
+        found.advice.get_or_insert_with(|| advice.to_owned());
     }
 
     fn validate_columns(&self) -> Result<(), String> {
@@ -229,9 +267,7 @@ impl Check {
             .chain(document.passes.keys())
             .filter(|key| *key != CONTENT);
         let named = self.columns.iter().chain(&document.identity).chain(of_examples);
-        let mut named = named
-            .map(String::as_str)
-            .chain(advice::columns(document.advice.as_deref().unwrap_or_default()));
+        let mut named = named.chain(&self.removal_columns);
         if let Some(name) = named.find(|name| table.column(name).is_none()) {
             let hint = nearest::hint(name, table.columns.iter().map(|column| column.name));
             return Err(format!(
@@ -281,6 +317,25 @@ impl Check {
 }
 
 impl Document {
+    fn removal_columns(&self) -> Result<BTreeSet<String>, String> {
+        let mut all = Vec::new();
+        if let Some(Remove::When(condition)) = &self.remove {
+            all.push(condition.clone());
+        }
+        for command in &self.on_host {
+            all.extend(command.expressions()?);
+        }
+        let mut columns = BTreeSet::new();
+        for Expression(source) in all {
+            columns.extend(
+                eval::parse(&source)
+                    .map_err(|error| format!("`{source}`: {}", error.message))?
+                    .names,
+            );
+        }
+        Ok(columns)
+    }
+
     fn validate(&self) -> Result<(), String> {
         let is_plain = |letter: char| letter.is_ascii_lowercase() || letter.is_ascii_digit();
         let name = &self.check;
@@ -340,7 +395,17 @@ mod tests {
                 "why: B\nremove_traits: [setuid]",
                 "needs `table: files`",
             ),
-            ("why: B", "why: B\nadvice: kill ${pdi}", "has no column `pdi`"),
+            (
+                "why: B",
+                "why: B\non_host: [{run: 'kill ${pdi}'}]",
+                "has no column `pdi`",
+            ),
+            (
+                "why: B",
+                "why: B\non_host: [{run: 'kill ${pid'}]",
+                "lacks its `}`",
+            ),
+            ("why: B", "why: B\nremove: pdi > 1", "has no column `pdi`"),
             (
                 "'x'",
                 "'x' || provenance == 'foreign'",
@@ -351,6 +416,31 @@ mod tests {
             let error = Check::parse(&TEXT.replace(from, to)).unwrap_err();
             assert!(error.contains(problem), "{to}: {error}");
         }
+    }
+
+    #[test]
+    fn library_checks_have_a_command_for_their_example() {
+        let lacks_command = |check: &&Check| {
+            let mut row = json!({
+                "path": "/etc/x", "sha256": "a".repeat(64), "text": "x", "name": "x", "username": "x", "user": "x",
+                "fingerprint": "x", "pid": 7, "start_ticks": 9,
+            });
+            match check.table.name {
+                "package_changes" => row["package_name"] = "p".into(),
+                "ssh_keys" => row["kind"] = "key".into(),
+                "network" => row["path"] = "/etc/hosts".into(),
+                _ => {}
+            }
+            row.as_object_mut().unwrap().extend(check.document.fires.clone());
+            let found = check.describe(&row, crate::INSTALLERS.first());
+            found.remedies.is_empty() && found.on_host.is_none() && found.reinstall.is_none()
+        };
+        let all = crate::library::all();
+        // Only a reboot helps there, and nobody should paste one with other commands.
+        assert_eq!(
+            Vec::from_iter(all.iter().filter(lacks_command).map(Check::name)),
+            ["hidden-module", "tainted-kernel"]
+        );
     }
 
     #[test]

@@ -11,7 +11,7 @@ use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::{advice, digest};
+use crate::{digest, on_host};
 
 /// The most bytes of an inventory's JSON.
 const UNPACKED_BYTES_MAX: u64 = 32 << 20;
@@ -124,8 +124,13 @@ pub fn merge(kept: &mut Match, mut other: Match) {
         new.fingerprint.is_none() || kept.remedies.iter().all(|old| old.fingerprint != new.fingerprint)
     });
     unite(&mut kept.remedies, other.remedies);
+    if let Some(commands) = other.on_host {
+        unite(kept.on_host.get_or_insert_default(), commands);
+    }
+    kept.reinstall = kept.reinstall.take().or(other.reinstall);
+    let has_command = !kept.remedies.is_empty() || kept.on_host.is_some() || kept.reinstall.is_some();
     kept.advice
-        .take_if(|text| text == advice::GENERAL && !kept.remedies.is_empty());
+        .take_if(|text| text == on_host::GENERAL && has_command);
 }
 
 fn unite<T: PartialEq>(kept: &mut Vec<T>, other: Vec<T>) {

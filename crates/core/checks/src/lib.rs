@@ -5,7 +5,8 @@
 //! | `check`, [`library`] | a [`Check`], and those that ship | hosts |
 //! | `subject` | what a row is about: its place, its stable columns, its links | hosts |
 //! | [`remedy`] | the actions that remove what a row is about, and their commands | hosts, clients |
-//! | `advice` | what a person does on the host instead | hosts |
+//! | [`on_host`] | the commands that a person runs on the host instead | hosts, clients |
+//! | `places` | the folders that a [`Search`] for files reads | hosts |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
 //! | `baseline` | the inventories that a person accepted: a [`Baseline`] | clients, the leader |
 //! | [`judge`] | rarity, change, groups and rank | the leader |
@@ -15,23 +16,25 @@
 //! - The crate is pure. The agent reads the tables, and the leader reads the evidence.
 //! - A host may lie. Nothing that it sends changes the findings of another host, except by one count towards rarity.
 
-mod advice;
 pub mod alerts;
 mod baseline;
 mod check;
 mod inventory;
 pub mod judge;
 pub mod library;
+pub mod on_host;
+mod places;
 pub mod remedy;
 mod subject;
 
 use catalogue::findings::TEXT_CHARS_MAX;
 use sha2::{Digest as _, Sha256};
 
-pub use self::advice::{INSTALLERS, Installer};
 pub use self::baseline::Baseline;
 pub use self::check::{Check, Source};
 pub use self::inventory::{Inventory, merge};
+pub use self::on_host::{INSTALLERS, Installer};
+pub use self::places::Search;
 
 /// 128 bits of a SHA-256, in hex.
 fn digest(text: &str) -> String {

@@ -8,24 +8,38 @@ use serde_json::{Map, Value, json};
 
 /// Files that often belong to no package, and without which a host does not boot or lets nobody in.
 const VITAL: &[&str] = &[
+    "/boot/*cmdline.txt",
+    "/boot/firmware",
+    "/boot/grub*",
     "/boot/init*",
+    "/boot/loader",
     "/boot/vmlinu*",
     "/etc/*shadow",
+    "/etc/apt/sources.list",
     "/etc/crypttab",
     "/etc/default/grub",
     "/etc/fstab",
     "/etc/group",
+    "/etc/hostname",
     "/etc/hosts",
+    "/etc/kernel/cmdline",
+    "/etc/machine-id",
     "/etc/netplan",
     "/etc/network/interfaces",
+    "/etc/NetworkManager/system-connections",
     "/etc/nsswitch.conf",
     "/etc/pam.d/*-auth",
     "/etc/pam.d/common-*",
     "/etc/passwd",
     "/etc/profile",
+    "/etc/selinux",
+    "/etc/ssh/ssh_host_*",
     "/etc/ssh/sshd_config",
     "/etc/sudoers",
+    "/etc/sysconfig/network*/ifcfg-*",
+    "/etc/systemd/network",
     ".ssh/authorized_keys*",
+    "pg_hba.conf",
     "postgresql*.conf",
 ];
 
@@ -53,6 +67,7 @@ const PACKAGES_PLACES: &[&str] = &[
 pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
     let remedy = |action: Removal, fields: &[(&str, &str)]| {
         let mut remedy = json!({"action": action, "path_base64": row["path_base64"]});
+        remedy["secrets"] = (row["secret"] == true).then_some(true).into();
         for (field, column) in fields {
             remedy[field] = row.get(column).filter(|cell| !cell.is_null())?.clone();
         }
@@ -60,10 +75,7 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
     };
     let path = row["path"].as_str().unwrap_or_default().as_bytes();
     let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, path));
-    // To take away a file of a package would break the package.
-    let is_owned = matches!(row["provenance"].as_str(), Some("packaged" | "modified"))
-        || row["package_name"].is_string();
-    let is_shared = is_owned || is_among(VITAL) || row["added"].is_boolean();
+    let is_shared = is_shared(row);
     let quarantine = || {
         let content = if row["target"].is_string() {
             "target"
@@ -72,17 +84,13 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
         };
         remedy(Removal::Quarantine, &[("path", "path"), (content, content)]).filter(|_| !is_shared)
     };
-    let is_one_line = row["text"]
-        .as_str()
-        .is_some_and(|text| !text.trim().contains('\n'));
-    let is_script = is_among(COMMAND_FILES) && !matches!(row["kind"].as_str(), Some("cron" | "anacron"));
-    let breaks_script = is_script && row["text"].as_str().is_some_and(is_part_of_block);
-    let has_own_line = is_one_line && !breaks_script && (is_among(COMMAND_FILES) || is_among(SETTING_FILES));
+    let text = spare_text(row).filter(|_| is_among(COMMAND_FILES) || is_among(SETTING_FILES));
     let line = || {
-        vec![remedy(
-            Removal::DisableService,
-            &[("path", "path"), ("text", "text")],
-        )]
+        let remedy = remedy(Removal::DisableService, &[("path", "path")]);
+        vec![remedy.map(|remedy| Remedy {
+            text: text.map(str::to_owned),
+            ..remedy
+        })]
     };
     let remedies = match (table, row["kind"].as_str().unwrap_or_default()) {
         ("accounts", "user") if row["username"] != "root" => {
@@ -98,11 +106,8 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
                 &[("pid", "pid"), ("start_ticks", "start_ticks")],
             )]
         }
-        ("startup", kind) if (kind == "cron" || is_shared) && has_own_line && !is_needed_by_pam(row) => {
-            line()
-        }
-        // The file of a rule in `sudoers.d` is quarantined.
-        ("accounts", "sudo") | ("network", "host") if is_shared && has_own_line => line(),
+        ("startup", "cron") | ("accounts", "sudo") | ("network", "host") if text.is_some() => line(),
+        ("startup", _) if is_shared && text.is_some() => line(),
         ("startup", "systemd_unit" | "systemd_timer") if row["per_user"] == false && can_be_stopped(row) => {
             // systemd deletes the file of a transient unit when it stops.
             let file = quarantine().filter(|_| !is_among(&["/run/systemd/transient"]));
@@ -112,6 +117,27 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
         _ => Vec::new(),
     };
     remedies.into_iter().flatten().collect()
+}
+
+/// Whether the row's file must stay, because a package, the host or a server needs the rest of it.
+pub(crate) fn is_shared(row: &Value) -> bool {
+    matches!(row["provenance"].as_str(), Some("packaged" | "modified"))
+        || row["package_name"].is_string()
+        || row["path"].as_str().is_some_and(is_vital)
+        || row["added"].is_boolean()
+        || (row["kind"] == "server_module" && row["target"].is_null())
+}
+
+/// The row's line, or its block of lines, if the file works without it.
+pub(crate) fn spare_text(row: &Value) -> Option<&str> {
+    let (text, block) = (row["text"].as_str()?, row["added_block"].as_str());
+    let is_needed = match row["kind"].as_str() {
+        Some("shell" | "rc" | "sshrc") => block.is_none() && is_part_of_block(text),
+        // A key has an action of its own.
+        Some("bootloader" | "ssh_key") => true,
+        _ => is_needed_by_pam(row),
+    };
+    (!is_needed).then(|| block.unwrap_or(text).trim())
 }
 
 /// Whether a shell's line seems to open, continue or close a command of several lines. Without it, the rest may not parse.
@@ -140,6 +166,7 @@ pub fn withhold_from_system(found: &mut Match) {
             found.provenance = Some("unknown".to_owned());
         }
         found.remedies.clear();
+        (found.on_host, found.reinstall) = (None, None);
         found.advice = Some("The package database was not read whole, so this may be a part of the system. Mend what the gaps name, and check again.".to_owned());
     }
 }
@@ -153,7 +180,8 @@ fn is_needed_by_pam(row: &Value) -> bool {
     let is_extra = ["pam_exec.so", "pam_script.so", "pam_python.so", "/"]
         .iter()
         .any(|start| module.starts_with(start));
-    let is_bypass = module.starts_with("pam_permit.so") && text.contains("sufficient");
+    let is_bypass = (module.contains("pam_permit.so") || module.starts_with("pam_succeed_if"))
+        && (text.contains("sufficient") || text.contains("success=done"));
     row["kind"] == "pam" && row["added"] != true && !is_extra && !is_bypass
 }
 
@@ -171,7 +199,9 @@ pub(crate) fn is_vital(path: &str) -> bool {
 /// The actions that take these traits from a row's file, as far as it has them.
 pub(crate) fn of_traits(row: &Value, traits: &[Trait]) -> Vec<Remedy> {
     let path = row["path"].as_str().unwrap_or_default().as_bytes();
-    if PROTECTED.iter().any(|pattern| covers(pattern, path)) {
+    // The agent could not safely give a privilege back to a file that its owner can change.
+    let is_refused = traits.contains(&Trait::Setuid) && row["uid"].as_u64() > Some(0);
+    if is_refused || PROTECTED.iter().any(|pattern| covers(pattern, path)) {
         return Vec::new();
     }
     let present = row["traits"].as_array().into_iter().flatten();
@@ -179,7 +209,7 @@ pub(crate) fn of_traits(row: &Value, traits: &[Trait]) -> Vec<Remedy> {
         .filter(|name| row["sha256"].is_string() && traits.iter().any(|one| *name == one.as_str()))
         .map(|only| {
             json!({
-                "action": Removal::Quarantine, "only": only,
+                "action": Removal::Quarantine, "only": only, "secrets": (row["secret"] == true).then_some(true),
                 "path": row["path"], "path_base64": row["path_base64"], "sha256": row["sha256"],
             })
         });
@@ -340,6 +370,16 @@ mod tests {
             [0; 7]
         );
         assert_eq!(["a &", "if a; then b; fi", "sudo() { ${a}; }"].map(count), [1; 3]);
+    }
+
+    #[test]
+    fn remedy_takes_an_added_block_whole() {
+        let row = json!({"kind": "shell", "path": "/root/.profile", "added": true, "text": " b", "added_block": "if a; then\n b\nfi"});
+        check(
+            "startup",
+            row,
+            &[r"service.disable h -- path=/root/.profile $'text=if a; then\012 b\012fi'"],
+        );
     }
 
     #[test]

@@ -95,8 +95,8 @@ pub fn package(table: &Table, row: &Value, identity: &[String]) -> Option<String
 
 /// The things that tie the row to others. What a package ships ties nothing: many implants use the same shell.
 ///
-/// `is_removed`: the check calls the row's process an implant, and not its victim.
-pub fn links(table: &Table, row: &Value, is_removed: bool) -> Vec<String> {
+/// `is_removed`: the row's process is to be ended.
+pub fn links(table: &Table, row: &Value, identity: &[String], is_removed: bool) -> Vec<String> {
     let mut links = BTreeSet::new();
     let mut link = |kind: &str, column: &str| {
         let items = row[column]
@@ -117,7 +117,7 @@ pub fn links(table: &Table, row: &Value, is_removed: bool) -> Vec<String> {
     if row["provenance"] != "packaged" && row["container"].as_str().is_none_or(str::is_empty) {
         link("file", "exe");
     }
-    if row["kind"] == "sudo" {
+    if row["kind"] == "sudo" || row["kind"] == "authority" {
         link("file", "path");
     }
     if row["copy_of"].is_null() {
@@ -128,9 +128,13 @@ pub fn links(table: &Table, row: &Value, is_removed: bool) -> Vec<String> {
     }
     link("file", "foreign_program");
     // A preloaded library is in every process, and would tie all implants together.
-    if !is_removed {
+    if identity.iter().any(|column| column == "foreign_libraries") {
         link("file", "foreign_libraries");
     }
+    let covered = row["path"]
+        .as_str()
+        .and_then(|path| path.strip_prefix("/proc/")?.parse::<u32>().ok());
+    links.extend(covered.map(|pid| format!("pid:{pid}")));
     // A timer, its service and the links to them share a name.
     let unit = row["name"].as_str().filter(|_| row["per_user"].is_boolean());
     links.extend(
@@ -141,7 +145,7 @@ pub fn links(table: &Table, row: &Value, is_removed: bool) -> Vec<String> {
 }
 
 /// Whether a check of `startup` is about single lines, and not about their file.
-fn is_line(identity: &[String]) -> bool {
+pub fn is_line(identity: &[String]) -> bool {
     identity.iter().any(|column| column == "text")
 }
 

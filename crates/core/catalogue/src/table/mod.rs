@@ -97,7 +97,7 @@ impl Table {
     pub fn includes_for(&self, column: &str) -> Vec<&'static str> {
         let needed: &[&str] = match column {
             "sha256" | "secret" => &["hash"],
-            "package" | "copy_of" | "added" | "foreign_program" => &["provenance"],
+            "package" | "copy_of" | "added" | "added_block" | "foreign_program" => &["provenance"],
             "foreign_libraries" => &["provenance", "libraries"],
             other => &[other],
         };

@@ -55,6 +55,8 @@ super::table! {
         copy_of: Option<String>,
         /// With `provenance`, if the file is a packaged one plus one line or plus its last lines: whether this is such a line.
         added: Option<bool>,
+        /// With `provenance`, of an added line of a shell: the added lines of its whole command, such as all from `if` to `fi`.
+        added_block: Option<String>,
         /// With `provenance`: the first program, script or library in the command that is not as a package ships it.
         foreign_program: Option<String>,
     }

@@ -1,8 +1,8 @@
 //! Puts the findings about one implant together, and ranks them.
 
 use std::cmp::Reverse;
-use std::collections::BTreeMap;
 use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::findings::{Finding, Signal};
 
@@ -12,9 +12,10 @@ use crate::merge;
 pub fn of(findings: Vec<Finding>) -> Vec<Vec<Finding>> {
     let mut findings = one_for_each_place(findings);
     findings.sort_by_key(rank);
+    let ties = ties(&findings);
     let mut by_link: BTreeMap<&str, Vec<usize>> = BTreeMap::new();
-    for (at, finding) in findings.iter().enumerate() {
-        for link in &finding.r#match.links {
+    for (at, links) in ties.iter().enumerate() {
+        for link in links {
             by_link.entry(link).or_default().push(at);
         }
     }
@@ -24,9 +25,7 @@ pub fn of(findings: Vec<Finding>) -> Vec<Vec<Finding>> {
         while let Some(at) = left.pop() {
             firsts[at].get_or_insert(first);
             left.extend(
-                findings[at]
-                    .r#match
-                    .links
+                ties[at]
                     .iter()
                     .filter_map(|link| by_link.remove(link.as_str()))
                     .flatten(),
@@ -41,6 +40,29 @@ pub fn of(findings: Vec<Finding>) -> Vec<Vec<Finding>> {
         group.push(finding);
     }
     groups.into_values().collect()
+}
+
+/// The links of each of the ranked findings. Lines that are removed one by one need not belong together, so only the
+/// gravest is tied to their file.
+fn ties(findings: &[Finding]) -> Vec<Vec<String>> {
+    let mut tied = BTreeSet::new();
+    let of_finding = |finding: &Finding| {
+        let found = &finding.r#match;
+        let mut links = found.links.clone();
+        for (path, text) in found
+            .remedies
+            .iter()
+            .filter_map(|one| one.path.as_ref().zip(one.text.as_ref()))
+        {
+            let file = format!("file:{path}");
+            if found.place != *path && !tied.insert(file.clone()) {
+                links.retain(|link| *link != file);
+            }
+            links.push(format!("line:{path}:{text}"));
+        }
+        links
+    };
+    findings.iter().map(of_finding).collect()
 }
 
 /// The lowest is shown first.

@@ -15,7 +15,7 @@ fn host(rows: &[(&str, Value)]) -> Inventory {
             .iter()
             .find(|check| check.name() == *name)
             .unwrap()
-            .describe(row, None)
+            .describe(row, crate::INSTALLERS.first())
     };
     let matches = Vec::from_iter(rows.iter().map(describe));
     Inventory {
@@ -200,6 +200,30 @@ fn group_has_the_line_the_file_the_process_and_the_socket() {
         Vec::from_iter(actions),
         ["service.disable", "file.quarantine", "process.kill"]
     );
+}
+
+#[test]
+fn group_leaves_the_other_lines_of_a_crontab_alone() {
+    let line =
+        |line: u32| json!({"kind": "cron", "path": "/etc/crontab", "line": line, "text": line.to_string()});
+    let inventory = host(&[
+        ("cron-job", line(1)),
+        ("starts-download", line(2)),
+        (
+            "other-package-change",
+            json!({"path": "/etc/crontab", "package_name": "cron"}),
+        ),
+    ]);
+    let findings = judge(&[host(&[])], &[inventory], false).findings;
+    let texts = grouped(&findings).map(|group| {
+        assert_eq!(crate::on_host::of_group(group), [""; 0]);
+        Vec::from_iter(
+            remedy::of_group(group)
+                .into_iter()
+                .filter_map(|one| one.text.as_deref()),
+        )
+    });
+    assert_eq!(Vec::from_iter(texts), [["2"], ["1"]]);
 }
 
 #[test]

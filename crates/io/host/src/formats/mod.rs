@@ -5,6 +5,7 @@ pub mod journal;
 pub(crate) mod lines;
 pub mod packed;
 pub mod rpm;
+pub(crate) mod shell;
 pub mod sqlite;
 pub(crate) mod startup;
 

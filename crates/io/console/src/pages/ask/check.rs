@@ -120,17 +120,20 @@ fn implant(group: &[Finding]) -> Markup {
                 td.wide.prose {
                     @if !is_related(finding) {
                         (ui::short(&found.title, 200)) " (" (ui::short(&found.technique, 9)) "). " (ui::short(&found.why, 400))
-                        @if let Some(advice) = &found.advice { div { "By hand: " (ui::prose(&ui::short(advice, 400))) } }
+                        @if let Some(advice) = &found.advice { div { (ui::prose(&ui::short(advice, 400))) } }
                     }
                     div.muted { (check::signals(finding)) }
                 }
             }
         }
     };
+    let commands = checks::on_host::of_group(group);
     let body = html! {
         (ui::table(&["Where", "Why"], rows))
         div.actions { @for remedy in remedies.iter().take(PARTS_SHOWN) { (super::remove::button(&first.host, remedy)) } }
-        @if group.len().max(remedies.len()) > PARTS_SHOWN { p.muted { "There is more, which the command below prints." } }
+        @if !commands.is_empty() { p { "To remove it, as root on " (first.host) " (no rollback):" } }
+        @for command in commands.iter().take(PARTS_SHOWN) { (ui::command(&ui::short(command, catalogue::table::TEXT_BYTES_MAX))) }
+        @if group.len().max(remedies.len()).max(commands.len()) > PARTS_SHOWN { p.muted { "There is more, which the command below prints." } }
     };
     let aside = html! { (ui::status(first.severity.as_str())) " " (ui::host(&first.host)) };
     ui::card_with(&ui::short(&first.r#match.title, 120), aside, body)

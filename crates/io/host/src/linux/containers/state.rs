@@ -67,6 +67,11 @@ impl<'a> StateFiles<'a> {
         }
     }
 
+    /// The folders of Docker and Podman.
+    pub fn into_folders(self) -> Vec<PathBuf> {
+        [self.docker, self.storage].concat()
+    }
+
     /// Describes a container. It is a gap if no file names its image.
     pub fn describe(&self, container: &Container, gaps: &mut Gaps) -> Description {
         let id = container.id.as_str();

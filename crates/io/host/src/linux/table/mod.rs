@@ -29,7 +29,7 @@ use base64::Engine as _;
 use serde::Serialize;
 
 pub use provenance::Tracer;
-pub use query::{Query, SecretCheck};
+pub use query::{FolderCheck, Query, SecretCheck};
 pub use rows::{Gap, Gaps, Rows, Stop};
 pub use system::journals::journal_files;
 pub use system::users::{Home, other_homes};

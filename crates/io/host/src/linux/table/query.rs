@@ -13,6 +13,9 @@ use crate::confined::{Fence, RegularFile};
 /// Passes on a file that was opened by this path, or refuses it as `secret`.
 pub type SecretCheck<'a> = &'a dyn Fn(&[u8], RegularFile) -> Result<RegularFile, Refusal>;
 
+/// Takes a folder and the number of entries that were read since the last call. Returns whether to read the folder.
+pub type FolderCheck<'a> = &'a dyn Fn(&Path, u64) -> bool;
+
 /// A question to a table.
 #[derive(Clone)]
 pub struct Query<'a> {
@@ -24,6 +27,8 @@ pub struct Query<'a> {
     pub paths: Vec<PathBuf>,
     /// How many levels of folders are read beneath `paths`.
     pub depth: Option<usize>,
+    /// None: all folders within `depth` are read.
+    pub enters: Option<FolderCheck<'a>>,
     /// Only files whose mtime or ctime is this or later, in milliseconds since 1970.
     pub changed_since_ms: Option<i64>,
     /// The values that a row must have. [`super::Rows`] applies it.
@@ -42,6 +47,7 @@ impl Query<'_> {
             include: Vec::new(),
             paths: Vec::new(),
             depth: None,
+            enters: None,
             changed_since_ms: None,
             equals: BTreeMap::new(),
             secrets: None,

@@ -2,15 +2,16 @@
 
 use std::path::Path;
 
-use catalogue::table::Row;
 use catalogue::table::accounts::Account;
 use catalogue::table::files::File;
 use catalogue::table::kernel::KernelItem;
 use catalogue::table::processes::Process;
 use catalogue::table::sockets::Socket;
 use catalogue::table::startup::Startup;
+use catalogue::table::{Row, TEXT_BYTES_MAX};
 
 use super::origins::{MISSING, MODIFIED, Origin, Origins, PACKAGED, UNKNOWN, UNOWNED};
+use crate::formats::shell::command_at;
 use crate::table::exact_path;
 use crate::table::system::disk::shown;
 
@@ -116,6 +117,11 @@ impl Traced for Startup {
                 self.package.get_or_insert(original.package);
             } else {
                 self.added = self.line.map(|line| original.added.contains(&line));
+                self.added_block = (self.line)
+                    .filter(|_| self.added == Some(true) && matches!(self.kind, "shell" | "rc" | "sshrc"))
+                    .map(|line| command_at(&original.added_text, (line - original.added.start) as usize))
+                    .filter(|block| block.len() <= TEXT_BYTES_MAX)
+                    .map(str::to_owned);
             }
         }
     }

@@ -10,7 +10,7 @@ use crate::confined::code_of_io;
 use crate::table::system::disk::{self, HASHED_BYTES_MAX, path_of, present, shown};
 use crate::table::system::installed::{Algorithm, Hasher};
 use crate::table::system::owners::Owners;
-use crate::table::{Gaps, Query};
+use crate::table::{Gaps, Query, text};
 
 pub const PACKAGED: &str = "packaged";
 pub const MODIFIED: &str = "modified";
@@ -41,6 +41,8 @@ pub struct Original {
     pub package: String,
     /// The numbers of the lines that the original lacks. Empty for an exact copy.
     pub added: Range<u32>,
+    /// Those lines.
+    pub added_text: String,
 }
 
 /// The package databases, and the answers so far.
@@ -152,7 +154,10 @@ impl Database {
             hasher.update(rest);
             let path = self.by_digest.get(hasher.finish().as_bytes())?;
             let package = self.packages[self.owners.get(path)?.package].clone();
+            let lines = content.split_inclusive(|byte| *byte == b'\n').zip(1..added.end);
+            let lines = lines.filter(|(_, number)| added.contains(number));
             Some(Original {
+                added_text: lines.map(|(line, _)| text(line)).collect(),
                 path: shown(path),
                 package,
                 added,

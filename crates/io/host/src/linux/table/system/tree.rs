@@ -46,6 +46,7 @@ pub fn walk<R: Row>(
         return Ok(());
     }
     let mut levels = vec![(top.entries(rows.gaps()).into_iter(), top)];
+    let mut visited = 0;
     loop {
         let level = levels.len();
         let Some((entries, folder)) = levels.last_mut() else {
@@ -58,8 +59,15 @@ pub fn walk<R: Row>(
         if query.cancel.is_cancelled() {
             return Err(ActionError::cancelled().into());
         }
+        visited += 1;
         let may_be_folder = matches!(kind, FileType::Directory | FileType::Unknown);
         if !(visit(rows, folder, &name)? && may_be_folder) || depth == Some(level) {
+            continue;
+        }
+        if query
+            .enters
+            .is_some_and(|enters| !enters(&folder.path.join(&name), std::mem::take(&mut visited)))
+        {
             continue;
         }
         match enter(query, folder, &name, level) {

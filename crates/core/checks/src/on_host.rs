@@ -1,0 +1,269 @@
+//! Commands for a root shell on the host, where no action removes a finding. Every cell in them is quoted.
+
+use catalogue::findings::Finding;
+use expr::Expression;
+use expr::eval::Scope;
+use serde::Deserialize;
+use serde_json::Value;
+use values::escape::shell;
+
+use crate::remedy;
+
+/// The advice for a match that has no command.
+pub(crate) const GENERAL: &str = "Cordon does not know what was here before. If no administrator made the change, and it outlasts the other removals, restore this from a backup.";
+/// The advice for a match whose file is as its package ships it.
+pub(crate) const PACKAGED: &str =
+    "If it is still found afterwards, the package itself brings it: uninstall that, or accept it.";
+
+/// No rollback undoes these commands, so they keep the file. An archive cannot be run, and is no new finding.
+const KEEP: &str = "tar -rPf /root/cordon-kept.tar --ignore-failed-read --no-unquote";
+
+/// One of a check's own commands.
+#[derive(Debug, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(crate) struct Command {
+    when: Option<Expression>,
+    run: String,
+}
+
+/// The program with which a host installs its packages.
+#[derive(Debug)]
+pub struct Installer {
+    /// A host that has this file uses it.
+    pub path: &'static str,
+    download: &'static str,
+    reinstall: &'static str,
+}
+
+/// A host uses the first one that it has.
+pub const INSTALLERS: &[Installer] = &[
+    Installer {
+        path: "/usr/bin/apt-get",
+        download: "apt-get install -yd --reinstall",
+        reinstall: "apt-get install -y --reinstall -o Dpkg::Options::=--force-confmiss",
+    },
+    Installer {
+        path: "/usr/bin/dnf",
+        download: "dnf reinstall -y --downloadonly",
+        reinstall: "dnf reinstall -y",
+    },
+    Installer {
+        path: "/usr/bin/zypper",
+        download: "zypper -n install -f --download-only",
+        reinstall: "zypper -n install -f",
+    },
+];
+
+/// The commands of findings about one implant, each once. They follow the actions.
+pub fn of_group(group: &[Finding]) -> Vec<&str> {
+    let (remedies, mut all) = (remedy::of_group(group), Vec::new());
+    for found in group.iter().map(|finding| &finding.r#match) {
+        let (mut is_edited, mut is_taken) = (false, false);
+        for remedy in remedies.iter().filter(|remedy| remedy.only.is_none()) {
+            // A place is a file, or `FILE:LINE`.
+            let rest = remedy
+                .path
+                .as_ref()
+                .and_then(|path| found.place.strip_prefix(path));
+            is_edited |= rest == Some("");
+            is_taken |=
+                remedy.text.is_none() && rest.is_some_and(|rest| rest.is_empty() || rest.starts_with(':'));
+        }
+        // If taking a line out is enough, the file keeps its administrator's changes.
+        let reinstall = found.reinstall.iter().filter(|_| !is_edited);
+        for command in found.on_host.iter().flatten().chain(reinstall) {
+            if !is_taken && !all.contains(&command.as_str()) {
+                all.push(command.as_str());
+            }
+        }
+    }
+    all
+}
+
+impl Command {
+    /// Its condition, and each `${...}`.
+    pub fn expressions(&self) -> Result<Vec<Expression>, String> {
+        let inner = self
+            .run
+            .split("${")
+            .skip(1)
+            .map(|part| match part.split_once('}') {
+                Some((source, _)) => Ok(Expression(source.to_owned())),
+                None => Err("`on_host`: a `${` lacks its `}`".to_owned()),
+            });
+        inner.chain(self.when.clone().map(Ok)).collect()
+    }
+
+    /// None: it is not for this row, or the row lacks a cell that makes it exact.
+    pub fn fill(&self, scope: &Scope<'_>, row: &Value) -> Option<String> {
+        if self
+            .when
+            .as_ref()
+            .is_some_and(|when| !scope.test(when).unwrap_or(false))
+        {
+            return None;
+        }
+        let mut parts = self.run.split("${");
+        let mut filled = parts.next()?.to_owned();
+        for part in parts {
+            let (source, rest) = part.split_once('}')?;
+            let word = match source {
+                "path" => path(row)?,
+                _ => quote(
+                    &scope.eval(&Expression(source.to_owned())).ok()?,
+                    filled.ends_with(" -- "),
+                )?,
+            };
+            filled.extend([word.as_str(), rest]);
+        }
+        Some(filled)
+    }
+}
+
+/// Deletes the key, line or file of a row for which there is no action.
+pub(crate) fn delete(table: &str, row: &Value) -> Option<String> {
+    let path = path(row)?;
+    let command = match table {
+        // As a comment, it leaves the numbers of the other lines as they are.
+        "ssh_keys" => {
+            let (line, key) = (row["line"].as_u64()?, quote(&row["fingerprint"], false)?);
+            format!(
+                "sed -n {line}p {path} | ssh-keygen -lf - | grep -qF {key} && sed -i '{line}s/^/#/' {path}"
+            )
+        }
+        "files" | "startup" if !remedy::is_shared(row) && row["type"] != "directory" => {
+            format!("rm -f {path}")
+        }
+        "accounts" | "startup" => {
+            let line = remedy::spare_text(row).filter(|text| !text.contains('\n'))?;
+            let escaped = line.chars().flat_map(|letter| {
+                r"\/.*[]^$"
+                    .contains(letter)
+                    .then_some('\\')
+                    .into_iter()
+                    .chain([letter])
+            });
+            let script = format!(r"/^\s*{}\s*$/d", String::from_iter(escaped));
+            format!("sed -i {} {path}", shell([script]))
+        }
+        _ => return None,
+    };
+    Some(format!("{KEEP} {path} && {command}"))
+}
+
+impl Installer {
+    /// Installs the row's package again.
+    pub(crate) fn restore(&self, table: &str, row: &Value) -> Option<String> {
+        let Installer {
+            download, reinstall, ..
+        } = self;
+        if table == "packages" && matches!(row["kind"].as_str(), Some("deb" | "rpm")) {
+            return Some(format!("{reinstall} {}", quote(&row["name"], false)?));
+        }
+        // The package of a copy is that of its original.
+        let package = row["package"].as_str().filter(|_| row["provenance"] != "unowned");
+        let name = quote(
+            &package
+                .or(row["package_name"].as_str())?
+                .split('=')
+                .next()?
+                .into(),
+            false,
+        )?;
+        let (file, path) = (
+            row["path"].as_str().filter(|file| !remedy::is_vital(file))?,
+            path(row)?,
+        );
+        // An installer keeps a changed configuration, and runs a changed script of the package.
+        Some(
+            match row["config"] == true
+                || file.starts_with("/etc/")
+                || file.starts_with("/var/lib/dpkg/info/")
+            {
+                true => format!("{KEEP} {path} && {download} {name} && rm -f {path} && {reinstall} {name}"),
+                false => format!("{KEEP} {path} && {reinstall} {name}"),
+            },
+        )
+    }
+}
+
+/// The row's path as one word, with its exact bytes.
+fn path(row: &Value) -> Option<String> {
+    let shown = row["path"].as_str().filter(|path| path.starts_with('/'))?;
+    Some(match row["path_base64"].as_str() {
+        // The shell would drop the line break, and so name another file.
+        Some(_) if shown.ends_with('\n') => return None,
+        Some(bytes) => format!("\"$(echo {} | base64 -d)\"", shell([bytes])),
+        None => shell([shown]),
+    })
+}
+
+/// A list gives a word for each item. None: there is no value, or it would be read as an option.
+fn quote(value: &Value, follows_options: bool) -> Option<String> {
+    match value {
+        Value::Number(number) => Some(number.as_u64()?.to_string()),
+        Value::String(text) if follows_options || !text.starts_with('-') => Some(shell([text])),
+        Value::Array(items) if !items.is_empty() => {
+            let words = items.iter().map(|item| quote(item, follows_options));
+            Some(words.collect::<Option<Vec<_>>>()?.join(" "))
+        }
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn command_quotes_cells_and_is_exact_or_absent() {
+        for (run, cell, expected) in [
+            ("umount ${a}", json!("/a'; ${a}"), Some(r"umount '/a'\''; ${a}'")),
+            ("b ${a}", json!(["`c`", "d\n", 7]), Some(r"b '`c`' $'d\012' 7")),
+            ("b ${a}", json!("-a"), None),
+            ("b -- ${a}", json!("-a"), Some("b -- -a")),
+            ("b ${a}", json!(null), None),
+            ("b ${path}", json!(null), Some("b \"$(echo L/8= | base64 -d)\"")),
+        ] {
+            let mut scope = Scope::new();
+            scope.bind("a", &cell);
+            let command = Command {
+                when: None,
+                run: run.to_owned(),
+            };
+            let row = json!({"path": "/\\xff", "path_base64": "L/8="});
+            assert_eq!(command.fill(&scope, &row).as_deref(), expected);
+        }
+    }
+
+    #[test]
+    fn command_keeps_a_line_from_becoming_a_script_of_sed() {
+        let row = json!({"path": "/a", "added": true, "text": "/e b.*\\"});
+        let expected = format!(r"{KEEP} /a && sed -i '/^\s*\/e b\.\*\\\s*$/d' /a");
+        assert_eq!(delete("startup", &row), Some(expected));
+    }
+
+    #[test]
+    fn command_deletes_a_configuration_only_after_its_package_has_arrived() {
+        for (path, provenance, end) in [
+            ("/usr/bin/a", "modified", Some("/usr/bin/a && dnf reinstall -y p")),
+            (
+                "/etc/a b",
+                "modified",
+                Some(
+                    "'/etc/a b' && dnf reinstall -y --downloadonly p && rm -f '/etc/a b' && dnf reinstall -y p",
+                ),
+            ),
+            ("/etc/sudoers", "modified", None),
+            ("/etc/copy", "unowned", None),
+        ] {
+            let row = json!({"path": path, "provenance": provenance, "package": "p=1"});
+            assert_eq!(
+                INSTALLERS[1].restore("files", &row),
+                end.map(|end| format!("{KEEP} {end}"))
+            );
+        }
+    }
+}
