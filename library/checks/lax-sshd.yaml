@@ -12,6 +12,6 @@ contains: >-
 remove: true
 on_host:
   - run: sed -i -E '/^\s*Permit(RootLogin|EmptyPasswords|UserEnvironment)[ \t=]+yes/Id' ${path}
-advice: A running sshd keeps the setting until `systemctl reload sshd`.
+advice: A running sshd keeps the setting until `systemctl reload sshd`. Keep a session of root open until a new login has worked.
 fires: {path: /etc/ssh/sshd_config, content: PermitRootLogin yes}
 passes: {path: /etc/ssh/sshd_config, content: "#PermitRootLogin yes"}

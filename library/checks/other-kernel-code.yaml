@@ -10,6 +10,7 @@ only_if: [rare, new]
 on_host:
   - when: kind == "module"
     run: rmmod -- ${name}
-  - run: grep -ls '^prog_id:\s'${program_id}'$' /proc/[0-9]*/fdinfo/* | cut -d/ -f3 | sort -u | xargs -r kill -KILL
+  - run: grep -ls '^prog_id:\s'${program_id}'$' /proc/[0-9]*/fdinfo/* | cut -d/ -f3 | sort -u
+      | xargs -r ps -o pid=,args= -p | tee /dev/stderr | awk '{print $1}' | xargs -rp kill -KILL
 fires: {kind: module, name: x}
 passes: {kind: module, name: tcp_diag}

@@ -11,5 +11,6 @@ contains: >-
   ^[^:\n]+:[$./\w][^:\n]{5,}:
 on_host:
   - run: sed -i -E 's#^([^:]+):[$./_[:alnum:]][^:]{5,}:#\1:x:#' ${path}
+advice: An account that /etc/shadow lacks then needs a new password.
 fires: {type: regular, content: "a:$1$b$c:0:0::/:/bin/sh"}
 passes: {type: regular, content: "a:x:0:0::/:/bin/sh"}

@@ -10,6 +10,8 @@ where: >-
 contains: >-
   "Privileged":true|"/:/|docker\.sock:
 on_host:
-  - run: docker rm -f ${path.split("/").filter(name, name.matches("^[0-9a-f]+$") && size(name) == 64)}
+  - run: for id in ${path.split("/").filter(name, name.matches("^[0-9a-f]+$") && size(name) == 64)};
+      do docker commit "$id" "cordon-kept:$id" && docker rm -f "$id"; done
+advice: Proxies and tools for Docker often need this, so accept your own. The image `cordon-kept` keeps the container's files.
 fires: {path: /var/lib/docker/containers/a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1a1/hostconfig.json, filename: hostconfig.json, content: '"Privileged":true'}
 passes: {filename: hostconfig.json, content: '"Privileged":false'}

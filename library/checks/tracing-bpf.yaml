@@ -7,7 +7,8 @@ table: kernel
 where: >-
   kind == "bpf" && detail.matches("kprobe|trac|xdp") && name != "hid_tail_call"
 on_host:
-  - run: grep -ls '^prog_id:\s'${program_id}'$' /proc/[0-9]*/fdinfo/* | cut -d/ -f3 | sort -u | xargs -r kill -KILL
-advice: This ends the processes that hold it. If it stays, `bpftool -f link` and `bpftool net` show what else does.
+  - run: grep -ls '^prog_id:\s'${program_id}'$' /proc/[0-9]*/fdinfo/* | cut -d/ -f3 | sort -u
+      | xargs -r ps -o pid=,args= -p | tee /dev/stderr | awk '{print $1}' | xargs -rp kill -KILL
+advice: This lists the processes that hold it, and asks before it ends them. If it stays, `bpftool -f link` and `bpftool net` show what else does.
 fires: {program_id: 7, kind: bpf, detail: kprobe}
 passes: {kind: bpf, detail: cgroup_skb}

@@ -250,10 +250,12 @@ impl Check {
             found.reinstall = installer.and_then(|one| one.restore(table, row)).filter(fits);
             command = on_host::delete(table, row).filter(|_| is_removed && found.reinstall.is_none());
         }
+        let command = command.map(|command| on_host::unless_redirected(command, table, row));
         found.on_host = command.filter(fits).map(|command| vec![command]);
         let advice = match (&found.on_host, &found.reinstall) {
             (None, None) => on_host::GENERAL,
             (_, Some(_)) if row["provenance"] == "packaged" => on_host::PACKAGED,
+            (_, Some(_)) if row["config"] == true => on_host::CONFIGURATION,
             _ => return,
         };
         found.advice.get_or_insert_with(|| advice.to_owned());

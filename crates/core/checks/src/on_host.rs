@@ -14,6 +14,8 @@ pub(crate) const GENERAL: &str = "Cordon does not know what was here before. If 
 /// The advice for a match whose file is as its package ships it.
 pub(crate) const PACKAGED: &str =
     "If it is still found afterwards, the package itself brings it: uninstall that, or accept it.";
+/// The advice for a configuration that would be installed again.
+pub(crate) const CONFIGURATION: &str = "The reinstall drops every change of this file. If an administrator made them, accept the finding instead.";
 
 /// No rollback undoes these commands, so they keep the file. An archive cannot be run, and is no new finding.
 const KEEP: &str = "tar -rPf /root/cordon-kept.tar --ignore-failed-read --no-unquote";
@@ -116,7 +118,12 @@ impl Command {
             };
             filled.extend([word.as_str(), rest]);
         }
-        Some(filled)
+        Some(
+            match self.run.starts_with("sed -i") && self.run.contains("${path}") {
+                true => format!("{KEEP} {} && {filled}", path(row)?),
+                false => filled,
+            },
+        )
     }
 }
 
@@ -149,6 +156,25 @@ pub(crate) fn delete(table: &str, row: &Value) -> Option<String> {
         _ => return None,
     };
     Some(format!("{KEEP} {path} && {command}"))
+}
+
+/// Lets a command fail if a link now leads its path elsewhere. Whoever owns a folder could point it at `/etc`.
+pub(crate) fn unless_redirected(command: String, table: &str, row: &Value) -> String {
+    let Some(path) = path(row).filter(|path| command.contains(path)) else {
+        return command;
+    };
+    let is_of_system = |path: &str| {
+        ["/etc/", "/lib/", "/usr/", "/proc/"]
+            .iter()
+            .any(|folder| path.starts_with(folder))
+    };
+    let word = match table {
+        "files" if row["type"] != "symlink" => path,
+        // Other tables name these by the system's own links, such as `/lib`.
+        _ if row["path"].as_str().is_some_and(is_of_system) => return command,
+        _ => format!("\"$(dirname {path})\""),
+    };
+    format!("[ \"$(realpath {word})\" = {word} ] && {command}")
 }
 
 impl Installer {
@@ -236,6 +262,17 @@ mod tests {
             let row = json!({"path": "/\\xff", "path_base64": "L/8="});
             assert_eq!(command.fill(&scope, &row).as_deref(), expected);
         }
+    }
+
+    #[test]
+    fn command_does_not_follow_a_new_link() {
+        let guarded = |table, path| unless_redirected(format!("rm {path}"), table, &json!({"path": path}));
+        assert_eq!(
+            guarded("files", "/usr/a/b"),
+            r#"[ "$(realpath /usr/a/b)" = /usr/a/b ] && rm /usr/a/b"#
+        );
+        assert!(guarded("startup", "/home/a/b").starts_with(r#"[ "$(realpath "$(dirname /home/a/b)")" = "#));
+        assert_eq!(guarded("startup", "/lib/a"), "rm /lib/a");
     }
 
     #[test]

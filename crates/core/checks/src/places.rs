@@ -103,7 +103,7 @@ impl Search {
         };
         let (depth, levels) = PLACES.iter().filter_map(within).min().unwrap_or_default();
         // A place has its own turn.
-        if depth == 0 || is_of_runtime || is_among(OTHER_SYSTEMS) {
+        if depth == 0 || is_of_runtime || (depth >= levels && is_among(OTHER_SYSTEMS)) {
             return false;
         }
         let gap = if OF_A_USER.iter().any(|end| folder.ends_with(end)) {
@@ -134,6 +134,8 @@ mod tests {
             ("/home/ann/a/b/c/d", ENTRIES_MAX + 1, false, "/home/ann too_many"),
             ("/data/a", ENTRIES_MAX + 1, false, "/data too_many"),
             ("/var/www", 9, false, ""),
+            ("/var/lib/machines/a", 9, true, ""),
+            ("/var/lib/machines/a/usr", 9, false, ""),
             ("/data/docker/overlay2", 9, false, ""),
             ("/data/docker/other", 9, true, ""),
             ("/tmp/docker/overlay2", 9, true, ""),

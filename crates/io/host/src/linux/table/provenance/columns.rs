@@ -122,6 +122,14 @@ impl Traced for Startup {
                     .map(|line| command_at(&original.added_text, (line - original.added.start) as usize))
                     .filter(|block| block.len() <= TEXT_BYTES_MAX)
                     .map(str::to_owned);
+                // A removal goes by the text, so it would also take the package's own line.
+                let is_one_line = self
+                    .added_block
+                    .as_ref()
+                    .is_none_or(|block| !block.trim().contains('\n'));
+                if is_one_line && self.line.is_some_and(|line| original.repeated.contains(&line)) {
+                    (self.added, self.added_block) = (None, None);
+                }
             }
         }
     }

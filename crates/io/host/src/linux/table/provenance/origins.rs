@@ -43,6 +43,8 @@ pub struct Original {
     pub added: Range<u32>,
     /// Those lines.
     pub added_text: String,
+    /// The added lines whose text the package has too.
+    pub repeated: Vec<u32>,
 }
 
 /// The package databases, and the answers so far.
@@ -154,10 +156,13 @@ impl Database {
             hasher.update(rest);
             let path = self.by_digest.get(hasher.finish().as_bytes())?;
             let package = self.packages[self.owners.get(path)?.package].clone();
-            let lines = content.split_inclusive(|byte| *byte == b'\n').zip(1..added.end);
-            let lines = lines.filter(|(_, number)| added.contains(number));
+            let lines = content.split_inclusive(|byte| *byte == b'\n').zip(1..);
+            let (lines, own): (Vec<_>, Vec<_>) = lines.partition(|(_, number)| added.contains(number));
+            let own = std::collections::BTreeSet::from_iter(own.iter().map(|(line, _)| line.trim_ascii()));
+            let repeated = lines.iter().filter(|(line, _)| own.contains(line.trim_ascii()));
             Some(Original {
-                added_text: lines.map(|(line, _)| text(line)).collect(),
+                repeated: repeated.map(|(_, number)| *number).collect(),
+                added_text: lines.iter().map(|(line, _)| text(line)).collect(),
                 path: shown(path),
                 package,
                 added,
