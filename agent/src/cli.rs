@@ -23,7 +23,7 @@ use crate::abilities::Abilities;
 use crate::addresses::Addresses;
 use crate::cluster::Cluster;
 use crate::cluster::machine::Machine;
-use crate::config::{Config, DEFAULT_FILE, copy};
+use crate::config::{Config, copy};
 use crate::context::IsolationMode;
 use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
@@ -121,7 +121,7 @@ enum Command {
 #[derive(Args)]
 struct ConfigFile {
     /// The agent's configuration
-    #[arg(long = "config", value_name = "FILE", default_value = DEFAULT_FILE)]
+    #[arg(long = "config", value_name = "FILE", default_value_os_t = host::layout::agent_config())]
     path: PathBuf,
 }
 
@@ -143,10 +143,12 @@ impl ConfigFile {
 
     /// Without a package the default file does not exist yet, and the printed `enroll` command must work as pasted.
     fn load_or_create(&self) -> Result<Config, Failed> {
-        if self.path == Path::new(DEFAULT_FILE) && !self.path.exists() {
+        if self.path == host::layout::agent_config() && !self.path.exists() {
             let failed = |error: &dyn std::fmt::Display| {
-                let message =
-                    format!("cannot create {DEFAULT_FILE}: {error}. Run this as root, or give --config");
+                let message = format!(
+                    "cannot create {}: {error}. Run this as root, or give --config",
+                    self.path.display()
+                );
                 Failed::new(EXIT_CONFIG, message)
             };
             std::fs::create_dir_all(self.path.with_file_name("")).map_err(|error| failed(&error))?;
@@ -384,7 +386,7 @@ fn enroll(
             "--ca-sha256 takes 64 hex digits, as `cordon enroll-token create` prints them",
         )
     })?;
-    let hostname = hostname.unwrap_or_else(crate::facts::hostname);
+    let hostname = hostname.unwrap_or_else(host::identity::hostname);
     let enrolment = Enrolment {
         token,
         ca_sha256: pin,
@@ -469,15 +471,12 @@ fn runtime() -> Result<tokio::runtime::Runtime, Failed> {
 }
 
 fn stop_on_signals(stop: &CancellationToken) -> Result<(), Failed> {
-    use tokio::signal::unix::{SignalKind, signal};
-    for kind in [SignalKind::terminate(), SignalKind::interrupt()] {
-        let mut signals = signal(kind).map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
-        let stop = stop.clone();
-        tokio::spawn(async move {
-            signals.recv().await;
-            stop.cancel();
-        });
-    }
+    let requested = daemon::stop_request().map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
+    let stop = stop.clone();
+    tokio::spawn(async move {
+        requested.await;
+        stop.cancel();
+    });
     Ok(())
 }
 

@@ -4,7 +4,6 @@ pub(crate) mod copy;
 mod signatures;
 
 use std::collections::BTreeMap;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::RunsOn;
@@ -17,9 +16,6 @@ use crate::backup::Repository;
 use crate::context::IsolationMode;
 use crate::guard::{Policy, Protected};
 use crate::source_policy::SourcePolicy;
-
-/// Where `agent.toml` is, unless `--config` names another file.
-pub(crate) const DEFAULT_FILE: &str = "/etc/cordon/agent.toml";
 
 /// The file in the state folder that enrolment leaves for agents whose `agent.toml` names no coordinators.
 const COORDINATORS_FILE: &str = "coordinators";
@@ -155,12 +151,7 @@ impl Config {
 
 /// Whoever can change the file can change the host's policy.
 fn loose_access(path: &Path) -> std::io::Result<Option<String>> {
-    let meta = std::fs::metadata(path)?;
-    let (mode, owner, path) = (meta.mode() & 0o7777, meta.uid(), path.display());
-    let is_loose = mode & 0o022 != 0 || (owner != 0 && owner != rustix::process::geteuid().as_raw());
-    Ok(is_loose.then(|| {
-        format!("other users can change this host's policy (mode {mode:04o}, owner {owner}): run `chown root {path} && chmod go-w {path}`")
-    }))
+    Ok(os::writable_by_others(path)?.map(|why| format!("other users can change this host's policy {why}")))
 }
 
 /// `file` is the absolute path of `agent.toml`.

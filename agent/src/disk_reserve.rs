@@ -5,12 +5,8 @@
 //! when space is available. The journal also has its own reserve; see `journal/file.rs`.
 
 use std::error::Error;
-use std::fs::File;
 use std::io::{self, ErrorKind, Write};
-use std::os::unix::fs::{MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
-
-use rustix::fs::{FallocateFlags, fallocate, statvfs};
 
 use crate::status::HostStatus;
 
@@ -82,7 +78,7 @@ pub fn is_full(error: &(dyn Error + 'static)) -> bool {
 /// Replenishes the reserve, and raises or clears the full-disk problem.
 pub fn replenish(state_dir: &Path, status: &HostStatus) {
     let kept = create(state_dir);
-    let free_bytes = statvfs(state_dir).map_or(u64::MAX, |disk| disk.f_bavail.saturating_mul(disk.f_frsize));
+    let free_bytes = os::free_bytes(state_dir).unwrap_or(u64::MAX);
     let is_full = free_bytes < FREE_BYTES_MIN || kept.as_ref().is_err_and(|error| is_full(error));
     if is_full {
         let message = format!(
@@ -104,17 +100,9 @@ fn parts(state_dir: &Path) -> impl Iterator<Item = PathBuf> + use<> {
 }
 
 fn make(path: &Path) -> io::Result<()> {
-    let mut options = File::options();
-    let mut file = options
-        .write(true)
-        .create(true)
-        .truncate(true)
-        .mode(0o600)
-        .open(path)?;
-    let is_kept = fallocate(&file, FallocateFlags::empty(), 0, PART_BYTES).is_ok()
-        // ZFS reports success without allocating anything. Blocks are counted in units of 512 bytes.
-        && file.metadata()?.blocks() * 512 >= PART_BYTES;
-    if !is_kept {
+    let mut options = os::private_options();
+    let mut file = options.write(true).create(true).truncate(true).open(path)?;
+    if !host::files::allocate(&file, PART_BYTES)? {
         // Write random data: some file systems cannot preallocate, and some do not store zeros.
         let mut noise = vec![0; PART_BYTES as usize];
         rand::fill(&mut noise[..]);

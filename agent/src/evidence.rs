@@ -14,13 +14,13 @@ mod offer;
 
 use std::fs::{File, Metadata};
 use std::io::Write;
-use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
 use futures::future::BoxFuture;
 use host::ActionError;
+use host::files::{self, Stat};
 use host::threads::FILES;
 use program::now_ms;
 use proto::v1;
@@ -68,6 +68,7 @@ struct Upload {
     path: Vec<u8>,
     size_bytes_max: u64,
     before: Metadata,
+    stat: Stat,
     content: Arc<Content>,
     cancel: CancellationToken,
 }
@@ -149,7 +150,7 @@ impl Uploads {
 
     async fn upload(&self, upload: Upload) -> Result<Receipt, ActionError> {
         let mut offer = Offer::of(&upload)?;
-        let mut tries = Tries::new(upload.before.ino());
+        let mut tries = Tries::new(upload.stat.st_ino);
         while tries.next(&upload.cancel).await? {
             let channel = cancellable(&upload.cancel, self.current.get()).await?;
             let client = AgentServiceClient::new(channel);
@@ -205,8 +206,9 @@ impl EvidenceSink for Uploads {
         cancel: CancellationToken,
     ) -> BoxFuture<'_, Result<Receipt, ActionError>> {
         Box::pin(async move {
-            let before = file
+            let (before, stat) = file
                 .metadata()
+                .and_then(|before| Ok((before, files::stat(&file)?)))
                 .map_err(|error| ActionError::io("look at the file", &error))?;
             let content = Content::measure(&file, before.len(), size_bytes_max).ok_or_else(|| {
                 let message = format!("the file's data exceeds the limit of {size_bytes_max} bytes");
@@ -217,7 +219,7 @@ impl EvidenceSink for Uploads {
             if is_packed {
                 path.extend_from_slice(b".tar");
             }
-            let id = upload_id(&key, &path, &before);
+            let id = upload_id(&key, &path, &stat);
             let unpacked_bytes = is_packed.then_some(before.len());
             let file = Arc::new(file);
             let receipt = self.upload(Upload {
@@ -227,6 +229,7 @@ impl EvidenceSink for Uploads {
                 path,
                 size_bytes_max,
                 before,
+                stat,
                 content: Arc::new(content),
                 cancel,
             });
@@ -371,18 +374,20 @@ fn read(
             let failure = outgoing.failure.take();
             failure.unwrap_or_else(|| ReadFailed::File(ActionError::io("read the file", &error)))
         })?;
-    let after = file
-        .metadata()
-        .map_err(|error| ReadFailed::File(ActionError::io("look at the file", &error)))?;
-    let state = |meta: &Metadata| (meta.len(), meta.mtime(), meta.mtime_nsec(), meta.ino());
-    let changed_during_read = state(before) != state(&after) || !is_whole;
+    let after =
+        files::stat(file).map_err(|error| ReadFailed::File(ActionError::io("look at the file", &error)))?;
+    let state = |stat: &Stat| (stat.st_size, stat.st_mtime, stat.st_mtime_nsec, stat.st_ino);
+    let changed_during_read = state(&upload.stat) != state(&after) || !is_whole;
     let trailer = v1::EvidenceTrailer {
         sha256: hex::encode(std::mem::take(&mut outgoing.hash).finalize()),
         size_bytes: outgoing.at,
         read_at_ms: now_ms(),
         changed_during_read,
         // Lists and logs have no absolute path. They are files in the agent's memory.
-        metadata: upload.path.starts_with(b"/").then(|| wire_metadata(before)),
+        metadata: upload
+            .path
+            .starts_with(b"/")
+            .then(|| wire_metadata(before, &upload.stat)),
     };
     outgoing.send(v1::EvidenceChunk {
         header: None,
@@ -392,24 +397,24 @@ fn read(
     Ok(changed_during_read)
 }
 
-fn wire_metadata(metadata: &Metadata) -> v1::FileMetadata {
-    let ms = |seconds: i64, nanoseconds: i64| {
+fn wire_metadata(metadata: &Metadata, stat: &Stat) -> v1::FileMetadata {
+    let ms = |seconds: i64, nanoseconds: u64| {
         seconds
             .saturating_mul(1_000)
-            .saturating_add(nanoseconds / 1_000_000)
+            .saturating_add(nanoseconds as i64 / 1_000_000)
     };
     let created = metadata
         .created()
         .ok()
         .and_then(|at| jiff::Timestamp::try_from(at).ok());
     v1::FileMetadata {
-        uid: metadata.uid(),
-        gid: metadata.gid(),
-        mode: metadata.mode() & 0o7777,
-        inode: metadata.ino(),
-        accessed_ms: ms(metadata.atime(), metadata.atime_nsec()),
-        modified_ms: ms(metadata.mtime(), metadata.mtime_nsec()),
-        changed_ms: ms(metadata.ctime(), metadata.ctime_nsec()),
+        uid: stat.st_uid,
+        gid: stat.st_gid,
+        mode: stat.st_mode & 0o7777,
+        inode: stat.st_ino,
+        accessed_ms: ms(stat.st_atime, stat.st_atime_nsec),
+        modified_ms: ms(stat.st_mtime, stat.st_mtime_nsec),
+        changed_ms: ms(stat.st_ctime, stat.st_ctime_nsec),
         created_ms: created.map(jiff::Timestamp::as_millisecond),
     }
 }
@@ -472,7 +477,7 @@ impl Write for Outgoing<'_> {
     }
 }
 
-fn upload_id(key: &AttemptKey, path: &[u8], meta: &Metadata) -> String {
+fn upload_id(key: &AttemptKey, path: &[u8], stat: &Stat) -> String {
     let mut hash = Sha256::new();
     for part in [
         key.run_id.as_bytes(),
@@ -484,11 +489,11 @@ fn upload_id(key: &AttemptKey, path: &[u8], meta: &Metadata) -> String {
         hash.update(part);
     }
     for number in [
-        meta.dev(),
-        meta.ino(),
-        meta.len(),
-        meta.mtime() as u64,
-        meta.mtime_nsec() as u64,
+        stat.st_dev,
+        stat.st_ino,
+        stat.st_size as u64,
+        stat.st_mtime as u64,
+        stat.st_mtime_nsec,
     ] {
         hash.update(number.to_le_bytes());
     }

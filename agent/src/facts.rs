@@ -50,11 +50,6 @@ impl Facts {
     }
 }
 
-/// The name of this host. `sysinfo` cannot read one of the greatest length, 64 bytes.
-pub(crate) fn hostname() -> String {
-    rustix::system::uname().nodename().to_string_lossy().into_owned()
-}
-
 fn host(abilities: &Abilities) -> String {
     let memory =
         sysinfo::RefreshKind::nothing().with_memory(sysinfo::MemoryRefreshKind::nothing().with_ram());
@@ -76,7 +71,7 @@ fn host(abilities: &Abilities) -> String {
         .collect();
     let short = |text: Option<String>| values::first_chars(&text.unwrap_or_default(), 255).to_owned();
     let facts = HostFacts {
-        hostname: hostname(),
+        hostname: host::identity::hostname(),
         os: std::env::consts::OS,
         os_version: short(sysinfo::System::long_os_version().ok()),
         kernel: short(sysinfo::System::kernel_version().ok()),

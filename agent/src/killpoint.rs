@@ -63,9 +63,7 @@ impl KillPoint {
             return;
         }
         tracing::warn!(point, action, "CORDON_KILL_AT: ending here");
-        if let Err(error) =
-            rustix::process::kill_process(rustix::process::getpid(), rustix::process::Signal::KILL)
-        {
+        if let Err(error) = host::signal::kill_self() {
             tracing::error!(%error, "CORDON_KILL_AT: cannot end");
         }
     }

@@ -4,8 +4,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use host::threads::FILES;
-use program::daemon::notify_status;
-use tokio::signal::unix::Signal;
+use program::daemon::{Requests, notify_status};
 use tokio::sync::mpsc;
 
 use crate::abilities::Abilities;
@@ -21,7 +20,7 @@ const RESTART_NEEDED: &str = "restart_needed";
 
 /// Sends each valid configuration to the driver. `started` is the configuration with which the agent started.
 pub(crate) async fn serve(
-    mut requests: Signal,
+    mut requests: Requests,
     file: PathBuf,
     started: Config,
     status: HostStatus,

@@ -4,17 +4,14 @@
 //! old contents or the new ones, also after a crash.
 
 use std::{
-    fs::{self, DirBuilder, File, OpenOptions},
+    fs::{self, File},
     io::{self, Read, Write},
-    os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt},
+    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
-use rustix::io::Errno;
 use zeroize::Zeroizing;
 
-/// The mode of a folder that holds keys.
-pub(crate) const FOLDER_MODE: u32 = 0o700;
 /// The mode of a key file.
 pub const SECRET_MODE: u32 = 0o600;
 /// The mode of a certificate file, which is not secret.
@@ -27,11 +24,7 @@ pub const FILE_LENGTH_MAX: u64 = 1 << 20;
 /// # Errors
 /// When it cannot be created, has a looser mode than 0700, or belongs to another user.
 pub fn make_private_folder(folder: &Path) -> Result<(), FileError> {
-    DirBuilder::new()
-        .recursive(true)
-        .mode(FOLDER_MODE)
-        .create(folder)
-        .map_err(|source| FileError::io("make the folder", folder, source))?;
+    os::create_private_folder(folder).map_err(|source| FileError::io("make the folder", folder, source))?;
     check_private_folder(folder)
 }
 
@@ -59,11 +52,7 @@ pub fn check_private_folder(folder: &Path) -> Result<(), FileError> {
 pub fn read_secret(path: &Path) -> Result<Zeroizing<Vec<u8>>, FileError> {
     check_private_folder(parent(path))?;
     // Check the open file, not its name, so that nobody can exchange it in between.
-    let mut file = OpenOptions::new()
-        .read(true)
-        .custom_flags(no_follow())
-        .open(path)
-        .map_err(|source| FileError::io("open", path, source))?;
+    let mut file = os::open_no_follow(path).map_err(|source| FileError::io("open", path, source))?;
     let meta = file
         .metadata()
         .map_err(|source| FileError::io("look at", path, source))?;
@@ -119,12 +108,10 @@ pub fn replace(path: &Path, bytes: &[u8], mode: u32) -> Result<(), FileError> {
 
 /// Locks a folder against other callers of this function, until the result is dropped.
 pub(crate) fn lock_folder(folder: &Path) -> Result<File, FileError> {
-    let handle = File::open(folder).map_err(|source| FileError::io("open", folder, source))?;
+    let handle = os::open_folder_lock(folder).map_err(|source| FileError::io("open", folder, source))?;
     match handle.lock() {
-        // NFS locks only what is open for writing, which a folder never is. A home folder there must still work.
-        Err(source) if matches!(Errno::from_io_error(&source), Some(Errno::BADF | Errno::NOLCK)) => {
-            Ok(handle)
-        }
+        // A home folder on NFS must still work.
+        Err(source) if os::lacks_locks(&source) => Ok(handle),
         Err(source) => Err(FileError::io("lock", folder, source)),
         Ok(()) => Ok(handle),
     }
@@ -163,13 +150,7 @@ pub(crate) fn rename(from: &Path, to: &Path) -> Result<(), FileError> {
 }
 
 fn write_exclusive(path: &Path, bytes: &[u8], mode: u32) -> Result<(), FileError> {
-    let mut file = OpenOptions::new()
-        .write(true)
-        .create_new(true)
-        .mode(mode)
-        .custom_flags(no_follow())
-        .open(path)
-        .map_err(|source| FileError::io("make", path, source))?;
+    let mut file = os::create_new(path, mode).map_err(|source| FileError::io("make", path, source))?;
     file.write_all(bytes)
         .and_then(|()| file.sync_all())
         .map_err(|source| FileError::io("write", path, source))
@@ -190,9 +171,7 @@ fn read_bounded(file: &mut File, path: &Path, length: u64, into: &mut Vec<u8>) -
 }
 
 fn sync_folder(folder: &Path) -> Result<(), FileError> {
-    File::open(folder)
-        .and_then(|folder| folder.sync_all())
-        .map_err(|source| FileError::io("sync the folder", folder, source))
+    os::sync_folder(folder).map_err(|source| FileError::io("sync the folder", folder, source))
 }
 
 fn check_owner(path: &Path, owner: u32) -> Result<(), FileError> {
@@ -206,10 +185,6 @@ fn check_owner(path: &Path, owner: u32) -> Result<(), FileError> {
             me,
         })
     }
-}
-
-fn no_follow() -> i32 {
-    rustix::fs::OFlags::NOFOLLOW.bits() as i32
 }
 
 fn parent(path: &Path) -> &Path {

@@ -4,8 +4,6 @@
 //! docs/design/adr/0079-staged-restores.md.
 
 mod group;
-mod holes;
-mod install;
 mod plan;
 mod restic;
 mod selection;
@@ -15,10 +13,11 @@ use std::collections::BTreeMap;
 use catalogue::backup::{Planned, Restored};
 use host::ActionError;
 use host::confined::Fence;
+use host::restore::holes;
+use host::restore::install::Installer;
 use host::threads::blocking;
 use jiff::Timestamp;
 
-use self::install::Installer;
 use self::plan::{Plan, show};
 use self::restic::Restic;
 use super::parameters;

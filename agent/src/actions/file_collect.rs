@@ -6,19 +6,18 @@
 //! The programs of processes come before the files, because a deleted program is lost when its process ends.
 
 use std::collections::BTreeSet;
-use std::ffi::{OsStr, OsString};
 use std::ops::ControlFlow;
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use catalogue::file::{Collected, CollectedFile};
 use catalogue::{Gap, Missing};
 use host::confined::{Fence, RegularFile};
+use host::files::Stat;
+use host::path::{bytes_of, path_of};
 use host::threads::blocking;
 use host::walk::Step;
 use host::{ActionError, ExactPath, MissingTargets, Refusal, process};
-use rustix::fs::Stat;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::Filter;
@@ -192,7 +191,7 @@ impl Source {
     fn open(&self, fence: &Fence) -> Result<(Vec<u8>, RegularFile), (Vec<u8>, Refusal)> {
         match self {
             Source::Path { path, .. } => {
-                let bytes = path.as_os_str().as_bytes().to_vec();
+                let bytes = bytes_of(path).into_owned();
                 match fence.open_file(path) {
                     Ok(opened) => Ok((bytes, opened)),
                     Err(refusal) => Err((bytes, refusal)),
@@ -200,12 +199,12 @@ impl Source {
             }
             Source::Process(seen) => {
                 let is_it = || process::read(seen.pid).is_some_and(|now| now.start_ticks == seen.start_ticks);
-                let nameless = format!("/proc/{}/exe", seen.pid).into_bytes();
+                let nameless = format!("{}/exe", process::place(seen.pid)).into_bytes();
                 let Some(exe) = process::executable(seen.pid).filter(|_| is_it()) else {
                     let is_denied = process::is_hidden(seen.pid) && is_it();
                     return Err((nameless, if is_denied { "denied" } else { "gone" }));
                 };
-                if !fence.holds(Path::new(OsStr::from_bytes(&exe.path))) {
+                if !fence.holds(&path_of(&exe.path)) {
                     return Err((exe.path, "outside_policy"));
                 }
                 match process::open_executable(seen.pid) {
@@ -284,7 +283,7 @@ fn choose(parameters: &Parameters, fence: &Fence, cancel: &CancellationToken) ->
                 skipped.push(Gap::new(path, refusal));
             }
             Step::File(entry) => {
-                let path = PathBuf::from(OsString::from_vec(entry.absolute.to_vec()));
+                let path = path_of(entry.absolute).into_owned();
                 if !seen.contains(&path) {
                     if sized.len() == files_max {
                         return ControlFlow::Break(());

@@ -6,11 +6,11 @@ use std::ops::ControlFlow;
 use catalogue::Gap;
 use catalogue::file::{Found, FoundFile};
 use host::confined::Fence;
+use host::files::Stat;
 use host::hashing::{HASH_BYTES_MAX, hash};
 use host::threads::blocking;
 use host::walk::{Entry, Step};
 use host::{ActionError, ExactPath, MissingTargets};
-use rustix::fs::Stat;
 use tokio_util::sync::CancellationToken;
 
 use super::filter::Filter;

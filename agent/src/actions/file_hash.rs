@@ -1,12 +1,12 @@
 //! `file.hash`: the SHA-256 of files by their paths.
 
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::Gap;
 use catalogue::file::{self, HashedFile};
 use host::confined::Fence;
 use host::hashing::{HASH_BYTES_MAX, Hashed, hash};
+use host::path::bytes_of;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, MissingTargets, Refusal};
 use tokio_util::sync::CancellationToken;
@@ -50,7 +50,7 @@ fn hash_all(
     let mut errors = Listing::of_problems();
     let mut unseen = MissingTargets::default();
     for FilePath(path) in paths {
-        let bytes = path.as_os_str().as_bytes();
+        let bytes = &bytes_of(path);
         match hash_one(path, fence, cancel) {
             Err("cancelled") => return Err(ActionError::cancelled()),
             Err(refusal) => {

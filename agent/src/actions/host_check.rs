@@ -5,8 +5,6 @@ mod tester;
 use std::cell::LazyCell;
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
-use std::fs::File;
-use std::os::unix::ffi::OsStrExt;
 
 use catalogue::Gap;
 use catalogue::findings::{Check as Parameters, Checked, Severity};
@@ -14,9 +12,9 @@ use catalogue::schema::LISTING_LENGTH_MAX;
 use checks::{Check, Inventory};
 use host::ActionError;
 use host::confined::{Fence, RegularFile};
+use host::path::bytes_of;
 use host::table::{Query, SecretCheck};
 use host::threads::blocking;
-use rustix::fs::{MemfdFlags, memfd_create};
 
 use self::tester::Tested;
 use super::output::Listing;
@@ -76,7 +74,7 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
     }
     let mut named = Listing::of_problems();
     for gap in &gaps.all {
-        named.push(Gap::new(gap.path.as_os_str().as_bytes(), gap.code));
+        named.push(Gap::new(&bytes_of(&gap.path), gap.code));
     }
     let findings = findings
         .finish(&context, "host.check/findings.jsonl", named.truncated())
@@ -152,7 +150,7 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
 
 async fn store(context: &Context, inventory: &Inventory) -> Result<String, ActionError> {
     let write = || {
-        let file = File::from(memfd_create("cordon-inventory", MemfdFlags::CLOEXEC)?);
+        let file = os::memory_file("cordon-inventory")?;
         inventory.write(&file).map(|()| file)
     };
     let file = write().map_err(|error| ActionError::io("writing the inventory", &error))?;

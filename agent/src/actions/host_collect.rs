@@ -10,7 +10,6 @@ use std::sync::Arc;
 use catalogue::Json;
 use catalogue::host::Collected;
 use host::ActionError;
-use rustix::fs::{MemfdFlags, memfd_create};
 use serde_json::json;
 
 use self::logs::Logs;
@@ -130,9 +129,7 @@ pub(super) async fn run(mut context: Context) -> Result<Collected, ActionError> 
 }
 
 pub(super) fn memory_file() -> Result<File, ActionError> {
-    memfd_create("cordon-collect", MemfdFlags::CLOEXEC)
-        .map(File::from)
-        .map_err(|error| ActionError::io("making a file in memory", &error.into()))
+    os::memory_file("cordon-collect").map_err(|error| ActionError::io("making a file in memory", &error))
 }
 
 pub(super) async fn upload(

@@ -1,16 +1,14 @@
 //! `host.info`: reports the host's operating system, hardware, interfaces and disks.
 
-use std::fs::File;
-use std::io::{self, BufRead as _, BufReader};
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::Gap;
 use catalogue::host::{Disk, Info, Interface};
 use host::ActionError;
 use host::boot;
+use host::identity::{self, memory_bytes};
 use host::mounts::{self, Mount, Mounts};
-use host::table::network;
+use host::path::bytes_of;
 use sysinfo::System;
 
 use super::output::Listing;
@@ -28,7 +26,7 @@ const NO_MAC: &str = "00:00:00:00:00:00";
 pub fn run() -> Result<Info, ActionError> {
     let failed = |doing| move |error| ActionError::io(doing, &error);
     let mut interfaces = Listing::new(ITEMS_MAX, 24 * 1024);
-    for mut interface in network::interfaces().map_err(failed("listing the network interfaces"))? {
+    for mut interface in identity::interfaces().map_err(failed("listing the network interfaces"))? {
         interface.addresses.sort();
         interface.addresses.truncate(ADDRESSES_MAX);
         let mac = interface.mac.filter(|mac| mac.len() == NO_MAC.len());
@@ -40,7 +38,7 @@ pub fn run() -> Result<Info, ActionError> {
 
     let (disks, errors) = disks();
     Ok(Info {
-        hostname: crate::facts::hostname(),
+        hostname: identity::hostname(),
         os: System::distribution_id(),
         os_version: System::os_version().unwrap_or_default(),
         kernel: System::kernel_version().unwrap_or_default(),
@@ -49,24 +47,13 @@ pub fn run() -> Result<Info, ActionError> {
         uptime_s: System::uptime()
             .map_err(|error| ActionError::new("io", format!("cannot read the uptime: {error}")))?,
         cpus: std::thread::available_parallelism().map_or(1, |cpus| cpus.get() as u64),
-        memory_bytes: memory_bytes().map_err(failed("reading /proc/meminfo"))?,
+        memory_bytes: memory_bytes().map_err(failed("reading the size of the memory"))?,
         users_logged_in: None,
         truncated: Some(interfaces.truncated() || disks.truncated() || errors.truncated()),
         interfaces: interfaces.into_items(),
         disks: disks.into_items(),
         errors: Some(errors.into_items()),
     })
-}
-
-/// The host's memory. In a container, `/proc` may show its limit, which sysinfo(2) does not.
-fn memory_bytes() -> io::Result<u64> {
-    let mut line = String::new();
-    BufReader::new(File::open("/proc/meminfo")?).read_line(&mut line)?;
-    let kib = line
-        .strip_prefix("MemTotal:")
-        .and_then(|rest| rest.split_whitespace().next());
-    let kib = kib.and_then(|kib| kib.parse::<u64>().ok());
-    Ok(kib.ok_or(io::ErrorKind::InvalidData)? * 1024)
 }
 
 /// Lists mounted file systems with their sizes. Remote mounts are only named, because querying one can hang.
@@ -77,17 +64,17 @@ fn disks() -> (Listing<Disk>, Listing<Gap>) {
     let local = listed.clone().filter(|mount| !mount.is_remote());
     let mut sizes = mounts::sizes(local.map(|mount| mount.point.clone())).into_iter();
     for mount in listed {
-        let path = mount.point.as_os_str().as_bytes();
+        let path = &bytes_of(&mount.point);
         if mount.is_remote() {
             errors.push(Gap::new(path, "remote_mount"));
             continue;
         }
         match sizes.next().flatten() {
-            Some(size) => {
+            Some((total_bytes, free_bytes)) => {
                 disks.push(Disk {
                     mount: mount.point.to_string_lossy().into_owned(),
-                    total_bytes: size.f_blocks.saturating_mul(size.f_frsize),
-                    free_bytes: size.f_bavail.saturating_mul(size.f_frsize),
+                    total_bytes,
+                    free_bytes,
                 });
             }
             None => {

@@ -1,7 +1,6 @@
 //! `host.query`: the rows of one table of [`host::table`].
 
 use std::cell::LazyCell;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::Gap;
@@ -9,6 +8,7 @@ use catalogue::query::{PACKED_ROWS, Rows, Since};
 use catalogue::schema::LISTING_LENGTH_MAX;
 use host::ActionError;
 use host::confined::{Fence, RegularFile};
+use host::path::bytes_of;
 use host::table::{Gaps, Query, SecretCheck, Sink, Tracer};
 use host::threads::blocking;
 use serde::Serialize;
@@ -36,7 +36,7 @@ pub async fn run(context: Context) -> Result<Rows, ActionError> {
     .await?;
     let mut named = Listing::of_problems();
     for gap in &gaps.all {
-        named.push(Gap::new(gap.path.as_os_str().as_bytes(), gap.code));
+        named.push(Gap::new(&bytes_of(&gap.path), gap.code));
     }
     let name = if is_packed {
         PACKED_ROWS

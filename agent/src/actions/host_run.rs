@@ -10,7 +10,6 @@ use std::process::Stdio;
 use catalogue::host::Exited;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, tool};
-use rustix::process::{Pid, Signal, kill_process_group};
 use tokio::process::Child;
 
 use super::parameters;
@@ -51,7 +50,7 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
             return Err(ActionError::new("cancelled", message).uncertain());
         }
     };
-    let group = child.id().and_then(|id| Pid::from_raw(id as i32));
+    let group = child.id();
     let limits = tool::Limits {
         stdout_bytes_max: STDOUT_BYTES_MAX as u64,
         stderr_bytes_max: STDERR_BYTES_MAX as u64,
@@ -60,7 +59,7 @@ pub async fn run(context: Context) -> Result<Exited, ActionError> {
     let Some(ended) = context.cancel.run_until_cancelled(running).await else {
         if let Some(group) = group {
             // The group may have exited already.
-            let _ = kill_process_group(group, Signal::KILL);
+            let _ = host::signal::kill_group(group);
         }
         let _ = child.wait().await;
         let message = "the program was killed before it finished, and may have taken effect";

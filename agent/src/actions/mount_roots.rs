@@ -1,13 +1,12 @@
 //! The starting points of a search of the whole host. A walk stays on one mount, so each mount is a root.
 
 use std::collections::BTreeSet;
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::Gap;
 use host::ActionError;
 use host::confined::Fence;
+use host::path::{bytes_of, path_of};
 use host::threads::blocking;
 
 use super::parameters::FilePath;
@@ -73,7 +72,7 @@ impl Roots {
                 .mounts_beneath(&top)
                 .into_iter()
                 .filter(|(_, is_remote)| !is_remote);
-            let points = local.map(|(point, _)| top.join(OsStr::from_bytes(&point)));
+            let points = local.map(|(point, _)| top.join(path_of(&point)));
             of_kernel
                 .extend(points.filter(|point| matches!(fence.open_folder(point), Err("pseudo_filesystem"))));
         }
@@ -96,7 +95,7 @@ impl Roots {
         let is_root = |path: &str| self.paths.iter().any(|root| root.0 == Path::new(path));
         let is_covered = |path: &str| is_root(path) || self.of_kernel.contains(Path::new(path));
         skipped.retain(|problem| problem.code != "other_mount" || !is_covered(&problem.path.path));
-        let problem = |root: &PathBuf| Gap::new(root.as_os_str().as_bytes(), "container_not_entered");
+        let problem = |root: &PathBuf| Gap::new(&bytes_of(root), "container_not_entered");
         skipped.splice(..0, self.not_entered.iter().map(problem));
     }
 }

@@ -1,11 +1,11 @@
 //! From the parameters of a task to typed values: raw JSON ends here.
 
-use std::ffi::OsString;
-use std::os::unix::ffi::{OsStrExt, OsStringExt};
+use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use host::ActionError;
+use host::path::{bytes_of, path_of};
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Deserializer};
 
@@ -38,8 +38,8 @@ pub enum Program {
 
 impl FilePath {
     /// The path as it is on disk.
-    pub fn as_bytes(&self) -> &[u8] {
-        self.0.as_os_str().as_bytes()
+    pub fn as_bytes(&self) -> Cow<'_, [u8]> {
+        bytes_of(&self.0)
     }
 }
 
@@ -54,25 +54,24 @@ impl<'de> Deserialize<'de> for FilePath {
         #[derive(Deserialize)]
         #[serde(untagged)]
         enum Given {
-            Text(PathBuf),
+            Text(String),
             Found {
-                path: PathBuf,
+                path: String,
                 #[serde(default)]
                 path_base64: String,
             },
         }
         let path = match Given::deserialize(deserializer)? {
-            Given::Text(path) => path,
+            Given::Text(path) => path.into_bytes(),
             // `path` has escapes in this case, so it does not name the file.
             Given::Found { path_base64, .. } if !path_base64.is_empty() => {
-                let bytes = base64::engine::general_purpose::STANDARD
+                base64::engine::general_purpose::STANDARD
                     .decode(path_base64)
-                    .map_err(|error| D::Error::custom(format!("`path_base64`: {error}")))?;
-                PathBuf::from(OsString::from_vec(bytes))
+                    .map_err(|error| D::Error::custom(format!("`path_base64`: {error}")))?
             }
-            Given::Found { path, .. } => path,
+            Given::Found { path, .. } => path.into_bytes(),
         };
-        Ok(FilePath(path))
+        Ok(FilePath(path_of(&path).into_owned()))
     }
 }
 

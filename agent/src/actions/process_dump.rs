@@ -2,14 +2,11 @@
 //!
 //! The file is made in memory: the disk may be full, writing would overwrite deleted files, and secrets would stay there.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
-
 use catalogue::Gap;
 use catalogue::process::{Dump, Dumped};
 use host::confined::Fence;
 use host::memory::Memory;
+use host::path::path_of;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, Refusal, core_file, process};
 
@@ -67,7 +64,7 @@ fn identify(wanted: &Dump, fence: &Fence) -> Result<(process::Process, Vec<u8>),
         .filter(|process| process.start_ticks == wanted.start_ticks && !process.has_ended())
         .ok_or("gone")?;
     let program = process::readable_program(&process)?;
-    match fence.holds(Path::new(OsStr::from_bytes(&program))) {
+    match fence.holds(&path_of(&program)) {
         true => Ok((process, program)),
         false => Err("outside_policy"),
     }

@@ -1,19 +1,17 @@
 //! `process.kill`: kills processes after verifying their identity.
 //!
-//! PIDs are reused, so the action first opens a pidfd, which refers to exactly one process. It then compares the start
-//! time and executable with the request, and sends the signal through the same pidfd. It never kills init, kernel
+//! PIDs are reused, so the action first opens a handle, which refers to exactly one process. It then compares the start
+//! time and executable with the request, and sends the signal through the same handle. It never kills init, kernel
 //! threads, this agent or its ancestors. Before Linux 5.3 there is no pidfd, and nothing is killed.
 
-use std::os::fd::OwnedFd;
 use std::time::Duration;
 
 use catalogue::Json;
 use catalogue::process::{Gone, KillCounts, Killed, KilledProcess, Refused};
 use host::descendants::{Stopped, resume, stop_with_descendants};
+use host::signal::{Handle, Signal};
 use host::threads::URGENT;
 use host::{ActionError, ExactPath, process};
-use rustix::io::Errno;
-use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
@@ -49,7 +47,7 @@ pub(super) struct Refusals {
 /// The result of examining a process.
 pub(super) enum Verdict {
     /// The process matches the target.
-    Held(OwnedFd, KilledProcess),
+    Held(Handle, KilledProcess),
     /// The process no longer exists.
     Gone,
     /// The process gets no signal; holds a code and a reason.
@@ -65,8 +63,8 @@ pub(super) enum Verdict {
 pub async fn run(context: Context) -> Result<Killed, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters)?;
     let signal = match parameters.signal {
-        catalogue::process::Signal::Kill => Signal::KILL,
-        catalogue::process::Signal::Term => Signal::TERM,
+        catalogue::process::Signal::Kill => Signal::Kill,
+        catalogue::process::Signal::Term => Signal::Term,
     };
     let protected = protected();
     let (mut result, mut refusals) = (Killed::default(), Refusals::default());
@@ -98,9 +96,9 @@ pub async fn run(context: Context) -> Result<Killed, ActionError> {
         match verdict {
             Verdict::Gone => result.gone.push(Gone { pid }),
             Verdict::Refused(code, reason) => refusals.add(pid, code, reason),
-            Verdict::Held(pidfd, killed) => {
+            Verdict::Held(handle, killed) => {
                 let top = TargetProcess {
-                    pidfd,
+                    handle,
                     start_ticks,
                     killed,
                 };
@@ -121,21 +119,21 @@ pub async fn run(context: Context) -> Result<Killed, ActionError> {
                     false => vec![top],
                 };
                 for TargetProcess {
-                    pidfd,
+                    handle,
                     start_ticks,
                     killed,
                 } in &all
                 {
                     let pid = killed.pid;
-                    match pidfd_send_signal(pidfd, signal) {
-                        Ok(()) => ending.push((*start_ticks, killed.clone())),
-                        Err(Errno::SRCH) => result.gone.push(Gone { pid }),
+                    match handle.send(signal) {
+                        Ok(true) => ending.push((*start_ticks, killed.clone())),
+                        Ok(false) => result.gone.push(Gone { pid }),
                         Err(error) => refusals.add(pid, "denied", error.to_string()),
                     }
                 }
                 if parameters.with_children {
                     // A stopped process acts only on KILL, so resume them all.
-                    resume(all.iter().map(|held| &held.pidfd));
+                    resume(all.iter().map(|held| &held.handle));
                 }
             }
         }
@@ -207,18 +205,18 @@ impl Refusals {
 
 /// A process that gets the signal.
 struct TargetProcess {
-    pidfd: OwnedFd,
+    handle: Handle,
     start_ticks: u64,
     killed: KilledProcess,
 }
 
 /// Stops and returns the process and its descendants, with the reason if the search was incomplete.
 fn with_descendants(top: TargetProcess) -> (Vec<TargetProcess>, Option<String>) {
-    let below = stop_with_descendants(&top.pidfd, top.killed.pid);
-    let stopped = below.stopped.into_iter().map(|Stopped { pidfd, process }| {
+    let below = stop_with_descendants(&top.handle, top.killed.pid);
+    let stopped = below.stopped.into_iter().map(|Stopped { handle, process }| {
         let exe = process::executable(process.pid).map(|exe| ExactPath::new(&exe.path).path);
         TargetProcess {
-            pidfd,
+            handle,
             start_ticks: process.start_ticks,
             killed: KilledProcess {
                 pid: process.pid,
@@ -230,7 +228,7 @@ fn with_descendants(top: TargetProcess) -> (Vec<TargetProcess>, Option<String>) 
     (std::iter::once(top).chain(stopped).collect(), below.problem)
 }
 
-/// Opens a pidfd for the process and compares the process with the target.
+/// Opens a handle for the process and compares the process with the target.
 pub(super) fn examine(
     target: &catalogue::process::Target<Program>,
     protected: &[i32],
@@ -240,24 +238,12 @@ pub(super) fn examine(
         let reason = "init, this agent and its parents are never killed or paused".to_owned();
         return Verdict::Refused("protected", reason);
     }
-    let Some(pid) = Pid::from_raw(target.pid) else {
-        return Verdict::Gone;
+    let handle = match Handle::open(target.pid) {
+        Ok(Some(handle)) => handle,
+        Ok(None) => return Verdict::Gone,
+        Err(error) => return Verdict::Refused(error.code, error.message),
     };
-    let pidfd = match pidfd_open(pid, PidfdFlags::empty()) {
-        Ok(pidfd) => pidfd,
-        Err(Errno::SRCH) => return Verdict::Gone,
-        Err(Errno::INVAL) => {
-            return Verdict::Refused("not_a_process", "the id names a thread, not a process".to_owned());
-        }
-        Err(error) => {
-            let reason = format!(
-                "cannot open a pidfd ({error}), so the wrong process could be hit. This action \
-                 needs Linux 5.3, and a service or container that allows pidfd_open"
-            );
-            return Verdict::Refused("unsupported", reason);
-        }
-    };
-    // The pidfd now refers to one process. Either procfs describes that process, or it has exited and the signal will
+    // The handle now refers to one process. Either the system describes that process, or it has exited and the signal will
     // have no effect.
     let Some(found) = process::read(target.pid) else {
         return Verdict::Gone;
@@ -274,8 +260,8 @@ pub(super) fn examine(
         let (is_same, wanted) = match wanted {
             Program::Text(shown) => (exe.as_ref() == Some(shown), shown.clone()),
             Program::File(file) => (
-                bytes.as_deref() == Some(file.as_bytes()),
-                ExactPath::new(file.as_bytes()).path,
+                bytes.as_deref() == Some(&*file.as_bytes()),
+                ExactPath::new(&file.as_bytes()).path,
             ),
         };
         match &exe {
@@ -312,7 +298,7 @@ pub(super) fn examine(
         }
     }
     Verdict::Held(
-        pidfd,
+        handle,
         KilledProcess {
             pid: target.pid,
             name: found.name,
@@ -337,7 +323,7 @@ async fn is_gone_by(pid: i32, start_ticks: u64, deadline: Instant) -> bool {
 
 /// This process and its parents, up to init.
 pub(super) fn protected() -> Vec<i32> {
-    let mut pids = vec![rustix::process::getpid().as_raw_pid()];
+    let mut pids = vec![process::own_pid()];
     while pids.len() < ANCESTORS_MAX {
         let last = pids[pids.len() - 1];
         match process::read(last) {

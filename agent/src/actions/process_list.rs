@@ -33,7 +33,7 @@ pub async fn run(context: Context) -> Result<Listed, ActionError> {
         .await?;
     let mut not_looked_at = MissingTargets::default();
     // Only a few self-protecting processes are hidden from root. Nearly all are hidden from other users.
-    if by_program && unseen > 0 && !rustix::process::geteuid().is_root() {
+    if by_program && unseen > 0 && !host::privileges::is_administrator() {
         not_looked_at.add(format!(
             "the programs of {unseen} processes, which the agent may not see: it must run as root"
         ));
@@ -58,14 +58,14 @@ fn list(
         None => (None, None),
     };
     let chosen = ProcessFilter::new(parameters.name.as_ref(), glob)?;
-    let boot_ms = process::boot_ms().map_err(|refusal| {
+    let boot_ms = process::tick_zero_ms().map_err(|refusal| {
         ActionError::new(
             "io",
-            format!("/proc/stat does not say when the host started ({refusal})"),
+            format!("the system does not say when the host started ({refusal})"),
         )
     })?;
     // This process exists only to look at the host.
-    let own = is_child().then(|| rustix::process::getpid().as_raw_pid());
+    let own = is_child().then(process::own_pid);
     let (mut unseen, mut unread) = (0, 0);
     let all = running::all()?
         .filter_map(|running| running.inspect_err(|_| unread += 1).ok())
@@ -79,7 +79,7 @@ fn list(
         let exe = running.executable();
         unseen += u64::from(exe == Err("denied"));
         let (process, exe) = (&running.process, exe.map(|exe| exe.path).unwrap_or_default());
-        if !chosen.admits(process, &exe) || file.is_some_and(|file| file != exe) {
+        if !chosen.admits(process, &exe) || file.as_ref().is_some_and(|file| **file != *exe) {
             continue;
         }
         let is_hashed = parameters.with_hash && !exe.is_empty();

@@ -8,12 +8,13 @@ pub(super) mod processes;
 mod results;
 mod sockets;
 
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::indicators::{Place, Scanned};
 use host::ActionError;
 use host::confined::Fence;
+use host::layout;
+use host::path::bytes_of;
 use host::threads::blocking;
 use indicators::{Kind, SET_BYTES_MAX, Set};
 use tokio_util::sync::CancellationToken;
@@ -23,20 +24,6 @@ use super::parameters::{self, FilePath};
 use crate::context::Context;
 use crate::guard::Secrets;
 
-const DEFAULT_ROOTS: &[&str] = &[
-    "/tmp",
-    "/var/tmp",
-    "/dev/shm",
-    "/home",
-    "/root",
-    "/opt",
-    "/srv",
-    "/var/www",
-    "/usr/local",
-    "/usr/bin",
-    "/usr/sbin",
-];
-const DEFAULT_LOGS: &str = "/var/log";
 const MATCHES_MAX: usize = 10_000;
 
 type Parameters = catalogue::indicators::Scan<FilePath>;
@@ -164,7 +151,7 @@ impl Search {
                 )?,
                 Place::Logs => logs::search(
                     self,
-                    &Roots::new(&parameters.logs, vec![DEFAULT_LOGS.into()], &containers),
+                    &Roots::new(&parameters.logs, vec![layout::logs()], &containers),
                     &mut results,
                 )?,
             };
@@ -196,7 +183,7 @@ impl Search {
             // It has just stopped.
             Err("not_found") => false,
             Err(code) => {
-                results.skip(root.as_os_str().as_bytes(), code);
+                results.skip(&bytes_of(root), code);
                 false
             }
         });
@@ -212,12 +199,12 @@ impl Search {
 }
 
 fn default_roots(policy_roots: &[PathBuf]) -> Vec<PathBuf> {
-    let is_further = |root: &&PathBuf| {
-        *root != Path::new("/") && !DEFAULT_ROOTS.iter().any(|usual| root.starts_with(usual))
-    };
-    DEFAULT_ROOTS
+    let usual = layout::hiding_places();
+    let is_further =
+        |root: &&PathBuf| *root != Path::new("/") && !usual.iter().any(|usual| root.starts_with(usual));
+    usual
         .iter()
-        .map(PathBuf::from)
-        .chain(policy_roots.iter().filter(is_further).cloned())
+        .chain(policy_roots.iter().filter(is_further))
+        .cloned()
         .collect()
 }

@@ -31,8 +31,6 @@ const SKIPPED_BYTES_MAX: usize = 4 * 1024;
 /// The part of the answer that Sigma's own lists take.
 pub(super) const ANSWER_BYTES_MAX: usize = NOT_EVALUATED_BYTES_MAX + SKIPPED_BYTES_MAX;
 
-const DEFAULT_LOGS: &str = "/var/log";
-
 /// What to search.
 pub(super) struct Order {
     /// None: `/var/log` and the journal.
@@ -127,7 +125,7 @@ fn default_logs(fence: &Fence, with_containers: bool) -> Vec<PathBuf> {
     let folders = containers.into_iter().flatten().map(|root| root.join("var/log"));
     // Many images have no such folder.
     let folders = folders.filter(|folder| !matches!(fence.open_folder(folder), Err("not_found")));
-    std::iter::once(DEFAULT_LOGS.into()).chain(folders).collect()
+    std::iter::once(host::layout::logs()).chain(folders).collect()
 }
 
 impl Search {

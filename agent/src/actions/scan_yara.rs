@@ -124,7 +124,7 @@ fn scan<M: Serialize>(
         threads: if pace.is_some() { 1 } else { threads },
         file_bytes_max,
         maps_files: true,
-        page_bytes: procfs::page_size() as usize,
+        page_bytes: host::scanned_memory::page_bytes() as usize,
     };
     let order = ScanSettings {
         request,
@@ -184,7 +184,7 @@ fn scan<M: Serialize>(
                 }
                 opened => opened,
             };
-            let RegularFile { file, stat } = match opened {
+            let opened = match opened {
                 Ok(opened) => opened,
                 Err(refusal) => {
                     results.skipped.push(Gap::new(entry.absolute, refusal));
@@ -193,14 +193,14 @@ fn scan<M: Serialize>(
             };
             let item = Item {
                 path: entry.absolute.to_vec(),
-                owner: owners.name(stat.st_uid),
+                owner: owners.of_file(&opened),
                 timeout_s: FILE_TIMEOUT_S,
                 memory: None,
             };
             let subject = Subject {
                 item,
-                files: vec![file],
-                size_bytes: Some(u64::try_from(stat.st_size).unwrap_or(0)),
+                files: vec![opened.file],
+                size_bytes: Some(u64::try_from(opened.stat.st_size).unwrap_or(0)),
                 process: None,
             };
             hand_over(&mut queue, subject, &mut results)

@@ -6,16 +6,16 @@
 mod members;
 
 use std::collections::BTreeSet;
+use std::io;
 use std::path::PathBuf;
 use std::time::Duration;
 
 use catalogue::identity::Revoked;
 use host::privileges::can_kill;
 use host::process::{self, Process};
+use host::signal::{Handle, Signal};
 use host::threads::URGENT;
 use host::{ActionError, tool};
-use rustix::io::Errno;
-use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
 use tokio_util::sync::CancellationToken;
 
 pub(super) use self::members::login_uid;
@@ -111,7 +111,7 @@ fn end_processes(
         revoked = revoked.max(members::count_sessions(&members));
         for Candidate { process, .. } in members {
             match kill(process) {
-                Ok(()) | Err(Errno::SRCH) => killed.insert((process.pid, process.start_ticks)),
+                Ok(()) => killed.insert((process.pid, process.start_ticks)),
                 Err(error) => {
                     return Err(failed("io", format!("ending process {}: {error}", process.pid)).uncertain());
                 }
@@ -121,15 +121,16 @@ fn end_processes(
     }
 }
 
-fn kill(seen: &Process) -> Result<(), Errno> {
-    let handle = Pid::from_raw(seen.pid)
-        .ok_or(Errno::SRCH)
-        .and_then(|pid| pidfd_open(pid, PidfdFlags::empty()));
+/// Kills a process, unless it has ended.
+fn kill(seen: &Process) -> io::Result<()> {
+    let handle = Handle::open(seen.pid).map_err(|error| io::Error::other(error.message));
     // The process may have ended, and its pid may have been reused, before the handle was opened.
-    match process::read(seen.pid) {
-        Some(now) if now.start_ticks == seen.start_ticks => pidfd_send_signal(handle?, Signal::KILL),
-        _ => Err(Errno::SRCH),
+    if process::read(seen.pid).is_some_and(|now| now.start_ticks == seen.start_ticks)
+        && let Some(handle) = handle?
+    {
+        handle.send(Signal::Kill)?;
     }
+    Ok(())
 }
 
 async fn close_in_logind(uid: u32, cancel: &CancellationToken) -> Result<(), ActionError> {

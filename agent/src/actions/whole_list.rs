@@ -10,7 +10,6 @@ use std::time::Duration;
 
 use catalogue::{WHOLE_LIST_BYTES_MAX, WholeList};
 use host::ActionError;
-use rustix::fs::{MemfdFlags, memfd_create};
 use serde::Serialize;
 
 use super::output::Listing;
@@ -93,7 +92,7 @@ impl<T: Serialize> LongList<T> {
     }
 
     fn spill(&mut self, item: &T) -> std::io::Result<()> {
-        let file = File::from(memfd_create("cordon-list", MemfdFlags::CLOEXEC)?);
+        let file = os::memory_file("cordon-list")?;
         let mut whole = Whole {
             lines: BufWriter::new(file),
             bytes: 0,

@@ -11,13 +11,12 @@ use std::collections::BTreeSet;
 use std::ffi::OsString;
 use std::fs::File;
 use std::io::{self, Read, Write};
-use std::os::fd::AsFd;
-use std::os::unix::net::UnixStream;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use confine::channel::{self, Socket};
 use confine::child::ExitReason;
 use confine::handover::{receive_item, send_item};
 use confine::sandbox::{self, Limits};
@@ -181,22 +180,22 @@ async fn talk(
 ) -> io::Result<Option<Result<Value, ActionError>>> {
     for part in input {
         // If the child has ended already, its output ends too.
-        let _ = process.input.write_all(&part).await;
+        let _ = process.pipes.input.write_all(&part).await;
     }
-    let mut lines = (&mut process.output).take(ANSWERS_BYTES_MAX).split(b'\n');
+    let mut lines = (&mut process.pipes.output).take(ANSWERS_BYTES_MAX).split(b'\n');
     while let Some(line) = lines.next_segment().await? {
         match serde_json::from_slice(&line) {
             Ok(Message::Confined) => {}
             Ok(Message::Ended(ended)) => return Ok(Some(ended.map_err(ActionError::from))),
             Ok(Message::Keep) => {
                 let (EvidenceMetadata { path, size_bytes_max }, mut sent) =
-                    receive_item(&process.socket)?.ok_or(io::ErrorKind::UnexpectedEof)?;
+                    receive_item(&process.pipes.socket)?.ok_or(io::ErrorKind::UnexpectedEof)?;
                 let file = sent.pop().ok_or(io::ErrorKind::InvalidData)?;
                 let (key, cancel) = (context.key.clone(), context.cancel.clone());
                 let evidence = &context.environment.evidence;
                 let kept = evidence.put(key, file, path, size_bytes_max, cancel).await;
                 let receipt = to_line(&kept.map_err(Problem::from))?;
-                process.input.write_all(&receipt).await?;
+                process.pipes.input.write_all(&receipt).await?;
             }
             Err(_) => break,
         }
@@ -240,7 +239,7 @@ pub fn main(lifetime_s: Option<OsString>) -> anyhow::Result<()> {
     }))?;
     // This fails if the agent has died already.
     send(&Message::Confined)?;
-    let socket = Arc::new(UnixStream::from(io::stdin().as_fd().try_clone_to_owned()?));
+    let socket = Arc::new(channel::to_parent()?);
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_time()
         .build()?;
@@ -299,7 +298,7 @@ impl ChildRequest {
 struct Agent {
     /// The evidence that came with the order, until the action takes it.
     evidence: Mutex<Vec<u8>>,
-    socket: Arc<UnixStream>,
+    socket: Arc<Socket>,
 }
 
 impl EvidenceSink for Agent {

@@ -1,17 +1,15 @@
 //! The agent's handle on a child that runs actions.
 
-use std::io::{self, Read as _};
-use std::os::unix::net::UnixStream;
+use std::io;
 use std::pin::pin;
 use std::sync::atomic::{AtomicUsize, Ordering};
 use std::time::{Duration, Instant};
 
+use confine::channel::Pipes;
 use confine::child::{self, Ended};
 use futures::FutureExt as _;
 use futures::future::BoxFuture;
 use host::ActionError;
-use tokio::io::BufReader;
-use tokio::net::unix::pipe;
 use tokio::sync::{Semaphore, SemaphorePermit, oneshot};
 use tokio_util::sync::{CancellationToken, DropGuard};
 
@@ -34,10 +32,7 @@ const EXTRA_LIFETIME: Duration = Duration::from_secs(60);
 
 /// A running child. Dropping it kills the child, and does not wait for its end.
 pub(super) struct Process {
-    pub(super) input: tokio::net::UnixStream,
-    /// The same socket, for the files that the child hands over. It does not block.
-    pub(super) socket: UnixStream,
-    pub(super) output: BufReader<pipe::Receiver>,
+    pub(super) pipes: Pipes,
     /// Until then, the child cannot reach its limit on processor time.
     lifetime: Duration,
     started: Instant,
@@ -81,12 +76,8 @@ impl Process {
         let Ok((socket, stdout)) = pipes.await else {
             return Err(io::Error::other(ended.await?.message));
         };
-        let socket = socket?;
-        socket.set_nonblocking(true)?;
         Ok(Process {
-            input: tokio::net::UnixStream::from_std(socket.try_clone()?)?,
-            socket,
-            output: BufReader::new(pipe::Receiver::from_owned_fd(stdout.into())?),
+            pipes: Pipes::new(socket?, stdout)?,
             lifetime,
             started,
             ended: ended.boxed(),
@@ -97,8 +88,7 @@ impl Process {
 
     /// Whether the child is still alive, and has time left for a task with this timeout.
     pub(super) fn can_serve(&self, timeout: Duration) -> bool {
-        let is_open = |error: io::Error| error.kind() == io::ErrorKind::WouldBlock;
-        self.started.elapsed() + timeout <= self.lifetime && (&self.socket).read(&mut [0]).is_err_and(is_open)
+        self.started.elapsed() + timeout <= self.lifetime && self.pipes.is_open()
     }
 
     /// Waits for the end of a child that has stopped answering.

@@ -14,8 +14,6 @@ use proto::v1;
 const FILE: &str = "session-mark";
 /// Longest mark.
 const MARK_BYTES_MAX: usize = 64;
-/// The firmware's machine id. It survives a move to another hypervisor and differs for most clones.
-const HARDWARE: &str = "/sys/class/dmi/id/product_uuid";
 
 /// This machine. Clones share it.
 #[derive(Clone, Debug)]
@@ -46,7 +44,7 @@ impl Machine {
     /// When the disk refuses.
     pub(crate) fn forget_mark(state_dir: &Path) -> std::io::Result<()> {
         match std::fs::remove_file(state_dir.join(FILE)) {
-            Ok(()) => std::fs::File::open(state_dir)?.sync_all(),
+            Ok(()) => os::sync_folder(state_dir),
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
             Err(error) => Err(error),
         }
@@ -66,12 +64,8 @@ impl Machine {
         v1::Machine {
             life: self.life.to_string(),
             mark: self.mark.lock().unwrap_or_else(PoisonError::into_inner).clone(),
-            // Virtual machines of some kinds have none, and only root may read it.
-            hardware: std::fs::read_to_string(HARDWARE)
-                .unwrap_or_default()
-                .trim()
-                .to_owned(),
-            hostname: crate::facts::hostname(),
+            hardware: host::identity::hardware_id(),
+            hostname: host::identity::hostname(),
         }
     }
 

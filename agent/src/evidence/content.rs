@@ -6,24 +6,19 @@
 //! A sparse file such as `lastlog` can seem to have hundreds of GiB and have a few KiB. It travels as a tar archive in
 //! GNU's sparse format, from which `tar -xf` restores it with its holes.
 
-use std::ffi::OsStr;
 use std::fs::{File, Metadata};
 use std::io::{self, BufReader, Read, Write};
 use std::ops::Range;
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::FileExt;
 
-use rustix::fs::{SeekFrom, seek};
-use rustix::io::Errno;
+use host::files::extents;
+use host::path::path_of;
+use os::FileExt;
 use tar::{EntryType, GnuExtSparseHeader, GnuSparseHeader, Header};
 
 use super::CHUNK_BYTES;
 
 /// Fewer bytes of holes are sent as zeros if they fit, so that the evidence has the hash of the file.
 const HOLE_BYTES_MIN: u64 = 1 << 20;
-
-/// The most extents that are kept in memory. Later holes count as data.
-const EXTENTS_MAX: usize = 1 << 18;
 
 /// The parts of a file that are sent.
 #[derive(Debug)]
@@ -74,28 +69,10 @@ impl Content {
         let data = reader.by_ref().chain(io::repeat(0)).take(total_bytes(extents));
         let entry = BufReader::with_capacity(CHUNK_BYTES, more_headers.as_slice().chain(data));
         let mut archive = tar::Builder::new(to);
-        archive.append_data(&mut header, OsStr::from_bytes(name), entry)?;
+        archive.append_data(&mut header, path_of(name), entry)?;
         archive.finish()?;
         Ok(reader.extents.is_empty())
     }
-}
-
-/// The ranges with data. Everything is data where the file system does not report holes.
-fn extents(file: &File, length: u64) -> Vec<Range<u64>> {
-    let (mut extents, mut at) = (Vec::new(), 0);
-    while at < length {
-        let start = match seek(file, SeekFrom::Data(at)) {
-            Ok(start) if start < length => start.max(at),
-            Ok(_) | Err(Errno::NXIO) => break,
-            Err(_) => at,
-        };
-        at = match seek(file, SeekFrom::Hole(start)) {
-            Ok(end) if end > start && extents.len() + 1 < EXTENTS_MAX => end.min(length),
-            _ => length,
-        };
-        extents.push(start..at);
-    }
-    extents
 }
 
 fn total_bytes(extents: &[Range<u64>]) -> u64 {

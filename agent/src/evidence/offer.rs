@@ -1,11 +1,10 @@
 //! Names a result by its hashes first, so that only what the cluster lacks travels (docs/design/adr/0180-packs.md).
 
-use std::os::unix::fs::FileExt;
-
 use bytes::Bytes;
 use catalogue::query::PACKED_ROWS;
 use futures::{StreamExt, stream};
 use host::ActionError;
+use os::FileExt;
 use pack::Cut;
 use proto::v1;
 use proto::v1::agent_service_client::AgentServiceClient;
@@ -35,10 +34,10 @@ impl Offer {
     /// None: the content travels whole.
     pub fn of(upload: &Upload) -> Result<Option<Offer>, ActionError> {
         let is_offered = upload.path == PACKED_ROWS.as_bytes() || upload.path.starts_with(OF_CHECK);
-        // Only files in memory have seals, and reading them cannot hang.
+        // Reading a file in memory cannot hang.
         if !is_offered
             || upload.before.len() > pack::LIST_BYTES_MAX as u64
-            || rustix::fs::fcntl_get_seals(&upload.file).is_err()
+            || !host::files::is_in_memory(&upload.file)
         {
             return Ok(None);
         }

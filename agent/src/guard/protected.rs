@@ -1,12 +1,11 @@
 //! The files and units that no task removes or disables, even a signed one: without them, nobody could undo it.
 
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use approval::secrets::{covers, name_fits};
 use host::ActionError;
 use host::mounts::Mounts;
+use host::path::bytes_of;
 use host::symlinks::target_of;
 
 /// Patterns as for secret files. The last two are the running programs of init and of this agent.
@@ -148,7 +147,7 @@ impl Protected {
         let is_way = || {
             let is_link_of_root = path
                 .symlink_metadata()
-                .is_ok_and(|link| link.is_symlink() && link.uid() == 0);
+                .is_ok_and(|link| host::files::is_trusted_link(&link));
             match target_of(path, mounts.remote()) {
                 Some((target, false)) if is_link_of_root => target.is_dir() || self.has(&target, mounts),
                 _ => false,
@@ -177,8 +176,8 @@ impl Protected {
     }
 
     fn has(&self, path: &Path, mounts: &Mounts) -> bool {
-        let bytes = path.as_os_str().as_bytes();
-        let name = path.file_name().unwrap_or_default().as_bytes();
+        let bytes = &bytes_of(path);
+        let name = path.file_name().unwrap_or_default().as_encoded_bytes();
         let is_library = (covers("/lib*", bytes) || covers("/usr/lib*", bytes))
             && LIBRARIES
                 .iter()
@@ -199,7 +198,7 @@ impl Protected {
 }
 
 fn inode(found: std::io::Result<std::fs::Metadata>) -> Option<(u64, u64)> {
-    found.ok().map(|found| (found.dev(), found.ino()))
+    found.ok().map(|found| host::metadata::id(&found))
 }
 
 #[cfg(test)]

@@ -6,19 +6,16 @@
 //! The links on the way to a secret file are guarded too. Without them, the file would have no secret name.
 
 use std::collections::BTreeSet;
-use std::fs::{self, Metadata};
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
+use std::fs;
 use std::path::{Path, PathBuf};
 
 use approval::secrets::{default_patterns, is_secret, name_fits};
 use host::Refusal;
-use host::confined::{Fence, RegularFile, code_of_io};
+use host::confined::{Fence, RegularFile};
+use host::files::identify;
+use host::path::bytes_of;
 use host::place::Found;
-use host::symlinks::{links_on_way, target_of};
-
-/// Where patterns that fit at any depth are looked for, to learn the other names of their files.
-const USUAL_PLACES: [&str; 3] = ["", "/root", "/home/*"];
+use host::symlinks::links_on_way;
 
 /// The most secret files and folders whose other names are recognised.
 const SECRET_FILES_MAX: usize = 100_000;
@@ -40,21 +37,20 @@ impl Secrets {
         let Some(own) = own else {
             return Secrets::default();
         };
-        let remote = fence.mounts().remote();
         let (mut files, mut folders, mut names) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
-        for place in USUAL_PLACES {
+        for place in std::iter::once(String::new()).chain(host::layout::secret_places()) {
             let patterns = default_patterns().chain(own.iter().map(String::as_str));
-            for pattern in patterns.filter(|pattern| place.is_empty() || !pattern.starts_with('/')) {
-                let mut left = expand(&format!("{place}/{pattern}"), remote);
+            // Patterns that fit at any depth are looked for in the usual places, to learn the other names of their files.
+            for pattern in patterns.filter(|pattern| place.is_empty() == pattern.starts_with('/')) {
+                let mut left = expand(&format!("{place}/{pattern}"), fence);
                 while let Some(path) = left
                     .pop()
                     .filter(|_| names.len() + folders.len() < SECRET_FILES_MAX)
                 {
-                    let Some(found) = follow(&path, remote) else {
+                    let Some((found, id)) = identify(&path, fence) else {
                         continue;
                     };
-                    let id = (found.dev(), found.ino());
-                    let is_named = |path: &Path| is_secret(path.as_os_str().as_bytes(), own);
+                    let is_named = |path: &Path| is_secret(&bytes_of(path), own);
                     // Some patterns cover a file, but not what is in a folder of that name.
                     if found.is_dir() && is_named(&path.join("file")) && folders.insert(id) {
                         left.extend(entries(&path));
@@ -80,10 +76,9 @@ impl Secrets {
         let Some(own) = &self.own else {
             return Ok(opened);
         };
-        let found = opened.file.metadata().map_err(|error| code_of_io(&error))?;
-        let is_withheld = self.files.contains(&(found.dev(), found.ino()))
+        let is_withheld = self.files.contains(&(opened.stat.st_dev, opened.stat.st_ino))
             || is_secret(path, own)
-            || is_secret(opened.real_path()?.as_os_str().as_bytes(), own);
+            || is_secret(&bytes_of(&opened.real_path()?), own);
         if is_withheld { Err("secret") } else { Ok(opened) }
     }
 
@@ -95,16 +90,16 @@ impl Secrets {
             let Ok(found) = found.file.metadata() else {
                 return true;
             };
-            let id = (found.dev(), found.ino());
+            let id = host::metadata::id(&found);
             let is_it =
-                |link: PathBuf| fs::symlink_metadata(link).is_ok_and(|link| (link.dev(), link.ino()) == id);
+                |link: PathBuf| fs::symlink_metadata(link).is_ok_and(|link| host::metadata::id(&link) == id);
             let mut links = self
                 .names
                 .iter()
                 .flat_map(|name| links_on_way(name, fence.mounts().remote()));
             self.files.contains(&id) || (found.is_symlink() && links.any(is_it))
         };
-        is_secret(path.as_os_str().as_bytes(), own) || found.is_some_and(is_guarded)
+        is_secret(&bytes_of(path), own) || found.is_some_and(is_guarded)
     }
 
     /// Whether the journal in this folder, or else the host's own, has a secret file. `journalctl` opens the files by
@@ -112,7 +107,7 @@ impl Secrets {
     pub fn cover_journal(own: Option<&[String]>, folder: Option<&str>) -> bool {
         let Some(own) = own else { return false };
         let folders = folder.map_or(host::journal::FOLDERS.to_vec(), |folder| vec![folder]);
-        let is_named = |path: &Path| is_secret(path.as_os_str().as_bytes(), own);
+        let is_named = |path: &Path| is_secret(&bytes_of(path), own);
         // Each machine's files are in a folder of their own.
         let inside = folders.into_iter().flat_map(|folder| entries(Path::new(folder)));
         let mut files = inside.flat_map(|path| entries(&path).into_iter().chain([path]));
@@ -121,14 +116,14 @@ impl Secrets {
 }
 
 /// The paths that may fit an absolute pattern.
-fn expand(pattern: &str, remote: &[PathBuf]) -> Vec<PathBuf> {
+fn expand(pattern: &str, fence: &Fence) -> Vec<PathBuf> {
     let mut paths = vec![PathBuf::from("/")];
     for wanted in pattern.split('/').filter(|name| !name.is_empty()) {
         let fits = |path: &PathBuf| {
             path.file_name()
-                .is_some_and(|name| name_fits(wanted.as_bytes(), name.as_bytes()))
+                .is_some_and(|name| name_fits(wanted.as_bytes(), name.as_encoded_bytes()))
         };
-        paths.retain(|folder| follow(folder, remote).is_some());
+        paths.retain(|folder| identify(folder, fence).is_some());
         paths = match wanted.contains('*') {
             true => paths
                 .iter()
@@ -139,16 +134,6 @@ fn expand(pattern: &str, remote: &[PathBuf]) -> Vec<PathBuf> {
         };
     }
     paths
-}
-
-/// What is at a local path. A user's link counts only if it leads to that user's own file. Otherwise an intruder could
-/// declare the host's logs secret with a link in `~/.ssh`.
-fn follow(path: &Path, remote: &[PathBuf]) -> Option<Metadata> {
-    let (real, false) = target_of(path, remote)? else {
-        return None;
-    };
-    let (named, found) = (fs::symlink_metadata(path).ok()?, fs::metadata(real).ok()?);
-    (named.uid() == 0 || named.uid() == found.uid()).then_some(found)
 }
 
 /// The agent cannot copy from a folder that it cannot list, so errors are ignored.

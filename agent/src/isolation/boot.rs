@@ -1,12 +1,11 @@
 //! Holds an isolation independently of the agent: through shutdown, and after a boot before the network comes up. A
 //! systemd unit runs `cordon-agent hold`. The unit is part of the boot only while the host is isolated.
 
-use std::ffi::OsStr;
 use std::io::ErrorKind;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use host::path::path_of;
 use tokio_util::sync::CancellationToken;
 
 /// Where administrators' units are. They take the place of packaged units with the same name.
@@ -58,7 +57,7 @@ fn install(text: &str, units: &Path, packaged_units: &Path) -> std::io::Result<(
             .map_err(std::io::Error::other)?;
     }
     // A link that is there serves: systemd finds the unit by the link's name.
-    match std::os::unix::fs::symlink(&unit, &link) {
+    match host::files::link(&unit, &link) {
         Err(error) if error.kind() == ErrorKind::AlreadyExists => Ok(()),
         linked => linked.and_then(|()| std::fs::File::open(wants)?.sync_all()),
     }
@@ -84,9 +83,9 @@ fn on_disk(running: PathBuf) -> std::io::Result<PathBuf> {
     if running.is_file() {
         return Ok(running);
     }
-    let path = running.as_os_str().as_bytes();
+    let path = running.as_os_str().as_encoded_bytes();
     let path = path.strip_suffix(b" (deleted)").unwrap_or(path);
-    let path = PathBuf::from(OsStr::from_bytes(path));
+    let path = path_of(path).into_owned();
     if path.is_file() {
         return Ok(path);
     }
@@ -141,7 +140,7 @@ fn unit(program: &Path, state_dir: &Path) -> String {
 /// (systemd.unit(5)). Most of these units do not exist, and systemd ignores them.
 fn mounts(folder: &Path) -> String {
     let escaped = |folder: &Path| -> String {
-        let path = folder.as_os_str().as_bytes().iter().skip(1);
+        let path = folder.as_os_str().as_encoded_bytes().iter().skip(1);
         path.enumerate()
             .map(|(at, byte)| match byte {
                 b'/' => "-".to_owned(),

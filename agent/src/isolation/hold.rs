@@ -3,7 +3,6 @@
 //! One pass ([`Holder::reconcile_once`]) reconciles the firewall with the saved state. It runs at startup, on kernel
 //! notifications, and every few seconds. Each pass is sufficient on its own.
 
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -156,7 +155,9 @@ impl Holder {
             Saved::load(&self.state_dir)
                 .map_err(|error| ActionError::io("reading the saved isolation", &error))
         };
-        let disk = std::fs::metadata(&self.state_dir).ok().map(|folder| folder.dev());
+        let disk = std::fs::metadata(&self.state_dir)
+            .ok()
+            .map(|folder| host::metadata::id(&folder).0);
         if load()?.is_some() {
             self.disk = disk;
         } else if disk != self.disk && self.ends.is_some_and(|ends| ends > Instant::now()) {

@@ -4,7 +4,6 @@
 //! durable ones. The copy only covers the gap between a `flush ruleset` and their restoration.
 
 use std::io::Write;
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -148,11 +147,10 @@ async fn make(
 ) -> Result<Option<Child>, Box<dyn std::error::Error>> {
     let text = rules.owned(name).text();
     let path = state_dir.join(FILE);
-    let mut file = std::fs::File::options()
+    let mut file = os::private_options()
         .write(true)
         .create(true)
         .truncate(true)
-        .mode(0o600)
         .open(&path)?;
     file.write_all(text.as_bytes())?;
     let mut owner = nft.shell()?;

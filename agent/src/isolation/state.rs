@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 use std::time::Duration;
 
@@ -155,11 +154,10 @@ impl Saved {
 
     fn write(&self, state_dir: &Path) -> std::io::Result<()> {
         let new = state_dir.join(format!("{FILE}.new"));
-        let mut file = File::options()
+        let mut file = os::private_options()
             .write(true)
             .create(true)
             .truncate(true)
-            .mode(0o600)
             .open(&new)?;
         file.write_all(&serde_json::to_vec_pretty(self)?)?;
         file.sync_all()?;

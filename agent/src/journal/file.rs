@@ -16,8 +16,9 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
-use std::os::unix::fs::{FileExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
+
+use os::{FileExt, sync_folder};
 
 use super::record::Record;
 use crate::attempt::AttemptKey;
@@ -138,10 +139,8 @@ impl FileJournal {
         certs::files::make_private_folder(folder)
             .map_err(|error| io("make", folder)(io::Error::other(error.to_string())))?;
         let lock = private().open(folder.join("lock")).map_err(io("lock", folder))?;
-        rustix::fs::flock(&lock, rustix::fs::FlockOperation::NonBlockingLockExclusive).map_err(|_| {
-            JournalError::InUse {
-                path: folder.to_owned(),
-            }
+        lock.try_lock().map_err(|_| JournalError::InUse {
+            path: folder.to_owned(),
         })?;
         let numbers = numbers(folder)?;
         let number = numbers.last().copied().unwrap_or(1);
@@ -243,8 +242,7 @@ impl FileJournal {
         if self.room_end >= self.end + ROOM_BYTES / 2 {
             return;
         }
-        let flags = rustix::fs::FallocateFlags::KEEP_SIZE;
-        if rustix::fs::fallocate(&self.file, flags, self.end, ROOM_BYTES).is_ok() {
+        if host::files::reserve(&self.file, self.end, ROOM_BYTES).is_ok() {
             self.room_end = self.end + ROOM_BYTES;
         }
     }
@@ -531,13 +529,8 @@ fn decode(bytes: &[u8]) -> Option<(usize, Vec<Record>)> {
 }
 
 fn private() -> OpenOptions {
-    let mut options = OpenOptions::new();
-    options
-        .read(true)
-        .write(true)
-        .create(true)
-        .truncate(false)
-        .mode(0o600);
+    let mut options = os::private_options();
+    options.read(true).write(true).create(true).truncate(false);
     options
 }
 
@@ -561,10 +554,6 @@ fn numbers(folder: &Path) -> Result<Vec<u64>, JournalError> {
     }
     numbers.sort_unstable();
     Ok(numbers)
-}
-
-fn sync_folder(folder: &Path) -> io::Result<()> {
-    File::open(folder)?.sync_all()
 }
 
 #[cfg(test)]

@@ -4,17 +4,17 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, Metadata};
 use std::io::{self, ErrorKind};
-use std::os::unix::ffi::OsStrExt;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
 
 use globset::{GlobBuilder, GlobMatcher};
 use host::confined::Fence;
+use host::metadata::modified_ns;
+use host::path::bytes_of;
 use host::symlinks::target_of;
 use proto::v1::host_source::Log;
 
-use super::log_file::{LogFile, modified_ns};
+use super::log_file::LogFile;
 use crate::guard::Secrets;
 use crate::source_policy::SourcePolicy;
 
@@ -167,7 +167,7 @@ impl Finder {
         let mut secrets = self.secrets.borrow_mut();
         let secrets = secrets.get_or_insert_with(|| Secrets::find(self.secret_paths.as_deref(), &self.fence));
         let opened = self.fence.open_file(&found.path);
-        match opened.and_then(|opened| secrets.check(found.path.as_os_str().as_bytes(), opened)) {
+        match opened.and_then(|opened| secrets.check(&bytes_of(&found.path), opened)) {
             Ok(opened) if self.id(&opened.file.metadata()?) == found.id => {
                 Ok(LogFile::new(opened.file, found.compression().is_some()))
             }
@@ -192,10 +192,11 @@ impl Finder {
     }
 
     fn id(&self, metadata: &Metadata) -> u64 {
+        let (device, inode) = host::metadata::id(metadata);
         match self.has_wildcards() {
-            true => metadata.ino() ^ metadata.dev().rotate_left(40),
+            true => inode ^ device.rotate_left(40),
             // Device numbers can change at a boot, and one path stays on one device.
-            false => metadata.ino(),
+            false => inode,
         }
     }
 

@@ -2,9 +2,10 @@
 
 use std::fs::File;
 use std::io::{self, BufReader, Read, Seek};
-use std::os::unix::fs::{FileExt, MetadataExt};
 
 use host::formats::packed::unpack;
+use host::metadata::{links, modified_ns};
+use os::FileExt;
 
 /// The bytes at a file's beginning that can identify it.
 pub(super) const START_BYTES: usize = 4 << 10;
@@ -42,7 +43,7 @@ impl LogFile {
     }
 
     pub fn is_deleted(&self) -> io::Result<bool> {
-        Ok(self.file.metadata()?.nlink() == 0)
+        Ok(links(&self.file.metadata()?) == 0)
     }
 
     pub fn modified_ns(&self) -> io::Result<i64> {
@@ -115,11 +116,4 @@ impl LogFile {
         self.window = Some(window);
         Ok(bytes)
     }
-}
-
-pub(super) fn modified_ns(metadata: &std::fs::Metadata) -> i64 {
-    metadata
-        .mtime()
-        .saturating_mul(1_000_000_000)
-        .saturating_add(metadata.mtime_nsec())
 }

@@ -192,16 +192,7 @@ async fn handshake(acceptor: TlsAcceptor, stream: TcpStream, addr: SocketAddr) -
 }
 
 async fn pause_if_exhausted(error: &io::Error) {
-    let exhausted = [
-        rustix::io::Errno::MFILE,
-        rustix::io::Errno::NFILE,
-        rustix::io::Errno::NOBUFS,
-        rustix::io::Errno::NOMEM,
-    ];
-    if error
-        .raw_os_error()
-        .is_some_and(|code| exhausted.iter().any(|errno| errno.raw_os_error() == code))
-    {
+    if os::is_exhausted(error) {
         tracing::warn!(%error, "no descriptors or memory for another connection; accepting is paused");
         tokio::time::sleep(EXHAUSTED_PAUSE).await;
     } else {

@@ -241,6 +241,46 @@ fn pure_sources_name_no_clock_file_network_or_hash_map() {
 }
 
 #[test]
+fn agent_names_no_interface_of_an_operating_system() {
+    let source = root().join("agent/src");
+    let interfaces = [
+        "std::os::",
+        " os::unix",
+        " os::windows",
+        "::unix::",
+        "libc::",
+        "procfs::",
+        "rustix::",
+        "windows_sys::",
+    ];
+    let shared = [
+        "guard.rs",
+        "guard/signatures.rs",
+        "journal",
+        "runner.rs",
+        "session",
+    ];
+    for (file, line, text) in code_lines(&source) {
+        let named = interfaces.iter().find(|name| text.contains(**name));
+        assert!(
+            named.is_none(),
+            "{}:{line} names {named:?}; use `host`, `confine` or `os`",
+            file.display()
+        );
+        let is_shared = shared.iter().any(|place| file.starts_with(source.join(place)));
+        let asks = text.contains("cfg")
+            && ["target_", "unix", "windows"]
+                .iter()
+                .any(|name| text.contains(name));
+        assert!(
+            !(is_shared && asks),
+            "{}:{line} must be one code for all platforms",
+            file.display()
+        );
+    }
+}
+
+#[test]
 fn only_raft_names_rafts_types() {
     inside_coordinator_only(
         &["raft"],

@@ -8,8 +8,9 @@ use std::sync::Arc;
 
 use host::ActionError;
 use host::confined::Fence;
+use host::restore::install::{Installer, Staging, copy_access};
+use host::restore::sync_file_system;
 
-use super::install::{Installer, Staging, copy_access};
 use super::restic::Snapshot;
 use super::selection::Piece;
 
@@ -76,7 +77,7 @@ fn nearest_folder<'a>(fence: &Fence, path: &'a Path) -> Result<(&'a Path, File),
 }
 
 fn is_mount_point(path: &Path) -> bool {
-    let device = |path: &Path| Some(rustix::fs::lstat(path).ok()?.st_dev);
+    let device = |path: &Path| Some(host::metadata::id(&path.symlink_metadata().ok()?).0);
     matches!((device(path), path.parent().and_then(device)), (Some(own), Some(above)) if own != above)
 }
 
@@ -116,7 +117,7 @@ impl Group {
     pub fn install(&self, installer: &mut Installer) -> io::Result<()> {
         let destination = &self.staging.destination;
         // Without this, a power cut could leave empty files in place of the old ones.
-        rustix::fs::syncfs(destination)?;
+        sync_file_system(destination)?;
         for part in &self.parts {
             let source = part.staged(&self.folder);
             installer.merge(&source, destination, &self.folder)?;
@@ -125,7 +126,7 @@ impl Group {
                 copy_access(&source.metadata()?, destination)?;
             }
         }
-        Ok(rustix::fs::syncfs(destination)?)
+        sync_file_system(destination)
     }
 }
 

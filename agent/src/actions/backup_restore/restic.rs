@@ -1,7 +1,6 @@
 //! Runs restic. Secrets reach it in its environment, and are removed from its messages.
 
 use std::collections::BTreeSet;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -81,7 +80,7 @@ impl<'a> Restic<'a> {
         self.repository
             .host
             .clone()
-            .unwrap_or_else(crate::facts::hostname)
+            .unwrap_or_else(host::identity::hostname)
     }
 
     pub async fn snapshots(&self, host: &str) -> Result<Vec<Snapshot>, ActionError> {
@@ -195,7 +194,7 @@ fn read_text(file: &Path) -> Result<String, ActionError> {
     let metadata = file
         .metadata()
         .map_err(|error| unusable(file, &error.to_string()))?;
-    if metadata.mode() & 0o027 != 0 {
+    if !host::metadata::is_private(&metadata) {
         return Err(unusable(
             file,
             "others can read or change it: run `chmod 600` on it",

@@ -8,8 +8,7 @@ use std::path::{Path, PathBuf};
 use catalogue::findings::Match;
 use checks::{Check, INSTALLERS, Installer, Inventory, Search, Source};
 use host::confined::code_of_io;
-use host::containers::StateFiles;
-use host::table::{Gaps, Query, Sink, Tracer, exact_path, files};
+use host::table::{Gaps, Query, Sink, Tracer, exact_path, hash_of};
 use host::{ActionError, Refusal};
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -29,7 +28,7 @@ pub struct Tested {
 
 struct Tester<'a> {
     query: &'a Query<'a>,
-    own_program: PathBuf,
+    own_program: Option<PathBuf>,
     /// The accounts that Cordon has disabled. They count as removed.
     disabled: Vec<String>,
     installer: Option<&'static Installer>,
@@ -47,7 +46,7 @@ pub fn test(checks: &[Check], base: &Query<'_>, disabled: Vec<String>) -> Result
         query: base,
         disabled,
         // Without it the agent only reports itself.
-        own_program: std::env::current_exe().unwrap_or_else(|_| "/proc/self/exe".into()),
+        own_program: std::env::current_exe().ok(),
         installer: INSTALLERS
             .iter()
             .find(|one| base.fence.resolve(one.path.as_ref()).is_ok()),
@@ -55,7 +54,7 @@ pub fn test(checks: &[Check], base: &Query<'_>, disabled: Vec<String>) -> Result
         matches: BTreeMap::new(),
         tested: Tested::default(),
     };
-    let runtimes = StateFiles::new(&base.fence).into_folders();
+    let runtimes = host::layout::container_stores(&base.fence);
     let runtimes = Vec::from_iter(
         runtimes
             .iter()
@@ -201,7 +200,7 @@ impl<'a> Tester<'a> {
             return false;
         }
         if row["sha256"].is_null() {
-            let (sha256, is_secret) = files::hash_of(self.query, &path).map_err(note).ok().unzip();
+            let (sha256, is_secret) = hash_of(self.query, &path).map_err(note).ok().unzip();
             row["sha256"] = sha256.into();
             row["secret"] = is_secret.into();
         }
@@ -215,7 +214,9 @@ impl<'a> Tester<'a> {
             .filter(|_| row["per_user"] == false)
             .and_then(|command| command.split(' ').next());
         let named = started.or(row["exe"].as_str()).or(row["path"].as_str());
-        named.is_some_and(|path| self.own_program.as_os_str() == path)
+        named
+            .zip(self.own_program.as_ref())
+            .is_some_and(|(path, own)| own.as_os_str() == path)
             && matches!(row["provenance"].as_str(), Some("unowned" | "unknown"))
     }
 }

@@ -4,13 +4,13 @@ mod expand;
 
 use std::collections::BTreeSet;
 use std::io::{BufWriter, Write};
-use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
 use catalogue::Gap;
 use catalogue::host::ListedPaths;
 use host::confined::Fence;
 use host::owners::Owners;
+use host::path::bytes_of;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, Refusal};
 use rulesets::Kind;
@@ -140,7 +140,7 @@ impl Found {
         let write = || {
             let mut writer = BufWriter::new(&file);
             for (artifact, path) in &self.names {
-                let path = ExactPath::new(path.as_os_str().as_bytes());
+                let path = ExactPath::new(&bytes_of(path));
                 serde_json::to_writer(&mut writer, &Line { artifact, path })?;
                 writer.write_all(b"\n")?;
             }

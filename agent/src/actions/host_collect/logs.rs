@@ -1,16 +1,16 @@
 //! Finds logs by their common names, in `/var/log` and in the journal.
 
-use std::ffi::OsStr;
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Read, Write};
-use std::os::unix::ffi::OsStrExt;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::time::Duration;
 
 use catalogue::Gap;
 use catalogue::host::CollectedLog;
-use host::confined::{Fence, RegularFile, code};
+use host::confined::{Fence, RegularFile};
 use host::journal::{self, Journal};
+use host::layout;
+use host::path::bytes_of;
 use host::threads::blocking;
 use host::{ActionError, Refusal};
 use program::now_ms;
@@ -25,20 +25,6 @@ const JOURNAL_BYTES_MAX: u64 = 128 << 20;
 
 /// The most log files and exports of one task.
 const LOGS_MAX: usize = 64;
-
-/// For each name: its files on Debian and Red Hat, and its matches for `journalctl`.
-const SOURCES: [(&str, &[&str], &[&str]); 6] = [
-    ("audit", &["/var/log/audit/audit.log"], &["_TRANSPORT=audit"]),
-    ("journal", &[], &[]),
-    ("kernel", &["/var/log/kern.log"], &["_TRANSPORT=kernel"]),
-    (
-        "security",
-        &["/var/log/auth.log", "/var/log/secure"],
-        &["SYSLOG_FACILITY=4", "SYSLOG_FACILITY=10"],
-    ),
-    ("sysmon", &[], &["SYSLOG_IDENTIFIER=sysmon"]),
-    ("system", &["/var/log/syslog", "/var/log/messages"], &["--system"]),
-];
 
 /// The logs that were collected so far.
 #[derive(Default)]
@@ -60,7 +46,7 @@ impl Logs {
     ) -> Result<(), ActionError> {
         let since_s = (now_ms() / 1000).saturating_sub(within.as_secs());
         let mut problem = Some("unsupported");
-        if let Some(&(_, files, matches)) = SOURCES.iter().find(|(known, ..)| *known == name) {
+        if let Some(&(_, files, matches)) = layout::NAMED_LOGS.iter().find(|(known, ..)| *known == name) {
             let fence = Fence::new(&context.environment.roots);
             let may_read_journal = journal::is_within(&fence);
             let environment = context.environment.clone();
@@ -101,7 +87,7 @@ impl Logs {
             if self.collected.len() == LOGS_MAX {
                 return Ok(Some("over_limit"));
             }
-            match file_collect::collect(context, file, path.as_os_str().as_bytes(), left_bytes).await? {
+            match file_collect::collect(context, file, &bytes_of(&path), left_bytes).await? {
                 Ok(file) => {
                     left_bytes = left_bytes.saturating_sub(file.size_bytes);
                     self.add(CollectedLog {
@@ -190,22 +176,22 @@ fn rotations(
     since_s: u64,
 ) -> Result<Vec<(PathBuf, RegularFile)>, Refusal> {
     let mut found = Vec::new();
-    for (folder, stem) in files.iter().filter_map(|file| file.rsplit_once('/')) {
-        let handle = match fence.open_folder(Path::new(folder)) {
+    for log in files.iter().map(|file| layout::logs().join(file)) {
+        let (folder, stem) = log.parent().zip(log.file_name()).ok_or("invalid_path")?;
+        let names = match fence.list(folder) {
             Err("not_found" | "outside_policy") => continue,
-            handle => handle?,
+            names => names?,
         };
-        for entry in rustix::fs::Dir::new(handle).map_err(code)? {
-            let entry = entry.map_err(code)?;
-            let name = entry.file_name().to_bytes();
+        for name in names {
+            let name = name?;
             if !matches!(
-                name.strip_prefix(stem.as_bytes()),
+                name.as_encoded_bytes().strip_prefix(stem.as_encoded_bytes()),
                 Some([] | [b'.' | b'-', b'0'..=b'9', ..])
             ) {
                 continue;
             }
-            let path = Path::new(folder).join(OsStr::from_bytes(name));
-            let file = secrets.check(path.as_os_str().as_bytes(), fence.open_file(&path)?)?;
+            let path = folder.join(name);
+            let file = secrets.check(&bytes_of(&path), fence.open_file(&path)?)?;
             if file.stat.st_size > 0
                 && i128::from(host::times::changed_ms(&file.stat) / 1000) >= i128::from(since_s)
             {
@@ -232,7 +218,7 @@ mod tests {
         std::fs::write(&log, "a line").expect("written");
         let file = std::fs::File::open(&log).expect("opens");
         file.set_modified(UNIX_EPOCH).expect("backdated");
-        let changed_s = rustix::fs::fstat(&file).expect("known").st_ctime.unsigned_abs();
+        let changed_s = host::files::stat(&file).expect("known").st_ctime.unsigned_abs();
         let fence = Fence::new(&[]);
         let (secrets, name) = (Secrets::find(None, &fence), log.to_str().expect("text"));
         let count = |since_s| rotations(&fence, &secrets, &[name], since_s).map(|found| found.len());

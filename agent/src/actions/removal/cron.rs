@@ -7,11 +7,12 @@ use approval::secrets::covers;
 use catalogue::removal::{COMMAND_FILES, Restored, SETTING_FILES, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
+use host::path::bytes_of;
 use host::place::refusal_at;
 use host::threads::URGENT;
 
 use super::lines::{Lines, Text, Wanted};
-use super::{Records, bytes_of, restored};
+use super::{Records, restored};
 use crate::actions::parameters::FilePath;
 use crate::context::Context;
 use crate::guard::Secrets;
@@ -49,7 +50,7 @@ pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Re
 }
 
 fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
-    let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, bytes_of(path)));
+    let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, &bytes_of(path)));
     // The parameter alone proves no signature: JSON can spell its key so that the guard does not see it.
     let is_signed = context.parameters["secrets"] == true && context.environment.secret_paths.is_none();
     let is_allowed = is_among(COMMAND_FILES) || (is_signed && is_among(SETTING_FILES));

@@ -8,13 +8,14 @@ use approval::secrets::covers;
 use catalogue::measure::Kind;
 use catalogue::removal::{RemovedLine, SETTING_FILES};
 use host::confined::Fence;
+use host::path::{bytes_of, path_of};
 use host::place::{Found, Place, follow_trusted_links};
 use host::table::ssh_keys::{fingerprint_of, paths_of};
 use host::{ActionError, ExactPath};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Records, Removed, bytes_of, path_of, path_parameter, subject};
+use super::{Records, Removed, path_parameter, subject};
 use crate::actions::users::Entry;
 use crate::context::Context;
 
@@ -128,8 +129,8 @@ impl Records<Lines> {
         wanted: &Wanted,
         account: Option<&Entry>,
     ) -> Result<Option<Vec<RemovedLine>>, ActionError> {
-        let (path, before) = (bytes_of(&text.place.path), self.all.clone());
-        let at = match self.position(|lines| lines.path == path && lines.wanted == *wanted) {
+        let (path, before) = (&bytes_of(&text.place.path), self.all.clone());
+        let at = match self.position(|lines| lines.path == **path && lines.wanted == *wanted) {
             Some(at) => at,
             None if text.has(wanted) => {
                 let kind = match wanted {
@@ -189,7 +190,7 @@ impl Records<Lines> {
         let mut left: Option<BTreeSet<String>> = None;
         for at in (0..self.all.len()).rev() {
             let removed = &self.all[at].thing;
-            if removed.wanted != *wanted || only.is_some_and(|path| bytes_of(path) != removed.path) {
+            if removed.wanted != *wanted || only.is_some_and(|path| *bytes_of(path) != removed.path) {
                 continue;
             }
             let held_by = self.release(at, context);
@@ -204,7 +205,7 @@ impl Records<Lines> {
     }
 
     fn insert(&self, fence: &Fence, removed: &Lines) -> Result<(), ActionError> {
-        let path = path_of(&removed.path);
+        let path = &path_of(&removed.path);
         let text = Text::open(fence, path)?.ok_or_else(|| {
             ActionError::new(
                 "not_found",
@@ -231,8 +232,8 @@ impl Records<Lines> {
 
     /// The indexes of the lines that are out of this file. After a crash, a recorded line may still be in it.
     fn gaps(&self, text: &Text) -> BTreeSet<usize> {
-        let (path, present) = (bytes_of(&text.place.path), BTreeSet::from_iter(&text.lines));
-        let of_file = self.all.iter().filter(|record| record.thing.path == path);
+        let (path, present) = (&bytes_of(&text.place.path), BTreeSet::from_iter(&text.lines));
+        let of_file = self.all.iter().filter(|record| record.thing.path == **path);
         of_file
             .flat_map(|record| {
                 let (lacks_block, present) = (text.lacks_block(&record.thing.wanted), &present);
@@ -291,7 +292,7 @@ impl Removed for Lines {
     }
 
     fn observe(&self, _: &Path, fence: &Fence) -> Option<bool> {
-        let mut paths = BTreeSet::from([path_of(&self.path).to_owned()]);
+        let mut paths = BTreeSet::from([path_of(&self.path).into_owned()]);
         if let Some(account) = &self.account {
             paths.extend(paths_of(&account.name, account.uid, &account.home).0);
         }

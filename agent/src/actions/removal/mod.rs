@@ -13,7 +13,6 @@ mod units;
 mod vault;
 
 use std::collections::BTreeSet;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::measure::{Kind, SUBJECT_CHARS_MAX};
@@ -203,13 +202,4 @@ fn restored(held_by: &BTreeSet<String>) -> Restored {
 fn path_parameter(given: Option<&str>, real: &[u8]) -> ExactPath {
     let is_whole = |given: &&str| given.chars().count() < SUBJECT_CHARS_MAX && str::from_utf8(real).is_ok();
     ExactPath::new(given.filter(is_whole).map_or(real, str::as_bytes))
-}
-
-/// Paths are stored as bytes, because they need not be UTF-8.
-fn path_of(bytes: &[u8]) -> &Path {
-    Path::new(std::ffi::OsStr::from_bytes(bytes))
-}
-
-fn bytes_of(path: &Path) -> &[u8] {
-    path.as_os_str().as_bytes()
 }

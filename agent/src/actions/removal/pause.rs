@@ -1,4 +1,4 @@
-//! `process.pause` and `process.resume`: SIGSTOP and SIGCONT, through a pidfd as in `process.kill`.
+//! `process.pause` and `process.resume`: SIGSTOP and SIGCONT, through a handle as in `process.kill`.
 //!
 //! Children are paused one generation at a time. Each generation is recorded before it gets the signal, and is stopped
 //! before its own children are listed, so that none is missed. A process that another one lets go on is frozen.
@@ -12,10 +12,9 @@ use catalogue::measure::Kind;
 use catalogue::process::{Gone, Target};
 use catalogue::removal::{self, PauseCounts, PausedProcess, Restored};
 use host::confined::Fence;
+use host::signal::Signal;
 use host::threads::URGENT;
 use host::{ActionError, boot, freezer, process, systemd};
-use rustix::io::Errno;
-use rustix::process::{Signal, pidfd_send_signal};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -128,7 +127,7 @@ pub(in crate::actions) async fn resume(context: Context) -> Result<Restored, Act
                         .map_err(|error| ActionError::io("thawing a process", &error).uncertain())?;
                 }
                 if !paused.was_stopped {
-                    signal(paused.id, Signal::CONT, &context).map_err(ActionError::uncertain)?;
+                    signal(paused.id, Signal::Continue, &context).map_err(ActionError::uncertain)?;
                 }
             }
             left.extend(held_by);
@@ -159,11 +158,8 @@ impl Pausing {
             if !with_children {
                 break;
             }
-            let pids = process::pids().map_err(|error| ActionError::io("listing processes", &error))?;
-            let children = pids
-                .into_iter()
-                .filter_map(process::read)
-                .filter(|child| !child.has_ended());
+            let all = process::all().map_err(|error| ActionError::io("listing processes", &error))?;
+            let children = all.filter(|child| !child.has_ended());
             generation = children
                 .filter_map(|child| {
                     Some((*parents.get(&child.ppid)?, target((child.pid, child.start_ticks))))
@@ -206,7 +202,7 @@ impl Pausing {
             if parent.is_some_and(|parent| CONTINUING_PARENTS.contains(&parent.name.as_str())) {
                 freeze_if_running(id);
             }
-            match signal(id, Signal::STOP, &self.context) {
+            match signal(id, Signal::Stop, &self.context) {
                 Ok(()) => signalled.push((id, named, name)),
                 Err(error) => {
                     freezer::thaw(id.0)
@@ -313,13 +309,13 @@ fn target((pid, start_ticks): Id) -> Target<Program> {
     }
 }
 
-/// Signals a process unless it has ended. The pidfd is opened anew, so that thousands are never open at once.
+/// Signals a process unless it has ended. The handle is opened anew, so that thousands are never open at once.
 fn signal(id: Id, signal: Signal, context: &Context) -> Result<(), ActionError> {
     match examine(&target(id), &[], &context.cancel) {
         Verdict::Gone => Ok(()),
         Verdict::Refused(code, reason) => Err(ActionError::new(code, reason)),
-        Verdict::Held(pidfd, _) => match pidfd_send_signal(pidfd, signal) {
-            Ok(()) | Err(Errno::SRCH) => Ok(()),
+        Verdict::Held(handle, _) => match handle.send(signal) {
+            Ok(_) => Ok(()),
             Err(error) => Err(ActionError::new(
                 "denied",
                 format!("cannot signal {}: {error}", id.0),

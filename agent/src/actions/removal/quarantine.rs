@@ -14,6 +14,7 @@ use catalogue::removal::{self, Restored, Trait};
 use host::attributes::Attributes;
 use host::confined::Fence;
 use host::hashing::hash;
+use host::path::{bytes_of, path_of};
 use host::place::{Found, Place, refusal_at};
 use host::threads::{URGENT, blocking};
 use host::{ActionError, ExactPath, containers, writers};
@@ -23,7 +24,7 @@ use sha2::{Digest, Sha256};
 
 use super::traits::Taken;
 use super::vault::{FILE_BYTES_MAX, Slot};
-use super::{Records, Removed, bytes_of, keys, path_of, path_parameter, restored, subject};
+use super::{Records, Removed, keys, path_parameter, restored, subject};
 use crate::actions::parameters::{self, FilePath};
 use crate::actions::users;
 use crate::context::Context;
@@ -178,7 +179,7 @@ fn take(
     sha256: &str,
 ) -> Result<(Quarantined, File, bool), ActionError> {
     let state_dir = &context.environment.state_dir;
-    let slot = Slot::of(state_dir, bytes_of(&place.full_path()), sha256);
+    let slot = Slot::of(state_dir, &bytes_of(&place.full_path()), sha256);
     records
         .all
         .retain(|record| record.thing.slot(state_dir).file().exists());
@@ -233,7 +234,7 @@ pub(super) fn check_policy(
     let Some(own) = &environment.secret_paths else {
         return Ok(());
     };
-    let path = bytes_of(&place.path);
+    let path = &bytes_of(&place.path);
     let is_secret = Secrets::find(Some(own), fence).guard(&place.path, found, fence);
     let (code, what) = match (is_secret, is_system_file(path)) {
         (true, _) => ("secret", "secret, or leads to a secret file"),
@@ -365,13 +366,13 @@ impl Quarantined {
             path: bytes_of(&place.full_path()).to_vec(),
             sha256: sha256.to_owned(),
             size_bytes: stat.len(),
-            other_links: std::os::unix::fs::MetadataExt::nlink(&stat).saturating_sub(1),
+            other_links: host::metadata::links(&stat).saturating_sub(1),
             attributes: found.attributes.clone(),
         })
     }
 
     pub fn is(&self, place: &Place, sha256: &str) -> bool {
-        self.path == bytes_of(&place.full_path()) && self.sha256 == sha256
+        self.path == *bytes_of(&place.full_path()) && self.sha256 == sha256
     }
 
     fn slot(&self, state_dir: &Path) -> Slot {
@@ -389,7 +390,7 @@ impl Removed for Quarantined {
     fn observe(&self, state_dir: &Path, fence: &Fence) -> Option<bool> {
         // A clean file may have taken its place. Only one of the same size is hashed.
         let is_back = || {
-            let found = Place::open(fence, path_of(&self.path)).ok()?.find().ok()??;
+            let found = Place::open(fence, &path_of(&self.path)).ok()?.find().ok()??;
             let sha256 = match &found.target {
                 Some(target) => hex::encode(Sha256::digest(target)),
                 None if u64::try_from(found.stat.st_size) != Ok(self.size_bytes) => return None,

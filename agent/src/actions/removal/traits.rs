@@ -11,12 +11,13 @@ use host::ActionError;
 use host::attributes::Attributes;
 use host::confined::Fence;
 use host::hashing::hash;
+use host::path::path_of;
 use host::place::{Found, Place, refusal_at};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::quarantine::{Quarantined, check_policy, has_hash, refuse_writers};
-use super::{Records, Removed, path_of, restored, subject};
+use super::{Records, Removed, restored, subject};
 use crate::context::Context;
 
 /// A trait that was taken, and its file as it was before.
@@ -132,7 +133,10 @@ impl Removed for Taken {
 
     /// The measure ends with its file, as after an upgrade of the package.
     fn observe(&self, _: &Path, fence: &Fence) -> Option<bool> {
-        let found = Place::open(fence, path_of(&self.file.path)).ok()?.find().ok()??;
+        let found = Place::open(fence, &path_of(&self.file.path))
+            .ok()?
+            .find()
+            .ok()??;
         let hashed = hash(
             &found.file,
             &found.stat,

@@ -146,7 +146,7 @@ pub(super) async fn enable(context: &Context, given: &str) -> Result<Restored, A
 }
 
 fn refuse_protected(context: &Context, name: &str) -> Result<(), ActionError> {
-    let own = systemd::service_of(rustix::process::getpid().as_raw_pid());
+    let own = systemd::service_of(process::own_pid());
     if context.environment.protected.has_unit(name) || own.as_deref() == Some(name) {
         let message = format!(
             "{name} is protected: the agent, the network or a local login needs it, or it is in `protected_units` of agent.toml"

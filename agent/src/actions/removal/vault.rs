@@ -2,12 +2,13 @@
 
 use std::fs::File;
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{FileExt, MetadataExt, OpenOptionsExt};
 use std::path::{Path, PathBuf};
 
 use host::ActionError;
 use host::confined::Fence;
+use host::metadata::stored_bytes;
 use host::place::{Found, Place, refusal_at};
+use os::FileExt;
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
@@ -57,8 +58,8 @@ impl Slot {
         self.check_room(&found.file.metadata().map_err(failed)?, path)?;
         // The ledger's lock is held, so one name is enough, and a crash leaves at most one such file.
         let incoming = self.folder.join("incoming");
-        let mut options = File::options();
-        options.write(true).create(true).truncate(true).mode(0o600);
+        let mut options = os::private_options();
+        options.write(true).create(true).truncate(true);
         let to = options.open(&incoming).map_err(failed)?;
         let sha256 = match &found.target {
             Some(target) => to
@@ -124,9 +125,9 @@ impl Slot {
             );
             return Err(ActionError::new("too_large", message));
         }
-        let disk = rustix::fs::statvfs(&self.folder)
-            .map_err(|error| ActionError::io("measuring the agent's disk", &error.into()))?;
-        if size_bytes.min(file.blocks() * 512) + FREE_BYTES_MIN > disk.f_bfree.saturating_mul(disk.f_frsize) {
+        let unused_bytes = host::files::unused_bytes(&self.folder)
+            .map_err(|error| ActionError::io("measuring the agent's disk", &error))?;
+        if size_bytes.min(stored_bytes(file)) + FREE_BYTES_MIN > unused_bytes {
             let message = format!(
                 "{} has no room for a copy of {path}: free some space",
                 self.folder.display()
@@ -145,7 +146,7 @@ impl Slot {
 fn copy(from: &File, to: &File, cancel: &CancellationToken) -> io::Result<Option<String>> {
     let source = from.metadata()?;
     // Swap files must not get holes that they did not have.
-    let is_sparse = source.blocks() * 512 < source.len();
+    let is_sparse = stored_bytes(&source) < source.len();
     let (mut chunk, zeros) = (vec![0u8; CHUNK_BYTES], vec![0u8; CHUNK_BYTES]);
     let (mut digest, mut at) = (Sha256::new(), 0);
     while at < source.len().min(FILE_BYTES_MAX) {

@@ -1,14 +1,13 @@
 //! Compares files by hash, name and path.
 
 use std::collections::BTreeSet;
-use std::ffi::OsStr;
 use std::io::{BufRead, BufReader, Read};
 use std::ops::ControlFlow;
-use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use catalogue::indicators::FoundIn;
 use host::confined::{RegularFile, code_of_io};
+use host::path::{bytes_of, path_of};
 use host::patterns::Patterns;
 use host::walk::{Selection, Step, walk};
 use host::{ActionError, ExactPath, Refusal};
@@ -76,22 +75,19 @@ pub(super) fn visit_files(
             let (path, outcome) = match &step {
                 Step::File(entry) => (entry.absolute, visit(entry.absolute, &|| entry.open(), results)),
                 // A root may be a single file.
-                Step::Problem(path, "not_a_folder") => match search.fence.open_file(as_path(path)) {
+                Step::Problem(path, "not_a_folder") => match search.fence.open_file(&path_of(path)) {
                     Ok(_) => (
                         *path,
-                        visit(path, &|| search.fence.open_file(as_path(path)), results),
+                        visit(path, &|| search.fence.open_file(&path_of(path)), results),
                     ),
                     Err(code) => (*path, Err(code)),
                 },
                 Step::Problem(link, code @ "link_outside") if files == Files::Any => {
-                    match search.fence.resolve(as_path(link)) {
+                    match search.fence.resolve(&path_of(link)) {
                         Ok(target) if linked.contains(&target) => return ControlFlow::Continue(()),
                         Ok(target) if search.fence.open_file(&target).is_ok() => {
-                            let outcome = visit(
-                                target.as_os_str().as_bytes(),
-                                &|| search.fence.open_file(&target),
-                                results,
-                            );
+                            let outcome =
+                                visit(&bytes_of(&target), &|| search.fence.open_file(&target), results);
                             linked.insert(target);
                             (*link, outcome)
                         }
@@ -100,18 +96,18 @@ pub(super) fn visit_files(
                 }
                 Step::Problem(path, code) => (*path, Err(*code)),
             };
-            let is_root = || starts.iter().any(|root| root == as_path(path));
+            let is_root = || starts.iter().any(|root| *root == path_of(path));
             match outcome {
                 Ok(()) => visited += 1,
                 // This mount has a walk of its own.
                 Err("other_mount") if is_root() => {}
                 Err(code) if is_root() && code != "partly_outside_policy" => {
-                    failed_roots.push(as_path(path).to_owned());
+                    failed_roots.push(path_of(path).into_owned());
                     let leads_to_root = || {
                         search
                             .fence
-                            .resolve(as_path(path))
-                            .is_ok_and(|real| real != as_path(path) && starts.contains(&real))
+                            .resolve(&path_of(path))
+                            .is_ok_and(|real| real != path_of(path) && starts.contains(&real))
                     };
                     if !(roots.is_default && (code == "not_found" || leads_to_root())) {
                         results.skip(path, code);
@@ -131,12 +127,10 @@ pub(super) fn visit_files(
     results.is_stopped |= walked.stopped;
     for root in roots.paths.iter().filter(|root| !failed_roots.contains(root)) {
         for start in search.fence.narrow(root).0 {
-            results
-                .roots
-                .push(ExactPath::new(start.as_os_str().as_bytes()).path);
+            results.roots.push(ExactPath::new(&bytes_of(&start)).path);
         }
         if visited == 0 && !walked.stopped {
-            results.skip(root.as_os_str().as_bytes(), "no_files");
+            results.skip(&bytes_of(root), "no_files");
         }
     }
     Ok(visited)
@@ -183,12 +177,12 @@ fn look_up_paths(search: &Search, roots: &Roots, results: &mut Results) -> Resul
     for root in std::iter::once(host).chain(roots.containers.iter().map(AsRef::as_ref)) {
         for wanted in search.set.paths() {
             search.check_cancelled()?;
-            let mut path = root.as_os_str().as_bytes().to_vec();
+            let mut path = bytes_of(root).into_owned();
             path.truncate(if root == host { 0 } else { path.len() });
             path.extend(wanted);
-            let opened = match search.fence.open_file(as_path(&path)) {
+            let opened = match search.fence.open_file(&path_of(&path)) {
                 // `/bin` and `/lib` are links on most hosts.
-                Err("symlink") => search.fence.open_through_links(as_path(&path)),
+                Err("symlink") => search.fence.open_through_links(&path_of(&path)),
                 opened => opened,
             };
             match opened {
@@ -205,8 +199,4 @@ fn look_up_paths(search: &Search, roots: &Roots, results: &mut Results) -> Resul
         }
     }
     Ok(())
-}
-
-fn as_path(bytes: &[u8]) -> &Path {
-    Path::new(OsStr::from_bytes(bytes))
 }

@@ -23,7 +23,7 @@ pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, Act
         match compare(search, &process, &mut programs, results) {
             Ok(()) => results.searched.processes += 1,
             Err(code) if is_running(&process) => {
-                results.skip(format!("/proc/{}", process.pid).as_bytes(), code);
+                results.skip(process::place(process.pid).as_bytes(), code);
             }
             Err(_) => {}
         }
@@ -33,11 +33,8 @@ pub(super) fn search(search: &Search, results: &mut Results) -> Result<bool, Act
 
 /// The processes that run a program.
 pub(crate) fn running() -> Result<impl Iterator<Item = Process>, ActionError> {
-    let pids = process::pids().map_err(|error| ActionError::io("listing /proc", &error))?;
-    Ok(pids
-        .into_iter()
-        .filter_map(process::read)
-        .filter(|process| !process.kernel_thread && !process.has_ended()))
+    let all = process::all().map_err(|error| ActionError::io("listing processes", &error))?;
+    Ok(all.filter(|process| !process.kernel_thread && !process.has_ended()))
 }
 
 /// A process that ended during the search is not a gap. An exiting process loses its program first.

@@ -9,8 +9,6 @@ use host::process;
 use host::table::text;
 use rulesets::logs::{FileId, Host, Program};
 
-use super::processes::command_line;
-
 /// The most bytes of a parent's command line, which is copied for each child.
 const LINE_BYTES_MAX: usize = 16 << 10;
 
@@ -25,7 +23,7 @@ impl<'a> Live<'a> {
     pub fn new(fence: &'a Fence) -> Live<'a> {
         Live {
             fence,
-            boot_ms: process::boot_ms().ok(),
+            boot_ms: process::tick_zero_ms().ok(),
             programs: RefCell::default(),
         }
     }
@@ -44,7 +42,9 @@ impl Host for Live<'_> {
                 false => text(&process::executable(pid)?.path),
             },
             called: super::processes::called(&process),
-            line: command_line(pid).ok().filter(|line| line.len() <= LINE_BYTES_MAX),
+            line: process::command_text(pid)
+                .ok()
+                .filter(|line| line.len() <= LINE_BYTES_MAX),
             uid: process::uid(pid),
         };
         self.programs.borrow_mut().insert(pid, program.clone());
@@ -52,15 +52,6 @@ impl Host for Live<'_> {
     }
 
     fn file_id(&self, path: &str) -> Option<FileId> {
-        let path = self.fence.resolve(Path::new(path)).ok()?;
-        let stat = match self.fence.open_folder(&path) {
-            Ok(folder) => rustix::fs::fstat(folder).ok()?,
-            Err(_) => self.fence.open_file(&path).ok()?.stat,
-        };
-        Some(FileId {
-            major: rustix::fs::major(stat.st_dev),
-            minor: rustix::fs::minor(stat.st_dev),
-            inode: stat.st_ino,
-        })
+        host::files::audit_id(Path::new(path), self.fence)
     }
 }

@@ -1,15 +1,15 @@
 //! Reads the lines of text logs and of the journal.
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
 use std::io::{BufRead, Read};
 use std::ops::ControlFlow;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use host::confined::{Fence, RegularFile, code_of_io};
+use host::files::Stat;
 use host::formats::journal::{self, entries};
 use host::journal::{is_file as is_journal, is_remote};
+use host::path::{bytes_of, path_of};
 use host::patterns::Patterns;
 use host::table::{Gaps, Query, journal_files};
 use host::times::changed_ms;
@@ -19,7 +19,6 @@ use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
 use rulesets::logs::{JOURNAL_FIELDS, Reader, log_name};
 use rulesets::sigma::Event;
-use rustix::fs::Stat;
 
 use super::Search;
 use super::live::Live;
@@ -82,7 +81,7 @@ pub(super) fn search(
         }
         gaps.all
             .iter()
-            .for_each(|gap| search.skip(gap.path.as_os_str().as_bytes(), gap.code));
+            .for_each(|gap| search.skip(&bytes_of(&gap.path), gap.code));
     }
     let mut files = Vec::from_iter(files.into_values());
     files.sort();
@@ -103,10 +102,11 @@ pub(super) fn search(
         {
             reader.set_host(&live);
         }
+        let names = Vec::from_iter(rotations.iter().map(|file| bytes_of(&file.path.0)));
         let mut place = Place::Journal;
-        for file in rotations {
+        for (file, bytes) in rotations.iter().zip(&names) {
             search.rest().map_err(|_| ActionError::cancelled())?;
-            let (path, bytes) = (&file.path.0, file.path.0.as_os_str().as_bytes());
+            let path = &file.path.0;
             place = if is_own_journal {
                 Place::Journal
             } else {
@@ -142,7 +142,7 @@ fn find_files(
     let mut add = |search: &mut Search, path: &Path, stat: &Stat| match files.len() {
         // An old date can be forged, but not the time of the forging.
         _ if changed_ms(stat) < search.since_ms as i64 => {}
-        FILES_MAX => search.skip(path.as_os_str().as_bytes(), "too_many"),
+        FILES_MAX => search.skip(&bytes_of(path), "too_many"),
         _ => files.extend([(path.to_owned(), LogFile::new(path, stat.st_mtime, false))]),
     };
     let mut folders = Vec::new();
@@ -163,7 +163,7 @@ fn find_files(
     folders.append(&mut mounts);
     folders.sort();
     folders.dedup();
-    let is_root = |path: &[u8]| folders.iter().any(|root| root.as_os_str().as_bytes() == path);
+    let is_root = |path: &[u8]| folders.iter().any(|root| bytes_of(root) == path);
     let exclude = Patterns::new("logs", &BINARY_LOGS.map(str::to_owned))?;
     let selection = Selection {
         exclude: &exclude,
@@ -172,7 +172,7 @@ fn find_files(
     };
     walk(fence, &folders, selection, &search.cancel.clone(), |step| {
         match step {
-            Step::File(entry) => add(search, Path::new(OsStr::from_bytes(entry.absolute)), entry.stat),
+            Step::File(entry) => add(search, &path_of(entry.absolute), entry.stat),
             Step::Problem(path, "other_mount") if is_root(path) => {}
             Step::Problem(path, code) => search.skip(path, code),
         }

@@ -1,7 +1,5 @@
 //! Each running process is an event of the category `process_creation`, however long ago it started.
 
-use std::os::unix::ffi::OsStrExt;
-
 use host::process::{self, Process};
 use host::{ActionError, ExactPath, Refusal};
 use rulesets::sigma::{Event, PROCESS_CREATION, UNKNOWN_FOLDER};
@@ -11,12 +9,12 @@ use super::verdicts::Place;
 use crate::actions::scan_indicators::processes::{is_running, running};
 
 pub(super) fn search(search: &mut Search) -> Result<(), ActionError> {
-    let boot_ms = process::boot_ms().ok();
+    let boot_ms = process::tick_zero_ms().ok();
     for process in running()? {
         search.rest().map_err(|_| ActionError::cancelled())?;
         match test(search, &process, boot_ms) {
             Err(code) if is_running(&process) => {
-                search.skip(format!("/proc/{}", process.pid).as_bytes(), code);
+                search.skip(process::place(process.pid).as_bytes(), code);
             }
             _ => {}
         }
@@ -28,8 +26,8 @@ pub(super) fn search(search: &mut Search) -> Result<(), ActionError> {
 fn test(search: &mut Search, process: &Process, boot_ms: Option<u64>) -> Result<(), Refusal> {
     let (pid, ppid) = (process.pid, process.ppid);
     let text = |bytes: &[u8]| ExactPath::new(bytes).path;
-    let (program, line) = (process::executable(pid), command_line(pid)?);
-    let folder = std::fs::read_link(format!("/proc/{pid}/cwd")).ok();
+    let (program, line) = (process::executable(pid), process::command_text(pid)?);
+    let folder = process::working_folder(pid);
     let at_ms = boot_ms.map(|boot_ms| boot_ms + process::ticks_to_ms(process.start_ticks));
     let mut event = Event::new(PROCESS_CREATION, at_ms, &line);
     let parent = process::read(ppid);
@@ -37,22 +35,16 @@ fn test(search: &mut Search, process: &Process, boot_ms: Option<u64>) -> Result<
     for (name, value) in [
         ("Image", program.as_ref().map(|program| text(&program.path))),
         ("CommandLine", Some(line)),
-        (
-            "CurrentDirectory",
-            folder.map(|path| text(path.as_os_str().as_bytes())),
-        ),
-        ("User", process::uid(pid).map(|uid| search.owners.name(uid))),
+        ("CurrentDirectory", folder.map(|path| text(&path))),
+        ("User", search.owners.of_process(pid)),
         ("ProcessId", Some(pid.to_string())),
         ("ParentProcessId", Some(ppid.to_string())),
         (
             "ParentImage",
             process::executable(ppid).map(|parent| text(&parent.path)),
         ),
-        ("ParentCommandLine", command_line(ppid).ok()),
-        (
-            "ParentUser",
-            process::uid(ppid).map(|uid| search.owners.name(uid)),
-        ),
+        ("ParentCommandLine", process::command_text(ppid).ok()),
+        ("ParentUser", search.owners.of_process(ppid)),
     ] {
         match value {
             Some(value) => event.add(name, &value),
@@ -90,10 +82,4 @@ pub(super) fn called(process: &Process) -> Option<String> {
                 format!("{UNKNOWN_FOLDER}/{name}")
             })
         })
-}
-
-pub(super) fn command_line(pid: i32) -> Result<String, Refusal> {
-    let line = process::command_line(pid)?;
-    let line = String::from_utf8_lossy(&line);
-    Ok(line.trim_end_matches('\0').replace('\0', " "))
 }

@@ -3,8 +3,6 @@
 use std::fmt::Display;
 use std::io::{self, Read as _, Write as _};
 use std::net::Shutdown;
-use std::os::fd::OwnedFd;
-use std::os::unix::net::UnixStream;
 use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::{ChildStdout, Command, ExitCode, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -12,6 +10,8 @@ use std::time::{Duration, Instant};
 
 use rustix::process::{Pid, Signal, kill_process};
 use tokio::sync::oneshot;
+
+use crate::channel::{self, Socket};
 
 /// The limit on standard error read from a failed child.
 const STDERR_BYTES_MAX: u64 = 64 * 1024;
@@ -22,7 +22,7 @@ const ENDS_WITHIN: Duration = Duration::from_secs(1);
 /// A running child. Dropping it kills and reaps the child. A confined child also dies with the thread that started it.
 pub struct Child {
     /// The child's standard input.
-    pub socket: UnixStream,
+    pub socket: Socket,
     process: std::process::Child,
     killer: Killer,
 }
@@ -113,9 +113,7 @@ impl Child {
     /// # Errors
     /// There is no child.
     pub fn start(mut command: Command, killer: &Killer) -> io::Result<(Child, ChildStdout)> {
-        let (socket, theirs) = UnixStream::pair()?;
-        command.stdin(OwnedFd::from(theirs));
-        let mut process = command.stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let (socket, mut process) = channel::spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()))?;
         let stdout = process.stdout.take().expect("the output is piped");
         killer.targets().pids.push(Pid::from_child(&process));
         if killer.targets().is_killed {

@@ -1,17 +1,12 @@
 //! Handing work to a child over one socket: a request, a long text, then items that come with open files.
 
 use std::fs::File;
-use std::io::{Error, ErrorKind, IoSlice, IoSliceMut, Read, Result, Write};
-use std::mem::MaybeUninit;
-use std::os::fd::{AsFd, BorrowedFd};
-use std::os::unix::net::UnixStream;
+use std::io::{Error, ErrorKind, Read, Result, Write};
 
-use rustix::net::{
-    RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, SendAncillaryBuffer, SendAncillaryMessage,
-    SendFlags, recvmsg, sendmsg,
-};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
+
+use crate::channel::{self, Socket};
 
 /// A request or an item, at most.
 const MESSAGE_BYTES_MAX: usize = 4 << 20;
@@ -23,12 +18,12 @@ const TEXT_BYTES_MAX: usize = 16 << 20;
 pub const FILES_MAX: usize = 12;
 
 /// Sends the request that a child starts with.
-pub fn send_request(socket: &UnixStream, request: &impl Serialize) -> Result<()> {
+pub fn send_request(socket: &Socket, request: &impl Serialize) -> Result<()> {
     send_bounded(socket, &serde_json::to_vec(request)?, MESSAGE_BYTES_MAX)
 }
 
 /// Receives the request.
-pub fn receive_request<T: DeserializeOwned>(socket: &UnixStream) -> Result<T> {
+pub fn receive_request<T: DeserializeOwned>(socket: &Socket) -> Result<T> {
     Ok(serde_json::from_slice(&receive_bounded(
         socket,
         MESSAGE_BYTES_MAX,
@@ -36,59 +31,30 @@ pub fn receive_request<T: DeserializeOwned>(socket: &UnixStream) -> Result<T> {
 }
 
 /// Sends a text as it is.
-pub fn send_text(socket: &UnixStream, text: &str) -> Result<()> {
+pub fn send_text(socket: &Socket, text: &str) -> Result<()> {
     send_bounded(socket, text.as_bytes(), TEXT_BYTES_MAX)
 }
 
 /// Receives a text.
-pub fn receive_text(socket: &UnixStream) -> Result<String> {
+pub fn receive_text(socket: &Socket) -> Result<String> {
     String::from_utf8(receive_bounded(socket, TEXT_BYTES_MAX)?)
         .map_err(|error| Error::new(ErrorKind::InvalidData, error))
 }
 
 /// Hands over an item with its open files.
-pub fn send_item(mut socket: &UnixStream, item: &impl Serialize, files: &[&File]) -> Result<()> {
+pub fn send_item(socket: &Socket, item: &impl Serialize, files: &[&File]) -> Result<()> {
     let json = serde_json::to_vec(item)?;
     let length = length_of(&json, MESSAGE_BYTES_MAX)?;
-    let files: Vec<BorrowedFd<'_>> = files.iter().map(|file| file.as_fd()).collect();
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(FILES_MAX))];
-    let mut ancillary = SendAncillaryBuffer::new(&mut space);
-    if !ancillary.push(SendAncillaryMessage::ScmRights(&files)) {
-        return Err(Error::new(ErrorKind::InvalidInput, "too many files for one item"));
-    }
-    // The files travel with the first bytes. A long item may need further writes.
-    let message = [&length[..], &json].concat();
-    let sent = sendmsg(
-        socket,
-        &[IoSlice::new(&message)],
-        &mut ancillary,
-        SendFlags::NOSIGNAL,
-    )?;
-    socket.write_all(&message[sent..])
+    channel::send_with_files(socket, &[&length[..], &json].concat(), files)
 }
 
 /// Receives the next item with its files. None: there are no more.
-pub fn receive_item<T: DeserializeOwned>(mut socket: &UnixStream) -> Result<Option<(T, Vec<File>)>> {
-    let mut length = [0u8; 4];
-    let mut space = [MaybeUninit::uninit(); rustix::cmsg_space!(ScmRights(FILES_MAX))];
-    let mut ancillary = RecvAncillaryBuffer::new(&mut space);
-    let received = recvmsg(
-        socket,
-        &mut [IoSliceMut::new(&mut length)],
-        &mut ancillary,
-        RecvFlags::CMSG_CLOEXEC,
-    )?;
-    if received.bytes == 0 {
+pub fn receive_item<T: DeserializeOwned>(mut socket: &Socket) -> Result<Option<(T, Vec<File>)>> {
+    let Some((length, files)) = channel::receive_with_files(socket)? else {
         return Ok(None);
-    }
-    let mut files = Vec::new();
-    for message in ancillary.drain() {
-        if let RecvAncillaryMessage::ScmRights(received) = message {
-            files.extend(received.map(File::from));
-        }
-    }
+    };
     let length = u32::from_be_bytes(length) as usize;
-    if received.bytes != 4 || length > MESSAGE_BYTES_MAX {
+    if length > MESSAGE_BYTES_MAX {
         return Err(Error::new(
             ErrorKind::InvalidData,
             "the message is not a valid item",
@@ -99,12 +65,12 @@ pub fn receive_item<T: DeserializeOwned>(mut socket: &UnixStream) -> Result<Opti
     Ok(Some((serde_json::from_slice(&json)?, files)))
 }
 
-fn send_bounded(mut socket: &UnixStream, bytes: &[u8], most: usize) -> Result<()> {
+fn send_bounded(mut socket: &Socket, bytes: &[u8], most: usize) -> Result<()> {
     socket.write_all(&length_of(bytes, most)?)?;
     socket.write_all(bytes)
 }
 
-fn receive_bounded(mut socket: &UnixStream, most: usize) -> Result<Vec<u8>> {
+fn receive_bounded(mut socket: &Socket, most: usize) -> Result<Vec<u8>> {
     let mut length = [0u8; 4];
     socket.read_exact(&mut length)?;
     let length = u32::from_be_bytes(length) as usize;

@@ -11,3 +11,7 @@ pub mod handover;
 pub mod job;
 pub mod sandbox;
 mod seccomp;
+
+mod unix;
+
+pub use unix::channel;

@@ -13,6 +13,8 @@
 //! | [`freezer`], [`passwd`] | holds a process still; disables an account that has no shadow entry |
 //! | [`memory`], [`core_file`] | reads the memory of a process, and writes it as a core file |
 //! | [`firewall`] | nft, the network's links, and live connections |
+//! | [`path`], [`files`], [`metadata`], [`layout`] | paths as bytes; sizes, holes and identities of files; where the system keeps things |
+//! | [`signal`], [`restore`], [`identity`] | ends or stops one very process; puts restored files in place; the host's name |
 //! | [`boot`], [`privileges`] | this boot and its clock; what the kernel lets the agent do |
 //! | [`tool`], [`threads`], [`lock`] | runs the host's programs, and calls that may never return; locks folders |
 //!
@@ -20,15 +22,20 @@
 //! thread that can be abandoned. Every failure has a stable code: see [`ActionError`] and [`Refusal`].
 //!
 //! Everything that knows the operating system is in the module `linux`, one subject in each file. Another system needs
-//! a module beside it with the same exports.
+//! a module beside it with the same exports. The module `common` has the parts of these files that all systems share.
 //!
 //! Deliberately absent: tasks, parameters and the cluster. The agent decides what is done.
 
+mod common;
+pub mod descendants;
 mod error;
 pub mod formats;
+pub mod hashing;
+pub mod lock;
 mod missing;
 pub mod patterns;
 pub mod threads;
+pub mod times;
 
 pub use catalogue::ExactPath;
 pub use error::{ActionError, Refusal};

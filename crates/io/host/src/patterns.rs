@@ -1,10 +1,6 @@
 //! Globs that match a file's name, its path relative to the root, or its absolute path.
 
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt;
-use std::path::Path;
-
-use globset::{GlobSet, GlobSetBuilder};
+use globset::{Candidate, GlobSet, GlobSetBuilder};
 use values::glob::{self, GLOBS_MAX};
 
 use crate::error::ActionError;
@@ -55,10 +51,9 @@ impl Patterns {
     /// Whether any of them matches the file.
     pub fn matches(&self, relative: &[u8], absolute: &[u8]) -> bool {
         let name = relative.rsplit(|byte| *byte == b'/').next().unwrap_or(relative);
-        let path = |bytes| Path::new(OsStr::from_bytes(bytes));
-        self.names.is_match(path(name))
-            || self.paths.is_match(path(relative))
-            || self.paths.is_match(path(absolute))
+        let fits =
+            |set: &GlobSet, path| !set.is_empty() && set.is_match_candidate(&Candidate::from_bytes(path));
+        fits(&self.names, name) || fits(&self.paths, relative) || fits(&self.paths, absolute)
     }
 }
 

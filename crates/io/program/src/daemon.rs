@@ -30,11 +30,28 @@ pub fn notify_status(status: &str) {
     notify(&format!("STATUS={}\n", status.replace('\n', " ")));
 }
 
+/// Requests to a daemon from outside.
+pub type Requests = Signal;
+
+/// Ends when the daemon is asked to stop: by SIGTERM or SIGINT.
+///
+/// # Errors
+/// The signals' handlers cannot be installed.
+pub fn stop_request() -> io::Result<impl Future<Output = ()>> {
+    let (mut terminate, mut interrupt) = (signal(SignalKind::terminate())?, signal(SignalKind::interrupt())?);
+    Ok(async move {
+        tokio::select! {
+            _ = terminate.recv() => {}
+            _ = interrupt.recv() => {}
+        }
+    })
+}
+
 /// The stream of SIGHUP. Call this before [`notify_ready`]: until then the signal ends the process.
 ///
 /// # Errors
 /// The signal's handler cannot be installed.
-pub fn reload_requests() -> io::Result<Signal> {
+pub fn reload_requests() -> io::Result<Requests> {
     signal(SignalKind::hangup())
 }
 

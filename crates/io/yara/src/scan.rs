@@ -9,13 +9,12 @@ mod process;
 mod worker;
 
 use std::io::Write;
-use std::os::fd::AsFd;
-use std::os::unix::net::UnixStream;
 use std::process::ExitCode;
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use anyhow::Context as _;
+use confine::channel::{self, Socket};
 use confine::handover::{receive_item, receive_request, receive_text};
 use confine::sandbox;
 use serde::{Deserialize, Serialize};
@@ -155,12 +154,7 @@ pub fn run_if_child() -> Option<ExitCode> {
 /// # Errors
 /// It could not be confined, or its parent does not speak the protocol.
 fn serve() -> anyhow::Result<()> {
-    let socket = UnixStream::from(
-        std::io::stdin()
-            .as_fd()
-            .try_clone_to_owned()
-            .context("taking the socket")?,
-    );
+    let socket = channel::to_parent().context("taking the socket")?;
     let request: Request = receive_request(&socket).context("receiving the request")?;
     rustix::process::nice(NICENESS).context("giving way")?;
     let landlock = sandbox::enter(request.limits)?;
@@ -199,7 +193,7 @@ fn serve() -> anyhow::Result<()> {
 /// Scans batch after batch, until there are no more.
 fn scan_all(
     mut scanner: Scanner,
-    items: &Mutex<(UnixStream, u64)>,
+    items: &Mutex<(Socket, u64)>,
     memory: &Memory,
     request: &Request,
 ) -> anyhow::Result<()> {

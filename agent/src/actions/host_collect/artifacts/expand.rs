@@ -6,13 +6,11 @@
 use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::fs::{self, Metadata};
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use globset::{GlobBuilder, GlobMatcher};
 use host::Refusal;
 use host::confined::{Fence, code_of_io};
-use host::symlinks::target_of;
 use host::table::{Gaps, Query, other_homes};
 use tokio_util::sync::CancellationToken;
 
@@ -201,10 +199,10 @@ impl<'a> Expander<'a> {
         let metadata = self.look(&path, found)?;
         if !metadata.is_symlink() {
             return Some((path, metadata));
-        } else if metadata.uid() != 0 {
+        } else if !host::files::is_trusted_link(&metadata) {
             return found.keep(Err("symlink"));
         }
-        let (target, _) = target_of(&path, self.fence.mounts().remote())?;
+        let target = self.fence.resolve(&path).ok()?;
         let metadata = self.look(&target, found)?;
         Some((target, metadata))
     }

@@ -11,7 +11,8 @@ pub(crate) mod startup;
 
 use std::fs::File;
 use std::io::ErrorKind;
-use std::os::unix::fs::FileExt;
+
+use os::FileExt;
 
 use crate::confined::code_of_io;
 use crate::error::Refusal;

@@ -8,7 +8,7 @@
 mod entering;
 
 use std::collections::BTreeMap;
-use std::ffi::OsStr;
+use std::ffi::{OsStr, OsString};
 use std::fs::File;
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd};
 use std::os::unix::ffi::OsStrExt;
@@ -191,6 +191,17 @@ impl Fence {
         let folder = self.open(path, flags)?;
         refuse_pseudo(folder.as_fd())?;
         Ok(folder)
+    }
+
+    /// The names in a folder.
+    ///
+    /// # Errors
+    /// As [`Fence::open_folder`].
+    pub fn list(&self, folder: &Path) -> Result<impl Iterator<Item = Result<OsString, Refusal>>, Refusal> {
+        let entries = rustix::fs::Dir::new(self.open_folder(folder)?).map_err(code)?;
+        let names = entries
+            .map(|entry| Ok(OsStr::from_bytes(entry.map_err(code)?.file_name().to_bytes()).to_owned()));
+        Ok(names.filter(|name| !name.as_ref().is_ok_and(|name| name == "." || name == "..")))
     }
 
     /// Opens a regular file for reading.

@@ -13,6 +13,7 @@ use super::confined::Fence;
 use super::table::{Gaps, Query, journal_files};
 use super::tool;
 use crate::Refusal;
+pub use crate::common::journal::*;
 use crate::formats::journal::check_length;
 
 /// Where journald keeps its files.
@@ -27,22 +28,6 @@ pub struct Journal {
     output: UnixStream,
     /// Ends a read that waits. None: reads do not wait.
     cancel: Option<CancellationToken>,
-}
-
-/// Whether the policy's roots include the journal.
-pub fn is_within(fence: &Fence) -> bool {
-    FOLDERS.iter().any(|folder| fence.holds(Path::new(folder)))
-}
-
-/// Whether journald would give a file this name.
-pub fn is_file(path: &Path) -> bool {
-    path.extension()
-        .is_some_and(|end| end == "journal" || end == "journal~")
-}
-
-/// Whether systemd-journal-remote keeps the records of another host in this file.
-pub fn is_remote(path: &Path) -> bool {
-    path.parent().is_some_and(|folder| folder.ends_with("remote"))
 }
 
 /// The arguments with which `journalctl` reads every journal, and why it will lack records since then, if it will.

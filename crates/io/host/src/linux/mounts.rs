@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use rustix::fs::{Mode, OFlags, StatVfs};
+use rustix::fs::{Mode, OFlags};
 
 use super::symlinks::target_beneath;
 use crate::error::Refusal;
@@ -153,10 +153,16 @@ impl Mounts {
     }
 }
 
-/// The size of each file system. None: it does not answer.
-pub fn sizes(points: impl IntoIterator<Item = PathBuf>) -> Vec<Option<StatVfs>> {
+/// The size of each file system and its free room, in bytes. None: it does not answer.
+pub fn sizes(points: impl IntoIterator<Item = PathBuf>) -> Vec<Option<(u64, u64)>> {
     let points = Arc::from_iter(points);
-    let sizes = FILES.each_within(ANSWER_WITHIN, &points, |point| rustix::fs::statvfs(point).ok());
+    let sizes = FILES.each_within(ANSWER_WITHIN, &points, |point| {
+        let disk = rustix::fs::statvfs(point).ok()?;
+        Some((
+            disk.f_blocks.saturating_mul(disk.f_frsize),
+            disk.f_bavail.saturating_mul(disk.f_frsize),
+        ))
+    });
     sizes.into_iter().map(Option::flatten).collect()
 }
 

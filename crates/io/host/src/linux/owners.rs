@@ -46,6 +46,16 @@ impl Owners {
             .map_or_else(|| uid.to_string(), |(name, _)| name.clone())
     }
 
+    /// The name of the user that a process acts as.
+    pub fn of_process(&self, pid: i32) -> Option<String> {
+        super::process::uid(pid).map(|uid| self.name(uid))
+    }
+
+    /// The name of a file's owner.
+    pub fn of_file(&self, opened: &super::confined::RegularFile) -> String {
+        self.name(opened.stat.st_uid)
+    }
+
     /// The user's home folder.
     pub(crate) fn home(&self, uid: u32) -> Option<&Path> {
         self.by_uid.get(&uid).map(|(_, home)| home.as_path())

@@ -8,6 +8,11 @@ use rustix::thread::{CapabilitySet, capabilities};
 
 use super::confined::{Fence, open_folder_in};
 
+/// Whether the agent runs as root.
+pub fn is_administrator() -> bool {
+    rustix::process::geteuid().is_root()
+}
+
 /// `process.kill`.
 pub fn can_kill() -> Result<(), String> {
     pidfd_open(getpid(), PidfdFlags::empty()).map_err(|error| {

@@ -1,34 +1,18 @@
 //! What procfs says about a process, by its id. [`Running`] does the reading.
 
-use std::collections::HashMap;
 use std::ffi::OsStr;
 use std::fs::File;
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
-use std::time::Duration;
 
 use rustix::fs::{FileType, fstat};
-use tokio_util::sync::CancellationToken;
 
 use super::confined::{RegularFile, code, code_of_io};
-use super::hashing::{Hashed, hash};
 use super::running::{GONE, Running};
 use crate::ExactPath;
-use crate::error::{ActionError, Refusal};
-use crate::patterns::Patterns;
-use crate::threads::{FILES, Threads};
-
-/// The timeout for accessing a process's executable or memory.
-pub const ANSWER_WITHIN: Duration = Duration::from_secs(1);
-
-/// Executables larger than this are not hashed.
-const EXE_BYTES_MAX: u64 = 1 << 30;
-
-/// Of the command line, at most this much is read.
-pub const CMDLINE_BYTES_MAX: usize = 4096;
-
-/// Arguments shown, at most.
-const ARGUMENTS_MAX: usize = 64;
+pub use crate::common::process::*;
+use crate::error::Refusal;
+use crate::threads::FILES;
 
 /// Clock ticks a second in `/proc/PID/stat`: USER_HZ, a constant of the kernel's interface on every
 /// architecture that Cordon supports.
@@ -36,48 +20,6 @@ const TICKS_PER_SECOND: u64 = 100;
 
 /// Set in the flags of kernel threads (PF_KTHREAD, linux/sched.h).
 const KERNEL_THREAD: u64 = 0x0020_0000;
-
-/// One process, as `/proc/PID/stat` describes it.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Process {
-    /// Its id.
-    pub pid: i32,
-    /// The kernel's name of it (`comm`), at most 15 bytes.
-    pub name: String,
-    /// `R`, `S`, `D`, `Z`, ...
-    pub state: char,
-    /// Its parent's id.
-    pub ppid: i32,
-    /// When it started, in ticks since boot: with the pid it names one process for ever.
-    pub start_ticks: u64,
-    /// It has no program of its own.
-    pub kernel_thread: bool,
-    /// How many threads it has.
-    pub threads: u32,
-    /// Its processor time in the program.
-    pub user_ticks: u64,
-    /// Its processor time in the kernel.
-    pub system_ticks: u64,
-    /// The pages of memory that it uses.
-    pub resident_pages: u64,
-}
-
-impl Process {
-    /// Whether the process has exited and only waits to be reaped. The state alone is not enough: a main thread that
-    /// exits shows as a zombie while the other threads still run.
-    pub fn has_ended(&self) -> bool {
-        self.state == 'Z' && self.threads <= 1
-    }
-}
-
-/// The program that a process runs.
-#[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Executable {
-    /// As bytes; without the kernel's ` (deleted)`.
-    pub path: Vec<u8>,
-    /// The file is not in any folder any more.
-    pub deleted: bool,
-}
 
 impl Executable {
     /// From the target of the `link` in procfs. The file may be on an unreachable share, so it is only accessed if its
@@ -104,61 +46,6 @@ impl Executable {
     }
 }
 
-/// The hashes of programs. Many processes run one program, so each file is read once, whatever path it is known by.
-#[derive(Debug, Default)]
-pub struct ProgramHashes(HashMap<(u64, u64), Result<String, Refusal>>);
-
-impl ProgramHashes {
-    /// The SHA-256 of the file that a process was started from.
-    ///
-    /// # Errors
-    /// As [`hash_executable`].
-    pub fn of(&mut self, pid: i32, cancel: &CancellationToken) -> Result<String, Refusal> {
-        let opened = FILES.run_within(ANSWER_WITHIN, move || open_executable(pid));
-        let opened = opened.ok_or("not_responding")??;
-        let hash = || hash_opened(&opened, cancel).map(|hashed| hashed.sha256);
-        self.0
-            .entry((opened.stat.st_dev, opened.stat.st_ino))
-            .or_insert_with(hash)
-            .clone()
-    }
-}
-
-/// A filter on processes.
-#[derive(Debug)]
-pub struct ProcessFilter {
-    name: Option<Patterns>,
-    exe: Option<Patterns>,
-}
-
-impl ProcessFilter {
-    /// `name` is a glob on the process name or the executable's file name. `exe` is a glob on the executable's path.
-    ///
-    /// # Errors
-    /// `invalid_parameters`.
-    pub fn new(name: Option<&String>, exe: Option<&String>) -> Result<Self, ActionError> {
-        let glob = |field, glob: Option<&String>| {
-            glob.map(|glob| Patterns::new(field, std::slice::from_ref(glob)))
-                .transpose()
-        };
-        Ok(ProcessFilter {
-            name: glob("name", name)?,
-            exe: glob("exe", exe)?,
-        })
-    }
-
-    /// Whether the process, whose executable is at `exe`, matches the filter.
-    pub fn admits(&self, process: &Process, exe: &[u8]) -> bool {
-        let file_name = exe.rsplit(|byte| *byte == b'/').next().unwrap_or_default();
-        let named = self
-            .name
-            .as_ref()
-            .is_none_or(|glob| glob.matches(process.name.as_bytes(), b"") || glob.matches(file_name, b""));
-        let relative = exe.strip_prefix(b"/").unwrap_or(exe);
-        named && self.exe.as_ref().is_none_or(|glob| glob.matches(relative, exe))
-    }
-}
-
 /// Every process there is.
 ///
 /// # Errors
@@ -169,6 +56,35 @@ pub fn pids() -> std::io::Result<Vec<i32>> {
         .collect();
     pids.sort_unstable();
     Ok(pids)
+}
+
+/// Reads each process that is still there when its turn comes.
+///
+/// # Errors
+/// `/proc` cannot be read.
+pub fn all() -> std::io::Result<impl Iterator<Item = Process>> {
+    Ok(pids()?.into_iter().filter_map(read))
+}
+
+/// How a gap names a process.
+pub fn place(pid: i32) -> String {
+    format!("/proc/{pid}")
+}
+
+/// The working folder of a process.
+pub fn working_folder(pid: i32) -> Option<Vec<u8>> {
+    Running::open(pid).ok()?.link("cwd").ok()
+}
+
+/// The command line as one text.
+///
+/// # Errors
+/// As [`command_line`].
+pub fn command_text(pid: i32) -> Result<String, Refusal> {
+    let line = command_line(pid)?;
+    Ok(String::from_utf8_lossy(&line)
+        .trim_end_matches('\0')
+        .replace('\0', " "))
 }
 
 /// Reads one process. None: there is none of this id.
@@ -200,19 +116,6 @@ pub fn uid(pid: i32) -> Option<u32> {
 pub fn arguments(pid: i32) -> Vec<String> {
     let command = Running::open(pid).and_then(|running| running.read("cmdline", CMDLINE_BYTES_MAX));
     split_arguments(&command.unwrap_or_default())
-}
-
-/// The arguments in a command line, cut at the limit.
-pub fn split_arguments(command: &[u8]) -> Vec<String> {
-    let bytes = command.strip_suffix(b"\0").unwrap_or(command);
-    if bytes.is_empty() {
-        return Vec::new();
-    }
-    bytes
-        .split(|byte| *byte == 0)
-        .take(ARGUMENTS_MAX)
-        .map(|argument| ExactPath::new(argument).path)
-        .collect()
 }
 
 /// Returns the executable of a process, or `None` for a kernel thread, a zombie, or denied access.
@@ -253,27 +156,6 @@ pub fn is_hidden(pid: i32) -> bool {
     Running::open(pid).and_then(|running| running.link("exe")) == Err("denied")
 }
 
-/// Hashes the file that a process was started from, even if it has since been deleted or replaced.
-///
-/// # Errors
-/// A code, as for files; `not_responding` when it lies on a share that does not answer.
-pub fn hash_executable(
-    pid: i32,
-    threads: &'static Threads,
-    cancel: &CancellationToken,
-) -> Result<Hashed, Refusal> {
-    let opened = threads.run_within(ANSWER_WITHIN, move || open_executable(pid));
-    hash_opened(&opened.ok_or("not_responding")??, cancel)
-}
-
-/// The SHA-256 of an executable that was opened.
-///
-/// # Errors
-/// A code, as for files.
-pub fn hash_opened(opened: &RegularFile, cancel: &CancellationToken) -> Result<Hashed, Refusal> {
-    hash(&opened.file, &opened.stat, EXE_BYTES_MAX, cancel)
-}
-
 /// Opens the very file that a process was started from, also when it is in no folder any more. This one
 /// link of procfs is followed on purpose: the kernel made it, and no path leads to what is deleted.
 ///
@@ -296,11 +178,11 @@ pub fn open_executable(pid: i32) -> Result<RegularFile, Refusal> {
     Ok(RegularFile { file, stat })
 }
 
-/// When the host started, in milliseconds since 1970.
+/// The time from which ticks count: when the host started, in milliseconds since 1970.
 ///
 /// # Errors
 /// A code: `/proc/stat` cannot be read, or lacks it.
-pub fn boot_ms() -> Result<u64, Refusal> {
+pub fn tick_zero_ms() -> Result<u64, Refusal> {
     let stat = std::fs::read_to_string("/proc/stat").map_err(|error| code_of_io(&error))?;
     let seconds: Option<u64> = stat
         .lines()
@@ -374,7 +256,7 @@ mod tests {
         assert!(!arguments(pid).is_empty());
         assert_eq!(uid(pid), Some(rustix::process::geteuid().as_raw()));
         let now_ms = program::now_ms();
-        let started_ms = boot_ms().expect("known") + ticks_to_ms(me.start_ticks);
+        let started_ms = tick_zero_ms().expect("known") + ticks_to_ms(me.start_ticks);
         assert!(
             now_ms.abs_diff(started_ms) < 24 * 3600 * 1000,
             "{started_ms} and {now_ms}"

@@ -16,19 +16,8 @@ use rustix::fs::{AtFlags, Dir, FileType, Stat, statat};
 use tokio_util::sync::CancellationToken;
 
 use super::confined::{self, Fence, RegularFile};
+pub use crate::common::walk::*;
 use crate::error::{ActionError, Refusal};
-use crate::missing::MissingTargets;
-use crate::patterns::Patterns;
-
-/// Folders nested deeper than this are listed as `too_deep`.
-const DEPTH_MAX: usize = 128;
-
-/// A walk ends, truncated, after this many entries.
-const VISITED_MAX: u64 = 20_000_000;
-
-/// The maximum number of `link_outside` reports. One is enough to show that there is more to search. Container images
-/// have thousands, which would crowd out other problems.
-const LINKS_MAX: usize = 20;
 
 /// A regular file found by the walk.
 pub struct Entry<'a> {
@@ -40,38 +29,6 @@ pub struct Entry<'a> {
     pub absolute: &'a [u8],
     /// The file's metadata.
     pub stat: &'a Stat,
-}
-
-/// What a walk looks for.
-#[derive(Clone, Copy)]
-pub struct Selection<'a> {
-    /// Files and whole folders that are skipped.
-    pub exclude: &'a Patterns,
-    /// Whether the visitor would want the target of a link under this path. If the walk does not reach it, that is a problem.
-    pub wants_linked: &'a dyn Fn(&Entry<'_>) -> bool,
-    /// The visitor opens those targets itself, so it gets every such link, not only the first ones.
-    pub opens_linked: bool,
-}
-
-/// An event that a walk passes to its visitor.
-pub enum Step<'a> {
-    /// A regular file.
-    File(Entry<'a>),
-    /// Something could not be looked at.
-    Problem(&'a [u8], Refusal),
-}
-
-/// How a walk ended.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Walked {
-    /// Entries looked at, folders included.
-    pub visited: u64,
-    /// The visitor, or the limit on entries, ended it early.
-    pub stopped: bool,
-    /// Roots that could not be read at all.
-    pub unseen: MissingTargets,
-    /// How many links were reported.
-    links: usize,
 }
 
 struct Level {
@@ -88,56 +45,6 @@ impl Entry<'_> {
     pub fn open(&self) -> Result<RegularFile, Refusal> {
         confined::open_file_in(self.folder, self.name)
     }
-}
-
-/// Walks `roots` within the fence and passes every regular file to `visit`.
-///
-/// # Errors
-/// `cancelled`. All other errors are passed to `visit` as problems.
-pub fn walk(
-    fence: &Fence,
-    roots: &[impl AsRef<Path>],
-    selection: Selection<'_>,
-    cancel: &CancellationToken,
-    mut visit: impl FnMut(Step<'_>) -> ControlFlow<()>,
-) -> Result<Walked, ActionError> {
-    let mut walked = Walked::default();
-    let mut narrowed = Vec::new();
-    for wanted in roots {
-        // Normalized like all reported paths: without a last `/` and the like.
-        let wanted: PathBuf = wanted.as_ref().components().collect();
-        let (starts, refusal) = fence.narrow(&wanted);
-        narrowed.push((wanted.clone(), starts, refusal));
-        if let Some(refusal) = refusal
-            && visit(Step::Problem(wanted.as_os_str().as_bytes(), refusal)).is_break()
-        {
-            walked.stopped = true;
-            return Ok(walked);
-        }
-    }
-    // The roots are resolved, because a root may lie behind links that the host's owner chose.
-    let real: Vec<PathBuf> = narrowed
-        .iter()
-        .flat_map(|(_, starts, _)| starts)
-        .filter_map(|start| Some(fence.target_of(start)?.0))
-        .collect();
-    for (wanted, starts, mut refusal) in narrowed {
-        let mut is_seen = false;
-        for start in starts {
-            let opened = walk_one(fence, &start, &real, selection, cancel, &mut visit, &mut walked)?;
-            match opened {
-                Ok(()) => is_seen = true,
-                Err(reason) => refusal = Some(reason),
-            }
-            if walked.stopped {
-                return Ok(walked);
-            }
-        }
-        if let Some(refusal) = refusal.filter(|_| !is_seen) {
-            walked.unseen.add_path(wanted.as_os_str().as_bytes(), refusal);
-        }
-    }
-    Ok(walked)
 }
 
 /// The type of a symlink's target, if it is wanted and the walk of `roots` does not visit it. `wants` judges a file by
@@ -177,7 +84,7 @@ fn unvisited_target(
 }
 
 /// Walks one tree. The inner error means that the root was unreadable; it has already been passed to `visit`.
-fn walk_one(
+pub(crate) fn walk_one(
     fence: &Fence,
     root: &Path,
     roots: &[PathBuf],
@@ -346,6 +253,7 @@ mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
 
     use super::*;
+    use crate::patterns::Patterns;
 
     fn nothing() -> Patterns {
         Patterns::new("exclude", &[]).expect("no globs")

@@ -3,8 +3,6 @@
 use std::fs::File;
 use std::io::Write as _;
 
-use rustix::fs::{MemfdFlags, memfd_create};
-
 use super::{Answer, Item, Killer, Limits, Match, Outcome, Request, StartError, Worker};
 
 /// Why content was not scanned to its end.
@@ -66,7 +64,7 @@ pub fn scan_bytes(
 }
 
 fn memory_file(content: &[u8]) -> std::io::Result<File> {
-    let mut file = File::from(memfd_create("scanned", MemfdFlags::CLOEXEC)?);
+    let mut file = os::memory_file("scanned")?;
     file.write_all(content)?;
     Ok(file)
 }

@@ -7,6 +7,7 @@ pub(crate) mod diag;
 mod holders;
 mod namespaces;
 mod parse;
+mod search;
 
 use std::fs::File;
 use std::io::{BufRead, BufReader};
@@ -14,10 +15,12 @@ use std::net::{IpAddr, SocketAddr};
 
 pub use holders::{Holder, Holders};
 pub use namespaces::Namespaces;
+pub use search::search;
 
 use self::diag::{ALL_STATES, Diag};
 use super::confined::{code, code_of_io};
 use super::table::Gaps;
+pub use crate::common::sockets::Connection;
 
 /// The folder of the calling thread.
 pub const OWN_FOLDER: &str = "/proc/thread-self";

@@ -11,7 +11,7 @@ use crate::{ActionError, process};
 /// # Errors
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
-    let boot_ms = process::boot_ms().map_err(|code| ActionError::new(code, "cannot read /proc/stat"))?;
+    let boot_ms = process::tick_zero_ms().map_err(|code| ActionError::new(code, "cannot read /proc/stat"))?;
     let files = StateFiles::new(&query.fence);
     for container in containers::running(rows.gaps())? {
         let (described, pid) = (files.describe(&container, rows.gaps()), container.first.pid);
@@ -37,4 +37,21 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
         })?;
     }
     Ok(())
+}
+
+impl Query<'_> {
+    /// Asks only about one container. A table with the column `container` keeps its rows, any other reads its files.
+    ///
+    /// # Errors
+    /// As [`crate::confined::Fence::enter`].
+    pub fn narrow_to_container(&mut self, table: &str, name: &str) -> Result<(), crate::Refusal> {
+        if catalogue::table::find(table).is_none_or(|table| table.column("container").is_none()) {
+            self.fence = self.fence.enter(name)?;
+            return Ok(());
+        }
+        let id = self.fence.container(name)?.short_id();
+        let ids = Vec::from_iter(self.wants("container", id).then(|| id.into()));
+        self.equals.insert("container".to_owned(), ids);
+        Ok(())
+    }
 }

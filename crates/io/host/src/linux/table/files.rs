@@ -8,11 +8,10 @@ use std::path::{Path, PathBuf};
 use catalogue::table::files::File;
 use rustix::fs::{AtFlags, FileType, StatxFlags, readlinkat, statx};
 
-use super::system::disk::{Folder, HASHED_BYTES_MAX, is_recent, present, shown};
+use super::system::disk::{Folder, is_recent, present, shown};
 use super::system::{traits, tree, users};
-use super::{Gaps, Query, Rows, Stop, text};
+use super::{Gaps, Query, Rows, Stop, hash_of, text};
 use crate::confined::code;
-use crate::hashing::hash;
 use crate::times::changed_ms;
 use crate::{ExactPath, Refusal};
 
@@ -130,19 +129,6 @@ impl Lister<'_> {
         }
         Ok(Some(row))
     }
-}
-
-/// The file's hash, and whether it is secret.
-///
-/// # Errors
-/// Why it cannot be read.
-pub fn hash_of(query: &Query<'_>, path: &Path) -> Result<(String, bool), Refusal> {
-    let opened = query.fence.open_file(path)?;
-    let hashed = hash(&opened.file, &opened.stat, HASHED_BYTES_MAX, &query.cancel)?;
-    let is_secret = query
-        .secrets
-        .is_some_and(|check| check(path.as_os_str().as_bytes(), opened).is_err());
-    Ok((hashed.sha256, is_secret))
 }
 
 fn type_name(kind: FileType) -> &'static str {

@@ -143,7 +143,7 @@ fn module(line: &str) -> Option<Row> {
 }
 
 fn programs(gaps: &mut Gaps) -> Vec<Row> {
-    let boot_ms = process::boot_ms()
+    let boot_ms = process::tick_zero_ms()
         .map_err(|code| gaps.add("/proc/stat", code))
         .ok();
     let programs = bpf::programs().map_err(|error| gaps.add("BPF programs", code(error)));

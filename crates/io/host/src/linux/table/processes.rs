@@ -23,7 +23,7 @@ const MAPS_BYTES_MAX: usize = 16 << 20;
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
     let mut reader = Reader {
         query,
-        boot_ms: process::boot_ms().map_err(|code| ActionError::new(code, "cannot read /proc/stat"))?,
+        boot_ms: process::tick_zero_ms().map_err(|code| ActionError::new(code, "cannot read /proc/stat"))?,
         owners: Owners::read(),
         hashes: ProgramHashes::default(),
         parents: HashMap::new(),

@@ -13,6 +13,7 @@ use rustix::fs::{AtFlags, Dir, FileType, OFlags, Stat, fcntl_setfl, fstat, stata
 
 use crate::Refusal;
 use crate::confined::{RegularFile, code, code_of_io};
+pub(crate) use crate::table::HASHED_BYTES_MAX;
 use crate::table::{Gaps, Query, text};
 use crate::times::changed_ms;
 
@@ -20,8 +21,6 @@ use crate::times::changed_ms;
 pub const TEXT_BYTES_MAX: u64 = 4 << 20;
 /// The most bytes of a file that is a database, such as `/etc/passwd` or dpkg's `status`.
 pub const DATABASE_BYTES_MAX: u64 = 64 << 20;
-/// The most bytes of a file whose hash is only a column.
-pub const HASHED_BYTES_MAX: u64 = 1 << 30;
 /// The most entries that are read from one folder.
 const FOLDER_ENTRIES_MAX: usize = 1_000_000;
 /// The most paths that one pattern gives.

@@ -1,7 +1,6 @@
 //! Where a table puts its rows and its gaps.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::table::Row;
@@ -9,6 +8,7 @@ use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
 use super::Query;
+use crate::path::bytes_of;
 use crate::{ActionError, MissingTargets, Refusal};
 
 /// The most gaps that are remembered. An output names fewer, and says that there are more.
@@ -66,13 +66,13 @@ impl Gaps {
 
     /// Notes a gap that the query named. The task then fails, unless it has `missing: allow`.
     pub fn add_missing(&mut self, path: impl AsRef<Path>, code: Refusal) {
-        self.missing.add_path(path.as_ref().as_os_str().as_bytes(), code);
+        self.missing.add_path(&bytes_of(path.as_ref()), code);
         self.add(path, code);
     }
 }
 
 impl<'a, R: Row> Rows<'a, R> {
-    pub(super) fn new(query: &'a Query<'_>, take: &'a mut dyn FnMut(R) -> bool) -> Self {
+    pub(crate) fn new(query: &'a Query<'_>, take: &'a mut dyn FnMut(R) -> bool) -> Self {
         Rows {
             equals: &query.equals,
             cancel: &query.cancel,
@@ -112,7 +112,7 @@ impl<'a, R: Row> Rows<'a, R> {
         &mut self.gaps
     }
 
-    pub(super) fn into_gaps(self) -> Gaps {
+    pub(crate) fn into_gaps(self) -> Gaps {
         self.gaps
     }
 }

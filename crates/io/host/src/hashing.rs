@@ -2,14 +2,13 @@
 
 use std::fs::File;
 use std::io::{ErrorKind, Read};
-use std::os::fd::AsFd;
 
-use rustix::fs::{Advice, Stat, fadvise, fstat};
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
-use super::confined::{code, code_of_io};
+use crate::confined::code_of_io;
 use crate::error::Refusal;
+use crate::files::{self, Stat};
 
 /// A file larger than this is not hashed (`too_large`): at the speed of one core it would keep a task
 /// busy for minutes. Sparse files pretend to be of any size.
@@ -43,8 +42,7 @@ pub fn hash(
     if expected_bytes > bytes_max {
         return Err("too_large");
     }
-    // This is only a hint, so failure is harmless.
-    let _ = fadvise(file, 0, None, Advice::Sequential);
+    files::read_ahead(file);
     let mut reader = file.take(expected_bytes);
     let mut chunk = vec![0u8; CHUNK_BYTES];
     let mut digest = Sha256::new();
@@ -63,7 +61,7 @@ pub fn hash(
             Err(error) => return Err(code_of_io(&error)),
         }
     }
-    let after = fstat(file.as_fd()).map_err(code)?;
+    let after = files::stat(file).map_err(|error| code_of_io(&error))?;
     let changed_during_read = size_bytes != expected_bytes || state(before) != state(&after);
     Ok(Hashed {
         sha256: hex::encode(digest.finalize()),

@@ -5,21 +5,18 @@
 
 use std::collections::BTreeSet;
 use std::io;
-use std::os::fd::OwnedFd;
 
-use rustix::io::Errno;
-use rustix::process::{Pid, PidfdFlags, Signal, pidfd_open, pidfd_send_signal};
-
-use super::process::{self, Process};
+use crate::process::{self, Process};
+use crate::signal::{Handle, Signal};
 
 /// The maximum number of descendants.
 const DESCENDANTS_MAX: usize = 4096;
 
-/// A stopped process, held by a pidfd to guard against PID reuse.
+/// A stopped process, held by a handle to guard against PID reuse.
 #[derive(Debug)]
 pub struct Stopped {
     /// The handle used to signal the process.
-    pub pidfd: OwnedFd,
+    pub handle: Handle,
     /// The state of the process when it was found.
     pub process: Process,
 }
@@ -35,7 +32,7 @@ pub struct Descendants {
 
 /// Stops a process and all its descendants. A descendant that the agent may not stop is still returned, so the caller
 /// sees the permission error when it tries to kill it.
-pub fn stop_with_descendants(top: &OwnedFd, pid: i32) -> Descendants {
+pub fn stop_with_descendants(top: &Handle, pid: i32) -> Descendants {
     let mut found = Descendants::default();
     if let Err(why) = stop(top).and_then(|()| found.search(pid)) {
         found.problem = Some(why.to_string());
@@ -48,7 +45,7 @@ impl Descendants {
         let mut known = BTreeSet::from([top]);
         loop {
             let before = known.len();
-            for process in process::pids()?.into_iter().filter_map(process::read) {
+            for process in process::all()? {
                 if !known.contains(&process.ppid) || known.contains(&process.pid) || process.has_ended() {
                     continue;
                 }
@@ -70,35 +67,30 @@ impl Descendants {
 }
 
 /// Resumes stopped processes, ignoring those that have exited.
-pub fn resume<'a>(stopped: impl IntoIterator<Item = &'a OwnedFd>) {
-    for pidfd in stopped {
-        let _ = pidfd_send_signal(pidfd, Signal::CONT);
+pub fn resume<'a>(stopped: impl IntoIterator<Item = &'a Handle>) {
+    for handle in stopped {
+        let _ = handle.send(Signal::Continue);
     }
 }
 
-/// Opens a pidfd for the process and stops it. Returns `None` if it has exited.
+/// Opens a handle for the process and stops it. Returns `None` if it has exited.
 fn hold(process: Process) -> io::Result<Option<Stopped>> {
-    let Some(pid) = Pid::from_raw(process.pid) else {
+    let Some(handle) = Handle::open(process.pid).map_err(|error| io::Error::other(error.message))? else {
         return Ok(None);
     };
-    let pidfd = match pidfd_open(pid, PidfdFlags::empty()) {
-        Ok(pidfd) => pidfd,
-        Err(Errno::SRCH) => return Ok(None),
-        Err(why) => return Err(why.into()),
-    };
-    // The PID may have been reused before the pidfd was opened.
+    // The PID may have been reused before the handle was opened.
     let is_it = process::read(process.pid)
         .is_some_and(|now| now.start_ticks == process.start_ticks && now.ppid == process.ppid);
     if !is_it {
         return Ok(None);
     }
-    stop(&pidfd)?;
-    Ok(Some(Stopped { pidfd, process }))
+    stop(&handle)?;
+    Ok(Some(Stopped { handle, process }))
 }
 
-fn stop(pidfd: &OwnedFd) -> io::Result<()> {
-    match pidfd_send_signal(pidfd, Signal::STOP) {
-        Ok(()) | Err(Errno::SRCH | Errno::PERM) => Ok(()),
-        Err(why) => Err(why.into()),
+fn stop(handle: &Handle) -> io::Result<()> {
+    match handle.send(Signal::Stop) {
+        Err(why) if why.kind() != io::ErrorKind::PermissionDenied => Err(why),
+        _ => Ok(()),
     }
 }

@@ -1,7 +1,6 @@
 //! What a table is asked, and its way to the files.
 
 use std::collections::BTreeMap;
-use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
@@ -9,6 +8,7 @@ use tokio_util::sync::CancellationToken;
 
 use crate::Refusal;
 use crate::confined::{Fence, RegularFile};
+use crate::path::bytes_of;
 
 /// Passes on a file that was opened by this path, or refuses it as `secret`.
 pub type SecretCheck<'a> = &'a dyn Fn(&[u8], RegularFile) -> Result<RegularFile, Refusal>;
@@ -55,21 +55,6 @@ impl Query<'_> {
         }
     }
 
-    /// Asks only about one container. A table with the column `container` keeps its rows, any other reads its files.
-    ///
-    /// # Errors
-    /// As [`Fence::enter`].
-    pub fn narrow_to_container(&mut self, table: &str, name: &str) -> Result<(), Refusal> {
-        if catalogue::table::find(table).is_none_or(|table| table.column("container").is_none()) {
-            self.fence = self.fence.enter(name)?;
-            return Ok(());
-        }
-        let id = self.fence.container(name)?.short_id();
-        let ids = Vec::from_iter(self.wants("container", id).then(|| id.into()));
-        self.equals.insert("container".to_owned(), ids);
-        Ok(())
-    }
-
     /// Whether `include` has this value.
     pub fn includes(&self, extra: &str) -> bool {
         self.include.iter().any(|included| included == extra)
@@ -93,7 +78,7 @@ impl Query<'_> {
     pub fn open(&self, path: &Path) -> Result<RegularFile, Refusal> {
         let opened = self.open_unshown(path)?;
         match self.secrets {
-            Some(check) => check(path.as_os_str().as_bytes(), opened),
+            Some(check) => check(&bytes_of(path), opened),
             None => Ok(opened),
         }
     }

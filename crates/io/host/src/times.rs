@@ -1,6 +1,6 @@
 //! The times of files.
 
-use rustix::fs::Stat;
+use crate::files::Stat;
 
 /// When a file last changed, in milliseconds since 1970: the later of its mtime and ctime.
 ///

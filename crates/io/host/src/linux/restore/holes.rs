@@ -13,7 +13,7 @@ use tokio_util::sync::CancellationToken;
 const HOLE_BYTES: usize = 512 << 10;
 
 /// Punches holes in all files of a private tree.
-pub(super) fn punch(tree: &Path, cancel: &CancellationToken) -> io::Result<()> {
+pub fn punch(tree: &Path, cancel: &CancellationToken) -> io::Result<()> {
     // restic makes no folder if nothing matches.
     let mut pending = Vec::from_iter(tree.exists().then(|| tree.to_owned()));
     while let Some(path) = pending.pop().filter(|_| !cancel.is_cancelled()) {

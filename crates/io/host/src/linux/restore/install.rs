@@ -10,9 +10,10 @@ use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt, fchown};
 use std::path::{Path, PathBuf};
 
-use host::confined::open_folder_in;
-use host::tool;
 use tokio_util::sync::CancellationToken;
+
+use crate::confined::open_folder_in;
+use crate::tool;
 
 const STAGING: &str = ".cordon-restore";
 
@@ -20,7 +21,7 @@ const STAGING: &str = ".cordon-restore";
 const DEPTH_MAX: usize = 256;
 
 /// A folder that only the agent can enter, within the destination. It is removed when it is dropped.
-pub(super) struct Staging {
+pub struct Staging {
     pub destination: File,
     folder: File,
 }
@@ -60,7 +61,7 @@ impl Drop for Staging {
 }
 
 /// Merges staged trees into their destinations, and counts the regular files.
-pub(super) struct Installer {
+pub struct Installer {
     /// The device and inode of entries that are never replaced.
     kept: Vec<(u64, u64)>,
     cancel: CancellationToken,
@@ -148,7 +149,7 @@ impl Installer {
             return Err(io::Error::other(format!("copying to {}: {why}", shown.display())));
         }
         self.merge(&staging.content(), destination, shown)?;
-        Ok(rustix::fs::syncfs(destination)?)
+        super::sync_file_system(destination)
     }
 
     fn count(&mut self, tree: &Path) -> io::Result<()> {
@@ -169,7 +170,7 @@ impl Installer {
 }
 
 /// Gives an existing folder the owner and the mode that it has in the backup.
-pub(super) fn copy_access(staged: &Metadata, folder: &File) -> io::Result<()> {
+pub fn copy_access(staged: &Metadata, folder: &File) -> io::Result<()> {
     fchown(folder, Some(staged.uid()), Some(staged.gid()))?;
     folder.set_permissions(staged.permissions())
 }

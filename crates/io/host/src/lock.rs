@@ -1,11 +1,8 @@
 //! Locks on folders.
 
-use std::os::fd::OwnedFd;
+use std::fs::{File, TryLockError};
 use std::path::Path;
 use std::time::Duration;
-
-use rustix::fs::{FlockOperation, Mode, OFlags, flock, open};
-use rustix::io::Errno;
 
 use crate::error::ActionError;
 
@@ -13,7 +10,7 @@ use crate::error::ActionError;
 pub const LOCK_EVERY: Duration = Duration::from_millis(5);
 
 /// An exclusive lock, across processes, on the state in a folder.
-pub struct Lock(#[expect(dead_code, reason = "closing it lets the next one in")] OwnedFd);
+pub struct Lock(#[expect(dead_code, reason = "closing it lets the next one in")] File);
 
 impl Lock {
     /// Waits for the lock and takes it.
@@ -34,22 +31,17 @@ impl Lock {
     /// # Errors
     /// `io`: there is no state folder.
     pub fn try_take(state_dir: &Path) -> Result<Option<Lock>, ActionError> {
-        let failed = |error: Errno| {
+        let failed = |error| {
             ActionError::io(
                 &format!("locking the state folder {}", state_dir.display()),
-                &error.into(),
+                &error,
             )
         };
-        let folder = open(
-            state_dir,
-            OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC,
-            Mode::empty(),
-        )
-        .map_err(failed)?;
-        match flock(&folder, FlockOperation::NonBlockingLockExclusive) {
+        let folder = os::open_folder_lock(state_dir).map_err(failed)?;
+        match folder.try_lock() {
             Ok(()) => Ok(Some(Lock(folder))),
-            Err(Errno::WOULDBLOCK) => Ok(None),
-            Err(error) => Err(failed(error)),
+            Err(TryLockError::WouldBlock) => Ok(None),
+            Err(TryLockError::Error(error)) => Err(failed(error)),
         }
     }
 }

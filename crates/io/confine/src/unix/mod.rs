@@ -1,0 +1,3 @@
+//! Children on Unix.
+
+pub mod channel;

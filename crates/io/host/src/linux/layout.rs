@@ -1,0 +1,58 @@
+//! Where Linux keeps things.
+
+use std::path::PathBuf;
+
+use super::confined::Fence;
+
+/// For each name: its files on Debian and Red Hat within [`logs`], and its matches for `journalctl`.
+pub const NAMED_LOGS: [(&str, &[&str], &[&str]); 6] = [
+    ("audit", &["audit/audit.log"], &["_TRANSPORT=audit"]),
+    ("journal", &[], &[]),
+    ("kernel", &["kern.log"], &["_TRANSPORT=kernel"]),
+    (
+        "security",
+        &["auth.log", "secure"],
+        &["SYSLOG_FACILITY=4", "SYSLOG_FACILITY=10"],
+    ),
+    ("sysmon", &[], &["SYSLOG_IDENTIFIER=sysmon"]),
+    ("system", &["syslog", "messages"], &["--system"]),
+];
+
+/// The agent's configuration.
+pub fn agent_config() -> PathBuf {
+    "/etc/cordon/agent.toml".into()
+}
+
+/// The folder of the logs.
+pub fn logs() -> PathBuf {
+    "/var/log".into()
+}
+
+/// The folders in which intruders usually leave files.
+pub fn hiding_places() -> Vec<PathBuf> {
+    [
+        "/tmp",
+        "/var/tmp",
+        "/dev/shm",
+        "/home",
+        "/root",
+        "/opt",
+        "/srv",
+        "/var/www",
+        "/usr/local",
+        "/usr/bin",
+        "/usr/sbin",
+    ]
+    .map(PathBuf::from)
+    .into()
+}
+
+/// Patterns of the folders that usually have secret files.
+pub fn secret_places() -> Vec<String> {
+    ["/", "/root", "/home/*"].map(str::to_owned).into()
+}
+
+/// The folders of container runtimes.
+pub fn container_stores(fence: &Fence) -> Vec<PathBuf> {
+    super::containers::StateFiles::new(fence).into_folders()
+}
