@@ -121,6 +121,10 @@ impl Policy {
             let message = format!("{action} runs on the coordinator, not on a host");
             return failure(NOT_IMPLEMENTED, message);
         }
+        let os = std::env::consts::OS;
+        if !known.runs_on_platform(os) {
+            return failure("unsupported", known.missing_on(os));
+        }
         let parameters: serde_json::Value = match serde_json::from_str(&assignment.parameters_json) {
             Ok(parameters) => parameters,
             Err(error) => {

@@ -51,7 +51,9 @@ use crate::context::Context;
 
 /// The actions of this build, sorted.
 pub fn supported() -> Vec<&'static str> {
-    SUPPORTED.to_vec()
+    let is_here =
+        |name: &&str| catalogue::find(name).is_some_and(|known| known.runs_on_platform(std::env::consts::OS));
+    SUPPORTED.iter().copied().filter(is_here).collect()
 }
 
 const SUPPORTED: &[&str] = &[

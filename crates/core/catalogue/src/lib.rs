@@ -80,6 +80,9 @@ pub use schema::{Parameter, REQUEST_PATH_PATTERN};
 pub use typed::{canonical, kind_of};
 pub use units::{format_clock_offset, format_duration, parse_duration, parse_size};
 
+/// The operating systems of agents.
+pub const PLATFORMS: &[&str] = &["linux", "windows"];
+
 /// The error code of a task whose action is newer than the program that should carry it out.
 pub const NOT_IMPLEMENTED: &str = "not_implemented";
 
@@ -236,6 +239,20 @@ pub fn all() -> &'static [Action] {
 }
 
 impl Action {
+    /// Tells people that agents on this operating system lack the action, and what to do.
+    pub fn missing_on(&self, os: &str) -> String {
+        let advice = match self.device_parameter() {
+            Some(_) => "order it from the host's EDR, with `connection`",
+            None => "leave such hosts out",
+        };
+        format!("agents on {os} have no {}: {advice}", self.name)
+    }
+
+    /// Whether agents on this operating system have the action.
+    pub fn runs_on_platform(&self, os: &str) -> bool {
+        self.platforms.contains(&os)
+    }
+
     /// The JSON Schema (draft 2020-12) of the parameters: always an object.
     pub fn parameters_schema(&self) -> &Value {
         &self.schemas().parameters

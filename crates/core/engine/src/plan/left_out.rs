@@ -92,7 +92,8 @@ impl<'a> HostExclusions<'a> {
         .collect()
     }
 
-    fn passes_by(&self, step: u16, host: &AgentId) -> bool {
+    /// Whether the step does nothing on this host.
+    pub fn passes_by(&self, step: u16, host: &AgentId) -> bool {
         let step = &self.0[usize::from(step)];
         step.is_ruled_out || step.skipped.contains_key(host) || step.left_out.contains_key(host)
     }

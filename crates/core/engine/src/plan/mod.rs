@@ -16,6 +16,7 @@ mod firing_key;
 mod frozen;
 mod gate;
 mod left_out;
+mod platforms;
 mod policy;
 mod step;
 pub(crate) mod untrusted_targeting;
@@ -240,6 +241,7 @@ fn make_plan(
     let mut warnings = left_out.clone();
     warnings.extend(unconfirmed);
     warn(&hosts, &steps, &mut warnings);
+    warnings.extend(platforms::warnings(&steps, &targets, &ways, cluster_view));
     warnings.extend(policy::not_covered_by_glass(&steps, &targets, cluster_view));
     let copied = |host: &PlannedHost| cluster_view.get(&host.id)?.copied.clone();
     let touched = hosts.iter().filter(|host| host.is_touched);

@@ -377,3 +377,20 @@ steps: {look: {do: host.info, targets: next}}
     let plan = planned(text, &json!({"host": "edr-1"}), &ClusterView::of(&large_fleet())).expect("a plan");
     assert_eq!(json!(plan.targets), json!({"next": ["h2"]}));
 }
+
+#[test]
+fn platforms_that_lack_a_step_are_named_and_keep_their_tasks() {
+    let mut view = cluster_view();
+    view.agents[1].facts = r#"{"os":"windows"}"#.into();
+    let names_it = |plan: &Plan| {
+        plan.warnings.iter().any(|text| {
+            text.starts_with("step cut will fail on h2, because agents on windows have no host.isolate")
+        })
+    };
+    let plan = planned(CONTAIN, &json!({}), &view).unwrap();
+    assert!(names_it(&plan), "{:?}", plan.warnings);
+    assert!(plan.steps.iter().all(|step| step.tasks == Some(2)));
+
+    let guarded = CONTAIN.replace("needs: [look]", "when: target.os == 'linux'");
+    assert!(!names_it(&planned(&guarded, &json!({}), &view).unwrap()));
+}
