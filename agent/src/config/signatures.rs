@@ -76,7 +76,10 @@ fn read_roots(file: &Path) -> Result<Roots, String> {
 /// A mistyped pattern would fit nothing, and so protect nothing.
 pub(super) fn check_pattern(pattern: &str) -> Result<(), String> {
     values::config::single_entry(pattern)?;
-    let is_path = !pattern.is_empty() && pattern.split('/').all(|name| !["..", "~"].contains(&name));
+    let is_path = !pattern.is_empty()
+        && pattern
+            .split(['/', '\\'])
+            .all(|name| !["..", "~"].contains(&name));
     match is_path && !pattern.contains("**") && !pattern.contains(['?', '[', '{']) {
         true => Ok(()),
         false => Err(format!(

@@ -92,6 +92,7 @@ fn check_flags(args: &Hunt) -> Result<()> {
     for (flag, paths) in [("--root", &args.roots), ("--log", &args.logs)] {
         if let Some(path) = paths
             .iter()
+            .map(|path| values::path::canonical(path))
             .find(|path| !path.starts_with('/') || path.split('/').any(|part| part == ".."))
         {
             return Err(

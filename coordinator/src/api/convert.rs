@@ -571,7 +571,7 @@ pub(crate) fn path_for_people(path: &[u8]) -> String {
             text.push_str(&format!("\\x{byte:02x}"));
         }
     }
-    text
+    values::path::for_people(&text).into_owned()
 }
 
 #[cfg(test)]

@@ -237,7 +237,7 @@ fn collect_artifacts(
     limits: &CollectFlags,
     flags: &RunFlags,
 ) -> Result<Order> {
-    let has_path = |word: &&String| word.starts_with('/') || word.contains(":/");
+    let has_path = |word: &&String| word.starts_with('/') || word.contains(":/") || word.contains(":\\");
     if let Some(word) = hosts.iter().find(has_path) {
         let message = format!("`{word}` has a path, but `--artifact` takes only hosts");
         return Err(usage(message).with_hint("collect paths with a command of their own"));

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use values::path::canonical;
+
 use crate::{commands::hosts::usage, error::Result};
 
 /// Every path is meant on every host.
@@ -14,7 +16,8 @@ pub(super) struct Places {
 impl Places {
     pub(super) fn parse(words: &[String]) -> Result<Places> {
         let (mut hosts, mut paths, mut pairs) = (Vec::new(), Vec::new(), BTreeSet::new());
-        for word in words {
+        let respelled = Vec::from_iter(words.iter().map(|word| respell_drive(word)));
+        for word in &respelled {
             let (host, path) = match word.find(":/") {
                 _ if word.starts_with('/') => (None, Some(word.as_str())),
                 Some(at) => (Some(&word[..at]), Some(&word[at + 1..])),
@@ -40,6 +43,20 @@ impl Places {
     }
 }
 
+/// Writes `pc:C:\x` as `pc:/C:/x`. Without a backslash, `c:/x` is on the host `c`, and `fd00::c:/x` on that address.
+fn respell_drive(word: &str) -> String {
+    let before_drive = word
+        .find(":\\")
+        .map_or(word.find(':'), |colon| colon.checked_sub(2));
+    match before_drive.and_then(|at| word.split_at_checked(at + 1)) {
+        _ if word.get(1..3) == Some(":\\") => canonical(word).into_owned(),
+        Some((host, path)) if host.ends_with(':') && !host.contains('/') => {
+            format!("{host}{}", canonical(path))
+        }
+        _ => word.to_owned(),
+    }
+}
+
 fn relative(word: &str) -> crate::error::CliError {
     usage(format!("`{word}` has no absolute path")).with_hint("write HOST:/PATH, such as web-2:/tmp")
 }
@@ -57,6 +74,10 @@ mod tests {
         for (line, hosts, paths) in [
             ("a:/x:/y a:/z", &["a"][..], &["/x:/y", "/z"][..]),
             ("a:/x b:/x", &["a", "b"], &["/x"]),
+            (r"pc:C:\Users\ pc:d:/x", &["pc"], &["/C:/Users/", "/D:/x"]),
+            (r"pc C:\x", &["pc"], &["/C:/x"]),
+            (r"fd00::c:C:\x", &["fd00::c"], &["/C:/x"]),
+            (r"fd00::c:/x:C:\y", &["fd00::c"], &[r"/x:C:\y"]),
             ("fd00::1:/x", &["fd00::1"], &["/x"]),
             ("a,b @/tmp/hosts /x:/y", &["a,b", "@/tmp/hosts"], &["/x:/y"]),
         ] {

@@ -2,6 +2,7 @@
 //!
 //! A pattern is a path in which `*` stands for any part of one name. A pattern that begins with `/` fits from the root
 //! on. Any other fits at any depth, so also in containers and backups. It covers all that is beneath what it fits.
+//! On a drive of Windows, such as `/C:/Users`, case does not count.
 
 use serde_json::Value;
 
@@ -59,6 +60,38 @@ const ADDED_PATTERNS: &[&str] = &[
     "etc/mysql/debian.cnf",
 ];
 
+/// Only on drives of Windows.
+const WINDOWS_PATTERNS: &[&str] = &[
+    // The hives with password hashes, their logs and their copies.
+    "System32/config/SAM*",
+    "System32/config/SECURITY*",
+    "System32/config/RegBack",
+    "Windows/repair",
+    "ntds.dit",
+    "Windows/NTDS",
+    // DPAPI's master keys, and what they protect.
+    "Microsoft/Protect",
+    "Microsoft/Credentials",
+    "Microsoft/Crypto",
+    "Microsoft/Vault",
+    // Browsers' passwords and sessions, and their keys.
+    "Login Data*",
+    "Local State",
+    "Network/Cookies*",
+    "logins*.json",
+    "key3.db",
+    "key4.db",
+    "cookies.sqlite*",
+    "ProgramData/ssh/ssh_host_*",
+    "Panther/Unattend*",
+    // Memory on the disk.
+    "hiberfil.sys",
+    "pagefile.sys",
+    "swapfile.sys",
+    "MEMORY.DMP",
+    "lsass*.dmp",
+];
+
 /// Each fits only the end of a path, because a folder `.env` is a virtual environment of Python.
 const ADDED_FILES: &[&str] = &[".env", ".env.*"];
 
@@ -105,9 +138,10 @@ pub fn is_secret(path: &[u8], own: &[String]) -> bool {
     own.iter().any(|pattern| covers(pattern, path)) || Defaults::Current.cover(path)
 }
 
-/// The patterns of [`Defaults::Current`].
+/// The patterns of [`Defaults::Current`] for the system that this program runs on.
 pub fn default_patterns<'a>() -> impl Iterator<Item = &'a str> {
-    [FIRST_PATTERNS, ADDED_PATTERNS, ADDED_FILES]
+    let own = if cfg!(windows) { WINDOWS_PATTERNS } else { &[] };
+    [FIRST_PATTERNS, ADDED_PATTERNS, ADDED_FILES, own]
         .into_iter()
         .flatten()
         .copied()
@@ -116,12 +150,21 @@ pub fn default_patterns<'a>() -> impl Iterator<Item = &'a str> {
 impl Defaults {
     /// Whether an absolute path is secret by this edition.
     pub(crate) fn cover(self, path: &[u8]) -> bool {
-        let path: Vec<&[u8]> = names(path).collect();
+        let folded = fold(path).filter(|_| self == Defaults::Current);
+        let path: Vec<&[u8]> = names(folded.as_deref().unwrap_or(path)).collect();
+        // The other lists are in lower case.
+        let is_of_windows = || {
+            folded.is_some()
+                && WINDOWS_PATTERNS
+                    .iter()
+                    .any(|pattern| covers_names(&pattern.to_lowercase(), &path))
+        };
         let is_covered = |pattern: &&str| covers_names(pattern, &path);
         let is_end = |pattern: &&str| {
             (0..path.len()).any(|start| fitting_names(pattern, &path[start..]) == Some(path.len() - start))
         };
-        let is_added = || ADDED_PATTERNS.iter().any(is_covered) || ADDED_FILES.iter().any(is_end);
+        let is_added =
+            || ADDED_PATTERNS.iter().any(is_covered) || ADDED_FILES.iter().any(is_end) || is_of_windows();
         (FIRST_PATTERNS.iter().any(is_covered) || (self == Defaults::Current && is_added()))
             && !PUBLIC_PATTERNS.iter().any(is_end)
     }
@@ -129,7 +172,19 @@ impl Defaults {
 
 /// Whether a pattern fits an absolute path, or one of the folders above it.
 pub fn covers(pattern: &str, path: &[u8]) -> bool {
-    covers_names(pattern, &Vec::from_iter(names(path)))
+    match fold(path) {
+        Some(path) => covers_names(
+            &pattern.to_lowercase().replace('\\', "/"),
+            &Vec::from_iter(names(&path)),
+        ),
+        None => covers_names(pattern, &Vec::from_iter(names(path))),
+    }
+}
+
+/// A path on a drive of Windows in lower case. None for any other path.
+fn fold(path: &[u8]) -> Option<Vec<u8>> {
+    matches!(path, [b'/', letter, b':', b'/', ..] if letter.is_ascii_alphabetic())
+        .then(|| String::from_utf8_lossy(path).to_lowercase().into_bytes())
 }
 
 fn covers_names(pattern: &str, path: &[&[u8]]) -> bool {
@@ -251,5 +306,32 @@ mod tests {
                 "{parameters}"
             );
         }
+    }
+
+    #[test]
+    fn secrets_of_windows_ignore_case_and_leave_old_logs_alone() {
+        for path in [
+            "/C:/WINDOWS/system32/CONFIG/sam",
+            "/D:/db/NTDS.DIT",
+            "/C:/Users/a/.SSH/id_rsa",
+            "/C:/Users/a/AppData/Roaming/Microsoft/Protect/S-1/k",
+            "/C:/Users/a/AppData/Local/Google/Chrome/User Data/Default/Login Data",
+        ] {
+            assert!(Defaults::Current.cover(path.as_bytes()), "{path}");
+            assert!(!Defaults::First.cover(path.as_bytes()), "{path}");
+        }
+        for path in [
+            "/home/a/.SSH/id_rsa",
+            "/srv/ntds.dit",
+            "/C:/Windows/System32/config/SOFTWARE",
+            "/C:/a/.SSH/Config",
+        ] {
+            assert!(!is_secret(path.as_bytes(), &[]), "{path}");
+        }
+        assert!(is_secret(b"/C:/payroll/a", &[r"c:\PAYROLL".to_owned()]));
+        let mut lists = [FIRST_PATTERNS, ADDED_PATTERNS, ADDED_FILES, PUBLIC_PATTERNS]
+            .into_iter()
+            .flatten();
+        assert!(lists.all(|pattern| *pattern == pattern.to_lowercase()));
     }
 }

@@ -5,6 +5,7 @@ use values::Kind;
 
 use crate::host::ALLOWED_PATTERN;
 use crate::net::{ADDRESS_PATTERN, parse_address};
+use crate::schema::PATH_PATTERN;
 use crate::units::{is_plain_duration, is_plain_size};
 
 /// The type of a parameter or an output field, if its values have a canonical spelling.
@@ -36,6 +37,11 @@ pub fn canonical(schema: &Value, value: &mut Value) {
         Value::Array(items) => {
             if let Some(schema) = schema.get("items") {
                 items.iter_mut().for_each(|item| canonical(schema, item));
+            }
+        }
+        Value::Object(file) if schema["pattern"] == PATH_PATTERN => {
+            if let Some(path) = file.get_mut("path").filter(|path| path.is_string()) {
+                canonical(schema, path);
             }
         }
         Value::Object(fields) => {
@@ -79,6 +85,7 @@ fn canonical_text(schema: &Value, text: &str) -> Option<Value> {
         Some(Kind::Size) if is_plain_size(text) => None,
         Some(Kind::Size) => values::parse_size(text).ok().map(Value::from),
         Some(kind) => Some(values::parse(kind, text).ok()?.text.into()),
+        None if schema["pattern"] == PATH_PATTERN => Some(values::path::canonical(text).into()),
         None if schema["pattern"] == ALLOWED_PATTERN => Some(allowed_address(text).into()),
         None if schema["pattern"] == ADDRESS_PATTERN => parse_address(text).ok().map(Value::from),
         None => None,

@@ -14,7 +14,8 @@ use crate::{parse_duration, parse_size};
 /// # Errors
 /// The entry is several. A path may have a comma, unless another path follows it.
 pub fn single_entry(entry: &str) -> Result<(), String> {
-    let is_next = |part: &str| !entry.starts_with('/') || part.trim_start().starts_with('/');
+    let is_path = |text: &str| crate::path::canonical(text).starts_with('/');
+    let is_next = |part: &str| !is_path(entry) || is_path(part.trim_start());
     if !entry.split(',').skip(1).any(is_next) {
         return Ok(());
     }

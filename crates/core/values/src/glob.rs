@@ -28,7 +28,7 @@ pub fn parse(text: &str) -> Result<Glob, String> {
 /// Removes redundant path components from a glob and rejects likely typos. A mistyped glob would match nothing, and the
 /// host would appear clean.
 fn plain(text: &str) -> Result<String, String> {
-    let text = text.trim();
+    let text = &*crate::path::canonical(text.trim());
     let is_quoted = ['"', '\'']
         .iter()
         .any(|quote| text.starts_with(*quote) && text.ends_with(*quote));

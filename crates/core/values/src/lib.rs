@@ -5,6 +5,7 @@
 //! - [`parse_duration`], [`parse_size`]: the same spellings, to numbers.
 //! - [`config`]: durations and sizes in configuration files.
 //! - [`glob`]: patterns for the names of files.
+//! - [`path`]: paths of Windows.
 //! - [`peer`]: an address or a network, with or without a port.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
 //! - [`first_bytes`], [`first_chars`], [`shorten()`]: text within a limit.
@@ -28,6 +29,7 @@ pub mod glob;
 mod hash;
 pub mod json;
 mod name;
+pub mod path;
 pub mod peer;
 mod redact;
 mod shorten;

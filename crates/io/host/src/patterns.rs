@@ -30,7 +30,7 @@ impl Patterns {
         let (mut names, mut paths) = (GlobSetBuilder::new(), GlobSetBuilder::new());
         for text in globs {
             let glob = glob::parse(text).map_err(wrong)?;
-            if text.contains('/') {
+            if values::path::canonical(text.trim()).contains('/') {
                 paths.add(glob)
             } else {
                 names.add(glob)

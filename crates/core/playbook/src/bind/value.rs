@@ -207,5 +207,6 @@ fn option_named<'o>(options: &'o [String], text: &str) -> Option<&'o str> {
 }
 
 fn is_path(text: &str) -> bool {
+    let text = values::path::canonical(text);
     text.starts_with('/') && !text.contains('\0') && !text.split('/').any(|part| part == "..")
 }

@@ -122,7 +122,7 @@ fn possible_indicators_that_are_not_taken_are_unread() {
 fn harmless_text_is_not_unread() {
     check(&[
         (
-            "# $B\n#$B\n$A # was $B\nPage 1 of 2, Trojan.Agent.AB, Chrome/120.0.0.0\nImphash: $H\nC:\\a.exe",
+            "# $B\n#$B\n$A # was $B\nPage 1 of 2, Trojan.Agent.AB, Chrome/120.0.0.0\nImphash: $H\nC:\\%USER%\\a.exe",
             "$A",
         ),
         (
@@ -1080,6 +1080,14 @@ fn a_backslash_escapes_unless_it_separates_folders() {
         ),
         ("type,value\ntask,regsvr32.exe /i c:\\a\\b.dll", "!line 2"),
         ("/tmp/a\\x2db\na.example\\b", "!line 1 !line 2"),
-        ("C:\\_a\\_b.exe\nAppData\\x.exe\n\\\\host\\x.exe\nHKCU\\Run", ""),
+        (
+            "C:\\_a\\_b.exe\nAppData\\x.exe\n\\\\host\\x.exe\nHKCU\\Run",
+            r"C:\_a\_b.exe",
+        ),
+        (
+            "type,value\npath,c:\\Program Files\\a b.exe",
+            r"C:\Program Files\a b.exe",
+        ),
+        ("C:\\Users\\<name>\\a.exe\nC:\\Temp\nC:\\a\\..\\b.exe", ""),
     ]);
 }
