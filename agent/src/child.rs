@@ -3,11 +3,13 @@
 //! Every `main` that can be an agent calls [`run_if_child`] first, while the process is single-threaded, so that a
 //! child's restrictions apply to all its threads.
 //!
-//! There are two kinds of child. One runs a read-only [`action`], because reads can block in the kernel forever.
-//! The other is the confined scanner of the crate `yara`.
+//! One kind of child runs a read-only [`action`], because reads can block in the kernel forever.
+//! Another parses event logs, and a third is the scanner of the crate `yara`.
 
 pub mod action;
 pub(crate) mod arguments;
+#[cfg(feature = "yara")]
+pub(crate) mod event_log;
 pub(crate) mod pool;
 mod process;
 
@@ -30,6 +32,10 @@ pub fn run_if_child() -> Option<ExitCode> {
         return None;
     }
     let kind = arguments.next().unwrap_or_default();
+    #[cfg(feature = "yara")]
+    if kind == event_log::KIND {
+        return Some(event_log::main());
+    }
     if kind == ACTION {
         return Some(confine::child::exit(action::main(arguments.next())));
     }

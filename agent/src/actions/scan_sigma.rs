@@ -15,10 +15,10 @@ use host::owners::Owners;
 use host::threads::blocking;
 use host::{ActionError, Refusal, journal};
 use rulesets::Kind;
-use rulesets::sigma::{PROCESS_CREATION, Set};
+use rulesets::sigma::Set;
 use tokio_util::sync::CancellationToken;
 
-use self::verdicts::Verdicts;
+use self::verdicts::{OWN_PROCESSES, Verdicts};
 use super::output::Listing;
 use super::pace::Pace;
 use super::rules;
@@ -90,7 +90,7 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
             pace: Pace::new(order.cpu_percent),
             cancel,
         };
-        if search.verdicts.has_rules_for(PROCESS_CREATION) {
+        if search.verdicts.has_rules_for(OWN_PROCESSES) {
             processes::search(&mut search)?;
         }
         let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);

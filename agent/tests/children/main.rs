@@ -9,6 +9,8 @@ mod support;
 
 mod dead_share;
 #[cfg(feature = "yara")]
+mod event_logs;
+#[cfg(feature = "yara")]
 mod library_rules;
 mod read_only;
 mod reuse;
@@ -31,6 +33,8 @@ fn main() -> ExitCode {
     let modules = [
         dead_share::TESTS,
         read_only::TESTS,
+        #[cfg(feature = "yara")]
+        event_logs::TESTS,
         reuse::TESTS,
         #[cfg(feature = "yara")]
         library_rules::TESTS,

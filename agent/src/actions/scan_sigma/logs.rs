@@ -1,4 +1,4 @@
-//! Reads the lines of text logs and of the journal.
+//! Reads the lines of text logs and of the journal, and the records of event logs.
 
 use std::collections::BTreeMap;
 use std::io::{BufRead, Read};
@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 
 use host::confined::{Fence, RegularFile, code_of_io};
 use host::files::Stat;
+use host::formats::evtx;
 use host::formats::journal::{self, entries};
 use host::journal::{is_file as is_journal, is_remote};
 use host::path::{bytes_of, path_of};
@@ -17,13 +18,14 @@ use host::walk::{Selection, Step, walk};
 use host::{ActionError, Refusal};
 use jiff::tz::TimeZone;
 use jiff::{Timestamp, ZonedDateTime};
-use rulesets::logs::{JOURNAL_FIELDS, Reader, log_name};
+use rulesets::logs::{JOURNAL_FIELDS, Reader, log_name, windows};
 use rulesets::sigma::Event;
 
 use super::Search;
 use super::live::Live;
 use super::verdicts::Place;
 use crate::actions::logs;
+use crate::child::event_log;
 use crate::guard::Secrets;
 
 /// A longer line is tested in pieces, and its log is a gap.
@@ -141,7 +143,9 @@ fn find_files(
     let mut files = BTreeMap::new();
     let mut add = |search: &mut Search, path: &Path, stat: &Stat| match files.len() {
         // An old date can be forged, but not the time of the forging.
-        _ if changed_ms(stat) < search.since_ms as i64 => {}
+        // Windows writes to an open event log without changing its dates.
+        _ if changed_ms(stat) < search.since_ms as i64
+            && path.extension().is_none_or(|end| end != "evtx") => {}
         FILES_MAX => search.skip(&bytes_of(path), "too_many"),
         _ => files.extend([(path.to_owned(), LogFile::new(path, stat.st_mtime, false))]),
     };
@@ -216,6 +220,20 @@ fn search_lines(
     let written = Timestamp::from_millisecond(changed_ms(&opened.stat)).unwrap_or_else(|_| Timestamp::now());
     reader.begin_file(written.to_zoned_datetime(TimeZone::system()));
     let mut content = logs::content(opened)?;
+    if logs::start_of(&mut content)?.starts_with(evtx::MAGIC) {
+        let mut log = content.take(LOG_BYTES_MAX);
+        event_log::read(&mut log, search.since_ms, |record, written_ms| {
+            test(search, windows::events(record, written_ms), place);
+            search.rest()
+        })?;
+        return if log.limit() == 0 {
+            Err("too_large")
+        } else {
+            Ok(())
+        };
+    } else if matches!(place, Place::File(path) if path.to_ascii_lowercase().ends_with(b".evtx")) {
+        return Err("malformed");
+    }
     let (mut bytes, mut total_bytes, mut has_long_line) = (Vec::new(), 0, false);
     loop {
         search.rest()?;

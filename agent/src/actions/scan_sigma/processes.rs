@@ -2,10 +2,10 @@
 
 use host::process::{self, Process};
 use host::{ActionError, ExactPath, Refusal};
-use rulesets::sigma::{Event, PROCESS_CREATION, UNKNOWN_FOLDER};
+use rulesets::sigma::{Event, UNKNOWN_FOLDER};
 
 use super::Search;
-use super::verdicts::Place;
+use super::verdicts::{OWN_PROCESSES, Place};
 use crate::actions::scan_indicators::processes::{is_running, running};
 
 pub(super) fn search(search: &mut Search) -> Result<(), ActionError> {
@@ -29,7 +29,7 @@ fn test(search: &mut Search, process: &Process, boot_ms: Option<u64>) -> Result<
     let (program, line) = (process::executable(pid), process::command_text(pid)?);
     let folder = process::working_folder(pid);
     let at_ms = boot_ms.map(|boot_ms| boot_ms + process::ticks_to_ms(process.start_ticks));
-    let mut event = Event::new(PROCESS_CREATION, at_ms, &line);
+    let mut event = Event::new(OWN_PROCESSES, at_ms, &line);
     let parent = process::read(ppid);
     let has_parent = ppid != 0 && !parent.as_ref().is_some_and(|parent| parent.kernel_thread);
     for (name, value) in [

@@ -8,7 +8,14 @@ use catalogue::host::{Match, NotEvaluated, Scanner, Untested};
 use host::ExactPath;
 use host::process::Process;
 use rulesets::Refused;
-use rulesets::sigma::{ANY_LOG, Event, PROCESS_CREATION, Rule, Set};
+use rulesets::sigma::{ANY_LOG, Event, PROCESS_CREATION, Rule, Set, WINDOWS, WINDOWS_PROCESS_CREATION};
+
+/// The source of the rules about this host's running processes.
+pub(super) const OWN_PROCESSES: &str = if cfg!(windows) {
+    WINDOWS_PROCESS_CREATION
+} else {
+    PROCESS_CREATION
+};
 
 /// The most of a record that a match shows.
 const RECORD_BYTES_MAX: usize = 2048;
@@ -34,6 +41,8 @@ pub(super) struct Verdicts {
     refused: Vec<Refused>,
     /// The sources of rules of which a log had an event.
     logged: BTreeSet<String>,
+    /// This host's system, and those of which a log was read.
+    platforms: BTreeSet<&'static str>,
     records: u64,
     /// How many more matches are kept.
     room: usize,
@@ -78,6 +87,7 @@ impl Verdicts {
             sources,
             refused: set.refused,
             logged: BTreeSet::new(),
+            platforms: BTreeSet::from([std::env::consts::OS]),
             records: 0,
             room: matches_max,
             is_cut: false,
@@ -93,8 +103,11 @@ impl Verdicts {
     pub fn test(&mut self, events: &[Event], place: Place<'_>) {
         for event in events {
             // The events of categories are made of records that are counted already.
-            let is_record =
-                matches!(place, Place::Process(..)) || event.sources.iter().any(|source| source == ANY_LOG);
+            let platform = [ANY_LOG, WINDOWS]
+                .into_iter()
+                .find(|name| event.sources.iter().any(|source| source == name));
+            self.platforms.extend(platform);
+            let is_record = matches!(place, Place::Process(..)) || platform.is_some();
             self.records += u64::from(is_record);
             for source in &event.sources {
                 self.test_rules_of(source, event, place);
@@ -149,9 +162,21 @@ impl Verdicts {
             gaps: Vec::new(),
         };
         let mut evaluated = Vec::new();
-        for (source, rules) in self.sources {
+        for (source, mut rules) in self.sources {
+            // One set serves a mixed fleet. The rules for another system leave nothing unknown about this host.
+            rules.retain(|tested| {
+                !judged.has_tested
+                    || tested.is_evaluated
+                    || tested
+                        .rule
+                        .platform
+                        .is_none_or(|name| self.platforms.contains(name))
+            });
+            if rules.is_empty() {
+                continue;
+            }
             let (ran, idle): (Vec<_>, Vec<_>) = rules.into_iter().partition(|tested| tested.is_evaluated);
-            let (is_logged, has_processes) = (self.logged.contains(&source), source == PROCESS_CREATION);
+            let (is_logged, has_processes) = (self.logged.contains(&source), source == OWN_PROCESSES);
             let code = if is_logged || has_processes {
                 Untested::NoSuchRecords
             } else {

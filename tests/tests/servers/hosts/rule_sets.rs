@@ -21,7 +21,7 @@ fn sigma_rules_and_artifacts_are_published_as_folders_and_used() {
         for (name, text) in [
             ("login.yml", format!("\u{feff}{}", LOGIN.replace('\n', "\r\n"))),
             ("deep/ftp.YAML", ftp.trim_end().to_owned()),
-            ("deep/windows.yml", LOGIN.replace("linux", "windows")),
+            ("deep/macos.yml", LOGIN.replace("linux", "macos")),
             ("deep/.git/x.yml", "[".to_owned()),
             ("README.md", "Ours".to_owned()),
         ] {
@@ -35,9 +35,9 @@ fn sigma_rules_and_artifacts_are_published_as_folders_and_used() {
         assert_eq!(published["loaded"], 2);
         assert_eq!(
             published["refused"],
-            json!([{"file": folder.join("deep/windows.yml"), "name": "Login by key", "reason": "it is for `windows`, not for Linux"}])
+            json!([{"file": folder.join("deep/macos.yml"), "name": "Login by key", "reason": "it is for `macos`, not for Linux or Windows"}])
         );
-        assert!(publish("none", &folder.join("deep/windows.yml")).is_err());
+        assert!(publish("none", &folder.join("deep/macos.yml")).is_err());
 
         host.shell("by_key true").await?;
         eventually("the login's record", async || {

@@ -11,6 +11,7 @@ mod line;
 mod sudo;
 mod syscalls;
 mod sysmon;
+pub mod windows;
 
 use std::collections::BTreeMap;
 

@@ -1,6 +1,6 @@
 //! What a rule is tested with.
 
-use super::{FILE_EVENT, NETWORK_CONNECTION, PROCESS_CREATION};
+use super::{FILE_EVENT, NETWORK_CONNECTION, PROCESS_CREATION, WINDOWS_PROCESS_CREATION};
 
 /// Stands for the folder of a file whose name alone is known.
 pub const UNKNOWN_FOLDER: &str = "...";
@@ -70,7 +70,7 @@ impl Event {
     }
 
     /// Marks the fields that every event of its category has in truth, as far as the log did not give them.
-    pub(crate) fn mark_absent_unknown(&mut self) {
+    pub fn mark_absent_unknown(&mut self) {
         let own: &[&'static str] = match self.sources[0].as_str() {
             PROCESS_CREATION => &[
                 "CommandLine",
@@ -79,6 +79,21 @@ impl Event {
                 "ParentImage",
                 "ParentCommandLine",
                 "ParentUser",
+            ],
+            WINDOWS_PROCESS_CREATION => &[
+                "CommandLine",
+                "Company",
+                "CurrentDirectory",
+                "Description",
+                "FileVersion",
+                "Hashes",
+                "IntegrityLevel",
+                "LogonId",
+                "OriginalFileName",
+                "ParentCommandLine",
+                "ParentImage",
+                "ParentUser",
+                "Product",
             ],
             FILE_EVENT => &["TargetFilename"],
             NETWORK_CONNECTION => &[

@@ -14,6 +14,10 @@ use crate::{Refused, short_name};
 
 /// The source of rules that name neither a category nor a service: every record of every log.
 pub const ANY_LOG: &str = "linux";
+/// The same for Windows. Its categories and services are `windows/NAME`.
+pub const WINDOWS: &str = "windows";
+/// The category of started programs on Windows.
+pub const WINDOWS_PROCESS_CREATION: &str = "windows/process_creation";
 /// The source of auditd's records.
 pub const AUDITD: &str = "auditd";
 /// The category of started programs.
@@ -55,21 +59,26 @@ pub struct Rule {
     pub author: Option<String>,
     /// Its tags.
     pub tags: Vec<String>,
-    /// Its category, else its service, else [`ANY_LOG`].
+    /// Its category, else its service, else [`ANY_LOG`]. See also [`WINDOWS`].
     pub source: String,
+    /// The operating system that it names.
+    pub platform: Option<&'static str>,
     selections: Vec<Selection>,
     condition: Condition,
 }
 
 impl Set {
-    /// Loads every rule that can be evaluated on Linux.
+    /// Loads every rule that can be evaluated.
     pub fn load(text: &str) -> Set {
-        let (mut rules, mut regexes_left) = (Vec::new(), REGEXES_MAX);
+        let (mut rules, mut budgets) = (Vec::new(), [(RULES_MAX, REGEXES_MAX); 2]);
         let refused = crate::load_each(text, "title", |node| {
-            if rules.len() == RULES_MAX {
+            // The rules for Windows must not crowd out the others.
+            let (rules_left, regexes_left) = &mut budgets[usize::from(platform(node) == Some(WINDOWS))];
+            if *rules_left == 0 {
                 return Err(format!("the set has {RULES_MAX} rules already: split it"));
             }
-            rules.push(Rule::read(node, &mut regexes_left)?);
+            rules.push(Rule::read(node, regexes_left)?);
+            *rules_left -= 1;
             Ok(())
         });
         Set { rules, refused }
@@ -150,6 +159,7 @@ impl Rule {
         }
         let tags = node.get("tags").texts().take(TAGS_MAX);
         Ok(Rule {
+            platform: platform(node),
             title,
             id: text("id"),
             level: text("level").map(|level| level.to_ascii_lowercase()),
@@ -169,7 +179,12 @@ fn source(logsource: &Node) -> Result<String, String> {
     };
     match (name("product"), name("category"), name("service")) {
         (None, None, None) => Err("it has no `logsource`".to_owned()),
-        (Some(product), ..) if product != ANY_LOG => Err(format!("it is for `{product}`, not for Linux")),
+        (Some(product), category, service) if product == WINDOWS => {
+            crate::logs::windows::source(category.as_deref(), service.as_deref())
+        }
+        (Some(product), ..) if product != ANY_LOG => {
+            Err(format!("it is for `{product}`, not for Linux or Windows"))
+        }
         (_, Some(category), _) if CATEGORIES.contains(&category.as_str()) => Ok(category),
         (_, Some(category), _) => Err(format!(
             "the category `{category}` is not supported; these are: {}",
@@ -198,4 +213,11 @@ fn all(results: impl Iterator<Item = Option<bool>>) -> Option<bool> {
 
 fn not(result: Option<bool>) -> Option<bool> {
     result.map(|holds| !holds)
+}
+
+fn platform(rule: &Node) -> Option<&'static str> {
+    let product = rule.get("logsource").get("product").text()?;
+    [ANY_LOG, WINDOWS]
+        .into_iter()
+        .find(|name| name.eq_ignore_ascii_case(product.trim()))
 }

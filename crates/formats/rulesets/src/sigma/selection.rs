@@ -32,7 +32,13 @@ const COMPARISONS: [&str; 10] = [
     "gt",
     "gte",
 ];
-const OPTIONS: [&str; 9] = [
+/// What programs of Windows take for the dash of an option.
+const DASHES: [char; 5] = ['-', '/', '–', '—', '―'];
+/// The most options in a value with `windash`. Each multiplies its spellings by five.
+const DASHES_MAX: usize = 4;
+
+const OPTIONS: [&str; 10] = [
+    "windash",
     "all",
     "cased",
     "neq",
@@ -215,7 +221,7 @@ impl<'a> Modifiers<'a> {
         let is_text = matches!(comparison, None | Some("contains" | "startswith" | "endswith"));
         let misplaced = options.iter().find(|name| match **name {
             "i" | "m" | "s" => comparison != Some("re"),
-            "fieldref" | "base64" | "base64offset" => !is_text,
+            "fieldref" | "base64" | "base64offset" | "windash" => !is_text,
             _ => false,
         });
         if let Some(name) = misplaced {
@@ -289,16 +295,21 @@ impl<'a> Modifiers<'a> {
         if self.has("fieldref") {
             return Ok(Matcher::Field(text.to_owned(), is_open));
         }
-        let mut spellings = vec![text.to_owned()];
+        let mut spellings = match self.has("windash") {
+            true => with_each_dash(text)?,
+            false => vec![text.to_owned()],
+        };
         if self.has("base64") || self.has("base64offset") {
-            let plain = Wildcard::parse(text, (false, false));
-            let plain = plain
-                .literal()
-                .ok_or("a value with wildcards cannot be encoded")?;
-            spellings = match self.has("base64") {
-                true => vec![STANDARD.encode(plain)],
-                false => (0..3).map(|offset| base64_at(plain, offset)).collect(),
-            };
+            for text in std::mem::take(&mut spellings) {
+                let plain = Wildcard::parse(&text, (false, false));
+                let plain = plain
+                    .literal()
+                    .ok_or("a value with wildcards cannot be encoded")?;
+                match self.has("base64") {
+                    true => spellings.push(STANDARD.encode(plain)),
+                    false => spellings.extend((0..3).map(|offset| base64_at(plain, offset))),
+                }
+            }
         }
         let parse = |text: &String| match self.has("cased") {
             true => Wildcard::parse(text, is_open),
@@ -313,4 +324,23 @@ fn base64_at(text: &str, offset: usize) -> String {
     let encoded = STANDARD_NO_PAD.encode(" ".repeat(offset) + text);
     let (start, end) = ((offset * 8).div_ceil(6), (offset + text.len()) * 8 / 6);
     encoded.get(start..end).unwrap_or_default().to_owned()
+}
+
+/// The spellings of a value with each dash in the place of each `-` or `/` that begins a word.
+fn with_each_dash(text: &str) -> Result<Vec<String>, String> {
+    let is_word = |letter: char| letter.is_alphanumeric() || letter == '_';
+    let places = text.rmatch_indices(['-', '/']).map(|(at, _)| at);
+    let places = Vec::from_iter(
+        places.filter(|at| !text[..*at].ends_with(is_word) && text[at + 1..].starts_with(is_word)),
+    );
+    if places.len() > DASHES_MAX {
+        return Err(format!(
+            "a value has more than {DASHES_MAX} options: split it, and add `all`"
+        ));
+    }
+    // From the last place on, so that a longer dash moves no other place.
+    Ok(places.into_iter().fold(vec![text.to_owned()], |spellings, at| {
+        let respell = |text: &String| DASHES.map(|dash| format!("{}{dash}{}", &text[..at], &text[at + 1..]));
+        spellings.iter().flat_map(respell).collect()
+    }))
 }

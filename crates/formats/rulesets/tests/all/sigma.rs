@@ -54,7 +54,7 @@ fn load_refuses_a_rule_by_name_and_keeps_the_others() {
         );
     }
     for (text, reason) in [
-        (good.replace("linux", "windows"), "for `windows`"),
+        (good.replace("linux", "macos"), "for `macos`"),
         (good.replace("product", "category"), "category `linux`"),
         (good.replace("logsource", "log_source"), "no `logsource`"),
         (good.replace("[x]", "[x"), "line 4 of its document"),
@@ -165,5 +165,39 @@ fn judge_doubts_only_where_an_unknown_field_decides_and_aliases_hide_nothing() {
         let selections = "link: {Image: /bin/nc}, other: {Image: /bin/id}, parent: {ParentImage: /x}";
         let set = Set::load(&rule(&format!("{selections}, condition: {condition}")));
         assert_eq!(set.rules[0].judge(&event), verdict, "{condition}");
+    }
+}
+
+#[test]
+fn windash_changes_only_the_dashes_that_begin_options() {
+    let set = Set::load(&rule("a: {F|windash|contains: ' -s a-b /q'}, condition: a"));
+    for (line, matches) in [
+        ("x -s a-b /q", true),
+        ("x /S a-b –q", true),
+        ("x ―s a-b -q", true),
+        ("x -s a/b /q", false),
+        ("x +s a-b /q", false),
+    ] {
+        assert_eq!(set.rules[0].matches(&event(&[("F", line)])), matches, "{line}");
+    }
+}
+
+#[test]
+fn security_log_of_windows_gives_processes_whose_missing_fields_are_unknown() {
+    let record = serde_json::json!({"Event": {
+        "System": {"EventID": {"#text": 4688}, "Channel": "Security"},
+        "EventData": {"NewProcessName": r"C:\a.exe ", "CommandLine": "", "MandatoryLabel": "S-1-16-12288"},
+    }});
+    let events = rulesets::logs::windows::events(&record, None);
+    assert_eq!(events[0].sources, ["windows/process_creation"]);
+    assert_eq!(events[1].sources, ["windows", "windows/security"]);
+    for (selection, verdict) in [
+        (r"Image|endswith: '\a.exe', IntegrityLevel: High", Some(true)),
+        ("Image: b", Some(false)),
+        ("CommandLine: x", None),
+        ("OriginalFileName: x", None),
+    ] {
+        let set = Set::load(&rule(&format!("a: {{{selection}}}, condition: a")));
+        assert_eq!(set.rules[0].judge(&events[0]), verdict, "{selection}");
     }
 }

@@ -1,6 +1,7 @@
 //! Readers of a host's databases, logs and settings. They take bytes or an open file, and trust neither.
 
 pub(crate) mod authorized_keys;
+pub mod evtx;
 pub mod journal;
 pub(crate) mod lines;
 pub mod packed;
