@@ -6,7 +6,6 @@
 use std::{
     fs::{self, File},
     io::{self, Read, Write},
-    os::unix::fs::MetadataExt,
     path::{Path, PathBuf},
 };
 
@@ -34,15 +33,7 @@ pub fn make_private_folder(folder: &Path) -> Result<(), FileError> {
 /// What is wrong with it, and the command that fixes it.
 pub fn check_private_folder(folder: &Path) -> Result<(), FileError> {
     let meta = fs::metadata(folder).map_err(|source| FileError::io("look at", folder, source))?;
-    check_owner(folder, meta.uid())?;
-    let mode = meta.mode() & 0o7777;
-    if mode & 0o077 != 0 {
-        return Err(FileError::FolderMode {
-            path: folder.to_owned(),
-            mode,
-        });
-    }
-    Ok(())
+    check_private(folder, &meta)
 }
 
 /// Reads a secret, refusing one that others may read or write, a link, or one in a loose folder.
@@ -61,14 +52,7 @@ pub fn read_secret(path: &Path) -> Result<Zeroizing<Vec<u8>>, FileError> {
             path: path.to_owned(),
         });
     }
-    check_owner(path, meta.uid())?;
-    let mode = meta.mode() & 0o7777;
-    if mode & 0o177 != 0 {
-        return Err(FileError::SecretMode {
-            path: path.to_owned(),
-            mode,
-        });
-    }
+    check_private(path, &meta)?;
     let mut bytes = Zeroizing::new(Vec::new());
     read_bounded(&mut file, path, meta.len(), &mut bytes)?;
     Ok(bytes)
@@ -174,17 +158,28 @@ fn sync_folder(folder: &Path) -> Result<(), FileError> {
     os::sync_folder(folder).map_err(|source| FileError::io("sync the folder", folder, source))
 }
 
-fn check_owner(path: &Path, owner: u32) -> Result<(), FileError> {
-    let me = rustix::process::geteuid().as_raw();
-    if owner == me || owner == 0 {
-        Ok(())
-    } else {
-        Err(FileError::Owner {
-            path: path.to_owned(),
-            owner,
-            me,
-        })
+#[cfg(unix)]
+fn check_private(path: &Path, meta: &fs::Metadata) -> Result<(), FileError> {
+    use std::os::unix::fs::MetadataExt as _;
+    let (owner, me) = (meta.uid(), rustix::process::geteuid().as_raw());
+    let (path, mode) = (path.to_owned(), meta.mode() & 0o7777);
+    match meta.is_dir() {
+        _ if owner != me && owner != 0 => Err(FileError::Owner { path, owner, me }),
+        true if mode & 0o077 != 0 => Err(FileError::FolderMode { path, mode }),
+        false if mode & 0o177 != 0 => Err(FileError::SecretMode { path, mode }),
+        _ => Ok(()),
     }
+}
+
+#[cfg(windows)]
+fn check_private(path: &Path, _: &fs::Metadata) -> Result<(), FileError> {
+    let loose = os::usable_by_others(path).map_err(|source| FileError::io("look at", path, source))?;
+    loose.map_or(Ok(()), |why| {
+        Err(FileError::content(
+            path,
+            format!("is readable or writable by others {why}"),
+        ))
+    })
 }
 
 fn parent(path: &Path) -> &Path {

@@ -3,15 +3,15 @@
 use std::fmt::Display;
 use std::io::{self, Read as _, Write as _};
 use std::net::Shutdown;
-use std::os::unix::process::{CommandExt as _, ExitStatusExt as _};
 use std::process::{ChildStdout, Command, ExitCode, ExitStatus, Stdio};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, Instant};
 
-use rustix::process::{Pid, Signal, kill_process};
 use tokio::sync::oneshot;
 
 use crate::channel::{self, Socket};
+use crate::system;
+pub use crate::system::{command, give_way};
 
 /// The limit on standard error read from a failed child.
 const STDERR_BYTES_MAX: u64 = 64 * 1024;
@@ -34,7 +34,7 @@ pub struct Killer(Arc<Mutex<Targets>>);
 #[derive(Default)]
 struct Targets {
     /// None of these is reaped, so no other process can have their ids.
-    pids: Vec<Pid>,
+    pids: Vec<u32>,
     is_killed: bool,
 }
 
@@ -60,14 +60,6 @@ pub enum ExitReason {
     Cpu,
     /// Anything else.
     Crash,
-}
-
-/// This program again, without an environment. `name` is shown in lists of processes.
-pub fn command(name: &str) -> Command {
-    // Avoid the executable's path: an upgrade may have replaced the file since this program started.
-    let mut command = Command::new("/proc/self/exe");
-    command.arg0(name).env_clear().current_dir("/");
-    command
 }
 
 /// Starts a child on a thread of its own, because a runtime may retire its threads, and runs `talk` there.
@@ -115,7 +107,7 @@ impl Child {
     pub fn start(mut command: Command, killer: &Killer) -> io::Result<(Child, ChildStdout)> {
         let (socket, mut process) = channel::spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()))?;
         let stdout = process.stdout.take().expect("the output is piped");
-        killer.targets().pids.push(Pid::from_child(&process));
+        killer.targets().pids.push(process.id());
         if killer.targets().is_killed {
             killer.kill();
         }
@@ -153,7 +145,7 @@ impl Child {
     }
 
     fn reap(&mut self, patience: Duration) -> io::Result<ExitStatus> {
-        let own = Pid::from_child(&self.process);
+        let own = self.process.id();
         self.killer.targets().pids.retain(|pid| *pid != own);
         // The child may have closed its end already.
         let _ = self.socket.shutdown(Shutdown::Both);
@@ -180,7 +172,7 @@ impl Killer {
         targets.is_killed = true;
         for pid in &targets.pids {
             // It may have ended already.
-            let _ = kill_process(*pid, Signal::KILL);
+            let _ = system::kill(*pid);
         }
     }
 
@@ -204,7 +196,7 @@ impl ExitReason {
             "out of memory",
             "Out of memory",
         ];
-        if status.and_then(|status| status.signal()) == Some(Signal::XCPU.as_raw()) {
+        if status.is_some_and(system::is_out_of_time) {
             ExitReason::Cpu
         } else if out_of_memory.iter().any(|words| stderr.contains(words)) {
             ExitReason::Memory

@@ -4,14 +4,14 @@
 //! Before it touches any data, it gives up all that its work does not need ([`sandbox`]). A child with one input and
 //! one answer is a [`job`].
 
-#![cfg(target_os = "linux")]
-
 pub mod child;
 pub mod handover;
 pub mod job;
 pub mod sandbox;
+#[cfg(target_os = "linux")]
 mod seccomp;
+#[cfg_attr(unix, path = "unix/mod.rs")]
+#[cfg_attr(windows, path = "windows/mod.rs")]
+mod system;
 
-mod unix;
-
-pub use unix::channel;
+pub use system::channel;

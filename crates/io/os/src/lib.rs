@@ -6,6 +6,16 @@
 
 #[cfg(unix)]
 mod unix;
+#[cfg(windows)]
+mod windows;
 
 #[cfg(unix)]
 pub use unix::*;
+#[cfg(windows)]
+pub use windows::*;
+
+/// A temporary file that no other process can open. It is deleted when it is closed.
+#[cfg(not(target_os = "linux"))]
+pub fn memory_file(_label: &str) -> std::io::Result<std::fs::File> {
+    tempfile::tempfile()
+}

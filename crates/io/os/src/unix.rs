@@ -60,6 +60,11 @@ pub fn free_bytes(folder: &Path) -> io::Result<u64> {
     Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
 }
 
+/// Whether the file's own permissions keep other users from reading it.
+pub fn keeps_others_out(path: &Path) -> io::Result<bool> {
+    Ok(std::fs::metadata(path)?.mode() & 0o077 == 0)
+}
+
 /// If others than this user and root can change a file: the end of a sentence that says why, and how to fix it.
 pub fn writable_by_others(path: &Path) -> io::Result<Option<String>> {
     let meta = std::fs::metadata(path)?;

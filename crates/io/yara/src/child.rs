@@ -34,7 +34,6 @@ pub struct CheckFailed(JobError);
 
 /// Checks rules or scans in this process, if it was started for that.
 pub fn run_if_child() -> Option<ExitCode> {
-    #[cfg(target_os = "linux")]
     if let Some(code) = crate::scan::run_if_child() {
         return Some(code);
     }

@@ -7,7 +7,6 @@
 //! compiled in a child process ([`child`]).
 
 pub mod child;
-#[cfg(target_os = "linux")]
 pub mod scan;
 
 use boreal::compiler::{AddRuleError, CompilerParams};

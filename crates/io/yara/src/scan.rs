@@ -5,6 +5,9 @@
 
 mod bytes;
 mod file;
+#[cfg_attr(unix, path = "scan/pages/procfs.rs")]
+#[cfg_attr(windows, path = "scan/pages/windows.rs")]
+mod pages;
 mod process;
 mod worker;
 
@@ -44,9 +47,6 @@ const NAME_CHARS_MAX: usize = 128;
 /// The maximum number of tags reported per rule.
 const TAGS_MAX: usize = 32;
 
-/// Scans run at a lower priority than the host's workload.
-const NICENESS: i32 = 10;
-
 /// The first message to a child. The text of the rules follows.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Request {
@@ -72,7 +72,7 @@ pub struct Item {
     /// The time limit for this item.
     pub timeout_s: u64,
     /// A process's readable regions as address and length, or `None` for a file. A process comes with descriptors for
-    /// `/proc/PID/mem` and `/proc/PID/pagemap`.
+    /// `/proc/PID/mem` and `/proc/PID/pagemap`, or on Windows with its handle.
     pub memory: Option<Vec<(u64, u64)>>,
 }
 
@@ -156,7 +156,7 @@ pub fn run_if_child() -> Option<ExitCode> {
 fn serve() -> anyhow::Result<()> {
     let socket = channel::to_parent().context("taking the socket")?;
     let request: Request = receive_request(&socket).context("receiving the request")?;
-    rustix::process::nice(NICENESS).context("giving way")?;
+    confine::child::give_way().context("giving way")?;
     let landlock = sandbox::enter(request.limits)?;
     // A thread that fails would leave its item without an answer.
     std::panic::set_hook(Box::new(|panic| {
@@ -220,8 +220,8 @@ fn scan_all(
             let outcome = match &item.memory {
                 None => file::scan(&mut scanner, item, files.next(), request, memory, &mut buffer),
                 Some(regions) => {
-                    let files = files.by_ref().take(2).collect();
-                    process::scan(&mut scanner, item, regions, files, request.page_bytes, memory)
+                    let pages = pages::Pages::take(&mut files, request.page_bytes).ok_or("io");
+                    pages.and_then(|pages| process::scan(&mut scanner, item, regions, pages, memory))
                 }
             };
             outcome.unwrap_or_else(|code| Outcome::Skipped(code.to_owned()))

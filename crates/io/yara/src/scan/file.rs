@@ -2,7 +2,6 @@
 
 use std::fs::File;
 use std::io::{ErrorKind, Read, Seek};
-use std::os::unix::fs::MetadataExt;
 
 use crate::Scanner;
 use memmap2::{Mmap, MmapOptions};
@@ -75,9 +74,13 @@ pub(super) fn scan(
         })
     };
     // Mapping would fill the holes of a file on tmpfs, and is not counted by the limit on memory.
-    let is_dense = metadata.blocks() * 512 >= metadata.len();
+    #[cfg(unix)]
+    let may_map = std::os::unix::fs::MetadataExt::blocks(&metadata) * 512 >= metadata.len();
+    // On Windows, a mapping would keep other programs from shortening the file.
+    #[cfg(windows)]
+    let may_map = false;
     if request.maps_files
-        && is_dense
+        && may_map
         && (MAPPED_BYTES_MIN..=memory.bytes_max).contains(&size)
         && let Ok(content) = map(&file, size)
     {
@@ -123,9 +126,12 @@ pub(super) fn describe(scanner: &mut Scanner, item: &Item, file_type: &str) {
     // A name that begins with its only dot has no extension.
     let dot = name.iter().rposition(|byte| *byte == b'.').filter(|at| *at > 0);
     let extension = dot.map_or(&b""[..], |at| &name[at..]).to_ascii_lowercase();
+    // Rules for Windows expect its spelling.
+    let native =
+        cfg!(windows).then(|| values::path::for_people(&String::from_utf8_lossy(folder)).into_owned());
     let values = [
         name,
-        folder,
+        native.as_ref().map_or(folder, String::as_bytes),
         &extension,
         file_type.as_bytes(),
         item.owner.as_bytes(),

@@ -1,14 +1,10 @@
 //! Scanning the memory of a process through descriptors that the parent opened.
-//!
-//! Only pages that are in use (resident or swapped out) are read: reading the others would make the process larger, or
-//! wait for a file server that is gone. Their content counts as zeros.
 
-use std::fs::File;
-use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
+use super::pages::Pages;
 use crate::Scanner;
 use crate::memory::{FragmentedMemory, MemoryParams, Region, RegionDescription};
 
@@ -17,10 +13,7 @@ use super::{Item, Memory, Outcome, file, outcome};
 /// Regions are read in pieces of at most this size. A string across the border of two pieces is not found.
 const PIECE_BYTES_MAX: u64 = 32 << 20;
 
-/// Bits of a page in `/proc/PID/pagemap`: present, or swapped out.
-const IN_USE: u64 = 0b11 << 62;
-
-/// Scans the memory of the process whose `mem` and `pagemap` came with the item.
+/// Scans the memory of the process that came with the item.
 ///
 /// # Errors
 /// An error code if the process was not fully scanned.
@@ -28,11 +21,9 @@ pub(super) fn scan(
     scanner: &mut Scanner,
     item: &Item,
     regions: &[(u64, u64)],
-    files: Vec<File>,
-    page_bytes: usize,
+    pages: Pages,
     memory: &Memory,
 ) -> Result<Outcome, &'static str> {
-    let [mem, pagemap] = <[File; 2]>::try_from(files).map_err(|_| "io")?;
     let pieces: Vec<RegionDescription> = regions.iter().flat_map(|region| pieces(*region)).collect();
     let largest = pieces.iter().map(|piece| piece.length).max().unwrap_or(0);
     let _share = memory.take(largest as u64);
@@ -41,9 +32,7 @@ pub(super) fn scan(
     let late = Arc::new(AtomicBool::new(false));
     file::describe(scanner, item, "");
     let memory = ProcessMemory {
-        mem,
-        pagemap,
-        page_bytes,
+        pages,
         pieces,
         next: 0,
         buffer,
@@ -70,9 +59,7 @@ fn pieces((start, length): (u64, u64)) -> impl Iterator<Item = RegionDescription
 /// The memory of a process, piece by piece.
 #[derive(Debug)]
 struct ProcessMemory {
-    mem: File,
-    pagemap: File,
-    page_bytes: usize,
+    pages: Pages,
     pieces: Vec<RegionDescription>,
     /// The piece after the current one.
     next: usize,
@@ -101,7 +88,7 @@ impl FragmentedMemory for ProcessMemory {
         if self.held != Some(current) {
             self.held = None;
             // Nothing is in use, or the process has ended.
-            if !self.read(piece)? {
+            if !self.pages.read(piece, &mut self.buffer)? {
                 return None;
             }
             self.held = Some(current);
@@ -114,38 +101,5 @@ impl FragmentedMemory for ProcessMemory {
 
     fn reset(&mut self) {
         self.next = 0;
-    }
-}
-
-impl ProcessMemory {
-    /// Reads a piece into the buffer. Returns whether any of its pages is in use.
-    fn read(&mut self, piece: RegionDescription) -> Option<bool> {
-        let pages = piece.length / self.page_bytes;
-        let mut map = vec![0u8; pages * 8];
-        let offset = (piece.start / self.page_bytes * 8) as u64;
-        self.pagemap.read_exact_at(&mut map, offset).ok()?;
-        let in_use = |page: usize| {
-            let entry = map[page * 8..].first_chunk().copied().unwrap_or_default();
-            u64::from_ne_bytes(entry) & IN_USE != 0
-        };
-        self.buffer.clear();
-        self.buffer.resize(piece.length, 0);
-        let mut any = false;
-        let mut page = 0;
-        while page < pages {
-            let begin = page;
-            while page < pages && in_use(page) {
-                page += 1;
-            }
-            let run = begin * self.page_bytes..page * self.page_bytes;
-            // Unreadable pages (device memory, or unmapped meanwhile) stay zero.
-            any |= !run.is_empty()
-                && self
-                    .mem
-                    .read_exact_at(&mut self.buffer[run.clone()], (piece.start + run.start) as u64)
-                    .is_ok();
-            page += usize::from(page == begin);
-        }
-        Some(any)
     }
 }

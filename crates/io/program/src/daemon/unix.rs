@@ -8,17 +8,6 @@ use std::os::unix::net::{SocketAddr, UnixDatagram};
 
 use tokio::signal::unix::{Signal, SignalKind, signal};
 
-/// Logs the start of a daemon, with a warning if it was built without optimisation.
-pub fn log_start() {
-    let version = crate::version();
-    tracing::info!(version, "starting");
-    if crate::is_unoptimised(version) {
-        tracing::warn!(
-            "this build is unoptimised and several times slower: install a package, or build with `--release`"
-        );
-    }
-}
-
 /// Tells systemd that the daemon serves. Does nothing without systemd.
 pub fn notify_ready() {
     notify("READY=1\n");
