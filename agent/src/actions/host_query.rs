@@ -81,7 +81,7 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         && let Err(code) = query.narrow_to_container(&parameters.table, name)
     {
         let mut gaps = Gaps::default();
-        gaps.add_missing(Path::new(host::containers::FOLDER).join(name), code);
+        gaps.add_missing(Path::new(host::CONTAINERS).join(name), code);
         return Ok((rows, gaps));
     }
     let gaps = Tracer::default().read(&parameters.table, &query, &mut rows)?;

@@ -64,7 +64,7 @@ impl Roots {
             }
         }
         if not_entered.len() > NAMED_CONTAINERS_MAX {
-            not_entered = vec![host::containers::FOLDER.into()];
+            not_entered = vec![host::CONTAINERS.into()];
         }
         let mut of_kernel = BTreeSet::new();
         for top in tops {

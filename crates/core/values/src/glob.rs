@@ -1,4 +1,4 @@
-//! Globs for files and programs. `*` does not cross a `/`, and `**` does.
+//! Globs for files and programs. `*` does not cross a `/`, and `**` does. On Windows, case does not count.
 
 use globset::{Glob, GlobBuilder};
 
@@ -20,6 +20,7 @@ pub fn parse(text: &str) -> Result<Glob, String> {
     }
     GlobBuilder::new(&plain(text)?)
         .literal_separator(true)
+        .case_insensitive(cfg!(windows))
         .backslash_escape(true)
         .build()
         .map_err(|error| format!("{text:?} is not a valid glob: {}", error.kind()))

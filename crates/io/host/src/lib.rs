@@ -21,8 +21,9 @@
 //! Invariants: no path below a root is opened through a symbolic link. A share that does not answer blocks only a
 //! thread that can be abandoned. Every failure has a stable code: see [`ActionError`] and [`Refusal`].
 //!
-//! Everything that knows the operating system is in the module `linux`, one subject in each file. Another system needs
-//! a module beside it with the same exports. The module `common` has the parts of these files that all systems share.
+//! Everything that knows the operating system is in the modules `linux` and `windows`, one subject in each file.
+//! For the subjects that both have, they have the same exports.
+//! The module `common` has the parts of these files that all systems share.
 //!
 //! Deliberately absent: tasks, parameters and the cluster. The agent decides what is done.
 
@@ -45,5 +46,13 @@ pub use missing::MissingTargets;
 mod linux;
 #[cfg(target_os = "linux")]
 pub use linux::*;
-#[cfg(not(target_os = "linux"))]
-compile_error!("Cordon's agent runs only on Linux");
+#[cfg(windows)]
+mod windows;
+#[cfg(windows)]
+pub use windows::*;
+#[cfg(not(any(target_os = "linux", windows)))]
+compile_error!("Cordon's agent runs only on Linux and Windows");
+
+/// `FOLDER/NAME/etc/passwd` is a file of the container `NAME`. The folder does not exist: it is in `/proc` because
+/// nobody can make a real one there.
+pub const CONTAINERS: &str = "/proc/containers";

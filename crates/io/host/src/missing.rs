@@ -22,6 +22,7 @@ impl MissingTargets {
             "symlink" => "is a symbolic link or is behind one: use the link's target",
             "ambiguous" => "fits several containers: use the id",
             "not_a_folder" => "is not a folder",
+            "not_local" => "is on a share or in a cloud, which agents on Windows do not open",
             "not_regular" => "is not a regular file",
             "not_packaged" => "belongs to no deb or rpm package",
             "not_responding" => "is on a share that does not answer",

@@ -17,11 +17,11 @@ pub struct ExactPath {
 }
 
 impl ExactPath {
-    /// From the bytes of a path.
+    /// From the bytes of a path. A host with Windows shows it as people write it there.
     pub fn new(bytes: &[u8]) -> Self {
         if let Ok(text) = std::str::from_utf8(bytes) {
             return ExactPath {
-                path: text.to_owned(),
+                path: spell(text),
                 path_base64: None,
             };
         }
@@ -33,9 +33,17 @@ impl ExactPath {
             }
         }
         ExactPath {
-            path,
+            path: spell(&path),
             path_base64: Some(base64::engine::general_purpose::STANDARD.encode(bytes)),
         }
+    }
+}
+
+fn spell(path: &str) -> String {
+    match cfg!(windows) {
+        true if path.starts_with("//") => path.replace('/', "\\"),
+        true => values::path::for_people(path).into_owned(),
+        false => path.to_owned(),
     }
 }
 

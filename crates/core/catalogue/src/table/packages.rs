@@ -3,8 +3,8 @@
 super::table! {
     /// Installed software. npm and Python packages are looked for on all local disks, or beneath `paths`.
     pub struct Package in "packages" takes ["paths", "depth", "container", "hash"] {
-        /// `deb`, `rpm`, `npm` or `python`.
-        kind: &'static str = shown => ["deb", "rpm", "npm", "python"],
+        /// `deb`, `rpm`, `npm`, `python`, or on Windows `program`.
+        kind: &'static str = shown => ["deb", "rpm", "npm", "python", "program"],
         /// The package's name.
         name: String = shown,
         /// Its whole version. For rpm that is `EPOCH:VERSION-RELEASE`, without the epoch if there is none.

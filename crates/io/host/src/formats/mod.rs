@@ -1,13 +1,17 @@
 //! Readers of a host's databases, logs and settings. They take bytes or an open file, and trust neither.
 
+#[cfg(target_os = "linux")]
 pub(crate) mod authorized_keys;
 pub mod evtx;
 pub mod journal;
+#[cfg(target_os = "linux")]
 pub(crate) mod lines;
 pub mod packed;
 pub mod rpm;
+#[cfg(target_os = "linux")]
 pub(crate) mod shell;
 pub mod sqlite;
+#[cfg(target_os = "linux")]
 pub(crate) mod startup;
 
 use std::fs::File;

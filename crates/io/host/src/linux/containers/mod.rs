@@ -13,11 +13,8 @@ use super::confined::Fence;
 use super::process::Process;
 use super::running::{self, Running};
 use super::table::Gaps;
+pub use crate::CONTAINERS as FOLDER;
 use crate::{ActionError, Refusal};
-
-/// `FOLDER/NAME/etc/passwd` is a file of the container `NAME`. The folder does not exist: it is in `/proc` because
-/// nobody can make a real one there.
-pub const FOLDER: &str = "/proc/containers";
 
 /// As many characters of an id as `docker ps` shows.
 const SHORT_ID_CHARS: usize = 12;
