@@ -9,6 +9,7 @@ use host::privileges;
 use serde::Serialize;
 
 use crate::context::IsolationMode;
+use crate::self_test::Results;
 
 /// The agent's abilities on this host, with a reason for each missing one.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
@@ -29,19 +30,7 @@ impl Abilities {
     /// Probes the host. `isolation` is the configured isolation mode.
     pub async fn probe(isolation: IsolationMode) -> Abilities {
         let mut abilities = Abilities::default();
-        let firewall = tokio::time::timeout(WITHIN, crate::isolation::abilities::probe()).await;
-        let firewall = firewall.unwrap_or_else(|_| crate::isolation::abilities::Firewall {
-            nft: None,
-            isolate: Err(format!("nft did not answer within {WITHIN:?}")),
-            guard_links: Err(format!("nft did not answer within {WITHIN:?}")),
-        });
-        abilities.nft = firewall.nft;
-        let isolate = match isolation {
-            IsolationMode::Enforce => firewall.isolate,
-            IsolationMode::Check => Err("agent.toml has `mode = \"check\"` under [isolation]".to_owned()),
-        };
-        abilities.note("isolate", isolate);
-        abilities.note("guard_links", firewall.guard_links);
+        abilities.probe_firewall(isolation).await;
         abilities.note("kill", privileges::can_kill());
         abilities.note("read_files", privileges::can_read_files());
         let scan = match cfg!(feature = "yara") {
@@ -50,6 +39,39 @@ impl Abilities {
         };
         abilities.note("scan", scan);
         abilities
+    }
+
+    #[cfg(target_os = "linux")]
+    async fn probe_firewall(&mut self, isolation: IsolationMode) {
+        let firewall = tokio::time::timeout(WITHIN, crate::isolation::abilities::probe()).await;
+        let firewall = firewall.unwrap_or_else(|_| crate::isolation::abilities::Firewall {
+            nft: None,
+            isolate: Err(format!("nft did not answer within {WITHIN:?}")),
+            guard_links: Err(format!("nft did not answer within {WITHIN:?}")),
+        });
+        self.nft = firewall.nft;
+        let isolate = match isolation {
+            IsolationMode::Enforce => firewall.isolate,
+            IsolationMode::Check => Err("agent.toml has `mode = \"check\"` under [isolation]".to_owned()),
+        };
+        self.note("isolate", isolate);
+        self.note("guard_links", firewall.guard_links);
+    }
+
+    #[cfg(windows)]
+    async fn probe_firewall(&mut self, _: IsolationMode) {
+        self.note(
+            "isolate",
+            Err("on Windows, `cordon isolate` asks the host's EDR".to_owned()),
+        );
+    }
+
+    /// Adds the results of the self-test.
+    pub fn with(mut self, tested: &Results) -> Abilities {
+        for (protection, result) in &tested.0 {
+            self.note(protection.name(), result.clone());
+        }
+        self
     }
 
     fn note(&mut self, name: &'static str, able: Result<(), String>) {

@@ -36,6 +36,9 @@ pub fn run_if_child() -> Option<ExitCode> {
     if kind == event_log::KIND {
         return Some(event_log::main());
     }
+    if kind == crate::self_test::CHILD {
+        return Some(crate::self_test::child());
+    }
     if kind == ACTION {
         return Some(confine::child::exit(action::main(arguments.next())));
     }

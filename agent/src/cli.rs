@@ -1,7 +1,10 @@
-//! `cordon-agent`: run, hold, release, active, lift, enroll, journal, check, check-config, recover-config.
+//! `cordon-agent`: run, hold, release, active, lift, enroll, journal, check, check-config, self-test, recover-config.
 //!
 //! Exit codes: 0 done · 1 unexpected · 2 usage · 3 configuration · 4 identity · 5 journal · 6 enrolment
-//! refused · 7 the cluster was not reached.
+//! refused · 7 the cluster was not reached · 8 the self-test failed.
+
+#[cfg(windows)]
+mod windows;
 
 use std::ffi::OsString;
 use std::io::Write;
@@ -18,15 +21,18 @@ use clap::{Args, Parser, Subcommand};
 use program::command_line::{self, Failed, Packaging};
 use program::daemon;
 use tokio_util::sync::CancellationToken;
+use tracing_subscriber::fmt::MakeWriter;
 
 use crate::abilities::Abilities;
 use crate::addresses::Addresses;
 use crate::cluster::Cluster;
 use crate::cluster::machine::Machine;
 use crate::config::{Config, copy};
+#[cfg(target_os = "linux")]
 use crate::context::IsolationMode;
 use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
+#[cfg(target_os = "linux")]
 use crate::isolation::IsolationGuard;
 use crate::journal::{FileJournal, Journal, dump};
 use crate::renew::Renewal;
@@ -35,7 +41,13 @@ use crate::session::driver::{self, AgentError, Parts};
 use crate::session::last_coordinator::LastCoordinator;
 use crate::session::machine::Settings;
 use crate::status::HostStatus;
-use crate::{local, reload};
+use crate::{local, reload, self_test};
+
+/// The configuration of a new host.
+#[cfg(target_os = "linux")]
+const EXAMPLE: &[u8] = include_bytes!("../../packaging/agent.toml");
+#[cfg(windows)]
+const EXAMPLE: &[u8] = include_bytes!("../../packaging/windows/agent.toml");
 
 const EXIT_UNEXPECTED: u8 = 1;
 const EXIT_USAGE: u8 = 2;
@@ -44,6 +56,7 @@ const EXIT_IDENTITY: u8 = 4;
 const EXIT_JOURNAL: u8 = 5;
 const EXIT_REFUSED: u8 = 6;
 const EXIT_UNREACHED: u8 = 7;
+const EXIT_SELF_TEST: u8 = 8;
 
 #[derive(Parser)]
 #[command(name = "cordon-agent", version = program::version(), about = "Cordon's agent on an endpoint")]
@@ -57,6 +70,7 @@ enum Command {
     /// Serve the cluster until SIGTERM; SIGHUP reloads the configuration
     Run(ConfigFile),
     /// Put this host's isolation back in force after a boot, and hold it until it ends or is released
+    #[cfg(target_os = "linux")]
     Hold {
         /// As in agent.toml
         #[arg(long)]
@@ -66,6 +80,7 @@ enum Command {
         once: bool,
     },
     /// End this host's isolation, as root on the host; needs no network, and works beside a running agent
+    #[cfg(target_os = "linux")]
     Release(ConfigFile),
     /// List what Cordon has isolated, blocked, disabled, removed or paused on this host; needs no network
     Active(ConfigFile),
@@ -112,6 +127,11 @@ enum Command {
     Check(ConfigFile),
     /// Check only the configuration, and name all its problems
     CheckConfig(ConfigFile),
+    /// Try the protections that the agent relies on, with files of its own; safe beside a running agent
+    SelfTest(ConfigFile),
+    #[cfg(windows)]
+    #[command(flatten)]
+    Windows(windows::Command),
     /// After a new installation, put back the configuration with which this host demanded signatures
     RecoverConfig(ConfigFile),
     #[command(flatten)]
@@ -152,8 +172,7 @@ impl ConfigFile {
                 Failed::new(EXIT_CONFIG, message)
             };
             std::fs::create_dir_all(self.path.with_file_name("")).map_err(|error| failed(&error))?;
-            let example = include_bytes!("../../packaging/agent.toml");
-            certs::files::create_new(&self.path, example, certs::files::PUBLIC_MODE)
+            certs::files::create_new(&self.path, EXAMPLE, certs::files::PUBLIC_MODE)
                 .map_err(|error| failed(&error))?;
             self.recover()?;
         }
@@ -168,7 +187,11 @@ impl ConfigFile {
 /// The whole program. `args` begins with the program's name.
 pub fn main(args: impl Iterator<Item = OsString>) -> ExitCode {
     command_line::run(args, |arguments: Arguments| {
-        log_to_stderr();
+        #[cfg(windows)]
+        if let Command::Windows(command) = &arguments.command {
+            command.start_log();
+        }
+        log_to(std::io::stderr);
         command(arguments.command)
     })
 }
@@ -176,7 +199,9 @@ pub fn main(args: impl Iterator<Item = OsString>) -> ExitCode {
 fn command(command: Command) -> Result<(), Failed> {
     match command {
         Command::Run(config) => run(config),
+        #[cfg(target_os = "linux")]
         Command::Hold { state_dir, once } => hold(&state_dir, once),
+        #[cfg(target_os = "linux")]
         Command::Release(config) => release(&config),
         Command::Active(config) => {
             let all = runtime()?.block_on(local::list(&config.state_dir()?));
@@ -211,6 +236,9 @@ fn command(command: Command) -> Result<(), Failed> {
             dump::write(&folder, json, &mut std::io::stdout().lock())
                 .map_err(|error| Failed::new(EXIT_JOURNAL, error))
         }
+        Command::SelfTest(config) => test_protections(&config.load()?),
+        #[cfg(windows)]
+        Command::Windows(command) => command.run(),
         Command::Check(config) => check(&config.load()?),
         Command::CheckConfig(config) => {
             config.load()?;
@@ -226,10 +254,11 @@ fn command(command: Command) -> Result<(), Failed> {
 fn run(file: ConfigFile) -> Result<(), Failed> {
     let status = HostStatus::default();
     // Start holding the isolation before anything can fail, on its own thread.
+    #[cfg(target_os = "linux")]
     let _held = Config::state_dir_to_hold(&file.path)
         .map(|state_dir| IsolationGuard::start(&state_dir, status.clone()));
     daemon::log_start();
-    let config = file.load()?;
+    let mut config = file.load()?;
     let (identity, roots) = identity(&config)?;
     if config.coordinators.is_empty() {
         return Err(Failed::new(
@@ -249,6 +278,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
     let journal =
         FileJournal::open(&config.journal_dir()).map_err(|error| Failed::new(EXIT_JOURNAL, error))?;
     copy::update(&file.path, &config);
+    let tested = self_test::enforce(&mut config, &status);
     let spiffe = identity.spiffe().clone();
     let cluster = Cluster::in_folder(&config.state_dir, &config.coordinators);
     let clock = cluster.clock.clone();
@@ -284,7 +314,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         let requests = daemon::reload_requests().map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
         tokio::spawn(crate::measures::watch(config.state_dir.clone(), status.clone()));
         tokio::spawn(reload::serve(requests, file.path, config, status, reloaded));
-        parts.facts = Facts::Host(Arc::new(Abilities::probe(parts.isolation).await));
+        parts.facts = Facts::Host(Arc::new(Abilities::probe(parts.isolation).await.with(&tested)));
         // The agent is ready without a coordinator: absence is normal.
         daemon::notify_ready();
         if let Err(failed) = ready(spiffe.id()) {
@@ -298,6 +328,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
 }
 
 /// Holds an isolation without an agent: from boot on, and whether the agent starts or not.
+#[cfg(target_os = "linux")]
 fn hold(state_dir: &Path, once: bool) -> Result<(), Failed> {
     runtime()?.block_on(async {
         if once {
@@ -313,6 +344,7 @@ fn hold(state_dir: &Path, once: bool) -> Result<(), Failed> {
     })
 }
 
+#[cfg(target_os = "linux")]
 fn release(file: &ConfigFile) -> Result<(), Failed> {
     // A problem elsewhere in the file must not keep the host isolated.
     let Some(state_dir) = Config::state_dir_to_hold(&file.path) else {
@@ -438,6 +470,22 @@ fn check(config: &Config) -> Result<(), Failed> {
     }))
 }
 
+fn test_protections(config: &Config) -> Result<(), Failed> {
+    let results = self_test::Results::of(&config.state_dir);
+    for (protection, result) in &results.0 {
+        print_line(&serde_json::json!({
+            "protection": protection.name(),
+            "holds": result.is_ok(),
+            "why": result.as_ref().err(),
+            "accepted": config.accepted.contains(protection),
+        }))?;
+    }
+    match results.lacking(config).as_slice() {
+        [] => Ok(()),
+        lacking => Err(Failed::new(EXIT_SELF_TEST, self_test::explain(lacking))),
+    }
+}
+
 /// The identity and the coordinators' roots, with owners and modes checked.
 fn identity(config: &Config) -> Result<(Identity, Roots), Failed> {
     let failed = |error: &dyn std::fmt::Display| Failed::new(EXIT_IDENTITY, error);
@@ -496,8 +544,8 @@ fn print_line(value: &impl std::fmt::Display) -> Result<(), Failed> {
         .map_err(|error| Failed::new(EXIT_UNEXPECTED, error))
 }
 
-/// To stderr, at the level that `CORDON_LOG` names (info by default).
-fn log_to_stderr() {
+/// Logs at the level that `CORDON_LOG` names (info by default).
+fn log_to(writer: impl for<'a> MakeWriter<'a> + Send + Sync + 'static) {
     let level = std::env::var("CORDON_LOG")
         .ok()
         .and_then(|level| level.parse().ok())
@@ -505,7 +553,7 @@ fn log_to_stderr() {
     // Fails if a subscriber is already installed, as in tests. That subscriber stays.
     let _ = tracing_subscriber::fmt()
         .with_max_level(level)
-        .with_writer(std::io::stderr)
+        .with_writer(writer)
         .with_ansi(false)
         // Internal errors would be printed to the stream that just failed, which would end the process.
         .log_internal_errors(false)

@@ -15,6 +15,7 @@ use crate::addresses::check_endpoint;
 use crate::backup::Repository;
 use crate::context::IsolationMode;
 use crate::guard::{Policy, Protected};
+use crate::self_test::Protection;
 use crate::source_policy::SourcePolicy;
 
 /// The file in the state folder that enrolment leaves for agents whose `agent.toml` names no coordinators.
@@ -36,6 +37,8 @@ pub struct Config {
     pub policy: Policy,
     /// Whether isolation rules are applied or only checked.
     pub isolation: IsolationMode,
+    /// The protections without which the host works all the same.
+    pub accepted: Vec<Protection>,
 }
 
 /// A configuration that cannot be used.
@@ -207,6 +210,7 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         isolation_ttl_max: ttl_max,
         signatures: signatures.flatten(),
         sources,
+        lacking: Vec::new(),
     });
     Config {
         state_dir,
@@ -214,6 +218,9 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         names_coordinators,
         policy,
         isolation,
+        accepted: top
+            .table("self_test", |table| table.list("accept", any))
+            .unwrap_or_default(),
     }
 }
 

@@ -22,6 +22,7 @@ pub(crate) use self::secrets::Secrets;
 pub use self::signatures::{SignatureGuard, SignaturePolicy};
 use crate::backup::Repository;
 use crate::peer::Peer;
+use crate::self_test::{self, Protection};
 use crate::session::event::{Assignment, Failure};
 use crate::source_policy::SourcePolicy;
 
@@ -50,6 +51,8 @@ pub struct Policy {
     pub signatures: Option<SignaturePolicy>,
     /// The logs that this host may send.
     pub sources: SourcePolicy,
+    /// The protections that failed the self-test, and are not accepted.
+    pub lacking: Vec<Protection>,
 }
 
 /// The kinds of action that a host permits.
@@ -165,6 +168,18 @@ impl Policy {
             let impact = assignment.impact.as_str();
             return Some(format!(
                 "this host's policy is observe-only, and {action} is {impact}"
+            ));
+        }
+        let lacking = Vec::from_iter(
+            self.lacking
+                .iter()
+                .copied()
+                .filter(|protection| protection.is_needed_by(action)),
+        );
+        if !lacking.is_empty() {
+            return Some(format!(
+                "this host withholds {action}, because {}",
+                self_test::explain(&lacking)
             ));
         }
         match &self.actions {

@@ -19,6 +19,7 @@
 //! | [`enroll`], [`renew`] | obtaining and renewing the agent's identity |
 //! | [`cluster`] | stored cluster state: time, enrolment endpoints, machine identity |
 //! | [`config`], [`reload`] | `agent.toml`, and reading it again on SIGHUP |
+//! | [`self_test`] | tries the system's protections, and withholds the actions that rest on a failed one |
 //! | [`facts`], [`abilities`], [`cli`] | host facts, ability probes, the command line |
 //!
 //! Files, processes and the firewall are reached through the crate [`host`].
@@ -28,6 +29,14 @@
 //! explicit status.
 //!
 //! The agent deliberately has no shell, no listener, and no way to change the local policy remotely.
+
+#![cfg_attr(
+    windows,
+    allow(
+        dead_code,
+        reason = "the configuration and the status have parts for actions of Linux"
+    )
+)]
 
 pub(crate) mod abilities;
 pub mod actions;
@@ -45,6 +54,7 @@ pub mod enroll;
 pub mod evidence;
 pub mod facts;
 pub mod guard;
+#[cfg_attr(windows, path = "isolation/absent.rs")]
 pub mod isolation;
 pub mod journal;
 mod killpoint;
@@ -56,6 +66,7 @@ pub mod probe;
 mod reload;
 pub mod renew;
 pub mod runner;
+pub mod self_test;
 pub mod session;
 pub(crate) mod source_policy;
 mod sources;

@@ -10,10 +10,9 @@ use host::threads::blocking;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
-use crate::actions::{self, account, removal};
+use crate::actions::{self, removal};
 use crate::attempt::AttemptKey;
 use crate::context::{Context, Environment};
-use crate::isolation::blocks;
 use crate::status::{HostStatus, Measure};
 
 /// How often the host is looked at, besides after each task that changes it.
@@ -50,11 +49,16 @@ pub(crate) async fn watch(state_dir: PathBuf, status: HostStatus) {
 ///
 /// # Errors
 /// A ledger cannot be read.
+#[cfg_attr(windows, expect(unused_variables, reason = "only blocks need the status"))]
 pub fn observe(state_dir: &Path, status: &HostStatus) -> Result<Vec<Measure>, ActionError> {
-    let mut all = account::observe(state_dir)?;
-    all.extend(removal::observe(state_dir)?);
-    all.extend(blocks::observe(state_dir, status)?);
-    Ok(all)
+    let kinds = [
+        #[cfg(target_os = "linux")]
+        actions::account::observe(state_dir)?,
+        removal::observe(state_dir)?,
+        #[cfg(target_os = "linux")]
+        crate::isolation::blocks::observe(state_dir, status)?,
+    ];
+    Ok(kinds.into_iter().flatten().collect())
 }
 
 /// Runs the inverse of a measure without a task. With `run_id`, only that run's order ends.

@@ -10,6 +10,7 @@ use tokio::sync::mpsc;
 use crate::abilities::Abilities;
 use crate::config::{Config, copy};
 use crate::facts::Facts;
+use crate::self_test::{self, Results};
 use crate::session::driver::Reloaded;
 use crate::status::HostStatus;
 
@@ -27,8 +28,8 @@ pub(crate) async fn serve(
     driver: mpsc::Sender<Reloaded>,
 ) {
     while requests.recv().await.is_some() {
-        let config = match load(file.clone()).await {
-            Ok(config) => config,
+        let (config, tested) = match load(file.clone(), status.clone()).await {
+            Ok(loaded) => loaded,
             Err(problems) => {
                 let message = "cannot reload agent.toml; the old configuration stays in force";
                 tracing::error!(%problems, "{message}");
@@ -55,7 +56,7 @@ pub(crate) async fn serve(
         let reloaded = Reloaded {
             policy: config.policy,
             // A tool such as nft may have been installed since the start.
-            facts: Facts::Host(Arc::new(Abilities::probe(started.isolation).await)),
+            facts: Facts::Host(Arc::new(Abilities::probe(started.isolation).await.with(&tested))),
         };
         if driver.send(reloaded).await.is_err() {
             return;
@@ -64,9 +65,15 @@ pub(crate) async fn serve(
 }
 
 /// Reads on another thread, so that a disk that hangs does not stop the agent.
-async fn load(file: PathBuf) -> Result<Config, String> {
+async fn load(file: PathBuf, status: HostStatus) -> Result<(Config, Results), String> {
     let loaded = FILES
-        .run(move || Config::load(&file).inspect(|config| copy::update(&file, config)))
+        .run(move || {
+            Config::load(&file).map(|mut config| {
+                copy::update(&file, &config);
+                let tested = self_test::enforce(&mut config, &status);
+                (config, tested)
+            })
+        })
         .await;
     loaded
         .map_err(|error| error.to_string())?

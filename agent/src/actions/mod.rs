@@ -9,7 +9,9 @@
 //! Deliberately absent: a shell. A playbook chooses a program only where the host's own policy names `host.run`, or
 //! lists that very command as a diagnostic.
 
+#[cfg(target_os = "linux")]
 pub(crate) mod account;
+#[cfg(target_os = "linux")]
 mod backup_restore;
 mod file_collect;
 mod file_find;
@@ -18,18 +20,23 @@ mod filter;
 pub(crate) mod host_check;
 mod host_collect;
 mod host_info;
+#[cfg(target_os = "linux")]
 mod host_isolate;
 mod host_query;
+#[cfg(target_os = "linux")]
 mod host_release;
+#[cfg(target_os = "linux")]
 mod host_run;
 mod logs;
 mod missing;
 mod mount_roots;
+#[cfg(target_os = "linux")]
 mod net;
 mod output;
 #[cfg(feature = "yara")]
 mod pace;
 mod parameters;
+#[cfg(target_os = "linux")]
 mod process_dump;
 mod process_kill;
 mod process_list;
@@ -40,7 +47,9 @@ pub(crate) mod scan_indicators;
 mod scan_sigma;
 #[cfg(feature = "yara")]
 mod scan_yara;
+#[cfg(target_os = "linux")]
 mod sessions;
+#[cfg(target_os = "linux")]
 mod users;
 mod whole_list;
 
@@ -100,28 +109,15 @@ const SUPPORTED: &[&str] = &[
 /// lacks; else the action's own.
 pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, ActionError> {
     Ok(match action {
-        "account.disable" => account::disable(context).await?.to_json(),
-        "account.enable" => account::enable(context).await?.to_json(),
-        "backup.plan" => backup_restore::plan(context).await?.to_json(),
-        "backup.restore" => backup_restore::run(context).await?.to_json(),
         "file.collect" => file_collect::run(context).await?.to_json(),
         "file.find" => file_find::run(context).await?.to_json(),
         "file.hash" => file_hash::run(context).await?.to_json(),
-        "file.quarantine" => removal::quarantine::quarantine(context).await?.to_json(),
-        "file.restore" => removal::quarantine::restore(context).await?.to_json(),
         "host.check" => host_check::run(context).await?.to_json(),
         "host.collect" => host_collect::run(context).await?.to_json(),
         "host.info" => host_info::run()?.to_json(),
-        "host.isolate" => host_isolate::run(context).await?.to_json(),
         "host.query" => host_query::run(context).await?.to_json(),
-        "host.release" => host_release::run(context).await?.to_json(),
-        "host.diagnose" | "host.run" => host_run::run(context).await?.to_json(),
         #[cfg(feature = "yara")]
         "host.scan" => scan_yara::whole_host::run(context).await?.to_json(),
-        "identity.revoke_sessions" => sessions::revoke(context).await?.to_json(),
-        "net.block" => net::block(context).await?.to_json(),
-        "net.unblock" => net::unblock(context).await?.to_json(),
-        "process.dump" => process_dump::run(context).await?.to_json(),
         "process.kill" => process_kill::run(context).await?.to_json(),
         "process.list" => process_list::run(context).await?.to_json(),
         "process.pause" => removal::pause::pause(context).await?.to_json(),
@@ -131,6 +127,29 @@ pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, Ac
         "scan.yara" => scan_yara::run(context).await?.to_json(),
         "service.disable" => removal::disable_service(context).await?.to_json(),
         "service.enable" => removal::enable_service(context).await?.to_json(),
+        #[cfg(target_os = "linux")]
+        _ => run_on_linux(action, context).await?,
+        #[cfg(windows)]
+        _ => return Err(no_such_action(action)),
+    })
+}
+
+#[cfg(target_os = "linux")]
+async fn run_on_linux(action: &str, context: Context) -> Result<serde_json::Value, ActionError> {
+    Ok(match action {
+        "account.disable" => account::disable(context).await?.to_json(),
+        "account.enable" => account::enable(context).await?.to_json(),
+        "backup.plan" => backup_restore::plan(context).await?.to_json(),
+        "backup.restore" => backup_restore::run(context).await?.to_json(),
+        "file.quarantine" => removal::quarantine::quarantine(context).await?.to_json(),
+        "file.restore" => removal::quarantine::restore(context).await?.to_json(),
+        "host.isolate" => host_isolate::run(context).await?.to_json(),
+        "host.release" => host_release::run(context).await?.to_json(),
+        "host.diagnose" | "host.run" => host_run::run(context).await?.to_json(),
+        "identity.revoke_sessions" => sessions::revoke(context).await?.to_json(),
+        "net.block" => net::block(context).await?.to_json(),
+        "net.unblock" => net::unblock(context).await?.to_json(),
+        "process.dump" => process_dump::run(context).await?.to_json(),
         "ssh_key.remove" => removal::keys::remove(context).await?.to_json(),
         "ssh_key.restore" => removal::keys::restore(context).await?.to_json(),
         _ => return Err(no_such_action(action)),

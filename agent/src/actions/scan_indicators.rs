@@ -8,6 +8,7 @@ pub(super) mod processes;
 mod results;
 mod sockets;
 
+use std::collections::HashMap;
 use std::path::{Path, PathBuf};
 
 use catalogue::indicators::{Place, Scanned};
@@ -16,7 +17,7 @@ use host::confined::Fence;
 use host::layout;
 use host::path::bytes_of;
 use host::threads::blocking;
-use indicators::{Kind, SET_BYTES_MAX, Set};
+use indicators::{Indicator, Kind, SET_BYTES_MAX, Set};
 use tokio_util::sync::CancellationToken;
 
 use self::results::Results;
@@ -40,6 +41,8 @@ fn can_hold(place: Place, kind: Kind) -> bool {
 /// The settings of one search.
 struct Search {
     set: Set,
+    /// The set's paths and names of files by their lower case, on a system that ignores case.
+    folded_names: Option<HashMap<String, Vec<u8>>>,
     fence: Fence,
     /// Text is never searched in these. Their names and hashes are compared.
     secrets: Secrets,
@@ -102,8 +105,15 @@ pub async fn run(context: Context) -> Result<Scanned, ActionError> {
         let invalid =
             |error| ActionError::new("invalid_indicators", format!("cannot use the evidence: {error}"));
         let fence = Fence::new(&environment.roots);
+        let set = Set::decode(bytes).map_err(invalid)?;
         let search = Search {
-            set: Set::decode(bytes).map_err(invalid)?,
+            folded_names: cfg!(windows).then(|| {
+                set.filenames()
+                    .chain(set.paths())
+                    .map(|name| (fold(name), name.to_vec()))
+                    .collect()
+            }),
+            set,
             secrets: Secrets::find(environment.secret_paths.as_deref(), &fence),
             fence,
             file_bytes_max: parameters.max_file_bytes.0,
@@ -166,6 +176,22 @@ impl Search {
         Ok(results)
     }
 
+    /// Looks up the last name of a path, which in a command line of Windows has backslashes.
+    fn find_filename(&self, path: &[u8]) -> Option<Indicator> {
+        let name = path
+            .rsplit(|byte| std::path::is_separator(char::from(*byte)))
+            .next()?;
+        self.find_name(Kind::Filename, name)
+    }
+
+    /// Looks up a path or the name of a file.
+    fn find_name(&self, kind: Kind, name: &[u8]) -> Option<Indicator> {
+        match &self.folded_names {
+            Some(names) => self.set.find(kind, names.get(&fold(name))?),
+            None => self.set.find(kind, name),
+        }
+    }
+
     fn searches(&self, parameters: &Parameters, place: Place) -> bool {
         let is_chosen = parameters.search.is_empty() || parameters.search.contains(&place);
         is_chosen && self.set.kinds().any(|kind| can_hold(place, kind))
@@ -207,4 +233,8 @@ fn default_roots(policy_roots: &[PathBuf]) -> Vec<PathBuf> {
         .chain(policy_roots.iter().filter(is_further))
         .cloned()
         .collect()
+}
+
+fn fold(name: &[u8]) -> String {
+    values::path::canonical(&String::from_utf8_lossy(name)).to_lowercase()
 }

@@ -79,7 +79,10 @@ pub(super) async fn load(context: &Context, ruleset: &str) -> Result<Set, Action
 /// `cancelled`, or `/proc` cannot be listed. A log that cannot be read is in `skipped`.
 pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<Searched, ActionError> {
     let fence = Fence::new(&context.environment.roots);
-    let (wants_journal, may_read) = (order.logs.is_none(), journal::is_within(&fence));
+    let (wants_journal, may_read) = (
+        order.logs.is_none() && cfg!(target_os = "linux"),
+        journal::is_within(&fence),
+    );
     let (environment, cancel) = (context.environment.clone(), context.cancel.clone());
     let (search, problem) = blocking(move || {
         let mut search = Search {

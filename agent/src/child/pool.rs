@@ -53,7 +53,7 @@ impl Rights {
 pub(super) fn enters_containers(action: &str, parameters: &Value) -> bool {
     matches!(action, "host.check" | "scan.indicators")
         || !parameters["container"].is_null()
-        || parameters.to_string().contains(host::containers::FOLDER)
+        || parameters.to_string().contains(host::CONTAINERS)
 }
 
 impl Pool {

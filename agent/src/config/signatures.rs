@@ -54,6 +54,7 @@ pub(super) fn read(
         .unwrap_or_default();
     secret_paths.extend(own_files.iter().map(|path| path.to_string_lossy().into_owned()));
     // A file that is being removed or put back has such a name for a moment.
+    #[cfg(target_os = "linux")]
     secret_paths.push(format!("{}*", host::place::TEMPORARY_PREFIX));
     let (roots, root_file) = root?;
     own_files.push(root_file);

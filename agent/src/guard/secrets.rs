@@ -5,7 +5,8 @@
 //!
 //! The links on the way to a secret file are guarded too. Without them, the file would have no secret name.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
+use std::ffi::OsStr;
 use std::fs;
 use std::path::{Path, PathBuf};
 
@@ -13,9 +14,9 @@ use approval::secrets::{default_patterns, is_secret, name_fits};
 use host::Refusal;
 use host::confined::{Fence, RegularFile};
 use host::files::identify;
-use host::path::bytes_of;
-use host::place::Found;
-use host::symlinks::links_on_way;
+use host::path::{bytes_of, path_of};
+#[cfg(target_os = "linux")]
+use host::{place::Found, symlinks::links_on_way};
 
 /// The most secret files and folders whose other names are recognised.
 const SECRET_FILES_MAX: usize = 100_000;
@@ -37,12 +38,30 @@ impl Secrets {
         let Some(own) = own else {
             return Secrets::default();
         };
+        // No walk follows a junction, so a pattern that the host's owner wrote through one also stands for its target.
+        let targets = own
+            .iter()
+            .filter(|_| cfg!(windows))
+            .filter_map(|pattern| resolve_start(pattern, fence));
+        let own = &Vec::from_iter(BTreeSet::from_iter(own.iter().cloned().chain(targets)))[..];
         let (mut files, mut folders, mut names) = (BTreeSet::new(), BTreeSet::new(), Vec::new());
+        // Most patterns begin with the same folders.
+        let mut known = BTreeMap::new();
+        let mut is_folder = |path: &PathBuf| {
+            *known
+                .entry(path.clone())
+                .or_insert_with(|| identify(path, fence).is_some_and(|(kind, _)| kind.is_dir()))
+        };
         for place in std::iter::once(String::new()).chain(host::layout::secret_places()) {
-            let patterns = default_patterns().chain(own.iter().map(String::as_str));
+            let patterns = default_patterns()
+                .chain(own.iter().map(String::as_str))
+                .map(values::path::canonical);
             // Patterns that fit at any depth are looked for in the usual places, to learn the other names of their files.
             for pattern in patterns.filter(|pattern| place.is_empty() == pattern.starts_with('/')) {
-                let mut left = expand(&format!("{place}/{pattern}"), fence);
+                let mut left = expand(
+                    &path_of(format!("{place}/{}", pattern.trim_start_matches('/')).as_bytes()),
+                    &mut is_folder,
+                );
                 while let Some(path) = left
                     .pop()
                     .filter(|_| names.len() + folders.len() < SECRET_FILES_MAX)
@@ -84,6 +103,7 @@ impl Secrets {
 
     /// Whether what was found at a path without links is secret, or is a link on the way to a secret file. What cannot
     /// be identified counts as secret.
+    #[cfg(target_os = "linux")]
     pub fn guard(&self, path: &Path, found: Option<&Found>, fence: &Fence) -> bool {
         let Some(own) = &self.own else { return false };
         let is_guarded = |found: &Found| {
@@ -115,16 +135,38 @@ impl Secrets {
     }
 }
 
+/// An absolute pattern in which the part that exists is replaced by its final path.
+fn resolve_start(pattern: &str, fence: &Fence) -> Option<String> {
+    let pattern = path_of(pattern.as_bytes());
+    let real = pattern
+        .ancestors()
+        .find_map(|start| Some(fence.resolve(start).ok()?.join(pattern.strip_prefix(start).ok()?)))?;
+    Some(
+        String::from_utf8_lossy(&bytes_of(&real))
+            .trim_end_matches('/')
+            .to_owned(),
+    )
+}
+
 /// The paths that may fit an absolute pattern.
-fn expand(pattern: &str, fence: &Fence) -> Vec<PathBuf> {
-    let mut paths = vec![PathBuf::from("/")];
-    for wanted in pattern.split('/').filter(|name| !name.is_empty()) {
+fn expand(pattern: &Path, mut is_folder: impl FnMut(&PathBuf) -> bool) -> Vec<PathBuf> {
+    let top = pattern.ancestors().last().unwrap_or(pattern);
+    let mut paths = vec![top.to_owned()];
+    let fold = |name: &OsStr| {
+        if cfg!(windows) {
+            name.to_ascii_lowercase()
+        } else {
+            name.to_owned()
+        }
+        .into_encoded_bytes()
+    };
+    for wanted in pattern.iter().skip(top.iter().count()) {
         let fits = |path: &PathBuf| {
             path.file_name()
-                .is_some_and(|name| name_fits(wanted.as_bytes(), name.as_encoded_bytes()))
+                .is_some_and(|name| name_fits(&fold(wanted), &fold(name)))
         };
-        paths.retain(|folder| identify(folder, fence).is_some());
-        paths = match wanted.contains('*') {
+        paths.retain(&mut is_folder);
+        paths = match wanted.as_encoded_bytes().contains(&b'*') {
             true => paths
                 .iter()
                 .flat_map(|folder| entries(folder))

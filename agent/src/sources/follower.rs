@@ -1,22 +1,16 @@
 //! The thread of one source: reads a batch, sends it, and keeps to the rate.
 
-use std::path::Path;
 use std::time::{Duration, Instant};
 
-use host::confined::Fence;
 use proto::limits::SOURCE_BATCH_LINES_MAX;
 use proto::v1;
-use proto::v1::host_source::Log as WantedLog;
 use proto::v1::source_service_client::SourceServiceClient;
 use tokio::runtime::Handle;
 use tokio::sync::Semaphore;
 use tokio_util::sync::{CancellationToken, DropGuard};
 
-use super::file::FileLog;
-use super::finder::Finder;
-use super::journald::JournalLog;
 use super::{Batch, Log, RETRY_PAUSE};
-use crate::guard::{Policy, Secrets};
+use crate::guard::Policy;
 use crate::session::shared_connection::Current;
 
 /// How often an idle log is read.
@@ -70,7 +64,15 @@ impl Follower {
         }
     }
 
+    #[cfg(target_os = "linux")]
     fn open(&self) -> Result<Box<dyn Log>, String> {
+        use proto::v1::host_source::Log as WantedLog;
+
+        use super::file::FileLog;
+        use super::finder::Finder;
+        use super::journald::JournalLog;
+        use crate::guard::Secrets;
+
         let wanted = self
             .source
             .log
@@ -86,7 +88,7 @@ impl Follower {
             WantedLog::Journal(journal) => {
                 self.policy.sources.check(wanted)?;
                 let directory = &journal.directory;
-                if !directory.is_empty() && !Fence::new(roots).holds(Path::new(directory)) {
+                if !directory.is_empty() && !host::confined::Fence::new(roots).holds(directory.as_ref()) {
                     return Err(format!("{directory} is outside `policy.roots` in agent.toml"));
                 }
                 let folder = Some(directory.as_str()).filter(|folder| !folder.is_empty());
@@ -98,6 +100,11 @@ impl Follower {
                 Ok(Box::new(JournalLog::new(journal.clone(), from_beginning)))
             }
         }
+    }
+
+    #[cfg(windows)]
+    fn open(&self) -> Result<Box<dyn Log>, String> {
+        Err("agents on windows follow no logs: leave such hosts out of the source".to_owned())
     }
 
     /// Sends batches until a call fails. The outcome of that call is unknown, so this begins by asking for the cursor.

@@ -14,12 +14,18 @@
 //! | `log_file` | one open file |
 
 mod batch;
+#[cfg(target_os = "linux")]
 mod cursor;
+#[cfg(target_os = "linux")]
 mod file;
+#[cfg(target_os = "linux")]
 mod finder;
 mod follower;
+#[cfg(target_os = "linux")]
 mod journald;
+#[cfg(target_os = "linux")]
 mod log_file;
+#[cfg(target_os = "linux")]
 mod position;
 #[cfg(test)]
 mod tests;

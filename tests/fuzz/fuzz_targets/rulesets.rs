@@ -9,7 +9,7 @@ use rulesets::logs::Reader;
 use rulesets::{artifacts, sigma};
 
 fuzz_target!(|text: &str| {
-    let _ = artifacts::Set::load(text).resolve("A");
+    let _ = artifacts::Set::load(text, "linux").resolve("A");
     let users = BTreeMap::new();
     let written = jiff::Timestamp::UNIX_EPOCH.to_zoned_datetime(jiff::tz::TimeZone::UTC);
     let mut reader = Reader::new("/var/log/syslog", written, &users);

@@ -1,6 +1,9 @@
 //! Finds the files of artifacts, by the definitions of ForensicArtifacts that the user has published.
 
 mod expand;
+#[cfg_attr(target_os = "linux", path = "artifacts/linux.rs")]
+#[cfg_attr(windows, path = "artifacts/windows.rs")]
+mod variables;
 
 use std::collections::BTreeSet;
 use std::io::{BufWriter, Write};
@@ -9,7 +12,6 @@ use std::path::PathBuf;
 use catalogue::Gap;
 use catalogue::host::ListedPaths;
 use host::confined::Fence;
-use host::owners::Owners;
 use host::path::bytes_of;
 use host::threads::blocking;
 use host::{ActionError, ExactPath, Refusal};
@@ -18,6 +20,7 @@ use rulesets::artifacts::{Set, Source};
 use serde::Serialize;
 
 use self::expand::Expander;
+use self::variables::Homes;
 use super::{memory_file, upload};
 use crate::actions::output::Listing;
 use crate::actions::rules;
@@ -53,8 +56,8 @@ pub(super) async fn find(
             let message = format!("{ruleset} has no definitions of artifacts");
             return Err(ActionError::new("invalid_rules", message));
         }
-        let set = Set::load(&text);
-        let expander = Expander::new(&fence, Owners::read().homes, &cancel);
+        let set = Set::load(&text, std::env::consts::OS);
+        let expander = Expander::new(&fence, Homes::find(&fence), &cancel);
         let mut found = Found {
             files: BTreeSet::new(),
             names: BTreeSet::new(),

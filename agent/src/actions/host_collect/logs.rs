@@ -1,27 +1,23 @@
 //! Finds logs by their common names, in `/var/log` and in the journal.
 
-use std::fs::File;
-use std::io::{self, BufRead, BufReader, BufWriter, ErrorKind, Read, Write};
+#[cfg(target_os = "linux")]
+mod journal;
+
 use std::path::PathBuf;
 use std::time::Duration;
 
 use catalogue::Gap;
 use catalogue::host::CollectedLog;
 use host::confined::{Fence, RegularFile};
-use host::journal::{self, Journal};
 use host::layout;
 use host::path::bytes_of;
 use host::threads::blocking;
 use host::{ActionError, Refusal};
 use program::now_ms;
 
-use super::{memory_file, upload};
 use crate::actions::file_collect;
 use crate::context::Context;
 use crate::guard::Secrets;
-
-/// The most bytes of one export of the journal. It is held in memory, because the disk may be full.
-const JOURNAL_BYTES_MAX: u64 = 128 << 20;
 
 /// The most log files and exports of one task.
 const LOGS_MAX: usize = 64;
@@ -37,6 +33,7 @@ pub(super) struct Logs {
 
 impl Logs {
     /// Collects one log, within `bytes_max`. The journal is used if the host has no files for it.
+    #[cfg_attr(windows, expect(unused_variables, reason = "only the journal has matches"))]
     pub async fn collect(
         &mut self,
         context: &Context,
@@ -48,7 +45,6 @@ impl Logs {
         let mut problem = Some("unsupported");
         if let Some(&(_, files, matches)) = layout::NAMED_LOGS.iter().find(|(known, ..)| *known == name) {
             let fence = Fence::new(&context.environment.roots);
-            let may_read_journal = journal::is_within(&fence);
             let environment = context.environment.clone();
             let found = blocking(move || {
                 let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
@@ -62,7 +58,10 @@ impl Logs {
                 _ if self.collected.len() == LOGS_MAX => Some("over_limit"),
                 Err(refusal) => Some(refusal),
                 Ok(files) if !files.is_empty() => self.copy_files(context, name, files, bytes_max).await?,
-                Ok(_) if may_read_journal => {
+                #[cfg(windows)]
+                Ok(_) if Fence::new(&context.environment.roots).holds(&layout::logs()) => Some("not_found"),
+                #[cfg(target_os = "linux")]
+                Ok(_) if host::journal::is_within(&Fence::new(&context.environment.roots)) => {
                     self.export_journal(context, name, matches, since_s, bytes_max)
                         .await?
                 }
@@ -104,68 +103,10 @@ impl Logs {
         Ok(problem)
     }
 
-    /// Exports records as JSON lines, the newest first. Returns why some or all are missing, if they are.
-    async fn export_journal(
-        &mut self,
-        context: &Context,
-        name: &str,
-        matches: &'static [&str],
-        since_s: u64,
-        bytes_max: u64,
-    ) -> Result<Option<Refusal>, ActionError> {
-        let (file, cancel) = (memory_file()?, context.cancel.clone());
-        let exported = blocking(move || {
-            let since = format!("--since=@{since_s}");
-            let (all, damage) = journal::select_all(since_s as i64 * 1000);
-            let copied = match Journal::open(&[&[&since, "--reverse"], all, matches].concat(), &cancel) {
-                Ok(journal) => copy_records(journal, &file, bytes_max.min(JOURNAL_BYTES_MAX)),
-                Err(error) if error.kind() == ErrorKind::NotFound => Ok((0, Some("not_found"))),
-                Err(error) => Err(error),
-            };
-            let (records, problem) =
-                copied.map_err(|error| ActionError::io("exporting the journal", &error))?;
-            let problem = problem.filter(|code| *code != "not_found").or(damage).or(problem);
-            Ok((file, (records, problem)))
-        });
-        let (file, (records, problem)) = exported.await?;
-        if context.cancel.is_cancelled() {
-            return Err(ActionError::cancelled());
-        }
-        if records > 0 {
-            let receipt = upload(context, file, &format!("journal:{name}"), bytes_max).await?;
-            self.add(CollectedLog {
-                name: name.to_owned(),
-                sha256: receipt.sha256,
-                size_bytes: receipt.size_bytes,
-                copies: receipt.copies,
-                records: Some(records),
-            });
-        }
-        Ok(problem)
-    }
-
     fn add(&mut self, log: CollectedLog) {
         self.total_bytes += log.size_bytes;
         self.collected.push(log);
     }
-}
-
-/// Copies whole records. Returns their number, and why some or all are missing, if they are.
-fn copy_records(journal: Journal, file: &File, bytes_max: u64) -> io::Result<(u64, Option<Refusal>)> {
-    let mut lines = BufReader::new(journal).take(bytes_max);
-    let (mut writer, mut line, mut records) = (BufWriter::new(file), Vec::new(), 0);
-    let problem = loop {
-        match lines.read_until(b'\n', &mut line) {
-            Ok(_) if line.ends_with(b"\n") => writer.write_all(&line)?,
-            Ok(_) if lines.limit() == 0 => break Some("over_limit"),
-            Ok(_) => break (records == 0).then_some("not_found"),
-            Err(_) => break Some("io"),
-        }
-        records += 1;
-        line.clear();
-    };
-    writer.flush()?;
-    Ok((records, problem))
 }
 
 /// These files and their rotated copies, if they were written since that time. The newest comes first.
@@ -192,8 +133,10 @@ fn rotations(
             }
             let path = folder.join(name);
             let file = secrets.check(&bytes_of(&path), fence.open_file(&path)?)?;
+            // Windows writes to an open event log without changing its dates.
             if file.stat.st_size > 0
-                && i128::from(host::times::changed_ms(&file.stat) / 1000) >= i128::from(since_s)
+                && (cfg!(windows)
+                    || i128::from(host::times::changed_ms(&file.stat) / 1000) >= i128::from(since_s))
             {
                 found.push((path, file));
                 found.sort_by_key(|(_, file)| std::cmp::Reverse(file.stat.st_mtime));

@@ -19,8 +19,6 @@ use super::{Records, Removed, path_parameter, subject};
 use crate::actions::users::Entry;
 use crate::context::Context;
 
-/// The ledger has the removed lines themselves.
-pub(crate) const LEDGER: &str = "lines";
 /// The largest file that is edited.
 const EDITED_BYTES_MAX: u64 = 16 << 20;
 /// The most lines that an output names.
@@ -272,7 +270,7 @@ impl Wanted {
 }
 
 impl Removed for Lines {
-    const LEDGER: &'static str = LEDGER;
+    const LEDGER: &'static str = super::LINES_FOLDER;
 
     fn inverse(&self, subject: &str) -> Value {
         match &self.wanted {

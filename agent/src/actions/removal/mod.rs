@@ -3,13 +3,20 @@
 //! Each writes a [`Record`] with all that its inverse needs, and only then changes the host. The inverse changes the host
 //! first, and drops the record last. So after a crash at any point, both can be repeated, and nothing is lost.
 
+#[cfg(target_os = "linux")]
 mod cron;
+#[cfg(target_os = "linux")]
 pub(super) mod keys;
+#[cfg(target_os = "linux")]
 mod lines;
 pub(super) mod pause;
+#[cfg(target_os = "linux")]
 pub(super) mod quarantine;
+#[cfg(target_os = "linux")]
 mod traits;
+#[cfg_attr(windows, path = "services.rs")]
 mod units;
+#[cfg(target_os = "linux")]
 mod vault;
 
 use std::collections::BTreeSet;
@@ -23,12 +30,16 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub(crate) use self::lines::LEDGER as LINES_FOLDER;
-pub(crate) use self::quarantine::LEDGER as QUARANTINE_FOLDER;
 use super::parameters::{self, FilePath};
 use crate::context::Context;
 use crate::ledger::{Ledger, RUNS_SHOWN_MAX};
 use crate::status::Measure;
+
+/// The ledger has the removed lines themselves.
+pub(crate) const LINES_FOLDER: &str = "lines";
+
+/// The ledger's folder also holds the copies.
+pub(crate) const QUARANTINE_FOLDER: &str = "quarantine";
 
 /// The most records in one ledger.
 const RECORDS_MAX: usize = 10_000;
@@ -124,6 +135,7 @@ impl<T: Removed> Records<T> {
 pub(super) async fn disable_service(context: Context) -> Result<ServiceDisabled, ActionError> {
     match service(&context)? {
         Named::Unit(name, sha256) => units::disable(&context, &name, sha256).await,
+        #[cfg(target_os = "linux")]
         Named::Line(path, text) => cron::disable(context, path, text).await,
     }
 }
@@ -132,6 +144,7 @@ pub(super) async fn disable_service(context: Context) -> Result<ServiceDisabled,
 pub(super) async fn enable_service(context: Context) -> Result<Restored, ActionError> {
     match service(&context)? {
         Named::Unit(name, _) => units::enable(&context, &name).await,
+        #[cfg(target_os = "linux")]
         Named::Line(path, text) => cron::enable(context, path, text).await,
     }
 }
@@ -155,15 +168,19 @@ pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
     let fence = Fence::new(&[]);
     let mut all = of::<pause::Paused>(state_dir, &fence)?;
     all.extend(of::<units::Masked>(state_dir, &fence)?);
-    all.extend(of::<lines::Lines>(state_dir, &fence)?);
-    all.extend(of::<quarantine::Quarantined>(state_dir, &fence)?);
-    all.extend(of::<traits::Taken>(state_dir, &fence)?);
+    #[cfg(target_os = "linux")]
+    {
+        all.extend(of::<lines::Lines>(state_dir, &fence)?);
+        all.extend(of::<quarantine::Quarantined>(state_dir, &fence)?);
+        all.extend(of::<traits::Taken>(state_dir, &fence)?);
+    }
     Ok(all)
 }
 
 /// What the parameters of `service.disable` name.
 enum Named {
     Unit(String, Option<String>),
+    #[cfg(target_os = "linux")]
     Line(FilePath, String),
 }
 
@@ -177,6 +194,12 @@ fn service(context: &Context) -> Result<Named, ActionError> {
     } = parameters::parse(context.parameters.clone())?;
     match (unit, sha256, path, text) {
         (Some(unit), sha256, None, None) => Ok(Named::Unit(unit, sha256)),
+        #[cfg(windows)]
+        (None, None, Some(_), Some(_)) => Err(ActionError::new(
+            "unsupported",
+            "agents on windows take no lines out of files: give `unit`",
+        )),
+        #[cfg(target_os = "linux")]
         (None, None, Some(path), Some(text)) => Ok(Named::Line(path, text)),
         _ => Err(ActionError::new(
             "invalid_parameters",

@@ -3,6 +3,10 @@
 //! Children are paused one generation at a time. Each generation is recorded before it gets the signal, and is stopped
 //! before its own children are listed, so that none is missed. A process that another one lets go on is frozen.
 
+#[cfg_attr(target_os = "linux", path = "pause/linux.rs")]
+#[cfg_attr(windows, path = "pause/windows.rs")]
+mod spared;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 use std::time::{Duration, Instant};
@@ -14,7 +18,7 @@ use catalogue::removal::{self, PauseCounts, PausedProcess, Restored};
 use host::confined::Fence;
 use host::signal::Signal;
 use host::threads::URGENT;
-use host::{ActionError, boot, freezer, process, systemd};
+use host::{ActionError, boot, freezer, process};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
@@ -22,10 +26,7 @@ use super::{Records, Removed, restored};
 use crate::actions::output::Room;
 use crate::actions::parameters::{self, Program};
 use crate::actions::process_kill::{Refusals, Verdict, examine, protected};
-use crate::actions::sessions::login_uid;
-use crate::actions::users::{self, Entry};
 use crate::context::Context;
-use crate::guard::Protected;
 
 /// How long a process may take to stop. One that waits for a disk stops only afterwards.
 const STOPPED_WITHIN: Duration = Duration::from_secs(10);
@@ -54,7 +55,7 @@ struct Pausing {
     context: Context,
     records: Records<Paused>,
     agent: Vec<i32>,
-    protected_users: Vec<Entry>,
+    spared: spared::Spared,
     output: removal::Paused,
     refusals: Refusals,
     has_signalled: bool,
@@ -69,7 +70,7 @@ pub(in crate::actions) async fn pause(context: Context) -> Result<removal::Pause
         with_children,
     } = parameters::parse(context.parameters.clone())?;
     let mut pausing = Pausing {
-        protected_users: users::protected(&context).await?,
+        spared: spared::Spared::find(&context).await?,
         records: Records::open(&context).await?,
         context,
         agent: protected(),
@@ -180,6 +181,11 @@ impl Pausing {
             let Some(name) = self.admit(target) else { continue };
             let id = (target.pid, target.start_ticks);
             let at = match self.records.position(|paused| paused.id == id) {
+                // Windows counts suspensions, so a second signal would outlast the resume.
+                Some(at) if cfg!(windows) => {
+                    freeze_if_running(id);
+                    at
+                }
                 Some(at) => at,
                 None => {
                     let paused = Paused {
@@ -252,32 +258,12 @@ impl Pausing {
         match examine(target, &self.agent, &self.context.cancel) {
             Verdict::Gone => self.output.gone.push(Gone { pid }),
             Verdict::Refused(code, reason) => self.refusals.add(pid, code, reason),
-            Verdict::Held(_, found) => match self.protection(pid) {
+            Verdict::Held(_, found) => match self.spared.reason(pid, &self.context) {
                 Some(reason) => self.refusals.add(pid, "protected", reason),
                 None => return Some(found.name),
             },
         }
         None
-    }
-
-    fn protection(&self, pid: i32) -> Option<String> {
-        let uids = [process::uid(pid), login_uid(pid)];
-        if let Some(user) = self
-            .protected_users
-            .iter()
-            .find(|user| uids.contains(&Some(user.uid)))
-        {
-            return Some(format!(
-                "it runs as, or in a login of, {}, who is in this host's `protected_users`",
-                user.name
-            ));
-        }
-        if process::executable(pid).is_some_and(|exe| Protected::has_program(&exe.path)) {
-            return Some("the host's network or a local login needs it".to_owned());
-        }
-        let unit =
-            systemd::service_of(pid).filter(|unit| self.context.environment.protected.has_unit(unit))?;
-        Some(format!("it belongs to the protected unit {unit}"))
     }
 
     fn end(&mut self) -> Result<removal::Paused, ActionError> {

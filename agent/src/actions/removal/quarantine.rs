@@ -30,9 +30,6 @@ use crate::actions::users;
 use crate::context::Context;
 use crate::guard::Secrets;
 
-/// The ledger's folder also holds the copies.
-pub(crate) const LEDGER: &str = "quarantine";
-
 /// How long a program that writes to the file may take to close it.
 const CLOSED_WITHIN: Duration = Duration::from_secs(1);
 const LOOK_EVERY: Duration = Duration::from_millis(100);
@@ -381,7 +378,7 @@ impl Quarantined {
 }
 
 impl Removed for Quarantined {
-    const LEDGER: &'static str = LEDGER;
+    const LEDGER: &'static str = super::QUARANTINE_FOLDER;
 
     fn inverse(&self, subject: &str) -> Value {
         json!({"path": path_parameter(Some(subject), &self.path), "sha256": self.sha256})

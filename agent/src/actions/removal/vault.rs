@@ -12,7 +12,7 @@ use os::FileExt;
 use sha2::{Digest, Sha256};
 use tokio_util::sync::CancellationToken;
 
-use super::quarantine::LEDGER;
+use super::QUARANTINE_FOLDER;
 
 /// The largest file that is quarantined.
 pub(super) const FILE_BYTES_MAX: u64 = 8 << 30;
@@ -31,7 +31,7 @@ impl Slot {
     /// Its name is the content's hash, and the beginning of the path's hash.
     pub fn of(state_dir: &Path, path: &[u8], sha256: &str) -> Slot {
         Slot {
-            folder: state_dir.join(LEDGER),
+            folder: state_dir.join(QUARANTINE_FOLDER),
             name: format!("{sha256}-{}", hex::encode(&Sha256::digest(path)[..8])),
             sha256: sha256.to_owned(),
         }

@@ -30,7 +30,7 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
         return Ok(true);
     }
     results.searched.files = visit_files(search, roots, Files::Any, results, |path, open, results| {
-        if let Some(indicator) = search.set.find(Kind::Filename, file_name(path)) {
+        if let Some(indicator) = search.find_filename(path) {
             results.add(new_match(indicator, FoundIn::File, path, None));
         }
         if has_hashes {
@@ -167,15 +167,16 @@ pub(super) fn find_hashes(search: &Search, opened: &RegularFile) -> Result<Vec<I
     Err("cancelled")
 }
 
-pub(super) fn file_name(path: &[u8]) -> &[u8] {
-    path.rsplit(|byte| *byte == b'/').next().unwrap_or(path)
-}
-
 /// Paths need no walk, so they are found outside the roots too, as far as the host's policy allows.
 fn look_up_paths(search: &Search, roots: &Roots, results: &mut Results) -> Result<(), ActionError> {
     let host = Path::new("/");
     for root in std::iter::once(host).chain(roots.containers.iter().map(AsRef::as_ref)) {
-        for wanted in search.set.paths() {
+        // A path of another system cannot exist here, so it leaves nothing unknown.
+        for wanted in search
+            .set
+            .paths()
+            .filter(|path| values::path::is_on_drive(path) == cfg!(windows))
+        {
             search.check_cancelled()?;
             let mut path = bytes_of(root).into_owned();
             path.truncate(if root == host { 0 } else { path.len() });
@@ -189,7 +190,7 @@ fn look_up_paths(search: &Search, roots: &Roots, results: &mut Results) -> Resul
                 Ok(_) | Err("not_regular") => {
                     let indicator = Indicator {
                         kind: Kind::Path,
-                        value: String::from_utf8_lossy(wanted).into_owned(),
+                        value: ExactPath::new(wanted).path,
                     };
                     results.add(new_match(indicator, FoundIn::File, &path, None));
                 }

@@ -5,7 +5,7 @@ use std::io::{BufRead, Read};
 
 use catalogue::indicators::FoundIn;
 use host::confined::{RegularFile, code_of_io};
-use host::formats::journal;
+use host::formats::{evtx, journal};
 use host::{ActionError, Refusal};
 use indicators::Indicator;
 
@@ -24,8 +24,8 @@ struct Found {
     indicators: BTreeMap<Indicator, (u64, u64)>,
     /// Counted after decompression.
     total_bytes: u64,
-    /// A file of journald has no lines.
-    is_journal: bool,
+    /// A file of journald and an event log have no lines.
+    has_no_lines: bool,
 }
 
 /// Returns whether any log was read.
@@ -36,7 +36,7 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
         let outcome = read_log(search, search.secrets.check(path, open()?)?, &mut found);
         for (indicator, (line, times)) in found.indicators {
             let mut entry = new_match(indicator, FoundIn::Log, path, None);
-            if !found.is_journal {
+            if !found.has_no_lines {
                 (entry.line, entry.times) = (Some(line), Some(times));
             }
             results.add(entry);
@@ -54,15 +54,38 @@ pub(super) fn search(search: &Search, roots: &Roots, results: &mut Results) -> R
 }
 
 fn read_log(search: &Search, opened: RegularFile, found: &mut Found) -> Result<(), Refusal> {
+    let is_of_windows = cfg!(windows)
+        && opened
+            .real_path()?
+            .parent()
+            .is_some_and(|folder| folder.as_os_str().eq_ignore_ascii_case(host::layout::logs()));
     let reader = &mut logs::content(opened)?;
     if logs::start_of(reader)?.starts_with(journal::MAGIC) {
-        found.is_journal = true;
+        found.has_no_lines = true;
         let outcome = journal::read(reader, |field| read_lines(search, field, found));
         // The rest of a damaged file still has plain fields.
         outcome.and(read_lines(search, reader, found))
+    } else if logs::start_of(reader)?.starts_with(evtx::MAGIC) {
+        found.has_no_lines = true;
+        // This child can read the whole host, so it parses only the logs that Windows itself writes.
+        match is_of_windows {
+            true => read_event_log(search, reader, found),
+            false => read_lines(search, reader, found).and(Err("unsupported")),
+        }
     } else {
         read_lines(search, reader, found)
     }
+}
+
+/// Searches the values of an event log's records.
+fn read_event_log(search: &Search, reader: &mut dyn BufRead, found: &mut Found) -> Result<(), Refusal> {
+    let (mut chunks, mut is_whole) = (evtx::Chunks::open(reader)?, true);
+    for chunk in &mut chunks {
+        let mut lines = Vec::new();
+        is_whole &= evtx::read_chunk(chunk?, 0, |_, json| lines.extend(json.into_iter().chain([b'\n'])));
+        read_lines(search, &mut lines.as_slice(), found)?;
+    }
+    (is_whole && chunks.missing == 0).then_some(()).ok_or("malformed")
 }
 
 fn read_lines(search: &Search, reader: &mut dyn BufRead, found: &mut Found) -> Result<(), Refusal> {

@@ -9,7 +9,7 @@ use host::{ActionError, Refusal};
 use indicators::{Indicator, Kind};
 
 use super::Search;
-use super::files::{file_name, find_hashes};
+use super::files::find_hashes;
 use super::results::{Results, new_match};
 
 /// The result of hashing each program, by device and inode.
@@ -53,12 +53,9 @@ fn compare(
     let exe = process::executable(pid).map(|exe| exe.path).unwrap_or_default();
     let mut add = |found_in, indicator| results.add(new_match(indicator, found_in, &exe, Some(process)));
     let by_name = |path: &[u8]| {
-        [
-            set.find(Kind::Path, path),
-            set.find(Kind::Filename, file_name(path)),
-        ]
-        .into_iter()
-        .flatten()
+        [search.find_name(Kind::Path, path), search.find_filename(path)]
+            .into_iter()
+            .flatten()
     };
     let mut own_names: Vec<_> = by_name(&exe).collect();
     // A process can take another name than that of its program.

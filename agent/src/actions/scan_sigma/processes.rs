@@ -54,6 +54,14 @@ fn test(search: &mut Search, process: &Process, boot_ms: Option<u64>) -> Result<
             None => {}
         }
     }
+    #[cfg(windows)]
+    {
+        process::sysmon_fields(pid)
+            .iter()
+            .for_each(|(name, value)| event.add(name, value));
+        event.mark_absent_unknown();
+    }
+    #[cfg(target_os = "linux")]
     for (name, alias) in [
         ("Image", called(process)),
         ("ParentImage", parent.as_ref().and_then(called)),

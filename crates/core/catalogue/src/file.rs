@@ -23,7 +23,7 @@ pub(crate) const fn find() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 900_000,
         parameters: Find::schema,
         output: returns::<Found>(),
@@ -42,7 +42,7 @@ pub(crate) const fn hash() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 900_000,
         parameters: Hash::schema,
         output: returns::<Hashed>(),
@@ -61,7 +61,7 @@ pub(crate) const fn collect() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 3_600_000,
         parameters: || {
             any_of(

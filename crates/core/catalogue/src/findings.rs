@@ -35,7 +35,7 @@ pub(crate) const fn check() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 1_800_000,
         parameters: Check::schema,
         output: returns::<Checked>(),

@@ -30,7 +30,7 @@ pub(crate) const fn info() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 30_000,
         parameters: || object(json!({}), &[]),
         output: returns::<Info>(),
@@ -88,7 +88,7 @@ pub(crate) const fn scan() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 1_800_000,
         parameters: || any_of(Scan::schema(), &[&["yara"], &["sigma"]]),
         output: returns::<Scanned>(),
@@ -107,7 +107,7 @@ pub(crate) const fn collect() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 3_600_000,
         parameters: || {
             any_of(

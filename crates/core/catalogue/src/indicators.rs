@@ -27,7 +27,7 @@ pub(crate) const fn scan() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 3_600_000,
         parameters: Scan::schema,
         output: returns::<Scanned>(),

@@ -48,7 +48,7 @@ pub(crate) const fn query() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 900_000,
         parameters: Query::schema,
         output: returns::<Rows>(),

@@ -107,6 +107,33 @@ const fn action(
     }
 }
 
+const fn on_all_platforms(mut action: Action) -> Action {
+    action.platforms = crate::PLATFORMS;
+    action
+}
+
+/// The `unit` that stands for a service of Windows. As in systemd, `\x20` is a space.
+pub fn unit_of_service(name: &str) -> String {
+    let spell = |byte: u8| match byte.is_ascii_alphanumeric() || b":_.-".contains(&byte) {
+        true => char::from(byte).to_string(),
+        false => format!("\\x{byte:02x}"),
+    };
+    String::from_iter(name.bytes().map(spell)) + ".service"
+}
+
+/// The inverse of [`unit_of_service`].
+pub fn service_of_unit(unit: &str) -> Option<String> {
+    let mut parts = unit.strip_suffix(".service")?.split("\\x");
+    let mut name = Vec::from(parts.next()?);
+    for part in parts {
+        let (digits, rest) = part.split_at_checked(2)?;
+        // A zero would end the name early, after it was compared with the protected ones.
+        name.push(u8::from_str_radix(digits, 16).ok().filter(|byte| *byte != 0)?);
+        name.extend(rest.bytes());
+    }
+    String::from_utf8(name).ok()
+}
+
 pub(crate) const fn quarantine_file() -> Action {
     let mut quarantine = action(
         ("file.quarantine", Some("file.restore")),
@@ -133,25 +160,25 @@ pub(crate) const fn restore_file() -> Action {
 }
 
 pub(crate) const fn disable_service() -> Action {
-    action(
+    on_all_platforms(action(
         ("service.disable", Some("service.enable")),
-        "Stops and masks a systemd unit, or takes a line out of a crontab or a shell's profile.",
+        "Stops and masks a systemd unit, disables a service of Windows, or takes a line out of a crontab or a shell's profile.",
         "The unit does not run and cannot be started, or the crontab no longer has the line. A cron job that runs goes on.",
         180_000,
         || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
         returns::<ServiceDisabled>(),
-    )
+    ))
 }
 
 pub(crate) const fn enable_service() -> Action {
-    action(
+    on_all_platforms(action(
         ("service.enable", None),
         "Puts back a unit or a cron line that Cordon disabled.",
         "The unit is unmasked, and runs if it ran before; or the line is in its crontab. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
         180_000,
         || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
         returns::<Restored>(),
-    )
+    ))
 }
 
 pub(crate) const fn remove_key() -> Action {
@@ -177,25 +204,25 @@ pub(crate) const fn restore_key() -> Action {
 }
 
 pub(crate) const fn pause() -> Action {
-    action(
+    on_all_platforms(action(
         ("process.pause", Some("process.resume")),
         "Stops processes without ending them, if they are still the same. Their memory stays.",
         "The processes in `paused` are stopped; those in `gone` had ended before. The task does not succeed if one runs on, and `refused` says why.",
         60_000,
         Pause::schema,
         returns::<Paused>(),
-    )
+    ))
 }
 
 pub(crate) const fn resume() -> Action {
-    action(
+    on_all_platforms(action(
         ("process.resume", None),
         "Lets processes that Cordon paused go on, and the children that it paused with them.",
         "The processes are as before the pause, or have ended. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
         60_000,
         Resume::schema,
         returns::<Restored>(),
-    )
+    ))
 }
 
 parameters! {
@@ -222,7 +249,8 @@ parameters! {
 
     /// The parameters of `service.disable` and `service.enable`.
     pub struct Service<File> {
-        /// A service, timer, socket or path unit of the system, such as `miner.service`.
+        /// A service, timer, socket or path unit of the system, such as `miner.service`. On Windows, the name of a service
+        /// with `.service`, and `\x20` for a space.
         unit: Option<String> = None => json!({"type": "string", "pattern": UNIT_PATTERN}),
         /// With `unit`: the SHA-256 that its file must still have.
         sha256: Option<String> = None => sha256(),

@@ -21,7 +21,7 @@ pub(crate) const fn yara() -> Action {
         urgent: false,
         runs_on: RunsOn::Agent,
         opt_in: false,
-        platforms: &["linux"],
+        platforms: crate::PLATFORMS,
         default_timeout_ms: 1_800_000,
         parameters: || any_of(Yara::schema(), &[&["roots"], &["processes"]]),
         output: returns::<Scanned>(),

@@ -81,13 +81,20 @@ impl Set {
             .map(|offset| self.entry(*offset))
     }
 
+    /// The names of files.
+    pub fn filenames(&self) -> impl Iterator<Item = &[u8]> {
+        self.offsets[Kind::Filename as usize]
+            .iter()
+            .map(|offset| self.entry(*offset))
+    }
+
     /// Looks up the binary digest of a hash, or the canonical text of a domain, URL, email address, path or file name.
     pub fn find(&self, kind: Kind, key: &[u8]) -> Option<Indicator> {
         self.contains(kind, key).then(|| Indicator {
             kind,
             value: match kind.is_hash() {
                 true => hex::encode(key),
-                false => String::from_utf8_lossy(key).into_owned(),
+                false => values::path::for_people(&String::from_utf8_lossy(key)).into_owned(),
             },
         })
     }
@@ -151,6 +158,7 @@ fn key(kind: Kind, value: &str) -> Option<Vec<u8>> {
         Kind::Ip => value.parse().ok().map(address_key),
         Kind::Cidr => value.parse().ok().map(network_key),
         Kind::Url => Some(values::url_with_path(value).into_bytes()),
+        Kind::Path => Some(values::path::canonical(value).as_bytes().to_vec()),
         _ => Some(value.as_bytes().to_vec()),
     }
 }

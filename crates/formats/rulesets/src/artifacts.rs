@@ -18,7 +18,7 @@ pub struct Set {
 #[derive(Debug)]
 struct Definition {
     name: String,
-    /// Only those for Linux.
+    /// Only those for the chosen system.
     sources: Vec<Source>,
 }
 
@@ -38,12 +38,12 @@ pub enum Source {
 }
 
 impl Set {
-    /// Loads the definitions for all systems.
-    pub fn load(text: &str) -> Set {
+    /// Loads all definitions, and keeps their sources for this operating system.
+    pub fn load(text: &str, os: &str) -> Set {
         let (mut definitions, mut names) = (Vec::new(), BTreeMap::new());
         let mut aliases = Vec::new();
         let refused = crate::load_each(text, "name", |node| {
-            let definition = Definition::read(node)?;
+            let definition = Definition::read(node, os)?;
             if names.contains_key(&definition.name) {
                 return Err("an earlier definition has this name".to_owned());
             }
@@ -68,7 +68,7 @@ impl Set {
         self.definitions.len()
     }
 
-    /// The sources for Linux of an artifact and of all its members, each with the name of the artifact that has it.
+    /// The sources of an artifact and of all its members, each with the name of the artifact that has it.
     ///
     /// # Errors
     /// The set has no such artifact. The message names similar ones.
@@ -107,7 +107,7 @@ impl Set {
 }
 
 impl Definition {
-    fn read(node: &Node) -> Result<Definition, String> {
+    fn read(node: &Node, os: &str) -> Result<Definition, String> {
         let name = node.get("name").text().ok_or("it has no `name`")?;
         let Node::List(written) = node.get("sources") else {
             return Err("it has no list of `sources`".to_owned());
@@ -115,7 +115,7 @@ impl Definition {
         let mut sources = Vec::new();
         for source in written {
             let read = read_source(source)?;
-            if is_for_linux(node) && is_for_linux(source) {
+            if is_for(node, os) && is_for(source, os) {
                 sources.extend(read);
             }
         }
@@ -127,9 +127,9 @@ impl Definition {
 }
 
 /// What names no system is for all of them.
-fn is_for_linux(node: &Node) -> bool {
+fn is_for(node: &Node, os: &str) -> bool {
     let mut systems = node.get("supported_os").texts().peekable();
-    systems.peek().is_none() || systems.any(|system| system.eq_ignore_ascii_case("Linux"))
+    systems.peek().is_none() || systems.any(|system| system.eq_ignore_ascii_case(os))
 }
 
 fn read_source(node: &Node) -> Result<Vec<Source>, String> {

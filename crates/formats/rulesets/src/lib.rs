@@ -95,7 +95,8 @@ impl Kind {
                 (usize::from(refused.is_empty()), refused)
             }
             Kind::Artifacts => {
-                let set = artifacts::Set::load(text);
+                // The verdict is the same for each system.
+                let set = artifacts::Set::load(text, "linux");
                 (set.count(), set.refused)
             }
         };

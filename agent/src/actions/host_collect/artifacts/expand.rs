@@ -11,10 +11,10 @@ use std::path::{Path, PathBuf};
 use globset::{GlobBuilder, GlobMatcher};
 use host::Refusal;
 use host::confined::{Fence, code_of_io};
-use host::table::{Gaps, Query, other_homes};
 use tokio_util::sync::CancellationToken;
 
-const HOME: &str = "%%users.homedir%%";
+use super::variables::Homes;
+
 /// The levels of a `**` without a number.
 const DEFAULT_LEVELS: usize = 10;
 /// The most names that are looked at for one pattern.
@@ -22,9 +22,7 @@ const VISITED_MAX: usize = 200_000;
 
 pub(super) struct Expander<'a> {
     fence: &'a Fence,
-    homes: BTreeSet<PathBuf>,
-    /// Why there may be more homes.
-    home_problems: BTreeSet<Refusal>,
+    homes: Homes,
     cancel: &'a CancellationToken,
 }
 
@@ -49,40 +47,22 @@ enum Step<'a> {
 type Entries = Vec<(PathBuf, Metadata)>;
 
 impl<'a> Expander<'a> {
-    pub fn new(
-        fence: &'a Fence,
-        mut homes: BTreeSet<PathBuf>,
-        cancel: &'a CancellationToken,
-    ) -> Expander<'a> {
-        let mut gaps = Gaps::default();
-        let others = other_homes(&Query::new(fence.clone()), homes.clone(), &mut gaps);
-        homes.extend(others.into_iter().filter_map(|home| home.folder));
-        let home_problems = gaps.all.iter().map(|gap| gap.code).collect();
-        Expander {
-            fence,
-            homes,
-            home_problems,
-            cancel,
-        }
+    pub fn new(fence: &'a Fence, homes: Homes, cancel: &'a CancellationToken) -> Expander<'a> {
+        Expander { fence, homes, cancel }
     }
 
     /// The regular files that fit, or with `only_files` false, everything that fits.
     pub fn expand(&self, pattern: &str, only_files: bool) -> Expanded {
         let mut found = Expanded::default();
-        let (starts, rest) = match pattern.strip_prefix(HOME) {
-            Some(rest) => {
-                found.problems.clone_from(&self.home_problems);
-                (self.home_steps(), rest)
-            }
-            None => (vec![Vec::new()], pattern),
-        };
-        let is_usable = !rest.contains("%%") && (rest.is_empty() || rest.starts_with('/'));
-        let Some(steps) = parse(rest).filter(|_| is_usable) else {
-            found.problems.insert("unsupported");
-            return found;
-        };
-        for start in &starts {
-            let root = fs::metadata("/").map(|metadata| (PathBuf::from("/"), metadata));
+        for (folder, rest) in self.homes.resolve(pattern, &mut found.problems) {
+            let is_usable = !rest.contains("%%") && (rest.is_empty() || rest.starts_with('/'));
+            let Some(steps) = parse(&rest).filter(|_| is_usable) else {
+                found.problems.insert("unsupported");
+                return found;
+            };
+            let top = folder.ancestors().last().unwrap_or(&folder);
+            let start = Vec::from_iter(folder.iter().skip(top.iter().count()).map(Step::Name));
+            let root = fs::metadata(top).map(|metadata| (top.to_owned(), metadata));
             let mut entries: Entries = found
                 .keep(root.map_err(|error| code_of_io(&error)))
                 .into_iter()
@@ -101,16 +81,6 @@ impl<'a> Expander<'a> {
             }
         }
         found
-    }
-
-    /// `/home/*` also finds a home if the policy allows only that one.
-    fn home_steps(&self) -> Vec<Vec<Step<'_>>> {
-        let elsewhere = self
-            .homes
-            .iter()
-            .filter(|home| home.parent() != Some(Path::new("/home")));
-        let named = elsewhere.map(|home| home.iter().skip(1).map(Step::Name).collect());
-        named.chain(parse("/home/*")).collect()
     }
 
     fn take_step(
@@ -232,6 +202,7 @@ fn parse(pattern: &str) -> Option<Vec<Step<'_>>> {
         // As in Python's fnmatch, a backslash is a plain character.
         let glob = GlobBuilder::new(name)
             .backslash_escape(false)
+            .case_insensitive(cfg!(windows))
             .empty_alternates(true)
             .build();
         Some(Step::Glob(glob.ok()?.compile_matcher()))
@@ -277,7 +248,7 @@ mod tests {
             fs::write(root.join(name), "").unwrap();
         }
         let (fence, cancel) = (Fence::new(&[root.to_owned()]), CancellationToken::new());
-        let expander = Expander::new(&fence, BTreeSet::new(), &cancel);
+        let expander = Expander::new(&fence, Homes::find(&fence), &cancel);
         for (pattern, count) in [("**.log", 3), ("**2.log", 2), ("a{,.log}", 2), (r"a\x*", 1)] {
             let found = expander.expand(&format!("{}/{pattern}", root.display()), true);
             assert_eq!((found.paths.len(), found.problems.len()), (count, 0), "{pattern}");

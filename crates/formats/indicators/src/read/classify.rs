@@ -7,7 +7,8 @@ use ipnet::{IpNet, Ipv4Subnets};
 use crate::{INDICATOR_BYTES_MAX, Kind};
 
 pub(crate) const UNRECOGNISED: &str = "not a hash, address, domain, URL, email address or path";
-pub(super) const WINDOWS_PATH: &str = "a Windows path or registry key; agents run on Linux";
+pub(super) const WINDOWS_PATH: &str =
+    "a registry key, or a Windows path that is not exact; hunt for the file's name or hash";
 pub(super) const PORT_IGNORED: &str = "a port was dropped: the host is searched for on every port";
 pub(super) const PLACEHOLDER: &str = "it has a wildcard or a placeholder; only exact values are searched for";
 const INVALID_URL: &str = "not a valid URL";
@@ -206,7 +207,7 @@ fn exact_file(text: &str) -> Result<Candidate, &'static str> {
     let parts = Vec::from_iter(text.split('/').filter(|part| !matches!(*part, "" | ".")));
     let is_extension = |text: &str| EXTENSIONS.contains(&&*text.to_lowercase());
     match parts.as_slice() {
-        _ if is_windows_path(text) => Err(WINDOWS_PATH),
+        _ if is_windows_path(text) => file_on_drive(text).ok_or(WINDOWS_PATH),
         _ if text.contains(['*', '?', '<', '…', '\\']) || has_any(text, &["/$", "/[", "/{", "/%"]) => {
             Err(PLACEHOLDER)
         }
@@ -217,6 +218,26 @@ fn exact_file(text: &str) -> Result<Candidate, &'static str> {
         [name] => Ok(Candidate::new(Kind::Filename, *name)),
         _ => Err("a relative path; write the absolute path, or only the file's name"),
     }
+}
+
+/// Reports are full of folders, commands and placeholders. So only a plain path that ends with an extension is a file.
+fn file_on_drive(text: &str) -> Option<Candidate> {
+    let (drive, rest) = text
+        .split_at_checked(3)
+        .filter(|_| values::path::has_drive(text.as_bytes()))?;
+    let names = Vec::from_iter(rest.split(['\\', '/']).filter(|name| !name.is_empty()));
+    let is_plain = |name: &&str| {
+        !name.contains(|c: char| c.is_control() || ":*?\"<>|%[…".contains(c))
+            && !name.ends_with(['.', ' '])
+            && !name.to_lowercase().contains(".exe ")
+    };
+    let (_, extension) = names.last()?.rsplit_once('.')?;
+    (names.iter().all(is_plain) && extension.chars().all(char::is_alphanumeric)).then(|| {
+        Candidate::new(
+            Kind::Path,
+            format!("{}\\{}", drive[..2].to_uppercase(), names.join("\\")),
+        )
+    })
 }
 
 /// In `evil\_c2.example` and `/tmp/a\x`, the backslash does not separate folders.

@@ -32,7 +32,7 @@ sources: [{type: FILE}]
 
 #[test]
 fn resolve_follows_groups_and_aliases_for_linux() {
-    let set = Set::load(DEFINITIONS);
+    let set = Set::load(DEFINITIONS, "linux");
     assert_eq!((set.count(), set.refused.len()), (3, 1));
     assert_eq!(
         set.resolve("All").unwrap(),

@@ -66,11 +66,6 @@ pub fn all() -> std::io::Result<impl Iterator<Item = Process>> {
     Ok(pids()?.into_iter().filter_map(read))
 }
 
-/// None: Sysmon has further fields only on Windows.
-pub fn sysmon_fields(_pid: i32) -> Vec<(&'static str, String)> {
-    Vec::new()
-}
-
 /// How a gap names a process.
 pub fn place(pid: i32) -> String {
     format!("/proc/{pid}")

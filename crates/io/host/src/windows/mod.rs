@@ -5,6 +5,7 @@
 pub mod boot;
 pub mod confined;
 pub mod files;
+pub mod freezer;
 pub mod identity;
 pub mod journal;
 pub mod layout;

@@ -1,4 +1,4 @@
-//! The files and units that no task removes or disables, even a signed one: without them, nobody could undo it.
+//! What Linux and the agent need.
 
 use std::path::{Path, PathBuf};
 
@@ -7,6 +7,8 @@ use host::ActionError;
 use host::mounts::Mounts;
 use host::path::bytes_of;
 use host::symlinks::target_of;
+
+use super::Protected;
 
 /// Patterns as for secret files. The last two are the running programs of init and of this agent.
 const PATHS: &[&str] = &[
@@ -127,15 +129,6 @@ const UNITS: &[&str] = &[
 
 /// Programs of the network and of a local login that also run outside of those units, as after `ifup` by hand.
 const PROGRAMS: &[&str] = &["agetty", "dhclient", "dhcpcd", "pppd", "udhcpc", "wpa_supplicant"];
-
-/// What the host's policy protects, besides the defaults.
-#[derive(Clone, Debug, Default)]
-pub struct Protected {
-    /// Patterns of files, as for secret files. The agent's own files are among them.
-    pub paths: Vec<String>,
-    /// Names of units, with `*` as the only wildcard.
-    pub units: Vec<String>,
-}
 
 impl Protected {
     /// Checks a path whose folder has no links. It blocks.

@@ -1,0 +1,141 @@
+//! The commands that Windows and its installer call. Nobody sees their output, so they log to a file.
+
+use std::fs::{self, File};
+use std::io::{self, Write};
+use std::path::{Path, PathBuf};
+
+use certs::files::{PUBLIC_MODE, SECRET_MODE, replace};
+use clap::Subcommand;
+use program::command_line::Failed;
+use serde::Deserialize;
+
+use super::{ConfigFile, EXIT_CONFIG, EXIT_IDENTITY, EXIT_UNREACHED, EXIT_USAGE, copy};
+
+/// A larger log becomes `agent.old.log`.
+const LOG_BYTES_MAX: u64 = 8 << 20;
+
+#[derive(Subcommand)]
+pub(super) enum Command {
+    /// As `run`, when Windows starts the service
+    #[command(hide = true)]
+    Service(ConfigFile),
+    /// Configure and enrol this host; safe to repeat
+    Setup {
+        #[command(flatten)]
+        config: ConfigFile,
+        /// The file enrolment.json of `cordon agent installer --platform windows`
+        #[arg(long, value_name = "FILE")]
+        from: PathBuf,
+    },
+}
+
+#[derive(Deserialize)]
+struct Enrolment {
+    token: String,
+    ca_sha256: String,
+    endpoints: Vec<String>,
+    /// The table for `agent.toml`, and the root that it names.
+    signatures: Option<(String, String)>,
+}
+
+impl Command {
+    pub fn start_log(&self) {
+        let (Command::Service(config) | Command::Setup { config, .. }) = self;
+        let path = config.path.with_file_name("agent.log");
+        super::log_to(move || -> Box<dyn Write> {
+            match open_log(&path) {
+                Ok(file) => Box::new(file),
+                Err(_) => Box::new(io::stderr()),
+            }
+        });
+    }
+
+    pub fn run(self) -> Result<(), Failed> {
+        let log = |failed: &Failed| tracing::error!("{}", failed.message);
+        match self {
+            Command::Setup { config, from } => set_up(&config, &from).inspect_err(log),
+            Command::Service(config) => {
+                let serve = move || {
+                    super::run(config)
+                        .inspect_err(log)
+                        .map_or_else(|failed| failed.code, |()| 0)
+                };
+                program::daemon::run_as_service("cordon-agent", serve).map_err(|error| {
+                    Failed::new(
+                        EXIT_USAGE,
+                        format!("this is no service ({error}): use `cordon-agent run`"),
+                    )
+                })
+            }
+        }
+    }
+}
+
+fn set_up(file: &ConfigFile, from: &Path) -> Result<(), Failed> {
+    let unusable = |why: String| {
+        Failed::new(
+            EXIT_USAGE,
+            format!("cannot use {}: {why}. Copy it again", from.display()),
+        )
+    };
+    let bytes = fs::read(from).map_err(|error| unusable(error.to_string()))?;
+    let enrolment: Enrolment = serde_json::from_str(&values::text::decode_lossy(&bytes))
+        .map_err(|error| unusable(error.to_string()))?;
+    let mut config = file.load_or_create()?;
+    let roots = super::identity(&config).ok().map(|(_, roots)| roots);
+    let pin = hex::FromHex::from_hex(&enrolment.ca_sha256)
+        .map_err(|error: hex::FromHexError| unusable(error.to_string()))?;
+    if roots.as_ref().is_some_and(|roots| !roots.contains_key(&pin)) {
+        return Err(Failed::new(
+            EXIT_IDENTITY,
+            "this host is enrolled in another cluster: to move it, stop the agent and delete its state folder",
+        ));
+    }
+    // This comes first, so that the host is never in the cluster without its policy. An own [signatures] stays.
+    if let Some((table, root)) = enrolment
+        .signatures
+        .filter(|_| config.policy.signatures.is_none())
+    {
+        demand_signatures(&file.path, &table, &root).map_err(|error| Failed::new(EXIT_CONFIG, error))?;
+        config = file.load()?;
+    }
+    let mut outcome = roots
+        .map(drop)
+        .ok_or_else(|| Failed::new(EXIT_UNREACHED, "the file names no coordinator"));
+    for endpoint in enrolment.endpoints {
+        if outcome
+            .as_ref()
+            .is_err_and(|failed| failed.code == EXIT_UNREACHED)
+        {
+            outcome = super::enroll(
+                &config,
+                enrolment.token.clone(),
+                &enrolment.ca_sha256,
+                endpoint,
+                None,
+            );
+        }
+    }
+    outcome.map(|()| copy::update(&file.path, &config))
+}
+
+fn demand_signatures(file: &Path, table: &str, root: &str) -> anyhow::Result<()> {
+    replace(
+        &file.with_file_name("operators.pem"),
+        root.as_bytes(),
+        PUBLIC_MODE,
+    )?;
+    let text = format!("{}{table}", values::text::decode_lossy(&fs::read(file)?));
+    Ok(replace(file, text.as_bytes(), PUBLIC_MODE)?)
+}
+
+/// The log is private, because it shows what responders do.
+fn open_log(path: &Path) -> io::Result<File> {
+    if path.metadata().is_ok_and(|log| log.len() > LOG_BYTES_MAX) {
+        fs::rename(path, path.with_extension("old.log"))?;
+    }
+    File::options()
+        .append(true)
+        .open(path)
+        .or_else(|_| os::create_new(path, SECRET_MODE))
+}
