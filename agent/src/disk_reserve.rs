@@ -78,7 +78,7 @@ pub fn is_full(error: &(dyn Error + 'static)) -> bool {
 /// Replenishes the reserve, and raises or clears the full-disk problem.
 pub fn replenish(state_dir: &Path, status: &HostStatus) {
     let kept = create(state_dir);
-    let free_bytes = os::free_bytes(state_dir).unwrap_or(u64::MAX);
+    let free_bytes = os::disk_bytes(state_dir).map_or(u64::MAX, |(_, free)| free);
     let is_full = free_bytes < FREE_BYTES_MIN || kept.as_ref().is_err_and(|error| is_full(error));
     if is_full {
         let message = format!(

@@ -4,9 +4,8 @@ mod delete;
 mod export;
 
 use std::{
-    fs::{self, OpenOptions},
+    fs,
     io::{self, Write},
-    os::unix::fs::OpenOptionsExt,
     path::{Path, PathBuf},
     time::Duration,
 };
@@ -245,11 +244,10 @@ impl Sink {
         name.push(".part");
         let part = to.with_file_name(name);
         // Evidence can be malware, so the file is not executable and only its owner can read it.
-        let file = OpenOptions::new()
+        let file = os::private_options()
             .write(true)
             .create(true)
             .truncate(true)
-            .mode(0o600)
             .open(&part)
             .map_err(|error| CliError::file("create", &part, &error))?;
         Ok(Sink {

@@ -67,6 +67,7 @@ pub(crate) async fn serve(
     // A read of standard input cannot be cancelled, so it gets a thread that nobody waits for.
     std::thread::spawn(move || {
         // A job in the background is stopped when it reads the terminal.
+        #[cfg(unix)]
         if rustix::termios::tcgetpgrp(io::stdin()).is_ok_and(|group| group != rustix::process::getpgrp()) {
             return;
         }

@@ -284,7 +284,5 @@ fn place(draft: &Draft, folder: &Path) -> Result<()> {
         }
         return Err(failed(error));
     }
-    fs::File::open(&parent)
-        .and_then(|parent| parent.sync_all())
-        .map_err(failed)
+    os::sync_folder(&parent).map_err(failed)
 }

@@ -1,9 +1,8 @@
 //! Reads the events of a file or of standard input, through a mapping if there is one.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader};
+use std::io::{BufRead as _, BufReader};
 use std::ops::ControlFlow;
-use std::os::fd::AsFd as _;
 use std::path::Path;
 
 use mapping::records::{self, Framing, ParsedRecord};
@@ -18,7 +17,7 @@ const BUFFER_BYTES: usize = 64 << 10;
 /// `-` is standard input.
 pub(crate) fn open(path: &Path) -> Result<File> {
     let input = match path.as_os_str() == "-" {
-        true => io::stdin().as_fd().try_clone_to_owned().map(File::from),
+        true => os::stdin(),
         false => File::open(path),
     };
     input.map_err(|error| CliError::file("read", path, &error))

@@ -2,12 +2,14 @@
 //! files, and never over the API. See docs/design/adr/0170-setting-up.md.
 
 mod edit;
+#[cfg_attr(target_os = "linux", path = "linux.rs")]
+#[cfg_attr(not(target_os = "linux"), path = "other_systems.rs")]
+pub mod system;
 
 use std::{
     fs,
     io::Write as _,
     net::{SocketAddr, TcpListener},
-    os::unix::{fs::MetadataExt as _, process::CommandExt as _},
     path::{Path, PathBuf},
     process::Command,
     time::Duration,
@@ -59,7 +61,7 @@ impl Local {
             _ if flags.dir.is_some() || !Path::new(SERVICE_CONFIG).exists() => {
                 return Err(elsewhere("no coordinator was found on this computer"));
             }
-            _ if rustix::process::geteuid().is_root() => (SERVICE_CONFIG.into(), None),
+            _ if system::is_root() => (SERVICE_CONFIG.into(), None),
             _ => {
                 return Err(CliError::new(
                     exit_codes::DENIED,
@@ -118,10 +120,7 @@ impl Local {
             }
             None => Command::new(SERVICE),
         };
-        let owner = self.owner()?;
-        if owner.uid() != rustix::process::geteuid().as_raw() {
-            command.uid(owner.uid()).gid(owner.gid());
-        }
+        system::run_as_owner(&mut command, &self.owner()?);
         run(command.arg("check").arg("--config").arg(&self.config))
     }
 
@@ -165,11 +164,12 @@ impl Local {
     /// Does work in the home folder as its owner. As root, it would follow any link that a stolen coordinator left there.
     pub fn as_owner(&self, work: impl FnOnce() -> Result<()> + Send) -> Result<()> {
         let owner = self.owner()?;
-        if owner.uid() == rustix::process::geteuid().as_raw() {
+        if system::is_own(&owner) {
             return work();
         }
         let in_thread = || {
-            become_user(&owner).map_err(|error| CliError::file("act as the owner of", &self.home, &error))?;
+            system::become_user(&owner)
+                .map_err(|error| CliError::file("act as the owner of", &self.home, &error))?;
             work()
         };
         std::thread::scope(|scope| scope.spawn(in_thread).join())
@@ -261,7 +261,7 @@ impl Local {
             let (path, before) = (fs::canonicalize(&self.config)?, fs::metadata(&self.config)?);
             let mut new = tempfile::NamedTempFile::new_in(path.with_file_name(""))?;
             new.write_all(text.as_bytes())?;
-            std::os::unix::fs::fchown(&new, Some(before.uid()), Some(before.gid()))?;
+            system::give_to_owner(new.as_file(), &before)?;
             new.as_file().set_permissions(before.permissions())?;
             new.as_file().sync_all()?;
             Ok(new.persist(path).map(drop)?)
@@ -294,18 +294,4 @@ fn run(command: &mut Command) -> Result<()> {
         "the coordinator cannot reload its configuration:\n{}",
         why.trim_end()
     )))
-}
-
-/// Changes the user of this thread only, for good.
-#[cfg(target_os = "linux")]
-fn become_user(owner: &fs::Metadata) -> std::io::Result<()> {
-    use rustix::thread::{Gid, Uid, set_thread_gid, set_thread_groups, set_thread_uid};
-    set_thread_groups(&[])?;
-    set_thread_gid(Gid::from_raw(owner.gid()))?;
-    Ok(set_thread_uid(Uid::from_raw(owner.uid()))?)
-}
-
-#[cfg(not(target_os = "linux"))]
-fn become_user(_: &fs::Metadata) -> std::io::Result<()> {
-    Err(std::io::ErrorKind::Unsupported.into())
 }

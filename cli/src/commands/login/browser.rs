@@ -83,11 +83,15 @@ pub(super) async fn authorize(login: &BrowserLogin, nonce: &str) -> Result<Autho
 pub(in crate::commands) fn open(address: &OsStr) -> io::Result<()> {
     let usual = if cfg!(target_os = "macos") {
         "open"
+    } else if cfg!(windows) {
+        "rundll32"
     } else {
         "xdg-open"
     };
     let program = env::var_os("BROWSER").filter(|program| !program.is_empty());
+    let opener = (cfg!(windows) && program.is_none()).then_some("url.dll,FileProtocolHandler");
     Command::new(program.unwrap_or_else(|| usual.into()))
+        .args(opener)
         .arg(address)
         .env_remove(passphrase::VARIABLE)
         .stdin(Stdio::null())

@@ -1,10 +1,8 @@
 //! `cat` and `get`: fetch the files that their run has collected.
 
 use std::{
-    fs::DirBuilder,
     io::{self, Write},
-    os::unix::fs::DirBuilderExt,
-    path::{Component, Path, PathBuf},
+    path::{Path, PathBuf},
 };
 
 use adhoc::{Row, output::entry, results::Results};
@@ -27,7 +25,7 @@ pub(super) fn single_name(order: &Order, hosts: &[String]) -> Option<PathBuf> {
     let ([_], [path]) = (hosts, order.job.inputs.get("paths")?.as_array()?.as_slice()) else {
         return None;
     };
-    Path::new(path.as_str()?).file_name().map(PathBuf::from)
+    beneath("", path.as_str()?).file_name().map(PathBuf::from)
 }
 
 /// Refuses a destination that exists before anything is collected.
@@ -175,7 +173,7 @@ fn print_content(out: Output, content: &[u8]) -> Result<()> {
 
 async fn save(client: &mut Client, file: &CollectedFile, path: &Path) -> Result<()> {
     if let Some(folder) = path.parent() {
-        let made = DirBuilder::new().recursive(true).mode(0o700).create(folder);
+        let made = os::create_private_folder(folder);
         made.map_err(|error| CliError::file("create", folder, &error))?;
     }
     evidence::save(client, &file.sha256, path).await?;
@@ -199,10 +197,39 @@ fn single_destination(to: &Path, name: &Path) -> PathBuf {
 
 /// `HOST/PATH`. The host reports the path, so it must not lead out of the host's folder.
 fn beneath(agent: &str, path: &str) -> PathBuf {
-    let names = Path::new(path)
-        .components()
-        .filter(|part| matches!(part, Component::Normal(_)));
-    Path::new(agent).components().chain(names).collect()
+    let path = match values::path::has_drive(path.as_bytes()) {
+        true => values::path::canonical(path).replacen(':', "", 1),
+        false => path.to_owned(),
+    };
+    let names = path.split('/').filter(|name| !matches!(*name, "" | "." | ".."));
+    std::iter::once(agent)
+        .chain(names)
+        .map(|name| {
+            if cfg!(windows) {
+                for_windows(name)
+            } else {
+                name.to_owned()
+            }
+        })
+        .collect()
+}
+
+/// A name that Windows takes for neither a path, a drive, a stream nor a device.
+fn for_windows(name: &str) -> String {
+    let name = name.replace(
+        |letter: char| letter.is_control() || r#"\:*?"<>|"#.contains(letter),
+        "_",
+    );
+    let stem = name.split(['.', ' ']).next().unwrap_or_default().to_uppercase();
+    let is_device = matches!(
+        stem.trim_end_matches(char::is_numeric),
+        "AUX" | "COM" | "CON" | "CONIN$" | "CONOUT$" | "LPT" | "NUL" | "PRN"
+    );
+    if is_device || name.ends_with(['.', ' ']) {
+        format!("_{name}_")
+    } else {
+        name
+    }
 }
 
 fn place(row: &Row, file: &CollectedFile) -> String {
@@ -222,6 +249,15 @@ mod tests {
         assert_eq!(
             beneath("web-1", "/../../etc/./passwd"),
             Path::new("web-1/etc/passwd")
+        );
+    }
+
+    #[test]
+    fn saved_names_stay_in_their_folder_on_windows() {
+        assert_eq!(beneath("pc", r"C:\Users\..\a"), Path::new("pc/C/Users/a"));
+        assert_eq!(
+            [r"..\x", "C:", ".. ", "nul.txt", "a.txt"].map(for_windows),
+            [".._x", "C_", "_.. _", "_nul.txt_", "a.txt"]
         );
     }
 }

@@ -114,6 +114,10 @@ pub fn down(out: Output, args: &UpFolder) -> Result<u8> {
 }
 
 pub(super) fn folder(args: &UpFolder) -> Result<PathBuf> {
+    if !cfg!(target_os = "linux") {
+        return Err(CliError::new(exit_codes::USAGE, "coordinators run only on Linux")
+            .with_hint("run this on the coordinator's computer"));
+    }
     let variable = |name| {
         env::var_os(name)
             .filter(|value| !value.is_empty())

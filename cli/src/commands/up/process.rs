@@ -5,15 +5,13 @@
 use std::{
     fs::{self, File, OpenOptions, TryLockError},
     io::{self, BufRead as _, BufReader, Write as _},
-    os::unix::process::CommandExt as _,
     path::{Path, PathBuf},
     process::{Command, Stdio},
     time::{Duration, Instant},
 };
 
-use rustix::process::{Pid, Signal, kill_process};
-
 use crate::{
+    commands::local::system,
     error::{CliError, Result},
     exit_codes,
 };
@@ -54,18 +52,18 @@ impl Coordinator {
     /// Asks the coordinator to read its configuration again. False: it is not running.
     pub fn reload(&self) -> Result<bool> {
         let Some(pid) = self.pid()? else { return Ok(false) };
-        kill_process(pid, Signal::HUP)
+        system::ask_to_reload(pid)
             .map_err(|error| refused(format!("cannot signal the coordinator: {error}")))?;
         Ok(true)
     }
 
     /// None: the coordinator is not running.
-    pub fn pid(&self) -> Result<Option<Pid>> {
+    pub fn pid(&self) -> Result<Option<i32>> {
         if self.lock()?.is_some() {
             return Ok(None);
         }
         let id = CliError::read("read", &self.pid_file)?;
-        let pid = id.parse().ok().filter(|id| *id > 0).and_then(Pid::from_raw);
+        let pid = id.parse().ok().filter(|id| *id > 0);
         pid.map(Some)
             .ok_or_else(|| refused("the coordinator is just starting".to_owned()).with_hint("try again"))
     }
@@ -106,17 +104,13 @@ impl Coordinator {
                     .with_hint("stop it with `systemctl stop cordon-coordinator`")),
             };
         };
-        let id = pid.as_raw_nonzero();
-        // A process that was paused ends only when it continues.
-        kill_process(pid, Signal::CONT)
-            .and_then(|()| kill_process(pid, Signal::TERM))
-            .map_err(|error| refused(format!("cannot stop process {id}: {error}")))?;
+        system::ask_to_stop(pid).map_err(|error| refused(format!("cannot stop process {pid}: {error}")))?;
         let give_up = Instant::now() + STOP_WITHIN;
         while self.lock()?.is_none() {
             if Instant::now() >= give_up {
                 return Err(
                     refused(format!("the coordinator did not stop within {STOP_WITHIN:?}"))
-                        .with_hint(format!("`kill -KILL {id}` ends it, and loses nothing")),
+                        .with_hint(format!("`kill -KILL {pid}` ends it, and loses nothing")),
                 );
             }
             std::thread::sleep(Duration::from_millis(50));
@@ -141,7 +135,7 @@ impl Coordinator {
 
     /// Whether the new process said that it is ready, and did not end instead.
     fn spawn(&self, mut lock: File) -> io::Result<bool> {
-        let mut child = program()?
+        let mut child = system::detach(&mut program()?)
             .arg("--config")
             .arg(self.config())
             .current_dir("/")
@@ -150,8 +144,6 @@ impl Coordinator {
             .stdin(lock.try_clone()?)
             .stdout(Stdio::piped())
             .stderr(OpenOptions::new().create(true).append(true).open(&self.log)?)
-            // Ctrl-C in this terminal must not reach it.
-            .process_group(0)
             .spawn()?;
         write!(lock, "{}", child.id())?;
         let ready = child

@@ -6,7 +6,6 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
 
 use redb::{Database, ReadableDatabase as _, ReadableTable as _};
-use rustix::io::Errno;
 
 use crate::Error;
 use crate::format::damaged;
@@ -88,7 +87,7 @@ pub(crate) fn is_damage(error: &redb::Error) -> bool {
     match error {
         redb::Error::Io(error) => {
             matches!(error.kind(), ErrorKind::InvalidData | ErrorKind::UnexpectedEof)
-                || Errno::from_io_error(error) == Some(Errno::IO)
+                || os::is_fault_of_disk(error)
         }
         // No version of Cordon wrote an older format of redb.
         other => matches!(other, redb::Error::Corrupted(_) | redb::Error::UpgradeRequired(_)),

@@ -5,11 +5,11 @@
 
 use std::fs::File;
 use std::io;
-use std::os::unix::fs::FileExt as _;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use os::FileExt as _;
 use parking_lot::Mutex;
 
 /// redb reads and writes whole pages of this size, except for its header in the first.

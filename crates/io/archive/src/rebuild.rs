@@ -3,11 +3,11 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io;
-use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 
 use engine::Timestamp;
 use engine::state::history::archive::Batch;
+use os::FileExt as _;
 use redb::{
     ConcurrencyMode, Database, ReadOnlyDatabase, ReadTransaction, ReadableDatabase as _, ReadableTable as _,
 };
@@ -39,7 +39,7 @@ pub(crate) fn rebuild(path: &Path) -> Result<(), Error> {
     drop((old, new));
     set_aside(path)?;
     fs::rename(&new_path, path)?;
-    Ok(File::open(folder_of(path))?.sync_all()?)
+    Ok(os::sync_folder(&folder_of(path))?)
 }
 
 /// Where damaged files wait until the archive is whole again. An expert may get more out of them.

@@ -287,10 +287,10 @@ impl Store {
     }
 
     fn has_room_for(&self, bytes: u64) -> bool {
-        let space = rustix::fs::statvfs(folder_of(&self.path))
+        let space = os::disk_bytes(&folder_of(&self.path))
             .ok()
-            .filter(|space| space.f_blocks > 0);
-        space.is_none_or(|space| space.f_bavail.saturating_mul(space.f_frsize) >= FREE_BYTES_MIN + bytes)
+            .filter(|(total, _)| *total > 0);
+        space.is_none_or(|(_, free)| free >= FREE_BYTES_MIN + bytes)
     }
 
     /// A view with all batches that were taken so far.

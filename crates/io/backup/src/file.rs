@@ -114,7 +114,6 @@ pub(crate) fn folder_of(path: &Path) -> &Path {
 
 /// Makes a file, or the names in a folder, durable.
 pub(crate) fn sync(path: &Path) -> Result<(), Error> {
-    File::open(path)
-        .and_then(|file| file.sync_all())
-        .map_err(Error::file("sync", path))
+    // It is the same call for a file.
+    os::sync_folder(path).map_err(Error::file("sync", path))
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 use std::fs::{self, File};
 use std::io::Write as _;
-use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Path, PathBuf};
 
 use certs::init::{self, Cluster, InitError, Member};
@@ -70,8 +69,11 @@ impl Restore<'_> {
         let (lost, key) = (init::load(self.from)?, SealKey::load(&self.from.join("ca"))?);
         // A mistake in the members shows before the long read.
         lost.successor(self.members.clone(), 0)?;
-        let partial = partial_beside(&prefix_of(self.to))
-            .permissions(fs::Permissions::from_mode(0o700))
+        let prefix = prefix_of(self.to);
+        let builder = &mut partial_beside(&prefix);
+        #[cfg(unix)]
+        builder.permissions(std::os::unix::fs::PermissionsExt::from_mode(0o700));
+        let partial = builder
             .tempdir_in(folder_of(self.to))
             .map_err(Error::file("create", self.to))?;
 

@@ -306,7 +306,10 @@ fn default_path() -> Result<PathBuf> {
     }
     let base = match env::var_os("XDG_CONFIG_HOME").filter(|base| !base.is_empty()) {
         Some(base) => PathBuf::from(base),
-        None => PathBuf::from(env::var_os("HOME").ok_or(ContextError::NoHome)?).join(".config"),
+        None => PathBuf::from(
+            env::var_os(if cfg!(windows) { "USERPROFILE" } else { "HOME" }).ok_or(ContextError::NoHome)?,
+        )
+        .join(".config"),
     };
     Ok(base.join("cordon/config.toml"))
 }

@@ -11,7 +11,6 @@ use serde_json::Value;
 use tokio::io::{
     AsyncBufReadExt as _, AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _, BufReader,
 };
-use tokio::net::UnixStream;
 
 use crate::mail_server::split_url;
 use crate::{Call, CallError, ConfigError, Connector, ModuleConfig, Setup, Transport, codes};
@@ -127,7 +126,12 @@ impl Clamd {
     pub async fn scan(&self, content: &[u8]) -> Result<Option<String>, CallError> {
         let reply = match &self.socket {
             Socket::Tcp(host, port) => exchange(crate::dial(host, *port).await?, content).await,
-            Socket::Unix(path) => match UnixStream::connect(path).await {
+            #[cfg(windows)]
+            Socket::Unix(path) => Err(std::io::Error::other(format!(
+                "Windows cannot open the socket {path:?}"
+            ))),
+            #[cfg(unix)]
+            Socket::Unix(path) => match tokio::net::UnixStream::connect(path).await {
                 Ok(stream) => exchange(stream, content).await,
                 Err(error) => Err(error),
             },

@@ -10,8 +10,9 @@
 use std::cell::LazyCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::os::unix::fs::FileExt;
 use std::path::Path;
+
+use os::FileExt as _;
 
 use crate::column::Columns;
 use crate::coverage::{Coverage, Span};

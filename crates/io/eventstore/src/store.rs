@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io::{ErrorKind, Write};
-use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
@@ -60,8 +59,8 @@ impl Store {
     /// # Errors
     /// The folder cannot be created or read.
     pub fn open(folder: &Path) -> Result<Store, Error> {
-        fs::DirBuilder::new().recursive(true).mode(0o700).create(folder)?;
-        File::open(folder.join(".."))?.sync_all()?;
+        os::create_private_folder(folder)?;
+        os::sync_folder(&folder.join(".."))?;
         let store = Store {
             folder: folder.to_owned(),
             index: Mutex::default(),
@@ -277,7 +276,7 @@ impl Store {
         }
         let summary = Segment::in_memory(bytes)?.summary;
         fs::rename(temporary, self.path_of(summary.coverage.last()))?;
-        File::open(&self.folder)?.sync_all()?;
+        os::sync_folder(&self.folder)?;
         let mut index = self.index.lock();
         index.segments.insert(summary.coverage.last(), Arc::new(summary));
         for record in records {

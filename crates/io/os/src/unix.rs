@@ -2,6 +2,7 @@
 
 use std::fs::{DirBuilder, File, OpenOptions};
 use std::io;
+use std::os::fd::AsFd as _;
 pub use std::os::unix::fs::FileExt;
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, OpenOptionsExt};
 use std::path::Path;
@@ -33,7 +34,8 @@ pub fn open_no_follow(path: &Path) -> io::Result<File> {
 
 /// Opens the file whose lock stands for a folder.
 pub fn open_folder_lock(folder: &Path) -> io::Result<File> {
-    File::open(folder)
+    let only_folder = rustix::fs::OFlags::DIRECTORY.bits() as i32;
+    File::options().read(true).custom_flags(only_folder).open(folder)
 }
 
 /// Whether the file system has no locks for folders. NFS locks only what is open for writing, which a folder never is.
@@ -54,10 +56,23 @@ pub fn sync_folder(folder: &Path) -> io::Result<()> {
     File::open(folder)?.sync_all()
 }
 
-/// The room that a user without privileges has on the disk of this folder.
-pub fn free_bytes(folder: &Path) -> io::Result<u64> {
+/// The size of a folder's disk, and the room that a user without privileges has on it.
+pub fn disk_bytes(folder: &Path) -> io::Result<(u64, u64)> {
     let disk = rustix::fs::statvfs(folder)?;
-    Ok(disk.f_bavail.saturating_mul(disk.f_frsize))
+    Ok((
+        disk.f_blocks.saturating_mul(disk.f_frsize),
+        disk.f_bavail.saturating_mul(disk.f_frsize),
+    ))
+}
+
+/// Whether the disk could not read or write.
+pub fn is_fault_of_disk(error: &io::Error) -> bool {
+    Errno::from_io_error(error) == Some(Errno::IO)
+}
+
+/// Standard input, without its buffer.
+pub fn stdin() -> io::Result<File> {
+    io::stdin().as_fd().try_clone_to_owned().map(File::from)
 }
 
 /// Whether the file's own permissions keep other users from reading it.

@@ -15,6 +15,11 @@ use tokio::net::unix::pipe;
 
 use crate::handover::FILES_MAX;
 
+#[cfg(target_os = "linux")]
+const FLAGS: (SendFlags, RecvFlags) = (SendFlags::NOSIGNAL, RecvFlags::CMSG_CLOEXEC);
+#[cfg(target_os = "macos")]
+const FLAGS: (SendFlags, RecvFlags) = (SendFlags::empty(), RecvFlags::empty());
+
 /// One end of the channel.
 pub type Socket = std::os::unix::net::UnixStream;
 
@@ -62,12 +67,7 @@ pub(crate) fn send_with_files(mut socket: &Socket, message: &[u8], files: &[&Fil
         return Err(Error::new(ErrorKind::InvalidInput, "too many files for one item"));
     }
     // The files travel with the first bytes. A long item may need further writes.
-    let sent = sendmsg(
-        socket,
-        &[IoSlice::new(message)],
-        &mut ancillary,
-        SendFlags::NOSIGNAL,
-    )?;
+    let sent = sendmsg(socket, &[IoSlice::new(message)], &mut ancillary, FLAGS.0)?;
     socket.write_all(&message[sent..])
 }
 
@@ -80,7 +80,7 @@ pub(crate) fn receive_with_files(socket: &Socket) -> Result<Option<([u8; 4], Vec
         socket,
         &mut [IoSliceMut::new(&mut length)],
         &mut ancillary,
-        RecvFlags::CMSG_CLOEXEC,
+        FLAGS.1,
     )?;
     if received.bytes == 0 {
         return Ok(None);

@@ -1,7 +1,8 @@
 //! Children on Unix.
 
 pub mod channel;
-#[path = "linux.rs"]
+#[cfg_attr(target_os = "linux", path = "linux.rs")]
+#[cfg_attr(target_os = "macos", path = "macos.rs")]
 pub(crate) mod sandbox;
 
 use std::io;
@@ -17,7 +18,11 @@ const NICENESS: i32 = 10;
 /// This program again, without an environment. `name` is shown in lists of processes.
 pub fn command(name: &str) -> Command {
     // Avoid the executable's path: an upgrade may have replaced the file since this program started.
-    let mut command = Command::new("/proc/self/exe");
+    let mut command = Command::new(if cfg!(target_os = "linux") {
+        "/proc/self/exe".into()
+    } else {
+        std::env::current_exe().unwrap_or_default()
+    });
     command.arg0(name).env_clear().current_dir("/");
     command
 }

@@ -156,13 +156,7 @@ impl Mounts {
 /// The size of each file system and its free room, in bytes. None: it does not answer.
 pub fn sizes(points: impl IntoIterator<Item = PathBuf>) -> Vec<Option<(u64, u64)>> {
     let points = Arc::from_iter(points);
-    let sizes = FILES.each_within(ANSWER_WITHIN, &points, |point| {
-        let disk = rustix::fs::statvfs(point).ok()?;
-        Some((
-            disk.f_blocks.saturating_mul(disk.f_frsize),
-            disk.f_bavail.saturating_mul(disk.f_frsize),
-        ))
-    });
+    let sizes = FILES.each_within(ANSWER_WITHIN, &points, |point| os::disk_bytes(point).ok());
     sizes.into_iter().map(Option::flatten).collect()
 }
 

@@ -9,9 +9,11 @@ pub mod token;
 use std::fs::{File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::windows::fs::{FileExt as _, OpenOptionsExt as _};
+use std::os::windows::io::AsHandle as _;
 use std::path::Path;
 use std::ptr::null_mut;
 
+use windows_sys::Win32::Foundation::{ERROR_CRC, ERROR_IO_DEVICE};
 use windows_sys::Win32::Networking::WinSock::{WSAEMFILE, WSAENOBUFS};
 use windows_sys::Win32::Storage::FileSystem::{
     FILE_FLAG_BACKUP_SEMANTICS, FILE_FLAG_OPEN_REPARSE_POINT, GetDiskFreeSpaceExW,
@@ -97,9 +99,17 @@ pub fn sync_folder(folder: &Path) -> io::Result<()> {
         .sync_all()
 }
 
-/// The room that this user has on the disk of this folder.
-pub fn free_bytes(folder: &Path) -> io::Result<u64> {
-    disk_bytes(folder).map(|(_, free)| free)
+/// Whether the disk could not read or write.
+pub fn is_fault_of_disk(error: &io::Error) -> bool {
+    matches!(
+        error.raw_os_error().map(i32::cast_unsigned),
+        Some(ERROR_CRC | ERROR_IO_DEVICE)
+    )
+}
+
+/// Standard input, without its buffer.
+pub fn stdin() -> io::Result<File> {
+    io::stdin().as_handle().try_clone_to_owned().map(File::from)
 }
 
 /// The size of a folder's disk, and its free room.
