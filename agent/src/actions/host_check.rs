@@ -114,7 +114,12 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
             format!("{name} has no checks that this agent can use"),
         ));
     }
-    let all = checks::library::all().into_iter().chain(own);
+    let is_for_here = |check: &Check| check.platform() == std::env::consts::OS;
+    let unused = parameters
+        .checks
+        .as_ref()
+        .filter(|_| !own.iter().any(is_for_here));
+    let all = checks::library::all().into_iter().chain(own).filter(is_for_here);
     let by_name = BTreeMap::from_iter(all.map(|check| (check.name().to_owned(), check)));
     let is_wanted = |check: &Check| {
         (parameters.inventory || !check.needs_comparison())
@@ -132,7 +137,10 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
     };
     let checks = Vec::from_iter(by_name.into_values().filter(is_wanted));
     // Without these records, the accounts that Cordon has disabled are only listed again.
+    #[cfg(target_os = "linux")]
     let disabled = super::account::observe(&context.environment.state_dir).unwrap_or_default();
+    #[cfg(windows)]
+    let disabled = Vec::<crate::status::Measure>::new();
     let disabled = disabled.into_iter().filter(|measure| measure.is_in_force);
     let mut tested = tester::test(&checks, &query, disabled.map(|measure| measure.subject).collect())?;
     for table in parameters
@@ -141,6 +149,9 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
         .filter(|table| checks.iter().all(|check| check.table.name != *table))
     {
         tested.gaps.add(format!("table {table}"), "no_checks");
+    }
+    if let Some(name) = unused {
+        tested.gaps.add(name, "other_platform");
     }
     for check in refused {
         tested.gaps.add(format!("check {}", check.name), "invalid_rules");

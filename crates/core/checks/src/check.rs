@@ -46,6 +46,7 @@ struct Document {
     severity: Severity,
     technique: String,
     why: String,
+    platform: Option<String>,
     table: String,
     #[serde(default)]
     with: Source,
@@ -89,7 +90,11 @@ impl Check {
         if let Some(mut with) = tree["with"].as_object().cloned() {
             with.insert("table".into(), table.name.into());
             let query = catalogue::find("host.query").expect("the catalogue declares it");
-            if let Some(problem) = query.check_parameters(&with.into()).first() {
+            let mut with = Value::Object(with);
+            if let Some(paths) = with.get_mut("paths") {
+                catalogue::canonical(&query.parameters_schema()["properties"]["paths"], paths);
+            }
+            if let Some(problem) = query.check_parameters(&with).first() {
                 return Err(format!("`with`: {problem}"));
             }
         }
@@ -123,6 +128,11 @@ impl Check {
 
     pub fn name(&self) -> &str {
         &self.document.check
+    }
+
+    /// The operating system of the hosts that it is for.
+    pub fn platform(&self) -> &str {
+        self.document.platform.as_deref().unwrap_or("linux")
     }
 
     /// Whether its matches count only in comparison with others.
@@ -362,6 +372,15 @@ impl Document {
                 return Err(format!("`{key}` must have 1 to {TEXT_CHARS_MAX} characters"));
             }
         }
+        match self.platform.as_deref() {
+            Some(name) if !catalogue::PLATFORMS.contains(&name) => {
+                return Err("`platform` must be `linux` or `windows`".into());
+            }
+            Some("windows") if self.table == "files" && self.with.paths.is_empty() => {
+                return Err("a check of files on Windows needs `with.paths`".into());
+            }
+            _ => {}
+        }
         let is_compared = |signal: &Signal| matches!(signal, Signal::Rare | Signal::New | Signal::Related);
         match &self.only_if {
             Some(signals) if signals.is_empty() || !signals.iter().all(is_compared) => {
@@ -437,7 +456,9 @@ mod tests {
             let found = check.describe(&row, crate::INSTALLERS.first());
             found.remedies.is_empty() && found.on_host.is_none() && found.reinstall.is_none()
         };
-        let all = crate::library::all();
+        let mut all = crate::library::all();
+        // These commands are for a shell of Linux.
+        all.retain(|check| check.platform() == "linux");
         // Only a reboot helps there, and nobody should paste one with other commands.
         assert_eq!(
             Vec::from_iter(all.iter().filter(lacks_command).map(Check::name)),

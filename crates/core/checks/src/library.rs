@@ -137,6 +137,14 @@ library![
     "user-owned-system-file",
     "weakened-defence",
     "web-shell",
+    "windows-debugger",
+    "windows-fake-system-process",
+    "windows-logon-hook",
+    "windows-other-startup",
+    "windows-service-runs-shell",
+    "windows-starts-download",
+    "windows-starts-from-temp",
+    "windows-startup-script",
     "writable-system-file",
 ];
 

@@ -113,7 +113,12 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
             let file = quarantine().filter(|_| !is_among(&["/run/systemd/transient"]));
             vec![remedy(Removal::DisableService, &[("unit", "name")]), file]
         }
-        ("startup" | "files", _) => vec![quarantine()],
+        ("startup", "service") => {
+            let unit = row["name"].as_str().map(catalogue::removal::unit_of_service);
+            vec![Remedy::from_json(&json!({"action": Removal::DisableService, "unit": unit})).ok()]
+        }
+        // Agents on Windows quarantine nothing.
+        ("startup" | "files", _) if !values::path::has_drive(path) => vec![quarantine()],
         _ => Vec::new(),
     };
     remedies.into_iter().flatten().collect()
