@@ -7,9 +7,10 @@ use std::path::{Path, PathBuf};
 use certs::files::{PUBLIC_MODE, SECRET_MODE, replace};
 use clap::Subcommand;
 use program::command_line::Failed;
+use program::daemon;
 use serde::Deserialize;
 
-use super::{ConfigFile, EXIT_CONFIG, EXIT_IDENTITY, EXIT_UNREACHED, EXIT_USAGE, copy};
+use super::{ConfigFile, EXIT_CONFIG, EXIT_IDENTITY, EXIT_UNEXPECTED, EXIT_UNREACHED, EXIT_USAGE, copy};
 
 /// A larger log becomes `agent.old.log`.
 const LOG_BYTES_MAX: u64 = 8 << 20;
@@ -56,11 +57,11 @@ impl Command {
             Command::Setup { config, from } => set_up(&config, &from).inspect_err(log),
             Command::Service(config) => {
                 let serve = move || {
-                    super::run(config)
+                    run_once_enrolled(config)
                         .inspect_err(log)
                         .map_or_else(|failed| failed.code, |()| 0)
                 };
-                program::daemon::run_as_service("cordon-agent", serve).map_err(|error| {
+                daemon::run_as_service("cordon-agent", serve).map_err(|error| {
                     Failed::new(
                         EXIT_USAGE,
                         format!("this is no service ({error}): use `cordon-agent run`"),
@@ -69,6 +70,23 @@ impl Command {
             }
         }
     }
+}
+
+/// An MSI fails if its service does not start, and it may be installed before the host is enrolled.
+fn run_once_enrolled(file: ConfigFile) -> Result<(), Failed> {
+    if file.load_or_create()?.identity_dir().exists() {
+        return super::run(file);
+    }
+    tracing::warn!(
+        "this host is not enrolled: run install.cmd of `cordon agent installer --platform windows`"
+    );
+    daemon::notify_ready();
+    super::runtime()?.block_on(async {
+        daemon::stop_request()
+            .map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?
+            .await;
+        Ok(())
+    })
 }
 
 fn set_up(file: &ConfigFile, from: &Path) -> Result<(), Failed> {

@@ -29,6 +29,9 @@ pub struct UpFolder {
 
 #[derive(Debug, Args)]
 pub struct Installer {
+    /// The hosts' operating system. For Windows, the installer is a folder, and `--include` takes the MSI.
+    #[arg(long, default_value = "linux", value_parser = clap::builder::PossibleValuesParser::new(catalogue::PLATFORMS))]
+    pub platform: String,
     /// A label for every host that the script enrols. Can be repeated.
     #[arg(long = "label", value_name = "KEY=VALUE")]
     pub labels: Vec<String>,
@@ -60,7 +63,12 @@ pub struct Installer {
     /// The operators' CA, `ca/operator.crt` in the folder of `cordon init` [default: the CA of your certificate]
     #[arg(long, value_name = "FILE")]
     pub operator_root: Option<PathBuf>,
-    /// The file to write. An existing file is replaced.
-    #[arg(long, default_value = "cordon-install.sh", value_name = "FILE")]
+    /// The file to write. An existing file is replaced. For Windows, the default is the folder cordon-install.
+    #[arg(
+        long,
+        default_value = "cordon-install.sh",
+        default_value_if("platform", "windows", "cordon-install"),
+        value_name = "FILE"
+    )]
     pub to: PathBuf,
 }

@@ -1,6 +1,7 @@
 //! `agent installer`: one shell script that installs the agent, enrols the host and starts the agent.
 
 mod signatures;
+mod windows;
 
 use std::{
     collections::BTreeMap,
@@ -66,11 +67,13 @@ struct Written {
 }
 
 pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8> {
+    let is_for_windows = args.platform == "windows";
+    let msi = is_for_windows.then(|| windows::read_msi(&args)).transpose()?;
     let paths = match args.include.is_empty() && !args.no_agent {
         true => Vec::from_iter(agent_beside_this_program()),
         false => args.include,
     };
-    let mut included = read_included(&paths)?;
+    let mut included = read_included(if is_for_windows { &[] } else { &paths })?;
     included.extend(args.allow_logs.then(|| ("logs", USUAL_LOGS.into())));
     if !args.backup.is_empty() {
         included.extend(backup_files(&args.backup)?);
@@ -90,7 +93,11 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         .then(|| given_root.map_or_else(|| signatures::proven_root(&token, client.identity()), Ok))
         .transpose()?;
     included.extend(root.iter().flat_map(|root| signatures::files(required, root)));
-    files::replace(&args.to, script(&token, &included).as_bytes(), 0o700).map_err(|error| {
+    let stored = match msi {
+        Some(msi) => windows::write(&args.to, &token, msi, &included),
+        None => files::replace(&args.to, script(&token, &included).as_bytes(), 0o700),
+    };
+    stored.map_err(|error| {
         CliError::invalid(error.to_string())
             .with_hint("choose another file with `--to`; the token expires unused")
     })?;
@@ -115,14 +122,23 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         ),
         None => "New hosts demand no signatures, so a stolen coordinator could destroy on them.".to_owned(),
     };
+    let (how, command) = match is_for_windows {
+        true => (
+            "Copy it to each host and run it as an administrator",
+            "install.cmd".to_owned(),
+        ),
+        false => (
+            "Run it as root on each host",
+            format!("ssh root@HOST sh < {}", shell_word(&written.file)),
+        ),
+    };
     let text = format!(
         "Wrote {file}. {agent}\n\
          {demand}\n\
          Its token {id} enrols {uses} hosts until {until}: keep the file secret.\n\
-         Run it as root on each host, then confirm the hosts' names:\n\n  \
-           ssh root@HOST sh < {word}\n  cordon agent confirm --all\n",
+         {how}, then confirm the hosts' names:\n\n  \
+           {command}\n  cordon agent confirm --all\n",
         file = written.file,
-        word = shell_word(&written.file),
         id = clean(&written.token_id),
         uses = written.uses,
         until = moment(written.expires_at_ms),
