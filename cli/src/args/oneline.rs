@@ -145,6 +145,9 @@ pub(crate) enum OneLine {
         /// An address that stays reachable besides the coordinators, such as `10.0.9.7:22` or `dns`.
         #[arg(long, value_name = "ADDRESS")]
         allow: Vec<String>,
+        /// The connection to the EDR that isolates hosts with Windows [default: the only one that can isolate]
+        #[arg(long, value_name = "NAME")]
+        connection: Option<String>,
         #[command(flatten)]
         run: RunFlags,
     },

@@ -2,6 +2,7 @@
 //! run and prints its result. `results` prints that of any run.
 
 mod files;
+mod isolate;
 mod kill;
 mod lift;
 mod order;
@@ -16,6 +17,7 @@ use std::{
 };
 
 use adhoc::{
+    job::EDR_STEP,
     results::{Results, StepResult, waits_only_for_offline_hosts},
     view::View,
 };
@@ -37,8 +39,11 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
     // Mistakes show before the cluster is asked anything.
     let order = Order::of(command)?;
     with_client(global, async |client| {
-        let hosts = order.choose_hosts(client).await?;
+        let mut hosts = order.choose_hosts(client).await?;
         let order = match command {
+            OneLine::Isolate { connection, .. } => {
+                Box::pin(isolate::aim(client, order, &mut hosts, connection.as_deref())).await?
+            }
             OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
             OneLine::Lift(args) => Box::pin(lift::aim(client, args, &hosts)).await?,
             OneLine::Do { action, .. } if action == adhoc::snapshots::RESTORE => {
@@ -141,7 +146,15 @@ async fn carry_out(
         .iter()
         .find(|step| step.name == adhoc::lift::RELEASE_STEP);
     let step = release.or(plan.steps.first()).map(|step| step.name.as_str());
-    Ok(Some(Results::load(client, run, step, &View::default()).await?))
+    let mut results = Results::load(client, run.clone(), step, &View::default()).await?;
+    if plan.steps.iter().any(|step| step.name == EDR_STEP) && step != Some(EDR_STEP) {
+        results.steps.extend(
+            Results::load(client, run, Some(EDR_STEP), &View::default())
+                .await?
+                .steps,
+        );
+    }
+    Ok(Some(results))
 }
 
 /// Ends a wait that began at this time when only offline hosts are left. The run goes on.

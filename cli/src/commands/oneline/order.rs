@@ -119,6 +119,7 @@ impl Order {
                 ttl,
                 allow,
                 run,
+                ..
             } => Order::new(Job::isolate(ttl, allow)?, hosts, run),
             OneLine::Kill(args) => kill::outline(args),
             OneLine::Lift(args) => lift::outline(args),
