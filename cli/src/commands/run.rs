@@ -209,7 +209,7 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
         ("ended", moment(run.ended_at_ms)),
         ("manifest", run.manifest_sha256.clone()),
         ("plan", run.plan_sha256.clone()),
-        ("inputs", run.inputs.text.clone()),
+        ("inputs", client::words::json(&run.inputs.text)),
         (outputs, run.outputs.text.clone()),
         ("isolated now", isolated_text(&isolated, &run.id)),
         (

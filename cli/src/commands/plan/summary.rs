@@ -36,7 +36,7 @@ pub fn in_words(out: Output, plan: &view::Plan, given: &[String]) -> String {
     for name in given {
         say(format!(
             "Input {name}: {}",
-            values::shorten(&inputs[name].to_string(), VALUE_CHARS_MAX)
+            values::shorten(&client::words::json(&inputs[name]), VALUE_CHARS_MAX)
         ));
     }
     adhoc::snapshots::say(plan, &mut say);

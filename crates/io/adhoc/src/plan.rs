@@ -2,7 +2,10 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use client::{view, words::plural};
+use client::{
+    view,
+    words::{json, plural},
+};
 use playbook::Loops;
 use serde_json::Value;
 
@@ -149,7 +152,7 @@ pub fn parameters(plan: &view::Plan, say: &mut impl FnMut(String)) {
         if let Some(each) = &step.each {
             let list = match each.of.value() {
                 Value::String(written) => written,
-                items => items.to_string(),
+                items => json(&items),
             };
             say(format!("  for each {} of {list}", each.name));
         }
@@ -157,7 +160,7 @@ pub fn parameters(plan: &view::Plan, say: &mut impl FnMut(String)) {
             say(format!("  only when {}", step.when));
         }
         for (name, value) in with {
-            let value = value.to_string();
+            let value = json(value);
             match long.get(&value) {
                 Some(before) => say(format!("  {name}: the same as in {before}")),
                 None => {

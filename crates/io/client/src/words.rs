@@ -51,3 +51,34 @@ pub fn moment(at_ms: u64) -> String {
         None => format!("{at_ms} ms"),
     }
 }
+
+/// JSON for people. A path of Windows is written as they type it, in single quotes, where a backslash escapes nothing.
+pub fn json(json: &impl ToString) -> String {
+    let (json, mut shown) = (json.to_string(), String::new());
+    let mut rest = json.as_str();
+    while let Some(start) = rest.find('"') {
+        let mut texts = serde_json::Deserializer::from_str(&rest[start..]).into_iter::<String>();
+        let Some(Ok(text)) = texts.next() else { break };
+        let (path, end) = (values::path::for_people(&text), start + texts.byte_offset());
+        let is_plain = !path.contains('\'') && values::escape::visible(&path) == path;
+        match is_plain && values::path::has_drive(path.as_bytes()) {
+            true => shown.extend([&rest[..start], "'", &path, "'"]),
+            false => shown += &rest[..end],
+        }
+        rest = &rest[end..];
+    }
+    shown + rest
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn json_respells_only_whole_paths_of_windows() {
+        assert_eq!(
+            super::json(&r#"{"a":["/C:/new b","D:\\"]}"#),
+            r#"{"a":['C:\new b','D:\']}"#
+        );
+        let others = r#"["/tmp/C:/a","\"/C:/a","/C:/a','b","/C:/a\n","/C:/cut"#;
+        assert_eq!(super::json(&others), others);
+    }
+}

@@ -148,7 +148,7 @@ fn in_words(request: &view::Approval, not_after_ms: u64) -> String {
             "  {} on {}\n     with {}\n",
             clean(&request.action),
             clean(&hosts.join(", ")),
-            clean(&alike[0].parameters.text)
+            clean(&crate::words::json(&alike[0].parameters.text))
         );
     }
     text.trim_end().to_owned()

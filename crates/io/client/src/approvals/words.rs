@@ -3,7 +3,10 @@
 use serde_json::{Map, Value};
 use values::escape::visible as clean;
 
-use crate::{compat, view, words::moment};
+use crate::{
+    compat, view,
+    words::{json, moment},
+};
 
 /// A list of objects with more fields than these is no table, because most of its cells could be empty.
 const COLUMNS_MAX: usize = 12;
@@ -372,11 +375,11 @@ fn parameter(name: &str, value: &Value, say: &mut impl FnMut(String)) {
         .and_then(|items| items.iter().map(Value::as_object).collect());
     let objects = objects.unwrap_or_default();
     let Some(columns) = columns(&objects) else {
-        return say(format!("     with {name}: {value}"));
+        return say(format!("     with {name}: {}", json(value)));
     };
     say(format!("     with {} {name}:", objects.len()));
     for (name, value) in objects[0].iter().filter(|(name, _)| !columns.contains(name)) {
-        say(format!("       {name}: {value}"));
+        say(format!("       {name}: {}", json(value)));
     }
     let mut lines = vec!["       ".to_owned(); objects.len() + 1];
     for name in columns {
@@ -384,7 +387,7 @@ fn parameter(name: &str, value: &Value, say: &mut impl FnMut(String)) {
         cells.extend(
             objects
                 .iter()
-                .map(|object| object.get(name).map_or("-".to_owned(), Value::to_string)),
+                .map(|object| object.get(name).map_or("-".to_owned(), json)),
         );
         let width = cells
             .iter()

@@ -23,7 +23,7 @@ pub fn data(name: &str, value: &Value) -> Markup {
         }
         // Blanks at its ends would not be seen.
         Value::String(text) if text.is_empty() || text.trim() != text => html! { q.lines { (text) } },
-        Value::String(text) => html! { bdi.lines { (text) } },
+        Value::String(text) => html! { bdi.lines { (values::path::for_people(text)) } },
         Value::Bool(is_true) => html! { @if *is_true { "yes" } @else { "no" } },
         Value::Number(number) => match number.as_u64() {
             Some(at_ms @ 1..) if name.ends_with("_at_ms") => time(at_ms),
