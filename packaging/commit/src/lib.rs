@@ -21,7 +21,8 @@ pub fn current(_: TokenStream) -> TokenStream {
 
 /// An expression for the commit of the checkout.
 fn from_git() -> Option<String> {
-    let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
+    // This is the calling program's folder. Checkouts that share a target folder also share the built macro.
+    let root = Path::new(&std::env::var_os("CARGO_MANIFEST_DIR")?).join("..");
     // An archive may be unpacked inside another repository, whose commit says nothing about Cordon.
     if std::env::var_os("CORDON_COMMIT").is_some() || !root.join(".git").exists() {
         return None;
