@@ -22,7 +22,7 @@ pub fn log_of_start(command_line: &str) -> Vec<u8> {
             field(chunk, "Channel", "Microsoft-Windows-Sysmon/Operational");
         });
         element(chunk, "EventData", |chunk| {
-            field(chunk, "CommandLine", command_line)
+            field(chunk, "CommandLine", command_line);
         });
     });
     chunk.push(0);
