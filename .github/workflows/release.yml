@@ -14,7 +14,7 @@ jobs:
   release:
     needs: checks
     runs-on: ubuntu-24.04
-    timeout-minutes: 180
+    timeout-minutes: 330
     container: rust:1.95-bookworm
     permissions:
       contents: write
@@ -24,6 +24,7 @@ jobs:
           persist-credentials: false
       - uses: mamba-org/setup-micromamba@v2
       - run: .ci/prepare
+      - run: apt-get install -y -qq --no-install-recommends gcc-aarch64-linux-gnu libc6-dev-arm64-cross qemu-user
       - run: packaging/release "$GITHUB_REF_NAME"
       - run: packaging/publish "$GITHUB_REF_NAME"
         env:
