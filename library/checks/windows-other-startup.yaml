@@ -7,9 +7,9 @@ platform: windows
 table: startup
 where: >-
   enabled != false && command != null && name != "desktop.ini"
-  && !(kind == "service" && name.matches('_[0-9a-f]{4,}$') && command.matches(r'(?i)^[a-z]:\\windows\\system32\\svchost[.]exe '))
+  && !(kind == "windows_service" && name.matches('_[0-9a-f]{4,}$') && command.matches(r'(?i)^[a-z]:\\windows\\system32\\svchost[.]exe '))
 identity: [kind, name, text]
 only_if: [rare, new]
 advice: Unless an administrator made this entry, note its command, and delete it on the host.
 fires: {kind: run_key, name: a, command: a.exe}
-passes: {kind: service, name: a, command: a.exe, enabled: false}
+passes: {kind: windows_service, name: a, command: a.exe, enabled: false}

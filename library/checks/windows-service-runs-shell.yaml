@@ -6,10 +6,10 @@ why: Services are programs of their own. Tools for moving between hosts install 
 platform: windows
 table: startup
 where: >-
-  kind == "service" && entry == 1 && enabled != false
+  kind == "windows_service" && entry == 1 && enabled != false
   && command.matches(r'(?i)(^"?|\\)(%comspec%|cmd|powershell|pwsh|[cw]script|mshta|rundll32)([.]exe)?"? ')
 identity: [kind, name, text]
 remove: true
 advice: Unless an administrator made this entry, note its command, and delete it on the host.
-fires: {kind: service, entry: 1, command: '%COMSPEC% /c whoami'}
-passes: {kind: service, entry: 1, command: 'C:\Tools\sqlcmd.exe -s'}
+fires: {kind: windows_service, entry: 1, command: '%COMSPEC% /c whoami'}
+passes: {kind: windows_service, entry: 1, command: 'C:\Tools\sqlcmd.exe -s'}

@@ -113,7 +113,7 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
             let file = quarantine().filter(|_| !is_among(&["/run/systemd/transient"]));
             vec![remedy(Removal::DisableService, &[("unit", "name")]), file]
         }
-        ("startup", "service") => {
+        ("startup", "windows_service") => {
             let unit = row["name"].as_str().map(catalogue::removal::unit_of_service);
             vec![Remedy::from_json(&json!({"action": Removal::DisableService, "unit": unit})).ok()]
         }

@@ -12,7 +12,7 @@ super::table! {
             "preload", "python", "rc", "server_module", "shell", "ssh_client", "ssh_key", "sshd", "sshrc",
             "sudo", "systemd_config", "systemd_dropin", "systemd_generator", "systemd_hook", "systemd_link",
             "systemd_timer", "systemd_unit", "tool_config", "udev",
-            "debugger", "driver", "logon_hook", "run_key", "scheduled_task", "service", "startup_folder",
+            "debugger", "driver", "logon_hook", "run_key", "scheduled_task", "startup_folder", "windows_service",
         ],
         /// The name of the unit, or else of the file.
         name: String,

@@ -108,7 +108,7 @@ impl Reader<'_> {
             let start = key.number("Start");
             for (entry, (text, changed_ms)) in (1..).zip(commands.chain(libraries)) {
                 let row = Startup {
-                    kind: if is_driver { "driver" } else { "service" },
+                    kind: if is_driver { "driver" } else { "windows_service" },
                     name: key.name().to_owned(),
                     path: key.path.clone(),
                     entry,
