@@ -33,8 +33,7 @@ async fn outputs(operator: &OperatorClient, text: &str, inputs: &Value) -> anyho
 }
 
 async fn ended(operator: &OperatorClient, id: &str) -> anyhow::Result<Value> {
-    // Its check hashes every program that runs on this computer, also those of other tests.
-    let run = operator.ended(id, 3 * RUN_MAX).await?;
+    let run = operator.ended(id, RUN_MAX).await?;
     anyhow::ensure!(run.status == "succeeded", "{}", run_summary_line(&run));
     let mut outputs: serde_json::Map<String, Value> = serde_json::from_str(&run.outputs_json)?;
     // What the checks see depends on the computer that runs the test.
