@@ -12,6 +12,7 @@ use tokio::sync::oneshot;
 use crate::channel::{self, Socket};
 use crate::system;
 pub use crate::system::{command, give_way};
+use crate::thread::Thread;
 
 /// The limit on standard error read from a failed child.
 const STDERR_BYTES_MAX: u64 = 64 * 1024;
@@ -35,6 +36,9 @@ pub struct Killer(Arc<Mutex<Targets>>);
 struct Targets {
     /// None of these is reaped, so no other process can have their ids.
     pids: Vec<u32>,
+    /// The threads that are starting a child. One that hangs before its `exec` has no known id yet, and holds all the
+    /// parent's files and locks.
+    starting: Vec<Thread>,
     is_killed: bool,
 }
 
@@ -100,12 +104,16 @@ pub fn exit(result: Result<(), impl Display>) -> ExitCode {
 }
 
 impl Child {
-    /// Starts a child, and returns it with its standard output.
+    /// Starts a child, and returns it with its standard output. All children of this thread must have the same killer.
     ///
     /// # Errors
     /// There is no child.
     pub fn start(mut command: Command, killer: &Killer) -> io::Result<(Child, ChildStdout)> {
-        let (socket, mut process) = channel::spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()))?;
+        let thread = Thread::current();
+        killer.targets().starting.push(thread);
+        let spawned = channel::spawn(command.stdout(Stdio::piped()).stderr(Stdio::piped()));
+        killer.targets().starting.retain(|other| *other != thread);
+        let (socket, mut process) = spawned?;
         let stdout = process.stdout.take().expect("the output is piped");
         killer.targets().pids.push(process.id());
         if killer.targets().is_killed {
@@ -170,9 +178,10 @@ impl Killer {
     pub fn kill(&self) {
         let mut targets = self.targets();
         targets.is_killed = true;
-        for pid in &targets.pids {
+        let starting = targets.starting.iter().flat_map(|thread| thread.children());
+        for pid in starting.chain(targets.pids.iter().copied()) {
             // It may have ended already.
-            let _ = system::kill(*pid);
+            let _ = system::kill(pid);
         }
     }
 
@@ -239,6 +248,28 @@ mod tests {
             .await
             .unwrap();
         assert!(!std::fs::exists(&process).unwrap());
+    }
+
+    #[tokio::test]
+    #[expect(unsafe_code, reason = "nothing else holds a child before its exec")]
+    async fn supervise_kills_a_child_that_hangs_before_its_exec() {
+        use std::os::unix::process::CommandExt as _;
+
+        let (mut command, (mut forked, mut say)) = (sleeper(), io::pipe().unwrap());
+        let hang = move || {
+            say.write_all(&[0])
+                .map(|()| std::thread::sleep(Duration::from_secs(120)))
+        };
+        // SAFETY: the closure only makes system calls.
+        unsafe { command.pre_exec(hang) };
+        let (result, reaped) = supervise(command, |_, _| ());
+        forked.read_exact(&mut [0]).unwrap();
+        drop(result);
+        assert!(
+            tokio::time::timeout(Duration::from_secs(60), reaped)
+                .await
+                .is_ok()
+        );
     }
 
     #[test]

@@ -13,5 +13,6 @@ mod seccomp;
 #[cfg_attr(unix, path = "unix/mod.rs")]
 #[cfg_attr(windows, path = "windows/mod.rs")]
 mod system;
+mod thread;
 
 pub use system::channel;
