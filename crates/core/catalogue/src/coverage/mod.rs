@@ -90,6 +90,13 @@ impl Coverage {
             _ if output.is_null() || !Coverage::applies_to(action) => Coverage::new(0),
             _ => match Output::read(action, output) {
                 Ok(output) => outputs::derive(&output, ending),
+                // Agents send this with an error.
+                Err(_)
+                    if ending == Ending::Unfinished
+                        && output.as_object().is_some_and(|fields| fields.is_empty()) =>
+                {
+                    Coverage::unanswered()
+                }
                 Err(error) => {
                     let why = format!(
                         "the answer cannot be read ({error}); use the `cordon` of the cluster's version"

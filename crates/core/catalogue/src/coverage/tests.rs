@@ -137,6 +137,12 @@ fn coverage_needs_an_output_only_from_actions_that_read() {
 }
 
 #[test]
+fn coverage_of_a_failure_without_output_blames_no_version() {
+    let coverage = Coverage::of("host.query", &json!({}), Ending::Unfinished);
+    assert_eq!(coverage, Coverage::unanswered());
+}
+
+#[test]
 fn coverage_has_a_gap_for_a_rule_that_was_not_evaluated() {
     let fields = json!({"sigma": {"evaluated": 1, "not_evaluated": [{"rule": "A", "code": "no_log"}]}});
     assert_eq!(codes("host.scan", &fields, Ending::Done), "not_evaluated");
