@@ -74,7 +74,8 @@ impl<'a> Mapper<'a> {
             let known = self.variables.known(id, name, read)?;
             if !is_sure {
                 // An undecided condition needs a failure edge, and cannot be handled between the rounds of a loop.
-                if between_rounds || !self.is_caught(id) {
+                // A comparison with a value that no earlier step sets does not compile.
+                if between_rounds || !self.is_caught(id) || known.cel == "null" {
                     return Err(format!("nobody may have set `{name}`"));
                 }
                 unset.borrow_mut().insert(format!("{} == null", known.cel));

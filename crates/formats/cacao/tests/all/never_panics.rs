@@ -36,6 +36,15 @@ proptest! {
     }
 }
 
+#[test]
+fn a_condition_on_a_variable_that_nobody_has_set_goes_to_a_person() {
+    let mut document: Value = serde_json::from_str(DOCUMENTS[0]).expect("a valid case is JSON");
+    document["workflow"]["start--00000000-0000-4000-8000-000000000060"]["on_completion"] =
+        "if-condition--00000000-0000-4000-8000-000000000063".into();
+    let imported = cacao::import(&document.to_string(), Mode::Strict).expect("a playbook");
+    assert!(format!("{imported:?}").contains("nobody may have set `__count__`"));
+}
+
 const DOCUMENTS: [&str; 4] = [
     include_str!("../documents/valid/changing.json"),
     include_str!("../documents/valid/linear.json"),
