@@ -4,6 +4,7 @@ use crate::world::World;
 use engine::command::{Command, TakeEvents};
 use engine::events::{Event, Listeners, match_triggers, read};
 use engine::id::RunId;
+use engine::leader::{Input, Leader, Output, ProposalResult, RunRequest, Settings};
 use engine::limits::{EVENTS_MAX, FIRINGS_MAX, TRIGGER_SEEN_MAX, WINDOW_KEYS_MAX};
 use engine::plan::CompiledPlaybooks;
 use engine::plan::firing::FiringRequest;
@@ -444,6 +445,36 @@ fn firings_that_share_the_fleet_see_its_changes() {
         world.lead(true);
         assert_ne!(hashes(&world)[5], hashes(&drafting)[5]);
     }
+}
+
+#[test]
+fn batches_shrink_after_a_stale_one_and_grow_again() {
+    let mut world = published("{event: authentication}");
+    world.apply(Actor::Leader, Command::RaiseLevel { to: 3 });
+    send(&mut world, &Vec::from_iter((0..200).map(|n| event(n, "a"))));
+    let (state, now) = (&world.state, world.clock());
+    let mut leader = Leader::new(Settings::default(), state, now);
+    let (mut sizes, mut refusal) = (Vec::new(), Some(Reply::Refused(Refusal::Stale)));
+    for _ in 0..8 {
+        for output in leader.step(state, now) {
+            match output {
+                Output::Draft(request) => {
+                    if let RunRequest::Firings(firings) = &*request {
+                        sizes.push(firings.len());
+                    }
+                    let drafted =
+                        request.make_plan(state, &Default::default(), |_| RunId(Default::default()));
+                    leader.handle(now, Input::Drafted(Box::new(drafted)));
+                }
+                Output::Propose(id, Command::Firings(_) | Command::StartRun(_)) => {
+                    let reply = refusal.take().unwrap_or(Reply::Done);
+                    leader.handle(now, Input::Answered(id, ProposalResult::Reply(reply)));
+                }
+                _ => {}
+            }
+        }
+    }
+    assert_eq!(sizes, [200, 1, 64, 128]);
 }
 
 #[test]
