@@ -1,12 +1,12 @@
-//! Hosts that a step never reaches, because a step that it needs did not end there as required.
+//! Hosts that a step never reaches, because it failed first, or a step that it needs did not end there as required.
 
 use std::collections::BTreeMap;
 
 use playbook::manifest::{FanOut, NeedState};
 
 use crate::id::AgentId;
-use crate::state::Run;
 use crate::state::runs::tasks::TaskStatus;
+use crate::state::{Run, StepStatus};
 
 /// Hosts that a step leaves out for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -28,7 +28,7 @@ pub fn left_out(run: &Run, step: u16) -> Vec<LeftOut> {
     let hosts = run
         .targets
         .get(set)
-        .filter(|_| !run.trimmed && run.followed(step).next().is_some());
+        .filter(|_| !run.trimmed && (run.followed(step).next().is_some() || has_failed(run, step)));
     let Some(hosts) = hosts else { return Vec::new() };
     let hosts = hosts.to_slice();
     let mut by_reason: BTreeMap<String, Vec<AgentId>> = BTreeMap::new();
@@ -44,8 +44,19 @@ pub fn left_out(run: &Run, step: u16) -> Vec<LeftOut> {
     all.map(|(reason, hosts)| LeftOut { reason, hosts }).collect()
 }
 
-/// Why a step will never reach a host: the first earlier step that did not end there as required.
+fn has_failed(run: &Run, step: u16) -> bool {
+    let state = &run.steps[usize::from(step)];
+    state.status == StepStatus::Failed && !state.tasks.is_empty()
+}
+
+/// Why a step will never reach a host on which it has no task.
 fn why(run: &Run, step: u16, host: u32) -> Option<String> {
+    let too_late = || format!("{} failed before it began there", run.declared(step).name);
+    unmet_need(run, step, host).or_else(|| has_failed(run, step).then(too_late))
+}
+
+/// The first earlier step that did not end on this host as required.
+fn unmet_need(run: &Run, step: u16, host: u32) -> Option<String> {
     run.followed(step).find_map(|need| {
         let name = &run.declared(need.step).name;
         let Some(item) = run.item_on(need.step, host) else {
