@@ -312,10 +312,7 @@ fn status(console: SocketAddr, line: &str, headers: &[&str]) -> Result<u16> {
 fn demo_leaves_the_approvals_to_the_person_in_the_console() {
     on_loopback(async |world| {
         let mut command = Command::new(support::executable());
-        command
-            .args(["demo", "--ui"])
-            .stdin(Stdio::null())
-            .stderr(Stdio::null());
+        command.args(["demo", "--ui"]).stdin(Stdio::null());
         let demo = Served::start(command)?;
         let mut browser = Chromium::start(world.folder())?;
         let mut inspector = Inspector::new("demo")?;
