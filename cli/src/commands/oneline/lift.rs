@@ -2,7 +2,7 @@
 
 use catalogue::measure::Kind;
 use client::{Api, Client, view};
-use proto::v1::ListActiveRequest;
+use proto::v1::{GetAgentRequest, ListActiveRequest};
 
 use super::order::Order;
 use crate::{
@@ -50,9 +50,8 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
         kinds: vec![kind.to_owned()],
         ..ListActiveRequest::default()
     };
-    // A release needs no row, and the cluster may not have heard of the isolation.
     if lift.kind == Kind::Isolation && row.subject.is_empty() {
-        return outline(lift);
+        return release(client, lift, request.host).await;
     }
     let mut all = view::Active::new(&client.call(Api::list_active, &request).await?).measures;
     all.retain(|one| one.connection.as_deref() == row.connection);
@@ -79,6 +78,28 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
             `cordon run rollback` chooses one by its run".to_owned()]);
     }
     Order::new(job, row.host, &lift.run)
+}
+
+/// An agent's release needs no row, because the cluster may not have heard of the isolation. That of an EDR does.
+async fn release(client: &mut Client, lift: &Lift, id: String) -> Result<Order> {
+    let mut order = outline(lift)?;
+    let agent = view::Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
+    let Some(device) = adhoc::edr::device(&agent) else {
+        return Ok(order);
+    };
+    match &adhoc::edr::isolations(client, device).await?[..] {
+        [] => Err(not_found(&agent.id, lift.kind.as_str(), "", &[])),
+        [only] => {
+            let with = serde_json::json!({"device": only.subject});
+            order.job = adhoc::lift::job(lift.kind, only.connection.as_deref(), &with, Row::of(lift).reason)?;
+            Ok(order)
+        }
+        _ => Err(
+            hosts::usage(format!("{} is isolated over several connections", agent.id)).with_hint(format!(
+                "end each with `cordon lift isolation via CONNECTION {device}`"
+            )),
+        ),
+    }
 }
 
 impl Row<'_> {

@@ -2,7 +2,6 @@
 //! run and prints its result. `results` prints that of any run.
 
 mod files;
-mod isolate;
 mod kill;
 mod lift;
 mod order;
@@ -37,12 +36,24 @@ const RECONNECT: Duration = Duration::from_secs(3);
 
 pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8> {
     // Mistakes show before the cluster is asked anything.
-    let order = Order::of(command)?;
+    let mut order = Order::of(command)?;
     with_client(global, async |client| {
         let mut hosts = order.choose_hosts(client).await?;
         let order = match command {
             OneLine::Isolate { connection, .. } => {
-                Box::pin(isolate::aim(client, order, &mut hosts, connection.as_deref())).await?
+                let (agents, named) = (
+                    adhoc::hosts::agents(client, false, false).await?,
+                    connection.as_deref(),
+                );
+                Box::pin(adhoc::edr::reroute(
+                    client,
+                    &mut order.job,
+                    &agents,
+                    &mut hosts,
+                    named,
+                ))
+                .await?;
+                order
             }
             OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
             OneLine::Lift(args) => Box::pin(lift::aim(client, args, &hosts)).await?,

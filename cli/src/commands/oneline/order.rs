@@ -198,7 +198,7 @@ impl Order {
 
     /// The playbook and its inputs.
     pub(in crate::commands) fn into_run(mut self, hosts: Vec<String>) -> (String, Inputs) {
-        if self.choice.is_some() {
+        if self.job.is_on_hosts() {
             self.job.set_hosts(hosts);
         }
         let yaml = self.job.yaml();

@@ -27,7 +27,7 @@ const PACK_HOSTS_MIN: usize = 20;
 /// The planner reads these before the run, to know where a step runs and how grave it is.
 const LITERAL: [&str; 2] = [CONNECTION, "method"];
 
-/// The step of [`Job::isolate_by_edr`].
+/// The step that [`crate::edr::reroute`] adds.
 pub const EDR_STEP: &str = "isolate_by_edr";
 
 /// A run that can be planned and started.
@@ -154,7 +154,12 @@ impl Job {
     }
 
     /// Lets [`Job::isolate`] ask an EDR for these devices, each with whether it is critical. The same people approve.
-    pub fn isolate_by_edr(&mut self, connection: &str, devices: &[(String, bool)], has_other_hosts: bool) {
+    pub(crate) fn isolate_by_edr(
+        &mut self,
+        connection: &str,
+        devices: &[(String, bool)],
+        has_other_hosts: bool,
+    ) {
         let by_agent = &self.playbook["steps"]["isolate"];
         let step = json!({
             "foreach": {"in": "inputs.devices", "as": "device", "max_parallel": 16},

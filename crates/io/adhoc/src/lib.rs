@@ -6,6 +6,7 @@
 //! | [`host_file`] | the names in a file of hosts |
 //! | [`parameters`] | an action's parameters from `KEY=VALUE`, typed by its schema |
 //! | [`job`] | the playbook and inputs of a run |
+//! | [`edr`] | the isolation of hosts whose agent cannot isolate |
 //! | [`lift`] | the run that ends one measure |
 //! | [`plan`] | a plan in words, and how it is confirmed |
 //! | [`snapshots`] | the snapshots that a restore would take, as its hosts name them |
@@ -33,6 +34,7 @@
 pub mod check;
 pub mod columns;
 pub mod compat;
+pub mod edr;
 pub mod export;
 pub mod gaps;
 pub mod groups;

@@ -35,7 +35,16 @@ pub fn confirmation(plan: &view::Plan) -> (String, String) {
         .collect();
     let begun: Vec<&str> = begun.into_iter().collect();
     let others = format!("hosts that are chosen when {} begins", begun.join(" or "));
+    let mut actions = plan
+        .steps
+        .iter()
+        .filter_map(|step| catalogue::find(&step.action).filter(|_| step.target_set.is_empty()));
+    let has_devices = actions.any(|action| action.device_parameter().is_some());
     let (answer, places) = match plan.touched.len() {
+        0 if begun.is_empty() && has_devices => (
+            "yes".to_owned(),
+            "on the devices that it names.\nType yes".to_owned(),
+        ),
         0 if begun.is_empty() => ("yes".to_owned(), "on no host.\nType yes".to_owned()),
         0 => ("yes".to_owned(), format!("on {others}.\nType yes")),
         touched => {

@@ -59,7 +59,20 @@ async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
         host: agent.id.clone(),
         ..ListActiveRequest::default()
     };
-    let active = Active::new(&client.call(Api::list_active, &request).await?);
+    let mut active = Active::new(&client.call(Api::list_active, &request).await?);
+    let mut edrs = None;
+    if let Some(device) = adhoc::edr::device(agent) {
+        // The cluster does not know that the device is this host, unless their names agree.
+        let mut isolations = adhoc::edr::isolations(client, device).await?;
+        isolations.retain(|one| {
+            active
+                .measures
+                .iter()
+                .all(|listed| (&listed.connection, &listed.subject) != (&one.connection, &one.subject))
+        });
+        active.measures.splice(..0, isolations);
+        edrs = Some(adhoc::edr::connections(client).await?);
+    }
     let incidents = incidents::choice(client, "").await?;
     let facts = agent.facts.value();
     let reported = facts.as_object().into_iter().flatten().take(FACTS_SHOWN);
@@ -78,7 +91,7 @@ async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
         @if !active.measures.is_empty() { (ui::card("In force", in_force(&active))) }
         div.columns {
             div.stack {
-                @if !agent.revoked { (ui::card("Quick actions", super::quick::forms(agent, &incidents))) }
+                @if !agent.revoked { (ui::card("Quick actions", super::quick::forms(agent, edrs.as_deref(), &incidents))) }
                 (ui::card("Known to the cluster", known(agent)))
             }
             (ui::card("Facts that the host reports", match reported.is_empty() {

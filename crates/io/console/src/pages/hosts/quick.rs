@@ -5,8 +5,9 @@ use adhoc::{
     parameters,
 };
 use axum::extract::{Path, State};
-use client::view::Agent;
+use client::{Api, view::Agent};
 use maud::{Markup, html};
+use proto::v1::GetAgentRequest;
 
 use crate::{
     error::{Error, Result},
@@ -20,9 +21,11 @@ use crate::{
 
 /// The largest file that is kept, as in `cordon collect`.
 const COLLECTED_MAX: &str = "1GiB";
+const TTL_DEFAULT: &str = "24h";
 
-/// `incidents` is the control that chooses the run's incident.
-pub(super) fn forms(agent: &Agent, incidents: &Markup) -> Markup {
+/// `incidents` is the control that chooses the run's incident. `edrs` are the connections that can isolate a host with
+/// Windows, and None for any other host.
+pub(super) fn forms(agent: &Agent, edrs: Option<&[String]>, incidents: &Markup) -> Markup {
     let action = |name: &str, words: &str, controls: Markup| {
         html! {
             details.quick id=(name) {
@@ -38,7 +41,7 @@ pub(super) fn forms(agent: &Agent, incidents: &Markup) -> Markup {
             }
         }
     };
-    let ttl = form::text("For how long", "ttl", "24h", "Such as `30m`, `4h` or `7d`.");
+    let ttl = form::text("For how long", "ttl", TTL_DEFAULT, "Such as `30m`, `4h` or `7d`.");
     let check = link::with("ask", &[("view", "check"), ("hosts", &agent.id)]);
     let triage = link::with(
         &link::playbook("linux-triage"),
@@ -48,17 +51,28 @@ pub(super) fn forms(agent: &Agent, incidents: &Markup) -> Markup {
         div {
             @if agent.isolation.is_some() {
                 (action("release", "Release from isolation", html! {}))
+            } @else if let Some([]) = edrs {
+                p { (ui::prose("Only its EDR can isolate this host. Connect that with `cordon connection add defender` or `cordon connection add crowdstrike`.")) }
+            } @else if let Some(edrs) = edrs {
+                @let options = Vec::from_iter(edrs.iter().map(|name| (name.as_str(), name.as_str())));
+                (action("isolate", "Isolate through its EDR", form::select("Connection", "connection", "", &options)))
             } @else {
                 (action("isolate", "Isolate from the network", html! {
                     (ttl)
                     (form::text("Still reachable", "allow", "", "Besides the coordinators, such as `10.0.9.7:22, dns`."))
                 }))
             }
-            (action("block", "Block an address", html! { (form::required("Address or network", "address", "")) (ttl) }))
-            (action("disable", "Disable an account", form::required("Account", "user", "")))
+            @if edrs.is_none() {
+                (action("block", "Block an address", html! { (form::required("Address or network", "address", "")) (ttl) }))
+                (action("disable", "Disable an account", form::required("Account", "user", "")))
+            }
             (action("collect", "Keep a file as evidence", form::required("Path", "path", "")))
         }
-        p.muted { "Nothing happens before you have seen its plan. For a first look, " a href=(check) { "check it" } " or run " a href=(triage) { "linux-triage" } "." }
+        p.muted {
+            "Nothing happens before you have seen its plan. For a first look, " a href=(check) { "check it" }
+            @if edrs.is_none() { " or run " a href=(triage) { "linux-triage" } }
+            "."
+        }
     }
 }
 
@@ -67,7 +81,32 @@ pub(super) async fn plan(
     Path((host, action)): Path<(String, String)>,
     form: Params,
 ) -> Result<SeeOther> {
-    start::show(&console, proposal(&host, &action, &form)?).await
+    let proposal = match action == "isolate" && form.has("connection") {
+        true => Box::pin(isolation_by_edr(&console, &host, &form)).await?,
+        false => proposal(&host, &action, &form)?,
+    };
+    start::show(&console, proposal).await
+}
+
+async fn isolation_by_edr(console: &Console, host: &str, form: &Params) -> Result<Proposal> {
+    let (client, id) = (&mut *console.client(), host.to_owned());
+    let agent = Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
+    let (mut job, mut hosts) = (Job::isolate(TTL_DEFAULT, &[])?, vec![agent.id.clone()]);
+    job.set_hosts(hosts.clone());
+    job.set_input("reason", form.required("reason")?.into());
+    adhoc::edr::reroute(
+        client,
+        &mut job,
+        &[agent],
+        &mut hosts,
+        Some(form.text("connection")),
+    )
+    .await?;
+    let command = ui::shell(["cordon", "isolate", host]) + &form.flags(&["connection", "reason", "incident"]);
+    Ok(Proposal {
+        incident_id: form.text("incident").to_owned(),
+        ..Proposal::of_job(format!("Isolate {host}"), command, &job)
+    })
 }
 
 fn proposal(host: &str, action: &str, form: &Params) -> Result<Proposal> {
