@@ -159,7 +159,13 @@ fn scan<M: Serialize>(
             return Err(ActionError::cancelled());
         }
         match processes.open(pid, &wanted, cancel) {
-            Ok(subject) => stopped = hand_over(&mut queue, subject, &mut results).is_break(),
+            Ok(subject) => {
+                #[cfg(windows)]
+                if host::scanned_memory::has_unreadable_pages(pid) {
+                    results.skip_process(pid, "unreadable_pages");
+                }
+                stopped = hand_over(&mut queue, subject, &mut results).is_break();
+            }
             Err(code) => results.skip_process(pid, code),
         }
         if stopped {

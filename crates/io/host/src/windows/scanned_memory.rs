@@ -21,6 +21,8 @@ use crate::Refusal;
 const UNTOUCHED: u32 = PAGE_NOACCESS | PAGE_GUARD;
 /// These may be a device, unless code can run in them.
 const UNCACHED: u32 = PAGE_NOCACHE | PAGE_WRITECOMBINE;
+/// Every stack ends in a few pages that cannot be read.
+const FENCE_BYTES_MAX: usize = 32 << 10;
 const EXECUTABLE: u32 = PAGE_EXECUTE | PAGE_EXECUTE_READ | PAGE_EXECUTE_READWRITE | PAGE_EXECUTE_WRITECOPY;
 
 /// The size of a page on every processor that Windows supports.
@@ -35,6 +37,28 @@ pub fn open(pid: i32) -> Result<Vec<File>, Refusal> {
 
 /// The address and the length of each readable region.
 pub fn regions(pid: i32) -> Result<Vec<(u64, u64)>, Refusal> {
+    let readable = committed(pid)?.into_iter().filter(is_readable);
+    Ok(readable
+        .map(|region| (region.BaseAddress.addr() as u64, region.RegionSize as u64))
+        .collect())
+}
+
+/// Whether [`regions`] leaves out memory in which the process may keep code, as an implant does while it sleeps.
+pub fn has_unreadable_pages(pid: i32) -> bool {
+    let may_hide = |region: &MEMORY_BASIC_INFORMATION| {
+        let is_for_code = (region.Protect | region.AllocationProtect) & EXECUTABLE != 0;
+        let is_private_data = region.Type == MEM_PRIVATE && region.RegionSize > FENCE_BYTES_MAX;
+        !is_readable(region) && (is_for_code || is_private_data)
+    };
+    committed(pid).ok().is_none_or(|all| all.iter().any(may_hide))
+}
+
+fn is_readable(region: &MEMORY_BASIC_INFORMATION) -> bool {
+    let has = |flags: u32| region.Protect & flags != 0;
+    !has(UNTOUCHED) && (has(EXECUTABLE) || !has(UNCACHED))
+}
+
+fn committed(pid: i32) -> Result<Vec<MEMORY_BASIC_INFORMATION>, Refusal> {
     let process = process::open(pid, PROCESS_QUERY_INFORMATION)?;
     let (mut found, mut address, mut region) = (Vec::new(), 0usize, MEMORY_BASIC_INFORMATION::default());
     // SAFETY: the answer has the given size. The call fails beyond the last region.
@@ -47,10 +71,7 @@ pub fn regions(pid: i32) -> Result<Vec<(u64, u64)>, Refusal> {
         )
     } != 0
     {
-        let has = |flags: u32| region.Protect & flags != 0;
-        if region.State == MEM_COMMIT && !has(UNTOUCHED) && (has(EXECUTABLE) || !has(UNCACHED)) {
-            found.push((address as u64, region.RegionSize as u64));
-        }
+        found.extend((region.State == MEM_COMMIT).then_some(region));
         address += region.RegionSize;
     }
     if found.is_empty() {
