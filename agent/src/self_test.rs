@@ -38,7 +38,7 @@ pub enum Protection {
     KeyAccess,
     /// No link or junction leads out of the policy's roots.
     Links,
-    /// The scanner can neither exceed its memory nor write a file.
+    /// The scanner cannot exceed its memory, write a file or read the key.
     ScannerLimits,
 }
 
@@ -174,23 +174,40 @@ fn try_link(folder: &Path) -> anyhow::Result<()> {
 fn try_scanner(folder: &Path) -> anyhow::Result<()> {
     let (file, mut command) = (folder.join("written"), confine::child::command("cordon-scanner"));
     command.args([CHILD_ARGUMENT, CHILD]);
-    let answer =
-        job::run_blocking(command, vec![bytes_of(&file).into_owned()]).context("the confined child")?;
-    ensure!(answer == [[0]], "a confined child got more memory than its limit");
+    let key = folder.join("unread");
+    create_new(&key, b"", SECRET_MODE)?;
+    let paths = [&file, &key].map(|path| bytes_of(path).into_owned());
+    let answer = job::run_blocking(command, paths.into())
+        .context("the confined child")?
+        .concat();
+    ensure!(
+        answer.first() == Some(&0),
+        "a confined child got more memory than its limit"
+    );
     ensure!(!file.exists(), "a confined child wrote a file");
+    ensure!(
+        answer.get(1) == Some(&0),
+        "a confined child could read a file that is protected like the key"
+    );
     Ok(())
 }
 
-/// Tries to write the file, and answers whether it got twice its memory.
+/// Tries to write the first file. Answers whether it got twice its memory, and whether it could read the second file.
 pub(crate) fn child() -> ExitCode {
     job::serve(sandbox::enter(LIMITS), |input| {
+        let [file, key] = &input[..] else {
+            return Err(io::ErrorKind::InvalidInput.into());
+        };
         // The parent looks whether the file is there.
-        let _ = std::fs::write(path_of(input.first().ok_or(io::ErrorKind::InvalidInput)?), "");
+        let _ = std::fs::write(path_of(file), "");
         let mut memory = Vec::<u8>::new();
         let has_memory = memory
             .try_reserve_exact(2 * LIMITS.memory_bytes_max as usize)
             .is_ok();
         std::hint::black_box(memory);
-        Ok(vec![vec![has_memory.into()]])
+        Ok(vec![vec![
+            has_memory.into(),
+            std::fs::read(path_of(key)).is_ok().into(),
+        ]])
     })
 }

@@ -23,6 +23,8 @@ const TRUSTED: [&str; 4] = [
     ADMINISTRATORS,
     "S-1-5-80-956008885-3418522649-1831038044-1853292631-2271478464",
 ];
+/// A label that keeps out processes of low integrity. The scanner is one, and runs as the same user.
+const NO_SEALED_CHILD: &str = "S:(ML;OICI;NRNW;;;ME)";
 const CHANGING: u32 = FILE_WRITE_DATA
     | FILE_APPEND_DATA
     | FILE_DELETE_CHILD
@@ -34,7 +36,11 @@ const CHANGING: u32 = FILE_WRITE_DATA
 
 /// Creates a file for writing. An existing file or link is an error. It is private unless `mode` lets others read it.
 pub fn create_new(path: &Path, mode: u32) -> io::Result<File> {
-    let readers = if mode & 0o044 == 0 { "" } else { "(A;;FR;;;BU)" };
+    let readers = if mode & 0o044 == 0 {
+        NO_SEALED_CHILD
+    } else {
+        "(A;;FR;;;BU)"
+    };
     let sharing = FILE_SHARE_READ | FILE_SHARE_WRITE | FILE_SHARE_DELETE;
     // SAFETY: the name ends with a zero, and the new handle has no other owner.
     with_private_access(path, readers, |access| unsafe {
@@ -58,7 +64,7 @@ pub fn create_private_folder(path: &Path) -> io::Result<()> {
     }
     path.parent().map_or(Ok(()), create_private_folder)?;
     // SAFETY: the name ends with a zero.
-    with_private_access(path, "", |access| {
+    with_private_access(path, NO_SEALED_CHILD, |access| {
         check(unsafe { CreateDirectoryW(wide(path).as_ptr(), access) })
     })
     .or_else(|error| if path.is_dir() { Ok(()) } else { Err(error) })
