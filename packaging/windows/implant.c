@@ -1,5 +1,5 @@
 /* A harmless look-alike of an implant, for the test. It appends to a file ten times a second.
- * Usage: implant FILE [service|parent] */
+ * Usage: implant FILE [service|parent|hide|wake] */
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -31,6 +31,19 @@ static void WINAPI serve(DWORD count, char **words) {
     status.dwCurrentState = SERVICE_STOPPED;
     SetServiceStatus(manager, &status);
 }
+
+/* The id of a second thread. All copies of the program share it. */
+static DWORD sleeper __attribute__((section(".shared"), shared)) = 0;
+
+static DWORD WINAPI doze(void *unused) { return SleepEx(INFINITE, FALSE); }
+
+/* Keeps a text in uncached memory, and has a page that cannot be read. */
+static void hide(void) {
+    DWORD before;
+    sprintf(VirtualAlloc(NULL, 4096, MEM_COMMIT, PAGE_EXECUTE_READWRITE | PAGE_NOCACHE), "uncached-%d", 4711);
+    VirtualProtect(VirtualAlloc(NULL, 4096, MEM_COMMIT, PAGE_EXECUTE_READWRITE), 4096, PAGE_NOACCESS, &before);
+    CreateThread(NULL, 0, doze, NULL, 0, &sleeper);
+}
 #endif
 
 int main(int count, char **words) {
@@ -38,7 +51,11 @@ int main(int count, char **words) {
 #ifdef _WIN32
     if (count > 2 && !strcmp(words[2], "service"))
         return !StartServiceCtrlDispatcher((SERVICE_TABLE_ENTRY[]){{"", serve}, {0}});
-    if (count > 2)
+    if (count > 2 && !strcmp(words[2], "wake"))
+        return ResumeThread(OpenThread(THREAD_SUSPEND_RESUME, FALSE, sleeper)) != 1;
+    if (count > 2 && !strcmp(words[2], "hide"))
+        hide();
+    else if (count > 2)
         _spawnl(_P_NOWAIT, words[0], words[0], file, NULL);
 #endif
     beat();

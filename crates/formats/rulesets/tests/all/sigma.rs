@@ -201,3 +201,12 @@ fn security_log_of_windows_gives_processes_whose_missing_fields_are_unknown() {
         assert_eq!(set.rules[0].judge(&events[0]), verdict, "{selection}");
     }
 }
+
+#[test]
+fn rules_for_windows_leave_those_for_linux_their_regular_expressions() {
+    let linux = rule("a: {F|re: x}, condition: a");
+    let windows = linux.replace("linux", "windows") + "---\n";
+    let set = Set::load(&(windows.repeat(257) + &linux));
+    assert_eq!(set.refused.len(), 1);
+    assert_eq!(set.rules[256].platform, Some("linux"));
+}
