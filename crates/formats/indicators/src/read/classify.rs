@@ -163,6 +163,7 @@ fn file_or_network(text: &str, was_defanged: bool) -> Result<Candidate, &'static
     if text.starts_with('/')
         || text.starts_with("~/")
         || text.starts_with("$HOME/")
+        || (values::path::has_drive(text.as_bytes()) && !text.contains("://"))
         || (text.contains('\\') && !text.contains("://"))
     {
         return file(text);
@@ -221,10 +222,8 @@ fn exact_file(text: &str) -> Result<Candidate, &'static str> {
 }
 
 /// Reports are full of folders, commands and placeholders. So only a plain path that ends with an extension is a file.
-fn file_on_drive(text: &str) -> Option<Candidate> {
-    let (drive, rest) = text
-        .split_at_checked(3)
-        .filter(|_| values::path::has_drive(text.as_bytes()))?;
+pub(super) fn file_on_drive(text: &str) -> Option<Candidate> {
+    let (start, rest) = split_drive(text)?;
     let names = Vec::from_iter(rest.split(['\\', '/']).filter(|name| !name.is_empty()));
     let is_plain = |name: &&str| {
         !name.contains(|c: char| c.is_control() || ":*?\"<>|%[…".contains(c))
@@ -232,12 +231,30 @@ fn file_on_drive(text: &str) -> Option<Candidate> {
             && !name.to_lowercase().contains(".exe ")
     };
     let (_, extension) = names.last()?.rsplit_once('.')?;
-    (names.iter().all(is_plain) && extension.chars().all(char::is_alphanumeric)).then(|| {
-        Candidate::new(
-            Kind::Path,
-            format!("{}\\{}", drive[..2].to_uppercase(), names.join("\\")),
-        )
+    (names.iter().all(is_plain) && extension.chars().all(char::is_alphanumeric)).then(|| Candidate {
+        note: text
+            .starts_with('%')
+            .then_some("a variable such as %ProgramData% is read as its usual folder on C:"),
+        ..Candidate::new(Kind::Path, format!("{start}\\{}", names.join("\\")))
     })
+}
+
+/// The drive with which a path begins, or the folder of its variable, and the rest.
+pub(super) fn split_drive(text: &str) -> Option<(String, &str)> {
+    if values::path::has_drive(text.as_bytes()) {
+        return Some((text[..2].to_uppercase(), &text[2..]));
+    }
+    let (variable, rest) = text.strip_prefix('%')?.split_once('%')?;
+    let folder = match &*variable.to_ascii_lowercase() {
+        "allusersprofile" | "programdata" => r"C:\ProgramData",
+        "programfiles" => r"C:\Program Files",
+        "programfiles(x86)" => r"C:\Program Files (x86)",
+        "public" => r"C:\Users\Public",
+        "systemdrive" => "C:",
+        "systemroot" | "windir" => r"C:\Windows",
+        _ => return None,
+    };
+    Some((folder.to_owned(), rest))
 }
 
 /// In `evil\_c2.example` and `/tmp/a\x`, the backslash does not separate folders.

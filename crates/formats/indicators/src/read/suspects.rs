@@ -211,7 +211,7 @@ fn least_suspicion(word: &str, candidate: &Candidate) -> Option<SuspicionLevel> 
         // The ending may be a rare top-level domain or extension. `Trojan.Agent` has capitals.
         Kind::Domain if word == candidate.value && !is_reference_site(word) => Some(SuspicionLevel::Prose),
         Kind::Email | Kind::Filename => Some(SuspicionLevel::Prose),
-        Kind::Path if candidate.value.matches('/').count() > 1 => Some(SuspicionLevel::Prose),
+        Kind::Path if candidate.value.matches(['/', '\\']).count() > 1 => Some(SuspicionLevel::Prose),
         _ => None,
     }
 }

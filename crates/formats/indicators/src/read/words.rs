@@ -3,16 +3,19 @@
 use std::borrow::Cow;
 use std::net::Ipv4Addr;
 
-use super::classify::{Hint, classify};
+use super::classify::{Hint, classify, file_on_drive, split_drive};
 
 /// A longer text that ends in a file name is a sentence.
 pub(super) const NAME_WORDS_MAX: usize = 6;
 
-/// The words of a text, without the quotes, brackets and punctuation around them. A quoted path or file name is one word.
+/// The words of a text, without the quotes, brackets and punctuation around them. A quoted path or file name is one word,
+/// and so is a path of Windows.
 pub(crate) fn words(mut text: &str) -> impl Iterator<Item = &str> {
     let spaced = std::iter::from_fn(move || {
         text = text.trim_start();
-        let end = quoted_name(text).or_else(|| text.find(char::is_whitespace));
+        let end = quoted_name(text)
+            .or_else(|| path_on_drive(text))
+            .or_else(|| text.find(char::is_whitespace));
         let word;
         (word, text) = text.split_at(end.unwrap_or(text.len()));
         (!word.is_empty()).then_some(word)
@@ -36,6 +39,37 @@ fn quoted_name(text: &str) -> Option<usize> {
         && (2..=NAME_WORDS_MAX).contains(&name.split(' ').count())
         && !name.split(' ').any(has_value);
     is_name.then(|| values::first_bytes(text, 1024).len() - rest.len())
+}
+
+/// The length of the path of Windows with which a text begins. Such paths often have spaces, and seldom quotes.
+fn path_on_drive(text: &str) -> Option<usize> {
+    split_drive(text.trim_start_matches(['"', '\'', '`', '“', '(']))?;
+    let text = values::first_bytes(text, 1024)
+        .split([',', ';', '|', '\t', '\n'])
+        .next()?
+        .trim_end();
+    let (mut found, mut start) = (None, 0);
+    for word in text.split(' ') {
+        let (end, bare) = (start + word.len(), without_punctuation(word));
+        if word.is_empty() || classify(bare, Hint::Any).is_ok_and(|other| !other.may_name_file()) {
+            break;
+        }
+        // Within a sentence, a name without a folder may be another file.
+        let is_last = end == text.len()
+            || word
+                .trim_end_matches(['.', ':', ')'])
+                .ends_with(['"', '\'', '`', '”']);
+        if (is_last || word.contains(['\\', '/']))
+            && file_on_drive(without_punctuation(&text[..end])).is_some()
+        {
+            found = Some(end);
+        }
+        if is_last || bare.rsplit(['\\', '/']).next().is_some_and(ends_in_filename) {
+            break;
+        }
+        start = end + 1;
+    }
+    found
 }
 
 pub(super) fn ends_in_filename(text: &str) -> bool {
