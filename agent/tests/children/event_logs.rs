@@ -13,6 +13,7 @@ use crate::support::{Shelf, context, environment, run};
 
 pub const TESTS: &[Test] = tests![
     event_logs_are_searched_beyond_their_damage,
+    event_logs_with_wiped_or_changed_records_are_malformed,
     event_logs_are_not_missed_on_linux
 ];
 
@@ -63,6 +64,19 @@ fn event_logs_are_searched_beyond_their_damage() {
     assert_eq!(
         output["skipped"],
         json!(["a.evtx", "c.evtx", "d.evtx"].map(|path| json!({"path": path, "code": "malformed"})))
+    );
+}
+
+fn event_logs_with_wiped_or_changed_records_are_malformed() {
+    let [mut wiped, mut changed] = ["a", "certutil /decode a b"].map(log_of_start);
+    wiped[4096 + 512..].fill(0);
+    // Without its flag, the chunk needs checksums that fit.
+    changed[4096 + 120] = 0;
+    let output = scan(&[("a.evtx", wiped), ("b.evtx", changed)]);
+    assert_eq!(output["matches"][0]["path"], "b.evtx");
+    assert_eq!(
+        output["skipped"],
+        json!(["a.evtx", "b.evtx"].map(|path| json!({"path": path, "code": "malformed"})))
     );
 }
 

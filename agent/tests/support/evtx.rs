@@ -32,6 +32,8 @@ pub fn log_of_start(command_line: &str) -> Vec<u8> {
         (FIRST_RECORD + 4, end - FIRST_RECORD),
         (end - 4, end - FIRST_RECORD),
         (48, end),
+        // The flag of a chunk without checksums.
+        (120, 4),
     ] {
         set(&mut chunk, at, number);
     }

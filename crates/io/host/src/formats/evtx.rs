@@ -60,10 +60,17 @@ impl<R: Read> Iterator for Chunks<R> {
 /// false if a part is damaged. The parser has unsafe code, so a file that any user may have made needs a sealed child.
 pub fn read_chunk(bytes: Vec<u8>, since_ms: u64, mut take: impl FnMut(u64, Vec<u8>)) -> bool {
     let mut is_whole = bytes.len() as u64 == CHUNK_BYTES;
-    // The checksum of a log that is in use lags behind.
+    // The records of a chunk with a wrong checksum are still worth a search.
     let Ok(mut data) = EvtxChunkData::new(bytes, false) else {
         return false;
     };
+    is_whole &= data.validate_checksum();
+    // The parser ends in silence at zeros. In a chunk without records, the last number is -1.
+    let mut missing = data
+        .header
+        .last_event_record_number
+        .wrapping_add(1)
+        .saturating_sub(data.header.first_event_record_number);
     let Ok(mut chunk) = data.parse(Arc::new(ParserSettings::new().indent(false))) else {
         return false;
     };
@@ -76,6 +83,7 @@ pub fn read_chunk(bytes: Vec<u8>, since_ms: u64, mut take: impl FnMut(u64, Vec<u
             Ok(())
         });
         is_whole &= taken.is_ok();
+        missing = missing.saturating_sub(1);
     }
-    is_whole
+    is_whole && missing == 0
 }
