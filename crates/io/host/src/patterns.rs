@@ -29,6 +29,11 @@ impl Patterns {
         }
         let (mut names, mut paths) = (GlobSetBuilder::new(), GlobSetBuilder::new());
         for text in globs {
+            let text = &if cfg!(windows) {
+                for_windows(text).map_err(wrong)?
+            } else {
+                text.clone()
+            };
             let glob = glob::parse(text).map_err(wrong)?;
             if values::path::canonical(text.trim()).contains('/') {
                 paths.add(glob)
@@ -50,11 +55,36 @@ impl Patterns {
 
     /// Whether any of them matches the file.
     pub fn matches(&self, relative: &[u8], absolute: &[u8]) -> bool {
+        #[cfg(windows)]
+        let folded = [relative, absolute].map(|path| fold(&String::from_utf8_lossy(path)));
+        #[cfg(windows)]
+        let [relative, absolute] = folded.each_ref().map(String::as_bytes);
         let name = relative.rsplit(|byte| *byte == b'/').next().unwrap_or(relative);
         let fits =
             |set: &GlobSet, path| !set.is_empty() && set.is_match_candidate(&Candidate::from_bytes(path));
         fits(&self.names, name) || fits(&self.paths, relative) || fits(&self.paths, absolute)
     }
+}
+
+/// On Windows, a backslash separates folders. Walks see only long names, so a short one would match nothing.
+fn for_windows(text: &str) -> Result<String, String> {
+    let text = values::path::canonical(text.trim()).replace('\\', "/");
+    let is_short = |name: &&str| {
+        let stem = name.split('.').next().filter(|stem| stem.len() <= 8);
+        stem.and_then(|stem| stem.split_once('~'))
+            .is_some_and(|(start, number)| !start.is_empty() && number.starts_with(char::is_alphanumeric))
+    };
+    match text.split('/').find(is_short) {
+        Some(name) => Err(format!(
+            "{name} is a short name: write the long one, or `[~]` if that has a `~`"
+        )),
+        None => Ok(fold(&text)),
+    }
+}
+
+/// A glob by itself ignores only the case of ASCII.
+fn fold(text: &str) -> String {
+    text.chars().flat_map(char::to_lowercase).collect()
 }
 
 #[cfg(test)]
