@@ -9,7 +9,7 @@ use catalogue::measure::Kind;
 use catalogue::removal::{Restored, ServiceDisabled, service_of_unit};
 use host::ActionError;
 use host::confined::Fence;
-use host::services::{DISABLED, Service};
+use host::services::{DISABLED, Service, stays_disabled};
 use host::threads::URGENT;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -54,6 +54,7 @@ pub(super) async fn disable(
             );
             return Err(ActionError::new("protected", message));
         }
+        let was_disabled = before.start == DISABLED && stays_disabled(&name);
         let earlier = records.all.clone();
         let at = match records.position(|masked| masked.name == name) {
             Some(at) => at,
@@ -74,7 +75,7 @@ pub(super) async fn disable(
             unit: Some(unit),
             was_running: Some(before.is_active),
             lines: None,
-            was_disabled: before.start == DISABLED,
+            was_disabled,
         })
     };
     URGENT.run(work).await?
@@ -170,6 +171,9 @@ impl Removed for Masked {
         let state = Service::open(&self.name)
             .transpose()?
             .and_then(|service| service.state());
-        Some(state.is_ok_and(|state| state.start == DISABLED && !state.is_active))
+        Some(
+            state.is_ok_and(|state| state.start == DISABLED && !state.is_active)
+                && stays_disabled(&self.name),
+        )
     }
 }

@@ -126,6 +126,13 @@ impl Drop for Service {
     }
 }
 
+/// Whether a service is disabled after the next boot too. Until then, its manager may miss a change in the registry.
+pub fn stays_disabled(name: &str) -> bool {
+    let key = windows_registry::LOCAL_MACHINE.open(format!(r"System\CurrentControlSet\Services\{name}"));
+    key.and_then(|key| key.get_u32("Start"))
+        .is_ok_and(|start| start == DISABLED)
+}
+
 /// The names of the services that run in a process.
 pub fn of_process(pid: i32) -> io::Result<Vec<String>> {
     let (manager, mut count) = (Service::manager()?, 0);
