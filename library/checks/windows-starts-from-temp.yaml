@@ -7,7 +7,7 @@ platform: windows
 table: startup
 where: >-
   enabled != false
-  && command.matches(r'(?i)\\(temp|users\\public|perflogs|downloads|[$]recycle[.]bin|windows\\tasks)\\([^":]*\\)?[^"\\:]*[.](exe|dll|sys|scr|com|bat|cmd|ps1|vb[se]|jse?|hta)\b')
+  && command.matches(r'(?i)[\\/](temp|users[\\/]public|perflogs|downloads|[$]recycle[.]bin|windows[\\/]tasks)[\\/]([^":]*\\)?[^"\\:]*[.](exe|dll|sys|scr|com|bat|cmd|ps1|vb[se]|jse?|hta)\b')
 identity: [kind, name, text]
 remove: true
 advice: Unless an administrator made this entry, note its command, and delete it on the host.

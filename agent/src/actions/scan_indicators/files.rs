@@ -109,7 +109,9 @@ pub(super) fn visit_files(
                             .resolve(&path_of(path))
                             .is_ok_and(|real| real != path_of(path) && starts.contains(&real))
                     };
-                    if !(roots.is_default && (code == "not_found" || leads_to_root())) {
+                    // Every host with Windows has event logs, so they are in another place, or were deleted.
+                    let may_lack = roots.is_default && !(cfg!(windows) && files == Files::Logs);
+                    if !(may_lack && (code == "not_found" || leads_to_root())) {
                         results.skip(path, code);
                     }
                 }

@@ -58,7 +58,8 @@ fn respell_drive(word: &str) -> String {
 }
 
 fn relative(word: &str) -> crate::error::CliError {
-    usage(format!("`{word}` has no absolute path")).with_hint("write HOST:/PATH, such as web-2:/tmp")
+    usage(format!("`{word}` has no absolute path"))
+        .with_hint(r"write HOST:/PATH, such as web-2:/tmp, or in quotes 'pc-7:C:\Temp'")
 }
 
 #[cfg(test)]

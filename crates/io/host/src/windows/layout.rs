@@ -34,6 +34,7 @@ pub fn hiding_places() -> Vec<PathBuf> {
         r"%SystemDrive%\Temp",
         r"%SystemDrive%\PerfLogs",
         r"%SystemDrive%\inetpub",
+        r"%SystemDrive%\$Recycle.Bin",
     ]
     .map(folder)
     .into()
@@ -108,6 +109,7 @@ pub(crate) fn expand(text: &str, home: Option<&Path>) -> String {
         "appdata" => of_user(r"\AppData\Roaming"),
         "localappdata" => of_user(r"\AppData\Local"),
         "temp" | "tmp" => of_user(r"\AppData\Local\Temp"),
+        "public" => Some(expand(r"%SystemDrive%\Users\Public", None)),
         "allusersprofile" | "programdata" | "programfiles" | "programfiles(x86)" | "systemdrive"
         | "systemroot" | "windir" => std::env::var(name).ok(),
         _ => None,
