@@ -7,7 +7,7 @@ table: startup
 where: >-
   kind in ["systemd_unit", "systemd_link", "systemd_dropin"]
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
-  && (command != null || text != null) && !coalesce(text, "").matches(r'^ExecReload=(/bin/sh -c .|(/usr)?/bin/)kill -HUP \$MAINPID.?$')
+  && (command != null || text != null)
   && !path.matches(r'^/run/(user/\d+/)?systemd/generator|\.(scope|slice|mount)(\.d/.*)?$') && !coalesce(command, "").startsWith("/usr/bin/snap run ")
 remove: true
 fires: {kind: systemd_unit, path: /etc/systemd/system/x.service, command: sleep 9, provenance: unowned}

@@ -1,5 +1,6 @@
 //! `host.check`: tests the rows of [`host::table`] with [`checks`].
 
+mod own;
 mod tester;
 
 use std::cell::LazyCell;
@@ -16,6 +17,7 @@ use host::path::bytes_of;
 use host::table::{Query, SecretCheck};
 use host::threads::blocking;
 
+use self::own::Own;
 use self::tester::Tested;
 use super::output::Listing;
 use super::whole_list::LongList;
@@ -142,7 +144,14 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
     #[cfg(windows)]
     let disabled = Vec::<crate::status::Measure>::new();
     let disabled = disabled.into_iter().filter(|measure| measure.is_in_force);
-    let mut tested = tester::test(&checks, &query, disabled.map(|measure| measure.subject).collect())?;
+    // Without its path, the agent only reports itself.
+    let agent = std::env::current_exe().map(|program| Own::new(program, &context.environment.state_dir));
+    let mut tested = tester::test(
+        &checks,
+        &query,
+        agent.unwrap_or_default(),
+        disabled.map(|measure| measure.subject).collect(),
+    )?;
     for table in parameters
         .tables
         .iter()

@@ -10,6 +10,10 @@ pub(crate) async fn measure(_state_dir: &Path) -> Result<Option<Measure>, Action
     Ok(None)
 }
 
+pub(crate) fn own_units(_program: &Path, _state_dir: &Path) -> Vec<(&'static str, String)> {
+    Vec::new()
+}
+
 pub(crate) mod members {
     use super::{ActionError, Path};
 

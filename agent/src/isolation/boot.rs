@@ -19,6 +19,9 @@ const PACKAGED: &str = include_str!("../../../packaging/systemd/cordon-isolation
 const PACKAGED_PROGRAM: &str = "/usr/bin/cordon-agent";
 const PACKAGED_STATE_DIR: &str = "/var/lib/cordon";
 
+/// The agent's packaged unit. The installer script puts the program's path in it.
+const PACKAGED_AGENT: &str = include_str!("../../../packaging/systemd/cordon-agent.service");
+
 /// The unit's name.
 const UNIT: &str = "cordon-isolation.service";
 
@@ -39,6 +42,15 @@ pub(crate) fn arrange(state_dir: &Path) -> std::io::Result<bool> {
     }
     let text = unit(&on_disk(std::env::current_exe()?)?, state_dir);
     install(&text, Path::new(UNITS), Path::new(PACKAGED_UNITS)).map(|()| true)
+}
+
+/// The names and texts of the units that Cordon writes for an agent with these paths.
+pub(crate) fn own_units(program: &Path, state_dir: &Path) -> Vec<(&'static str, String)> {
+    let of_agent = PACKAGED_AGENT.replace(PACKAGED_PROGRAM, &program.to_string_lossy());
+    vec![
+        ("cordon-agent.service", of_agent),
+        (UNIT, unit(program, state_dir)),
+    ]
 }
 
 /// Links the packaged unit into the boot if it has this text, and otherwise a unit that is written for the purpose.

@@ -47,6 +47,7 @@ use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
 
 use self::apply::{apply_and_list, missing_guards, narrow_to_kernel, put_in_place, remember, remove};
+pub(crate) use self::boot::own_units;
 pub use self::cut::Cut;
 pub use self::hold::{Restored, hold, restore};
 pub use self::holder_thread::IsolationGuard;

@@ -13,6 +13,8 @@ use host::{ActionError, Refusal};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::own::Own;
+
 /// The most matches of one check.
 const MATCHES_MAX: usize = 10_000;
 /// How much of a file's start `contains` searches. The rest is a gap.
@@ -28,7 +30,7 @@ pub struct Tested {
 
 struct Tester<'a> {
     query: &'a Query<'a>,
-    own_program: Option<PathBuf>,
+    own: Own,
     /// The accounts that Cordon has disabled. They count as removed.
     disabled: Vec<String>,
     installer: Option<&'static Installer>,
@@ -40,13 +42,17 @@ struct Tester<'a> {
 }
 
 /// Tests the system that `base` reads. A table that fails is a gap.
-pub fn test(checks: &[Check], base: &Query<'_>, disabled: Vec<String>) -> Result<Tested, ActionError> {
+pub fn test(
+    checks: &[Check],
+    base: &Query<'_>,
+    own: Own,
+    disabled: Vec<String>,
+) -> Result<Tested, ActionError> {
     let mut tracer = Tracer::default();
     let mut tester = Tester {
         query: base,
         disabled,
-        // Without it the agent only reports itself.
-        own_program: std::env::current_exe().ok(),
+        own,
         installer: INSTALLERS
             .iter()
             .find(|one| base.fence.resolve(one.path.as_ref()).is_ok()),
@@ -132,7 +138,7 @@ impl Sink for Tester<'_> {
     fn take(&mut self, row: &impl Serialize) -> bool {
         let mut row = json!(row);
         self.tested.rows += 1;
-        if !self.is_this_agent(&row) {
+        if !self.own.has(&row) {
             for at in 0..self.checks.len() {
                 let check = self.checks[at];
                 if let Err(code) = self.test(check, &mut row) {
@@ -205,19 +211,6 @@ impl<'a> Tester<'a> {
             row["secret"] = is_secret.into();
         }
         true
-    }
-
-    /// An agent that was installed without a package would find its own file, processes and units.
-    fn is_this_agent(&self, row: &Value) -> bool {
-        let started = row["command"]
-            .as_str()
-            .filter(|_| row["per_user"] == false)
-            .and_then(|command| command.split(' ').next());
-        let named = started.or(row["exe"].as_str()).or(row["path"].as_str());
-        named
-            .zip(self.own_program.as_ref())
-            .is_some_and(|(path, own)| own.as_os_str() == path)
-            && matches!(row["provenance"].as_str(), Some("unowned" | "unknown"))
     }
 }
 
