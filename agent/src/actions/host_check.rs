@@ -67,6 +67,7 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
     let all = matches.len();
     if is_brief && stored.is_some() {
         matches.retain(|found| found.severity == Severity::High);
+        inventory.not_searched.clear();
     }
     let unlisted = (all - matches.len()) as u64;
     matches.sort_by_key(|found| Reverse(found.severity));
@@ -88,6 +89,7 @@ pub async fn run(context: Context) -> Result<Checked, ActionError> {
         rows,
         running: stored.is_some().then_some(running),
         inventory: stored,
+        not_searched: Some(Vec::from_iter(inventory.not_searched)).filter(|places| !places.is_empty()),
         gaps: named.into_items(),
         truncated: findings.truncated,
     })

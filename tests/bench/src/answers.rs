@@ -84,6 +84,7 @@ pub async fn check(context: &Context) -> Result<Value, ActionError> {
             .chain([format!("{}=1", context.environment.agent_id)])
             .collect(),
         matches: files.chain(services).collect(),
+        ..Inventory::default()
     };
     let running = inventory.take_running();
     let receipt = store(context, "host.check/inventory.json.gz", |content| {

@@ -93,7 +93,9 @@ pub fn test(
             Err(error) if error.code == "cancelled" => return Err(error),
             Err(error) => tester.tested.gaps.add(format!("table {table}"), error.code),
         }
-        for (folder, code) in search.take().gaps {
+        let search = search.take();
+        tester.tested.inventory.not_searched.extend(search.not_searched);
+        for (folder, code) in search.gaps {
             tester.tested.gaps.add(folder, code);
         }
     }
@@ -105,6 +107,7 @@ pub fn test(
             .into_values()
             .flat_map(BTreeMap::into_values)
             .collect(),
+        ..tester.tested.inventory
     };
     if tracer.lacks_owners {
         tester

@@ -170,11 +170,12 @@ impl Host {
 
     /// What is known without the inventory.
     fn findings_in_answer(&self) -> Inventory {
-        Inventory {
-            matches: serde_json::from_str(&self.output)
-                .map_or(Vec::new(), |checked: Checked| checked.findings),
+        let known = |checked: Checked| Inventory {
+            matches: checked.findings,
+            not_searched: checked.not_searched.into_iter().flatten().collect(),
             ..Inventory::default()
-        }
+        };
+        serde_json::from_str(&self.output).map(known).unwrap_or_default()
     }
 }
 

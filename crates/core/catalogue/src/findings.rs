@@ -130,6 +130,8 @@ outputs! {
         inventory: Option<String> => sha256(),
         /// The processes of the inventory's matches. They stand here, so that a restart does not change the inventory.
         running: Option<Vec<Running>>,
+        /// The folders of containers, snaps and snapshots that were not searched. `brief` leaves them to the inventory.
+        not_searched: Option<Vec<String>> => listing(found_path()),
         /// What could not be read or tested, and why.
         gaps: Vec<Gap>,
         truncated: bool => truncated(),
@@ -212,6 +214,8 @@ outputs! {
         upgraded: Vec<String> => listing(sentence()),
         /// How many alerts were raised.
         raised: u64,
+        /// The folders of containers, snaps and snapshots that were not searched. They are no gaps.
+        not_searched: Vec<NotSearched>,
         /// The first of all that was not checked.
         gaps: Vec<HostGap>,
         gaps_total: u64,
@@ -232,6 +236,14 @@ outputs! {
         /// How many hosts of this kind were judged.
         peers: u64,
         r#match: Match,
+    }
+
+    /// A folder with the files of other systems, of which a host's packages say nothing.
+    pub struct NotSearched {
+        /// A `*` stands for any name.
+        place: String => sentence(),
+        /// How many hosts have it.
+        hosts: u64,
     }
 
     /// Something that was not checked on a host.

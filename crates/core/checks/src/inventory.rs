@@ -28,6 +28,9 @@ pub struct Inventory {
     /// The installed packages, as `NAME=VERSION`.
     pub packages: BTreeSet<String>,
     pub matches: Vec<Match>,
+    /// See [`crate::Search::not_searched`].
+    #[serde(default)]
+    pub not_searched: BTreeSet<String>,
 }
 
 impl Inventory {

@@ -72,6 +72,8 @@ pub struct Search {
     entries: u64,
     /// The folders that were not read whole, each with the code of its gap.
     pub gaps: BTreeSet<(PathBuf, &'static str)>,
+    /// The folders of other systems that were left out. A pattern stands for all that fit it.
+    pub not_searched: BTreeSet<String>,
 }
 
 impl Search {
@@ -92,7 +94,6 @@ impl Search {
     pub fn enters(&mut self, folder: &Path, entries: u64) -> bool {
         self.entries += entries;
         let path = folder.as_os_str().as_encoded_bytes();
-        let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, path));
         let is_of_runtime = self
             .runtimes
             .iter()
@@ -103,7 +104,18 @@ impl Search {
         };
         let (depth, levels) = PLACES.iter().filter_map(within).min().unwrap_or_default();
         // A place has its own turn.
-        if depth == 0 || is_of_runtime || (depth >= levels && is_among(OTHER_SYSTEMS)) {
+        if depth == 0 {
+            return false;
+        }
+        let other_system = match is_of_runtime {
+            true => Some(folder.display().to_string()),
+            false => OTHER_SYSTEMS
+                .iter()
+                .find(|pattern| depth >= levels && covers(pattern, path))
+                .map(|pattern| (*pattern).to_owned()),
+        };
+        if let Some(place) = other_system {
+            self.not_searched.insert(place);
             return false;
         }
         let gap = if OF_A_USER.iter().any(|end| folder.ends_with(end)) {
@@ -154,5 +166,17 @@ mod tests {
                 .map(|(path, code)| format!("{} {code}", path.display()));
             assert_eq!(String::from_iter(gaps), gap);
         }
+    }
+
+    #[test]
+    fn search_names_the_other_systems_that_it_meets() {
+        let mut search = Search::new(vec!["/data/docker".into()]);
+        for folder in ["/data/docker/volumes", "/snap/core/1", "/snap/lxd/2", "/var/www"] {
+            assert!(!search.enters(folder.as_ref(), 9), "{folder}");
+        }
+        assert_eq!(
+            Vec::from_iter(search.not_searched),
+            ["/data/docker/volumes", "/snap/*/*"]
+        );
     }
 }

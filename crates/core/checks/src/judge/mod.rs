@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Json;
-use catalogue::findings::{CHECK, Finding, HostGap, Judged, Match, Severity, Signal, Verdict};
+use catalogue::findings::{CHECK, Finding, HostGap, Judged, Match, NotSearched, Severity, Signal, Verdict};
 use catalogue::schema::LISTING_LENGTH_MAX;
 use serde_json::json;
 
@@ -29,6 +29,9 @@ const HOST_GAPS_MAX: usize = 8;
 /// The most upgraded packages that are named, and the characters of each.
 const UPGRADED_MAX: usize = 40;
 const PACKAGE_CHARS_MAX: usize = 80;
+/// The most folders of other systems that are named, and the bytes of each as JSON. Any other is a gap.
+const NOT_SEARCHED_MAX: usize = 64;
+const FOLDER_BYTES_MAX: usize = 128;
 
 /// The judgement of one run.
 #[derive(Default)]
@@ -43,6 +46,8 @@ pub struct Judge {
     with_peers: u64,
     accepted: u64,
     upgraded: BTreeSet<String>,
+    /// How many hosts have each folder.
+    not_searched: BTreeMap<String, u64>,
     gaps: BTreeMap<String, Vec<HostGap>>,
     gaps_total: u64,
 }
@@ -83,6 +88,14 @@ impl Judge {
             self.with_baseline += 1;
         } else if self.since_baseline {
             self.add_gap(host, "", "no_baseline");
+        }
+        for place in inventory.not_searched {
+            let has_room =
+                self.not_searched.len() < NOT_SEARCHED_MAX || self.not_searched.contains_key(&place);
+            match has_room && json!(place).to_string().len() <= FOLDER_BYTES_MAX {
+                true => *self.not_searched.entry(place).or_default() += 1,
+                false => self.add_gap(host, &place, "unsupported"),
+            }
         }
         let findings = inventory
             .matches
@@ -135,6 +148,11 @@ impl Judge {
             accepted: self.accepted,
             upgraded: self.upgraded.into_iter().collect(),
             raised,
+            not_searched: self
+                .not_searched
+                .into_iter()
+                .map(|(place, hosts)| NotSearched { place, hosts })
+                .collect(),
             gaps,
             gaps_total: self.gaps_total,
             truncated: self.is_cut,

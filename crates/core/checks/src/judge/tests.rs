@@ -22,6 +22,7 @@ fn host(rows: &[(&str, Value)]) -> Inventory {
         checks: CHECKS.iter().map(|check| check.name().to_owned()).collect(),
         packages: matches.iter().filter_map(|found| found.package.clone()).collect(),
         matches,
+        ..Inventory::default()
     }
 }
 
@@ -255,4 +256,22 @@ fn alert_is_raised_again_only_after_its_finding_was_gone() {
             .count()
     });
     assert_eq!(counts, [1, 0, 0, 0, 0, 1]);
+}
+
+#[test]
+fn other_systems_are_named_or_are_gaps() {
+    let with_folders = |count: usize| Inventory {
+        not_searched: (0..count).map(|at| format!("/{at}/overlay2")).collect(),
+        ..Inventory::default()
+    };
+    let judged = judge(&[], &[0, 1, 2].map(with_folders), false);
+    let named = judged
+        .not_searched
+        .iter()
+        .map(|one| (one.place.as_str(), one.hosts));
+    assert_eq!(Vec::from_iter(named), [("/0/overlay2", 2), ("/1/overlay2", 1)]);
+    assert_eq!(judged.verdict, Verdict::Clean);
+
+    let judged = judge(&[], &[with_folders(NOT_SEARCHED_MAX + 1)], false);
+    assert_eq!((judged.verdict, judged.gaps_total), (Verdict::Incomplete, 1));
 }

@@ -66,7 +66,10 @@ pub async fn load(client: &mut Client, run: &Run) -> Result<Judged> {
 pub fn sentence(judged: &Judged) -> String {
     let all = plural(judged.checked as u32, "host");
     match judged.verdict {
-        Verdict::Clean => format!("No findings on {all}."),
+        Verdict::Clean if judged.not_searched.is_empty() => format!("No findings on {all}."),
+        Verdict::Clean => {
+            format!("No findings on {all}. The files of containers, snaps and snapshots were not searched.")
+        }
         Verdict::Incomplete => "INCOMPLETE: no findings in what was checked.".to_owned(),
         Verdict::Found => {
             let counts = [Severity::High, Severity::Medium, Severity::Low]
@@ -100,6 +103,13 @@ pub fn notes(run: &Run, judged: &Judged) -> Vec<String> {
             false => format!("Gap on {}: {place} ({code})", named(hosts)),
         });
     let mut lines = Vec::from_iter(gaps.chain(run.left_out.iter().map(|hosts| format!("Left out: {hosts}"))));
+    lines.extend(judged.not_searched.iter().map(|folder| {
+        let hosts = plural(folder.hosts as u32, "host");
+        format!(
+            "Not searched on {hosts}: {} (files of other systems)",
+            folder.place
+        )
+    }));
     let mut count = |count: u64, before: &str, noun: &str, after: &str| {
         lines.extend((count > 0).then(|| format!("{before} {}{after}.", plural(count as u32, noun))));
     };
