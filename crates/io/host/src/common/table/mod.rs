@@ -32,7 +32,7 @@ pub trait Sink {
 /// # Errors
 /// `cancelled`, or the table's own.
 pub fn each<R: catalogue::table::Row>(
-    reader: Reader<R>,
+    reader: impl FnOnce(&Query<'_>, &mut Rows<'_, R>) -> Result<(), Stop>,
     query: &Query<'_>,
     mut take: impl FnMut(R) -> bool,
 ) -> Result<Gaps, ActionError> {

@@ -52,7 +52,7 @@ impl Tracer {
             "processes" => self.each(processes::read, query, sink),
             "sockets" => self.each(sockets::read, query, sink),
             "ssh_keys" => each(ssh_keys::read, query, |row| sink.take(&row)),
-            "startup" => self.each(startup::read, query, sink),
+            "startup" => self.each_with_owners(startup::read_with_owners, query, sink),
             _ => Err(ActionError::new(
                 "unsupported",
                 format!("this agent has no table {table:?}: upgrade it"),

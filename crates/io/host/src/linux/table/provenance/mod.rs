@@ -35,8 +35,22 @@ impl Tracer {
         query: &Query<'_>,
         sink: &mut impl Sink,
     ) -> Result<Gaps, ActionError> {
+        self.each_with_owners(|query, rows, _| reader(query, rows), query, sink)
+    }
+
+    /// For a reader that needs the package databases too. It gets them if the query includes provenance.
+    pub(super) fn each_with_owners<R: Traced>(
+        &mut self,
+        reader: impl FnOnce(&Query<'_>, &mut Rows<'_, R>, Option<&Owners>) -> Result<(), Stop>,
+        query: &Query<'_>,
+        sink: &mut impl Sink,
+    ) -> Result<Gaps, ActionError> {
         if !query.includes("provenance") {
-            return super::each(reader, query, |row| sink.take(&row));
+            return super::each(
+                |query, rows| reader(query, rows, None),
+                query,
+                |row| sink.take(&row),
+            );
         }
         let mut own_gaps = Gaps::default();
         let database = match &mut self.database {
@@ -49,6 +63,8 @@ impl Tracer {
             .any(|gap| gap.path.extension().is_none_or(|end| end != "md5sums"));
         let mut untraced = query.clone();
         (untraced.equals).retain(|column, _| !R::TABLE.includes_for(column).contains(&"provenance"));
+        let owners = database.owners.clone();
+        let reader = |query: &Query<'_>, rows: &mut Rows<'_, R>| reader(query, rows, Some(&owners));
         let mut origins = Origins {
             query,
             database,

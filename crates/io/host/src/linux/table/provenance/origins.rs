@@ -4,6 +4,7 @@ use std::collections::HashMap;
 use std::io::Read;
 use std::ops::Range;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use crate::Refusal;
 use crate::confined::code_of_io;
@@ -51,7 +52,7 @@ pub struct Original {
 pub struct Database {
     /// `NAME=VERSION`, in the order of [`Owners::packages`].
     pub packages: Vec<String>,
-    owners: Owners,
+    pub owners: Arc<Owners>,
     algorithms: Vec<Algorithm>,
     by_digest: HashMap<Box<[u8]>, PathBuf>,
     /// The package of each kernel module, by the name that the kernel gives it.
@@ -99,7 +100,7 @@ impl Database {
             packages: packages
                 .map(|package| format!("{}={}", package.name, package.version))
                 .collect(),
-            owners,
+            owners: Arc::new(owners),
             algorithms,
             by_digest,
             modules,

@@ -47,7 +47,7 @@ struct Found<'a> {
 struct Reader<'a> {
     query: &'a Query<'a>,
     homes: &'a [Home],
-    owners: Owners,
+    owners: &'a Owners,
     units: Units<'a>,
     /// The hashes of the unchanged scripts of packages. Most homes have copies of those in `/etc/skel`.
     stock: BTreeSet<String>,
@@ -58,6 +58,15 @@ struct Reader<'a> {
 /// # Errors
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Startup>) -> Result<(), Stop> {
+    read_with_owners(query, rows, None)
+}
+
+/// As [`read`]. Without `owners`, it reads the package databases.
+pub(super) fn read_with_owners(
+    query: &Query<'_>,
+    rows: &mut Rows<'_, Startup>,
+    owners: Option<&Owners>,
+) -> Result<(), Stop> {
     let homes = users::homes(query, rows.gaps());
     let all = find_all(query, &homes, rows.gaps())?;
     let is_wanted =
@@ -66,10 +75,14 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Startup>) -> Result<(), Stop>
     let paths = wanted
         .iter()
         .flat_map(|found| found.real_path.iter().chain([&found.node.path]));
+    let owners = match owners {
+        Some(owners) => owners,
+        None => &Owners::find(query, rows, paths.map(PathBuf::as_path))?,
+    };
     let mut reader = Reader {
         query,
         homes: &homes,
-        owners: Owners::find(query, rows, paths.map(PathBuf::as_path))?,
+        owners,
         units: Units::new(&all),
         stock: BTreeSet::new(),
     };
