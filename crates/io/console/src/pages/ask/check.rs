@@ -130,7 +130,7 @@ fn implant(group: &[Finding]) -> Markup {
     let commands = checks::on_host::of_group(group);
     let body = html! {
         (ui::table(&["Where", "Why"], rows))
-        div.actions { @for remedy in remedies.iter().take(PARTS_SHOWN) { (super::remove::button(&first.host, remedy)) } }
+        div.actions { (super::remove::buttons(&first.host, remedies.iter().copied().take(PARTS_SHOWN))) }
         @if !commands.is_empty() { p { "To remove it, as root on " (first.host) " (no rollback):" } }
         @for command in commands.iter().take(PARTS_SHOWN) { (ui::command(&ui::short(command, catalogue::table::TEXT_BYTES_MAX))) }
         @if group.len().max(remedies.len()).max(commands.len()) > PARTS_SHOWN { p.muted { "There is more, which the command below prints." } }

@@ -6,7 +6,7 @@ use catalogue::{
     Json,
     findings::{Remedy, Removal},
 };
-use maud::Markup;
+use maud::{Markup, html};
 
 use crate::{
     error::{Error, Result},
@@ -17,14 +17,18 @@ use crate::{
     ui::{self, form},
 };
 
-pub(super) fn button(host: &str, remedy: &Remedy) -> Markup {
-    let exact = values::escape::json(&remedy.to_json().to_string());
-    form::button(
-        "ask/remove",
-        "",
-        &words(remedy),
-        &[("host", host), ("remedy", &exact)],
-    )
+/// The characters of a name on a button, and of the longer text that tells two buttons apart.
+const NAME_CHARS_MAX: usize = 24;
+const EXACT_CHARS_MAX: usize = 400;
+
+pub(super) fn buttons<'a>(host: &str, remedies: impl IntoIterator<Item = &'a Remedy>) -> Markup {
+    let remedies = Vec::from_iter(remedies);
+    html! {
+        @for remedy in &remedies {
+            @let exact = values::escape::json(&remedy.to_json().to_string());
+            (form::button("ask/remove", "long", &label(remedy, &remedies), &[("host", host), ("remedy", &exact)]))
+        }
+    }
 }
 
 pub(super) async fn plan(State(console): State<Console>, form: Params) -> Result<SeeOther> {
@@ -53,13 +57,33 @@ fn proposal(form: &Params) -> Result<Proposal> {
     ))
 }
 
+/// Adds what sets a remedy apart from others with the same words. A unit and its link have the same name, for example.
+fn label(remedy: &Remedy, all: &[&Remedy]) -> String {
+    let words = words(remedy);
+    let twins = Vec::from_iter(all.iter().filter(|other| self::words(other) == words));
+    let fields: [fn(&Remedy) -> &Option<String>; 5] = [
+        |one| &one.path,
+        |one| &one.unit,
+        |one| &one.user,
+        |one| &one.text,
+        |one| &one.fingerprint,
+    ];
+    let differences = fields
+        .iter()
+        .filter(|field| twins.iter().any(|twin| field(twin) != field(remedy)))
+        .filter_map(|field| field(remedy).as_deref());
+    differences.fold(words, |label, text| {
+        format!("{label} ({})", ui::short(text, EXACT_CHARS_MAX))
+    })
+}
+
 fn words(remedy: &Remedy) -> String {
     let file = remedy.path.as_deref().and_then(|path| path.rsplit('/').next());
     let name = ui::short(
         file.or(remedy.unit.as_deref())
             .or(remedy.user.as_deref())
             .unwrap_or_default(),
-        24,
+        NAME_CHARS_MAX,
     );
     match remedy.action {
         Removal::RemoveKey => format!("Remove the key of {name}"),
@@ -76,6 +100,29 @@ fn words(remedy: &Remedy) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn remove_labels_tell_all_buttons_apart() {
+        let all: [Remedy; 5] = serde_json::from_value(serde_json::json!([
+            {"action": "file.quarantine", "path": "/a/x"},
+            {"action": "file.quarantine", "path": "/b/x"},
+            {"action": "file.quarantine", "path": "/b/y"},
+            {"action": "service.disable", "path": "/etc/crontab", "text": "one"},
+            {"action": "service.disable", "path": "/etc/crontab", "text": "two"},
+        ]))
+        .unwrap();
+        let all = all.each_ref();
+        assert_eq!(
+            all.map(|remedy| label(remedy, &all)),
+            [
+                "Quarantine x (/a/x)",
+                "Quarantine x (/b/x)",
+                "Quarantine y",
+                "Take the line out of crontab (one)",
+                "Take the line out of crontab (two)"
+            ]
+        );
+    }
 
     #[test]
     fn remove_plans_only_a_removal_on_its_own_host() {

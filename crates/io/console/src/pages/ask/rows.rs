@@ -241,7 +241,7 @@ fn row_table(
             @let host = words::cell(AGENT, row.get(AGENT));
             tr {
                 (cells(row, columns))
-                @if has_actions { td.nowrap { @for remedy in remedies { (super::remove::button(&host, remedy)) } } }
+                @if has_actions { td.nowrap { (super::remove::buttons(&host, remedies)) } }
             }
         }
     };
