@@ -4,6 +4,7 @@ fleet: {a1: , b2: , c3: }
 inputs: {hosts: [a1, b2, c3], reason: cleaned and patched}
 fakes:
   inspect: {output: {findings: []}}
+  verify: {output: {findings: []}}
   release: {output: {released: true, was_isolated: true}}
 people:
   release: [{by: ann, role: incident-commander, approve: seen and clean}, {by: ben, role: incident-commander, approve: the same here}]
@@ -148,9 +149,19 @@ cases:
   with require_clean a finding or a gap keeps a host isolated:
     inputs: {require_clean: true, webhook: soc}
     people: {release: {by: ann, approve: seen and clean}}
-    fakes: {inspect: *unclean, page_warning: {error: io}}
+    fakes: {verify: *unclean, page_warning: {error: io}}
     expect: {run: succeeded, outputs: {released: [a1], not_released: [b2, c3]}}
 
   agents without checks are released:
     fakes: {inspect: {error: unsupported}}
     expect: {run: succeeded, outputs: {released: [a1, b2, c3], not_checked: [a1, b2, c3]}}
+
+  no release waits for a check that only informs:
+    fakes: {inspect: {after: 50s, output: {findings: []}}}
+    expect: {run: succeeded, outputs: {released: [a1, b2, c3]}, took: {at_most: 10m40s}}
+
+  with require_clean agents without checks stay isolated:
+    inputs: {require_clean: true}
+    people: {release: []}
+    fakes: {verify: {error: unsupported}}
+    expect: {run: succeeded, outputs: {not_released: [a1, b2, c3], not_checked: [a1, b2, c3]}}

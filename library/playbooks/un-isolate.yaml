@@ -35,35 +35,52 @@ steps:
             ${size(steps.check.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
             "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
             steps.check.ok.all(i, i.output.errors.exists(e, e.path == r && !(e.code in ["other_mount", "partly_outside_policy"]))))}
-  inspect:                                  # without `require_clean` it only informs, and walks no disk
+  inspect:                                  # it only informs, so it walks no disk and no release waits for it
     needs: [check.done]
     targets: all
-    when: inputs.require_clean || inputs.approve_all
+    when: >-                                # a host that still has a file stays isolated anyway
+      inputs.approve_all && !inputs.require_clean
+      && !(steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) > 0)
     do: host.check
-    with: {tables: "${inputs.require_clean ? [] : ['accounts', 'processes', 'sockets', 'ssh_keys', 'startup']}", inventory: false}
+    with: {tables: [accounts, processes, sockets, ssh_keys, startup], inventory: false}
+    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
+    timeout: {queue: 1m, heartbeat: 1m, attempt: 5m}
+    on_failure: continue
+  verify:
+    needs: [check.done]
+    targets: all
+    when: inputs.require_clean
+    do: host.check
+    with: {inventory: false}
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     timeout: {queue: 1m, heartbeat: 1m, attempt: 30m}
     on_failure: continue
-  inspected:
-    needs: [inspect.done]
+  verified:
+    needs: [verify.done]
     decide:
       - else:                               # the gravest finding comes first
-          compromised: "${steps.inspect.ok.filter(i, i.output.findings.take(1).exists(f, f.severity == 'high')).map(i, i.target.id)}"
-          whole: "${steps.inspect.ok.filter(i, i.coverage.gaps.all(g, g.code in inputs.accept_gaps)).map(i, i.target.id)}"
+          clean: >-
+            ${steps.verify.ok.filter(i, i.coverage.gaps.all(g, g.code in inputs.accept_gaps)
+            && i.output.findings.take(1).all(f, f.severity != 'high')).map(i, i.target.id)}
+  inspected:
+    needs: [inspect.done, verify.done]
+    decide:
+      - else:
+          compromised: "${(steps.inspect.ok + steps.verify.ok).filter(i, i.output.findings.take(1).exists(f, f.severity == 'high')).map(i, i.target.id)}"
   warn:
     needs: [inspected]
     when: size(steps.inspected.output.compromised) > 0
-    notify: {to: ["log:soc"], severity: high, text: &warning "un-isolate ${run.id}: ${size(steps.inspected.output.compromised)} host(s) still have high findings: cordon results ${run.id} --step inspect"}
+    notify: {to: ["log:soc"], severity: high, text: &warning "un-isolate ${run.id}: ${size(steps.inspected.output.compromised)} host(s) still have high findings: cordon results ${run.id} --step ${inputs.require_clean ? 'verify' : 'inspect'}"}
   page_warning:
     needs: [inspected]
     when: inputs.webhook != "" && size(steps.inspected.output.compromised) > 0
     notify: {to: ["webhook:${inputs.webhook}"], severity: high, text: *warning}
     on_failure: continue
   release:
-    needs: [check.done, unscanned, inspected]
+    needs: [check.done, unscanned, verified]
     targets: all
     when: >-
-      (!inputs.require_clean || (target.id in steps.inspected.output.whole && !(target.id in steps.inspected.output.compromised)))
+      (!inputs.require_clean || target.id in steps.verified.output.clean)
       && (size(inputs.sha256) == 0 || (size(steps.unscanned.output.roots) == 0
       && steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) == 0))
     do: host.release
@@ -92,6 +109,6 @@ outputs:
   not_released: "${inputs.hosts.filter(h, !(h in steps.summary.output.released))}"
   nowhere: "${steps.unscanned.output.roots}"
   findings: >-
-    ${steps.inspect.ok.filter(i, size(i.output.findings) > 0).take(200).map(i, i.output.findings.take(20).map(f,
+    ${(steps.inspect.ok + steps.verify.ok).filter(i, size(i.output.findings) > 0).take(200).map(i, i.output.findings.take(20).map(f,
     {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place, 'detail': f.detail})).flatten().take(1000, 20000)}
-  not_checked: "${steps.inspect.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"
+  not_checked: "${(steps.inspect.items + steps.verify.items).filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"

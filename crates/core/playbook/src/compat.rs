@@ -54,12 +54,12 @@ pub fn without_coverage(text: &str) -> Option<String> {
     (changed != text).then_some(changed)
 }
 
-/// Puts a harmless action without findings in the place of `host.check`, whose parameters are on the next line.
+/// Puts a harmless action without findings in the place of each `host.check`, whose parameters are on the next line.
 fn without_checks(text: &str) -> String {
     let Some((before, rest)) = text.split_once(&format!("do: {CHECK}\n")) else {
         return text.to_owned();
     };
-    let after = rest.split_once('\n').map_or("", |(_, after)| after);
+    let after = without_checks(rest.split_once('\n').map_or("", |(_, after)| after));
     format!("{before}do: host.info\n{after}").replace("i.output.findings", "[]")
 }
 
