@@ -4,6 +4,7 @@ fleet: {a1: , b2: {labels: {criticality: Critical}}, c3: }
 inputs: {hosts: [a1, b2, c3], reason: beacons to a known address}
 fakes:
   isolate: &cut {output: {isolated: true, ruleset_sha256: "1111111111111111111111111111111111111111111111111111111111111111"}}
+  processes: {output: {table: processes, rows: []}}
 people:
   isolate: [{by: ann, role: incident-commander, approve: cut it off}, {by: bob, role: incident-commander, approve: so it is}]
 
@@ -33,3 +34,11 @@ cases:
       run: failed
       approvals: {isolate: expired}
       outputs: {isolated: [a1, c3], not_isolated: [b2]}
+
+  the processes of isolated hosts are kept, also if the run fails:
+    fakes: {isolate: [{host: a1, error: nft}, *cut]}
+    expect: {run: failed, steps: {processes: {hosts: {a1: skipped, b2: succeeded, c3: succeeded}}}}
+
+  a host that lists no processes is still isolated:
+    fakes: {processes: {error: not_permitted}}
+    expect: {run: succeeded, steps: {processes: failed}, outputs: {isolated: [a1, b2, c3]}}

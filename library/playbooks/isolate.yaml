@@ -1,7 +1,7 @@
 # Cuts hosts off the network, all at once; people are asked about critical ones. The run fails unless every host is cut off, and the
 # isolation outlives it: `un-isolate` ends it.
 playbook: isolate
-version: 1
+version: 2
 info: {category: containment, impact: 60, owner: soc, description: Cut hosts off the network}
 inputs:
   hosts:   {type: list<host>, min: 1, max: 1000, distinct: true}
@@ -27,6 +27,14 @@ finally:
   summary: {decide: [{else: {text: "isolate ${run.id}: ${size(steps.isolate.ok)} of ${size(inputs.hosts)} host(s) isolated: ${inputs.reason}"}}]}
   log_summary: {notify: {to: ["log:soc"], severity: high, text: "${steps.summary.output.text}"}}
   page: {when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: high, text: "${steps.summary.output.text}"}, on_failure: continue}
+  processes:                                # what runs there, before anybody cleans up; it comes last, so nothing waits for it
+    targets: all
+    when: steps.isolate.here.status == "succeeded"
+    do: host.query
+    with: {table: processes}
+    strategy: {fail_when: failed + unknown == total}
+    timeout: {total: 30s}
+    on_failure: continue
 outputs:
   isolated: "${steps.isolate.ok.map(i, i.target.id)}"
   not_isolated: "${steps.isolate.items.filter(i, i.status != 'succeeded').map(i, i.target.id)}"

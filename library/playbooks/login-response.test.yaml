@@ -18,6 +18,8 @@ fakes:
   early_incident: {output: {id: INC-1}}
   contained: {output: {id: INC-1}}
   servers: {output: {}}
+  check: {output: {findings: []}}
+  review: {output: {id: INC-1}}
   early_report: {output: {reports: []}}
   end_sessions: {output: {user: ann}}
   report: {output: {reports: []}}
@@ -262,3 +264,18 @@ cases:
     config: {intel_providers: null, gateways: "*", ssh_servers: "*"}
     inputs: {ip: 203.0.113.9, users: [a, b, c, d, e, f, g, h]}
     expect: {run: succeeded, steps: {block: {tasks: 3}}, outputs: {why: password spraying}}
+
+  only the entered server is checked:
+    fakes: *entered
+    people: *agree
+    expect: {run: succeeded, steps: {review: skipped}, asked: [{step: check, host: bastion, times: 1}, {step: check, times: 1}]}
+
+  a finding there becomes a task of the incident:
+    fakes: {earlier_logins: *found, logins: *found, check: {output: {findings: [{table: ssh_keys, severity: low, check: key-of-root}]}}}
+    people: *agree
+    expect: {run: succeeded, asked: [{step: review, with: {incident: INC-1}, times: 1}]}
+
+  so does a check that failed:
+    fakes: {earlier_logins: *found, logins: *found, check: {error: unsupported}}
+    people: *agree
+    expect: {run: succeeded, steps: {end_sessions: succeeded, review: succeeded}}

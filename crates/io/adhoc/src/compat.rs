@@ -9,17 +9,23 @@ use proto::v1::WhoAmIRequest;
 pub const OLDER_CLUSTER: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
     as complete: it calls no host clean, and releases none that it had to search";
 
-/// Whether a step is a check that only adds to a released playbook. The run's results and their exit code leave it out,
-/// because it fails on older agents. The outputs `findings` and `not_checked` report it.
+/// Whether a step only adds information to a released playbook. The run's results and their exit code leave it out,
+/// because it can fail where the playbook worked before, as on older agents. `cordon results --step` shows it.
 pub(crate) fn is_extra(run: &Run, step: &Step) -> bool {
-    match (run.playbook.as_str(), step.name.as_str()) {
+    matches!(
+        (run.playbook.as_str(), step.name.as_str()),
         (
-            "cryptominer" | "hunt" | "ioc-sweep" | "ransomware-contain" | "suspicious-process" | "webshell",
-            "check",
-        ) => true,
-        ("un-isolate", "inspect") => run.inputs.value()["require_clean"] != true,
-        _ => false,
-    }
+            "cryptominer"
+                | "hunt"
+                | "ioc-sweep"
+                | "login-response"
+                | "ransomware-contain"
+                | "suspicious-process"
+                | "webshell",
+            "check"
+        ) | ("isolate", "processes")
+            | ("un-isolate", "inspect")
+    )
 }
 
 /// Lets a playbook of the library start while the cluster is being upgraded: see [`playbook::without_coverage`].
