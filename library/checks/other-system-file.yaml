@@ -7,7 +7,7 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   provenance == "unowned" && type in ["regular", "symlink"] && path.matches('^/(etc|usr)/')
-  && !path.matches(r'/(__pycache__|node_modules)/|[.-](cache|lock|bak|old|dpkg-\w+|ucf-\w+|rpmnew|rpmsave)$|-$|/hwdb\.bin$')
+  && !path.matches(r'/(__pycache__|node_modules)/|[.-](cache|lock|bak|old|dpkg-\w+|ucf-\w+|rpmnew|rpmsave)$|-$|/hwdb\.bin$|/\.ssh/authorized_keys2?$')
   && !path.matches(r'^/usr/(lib/(modules|locale|sysimage)|share/(mime|info|man)|src|local/(go|include|share))/')
   && !path.matches(r'^/etc/(ssl/certs|pki/ca-trust/extracted|lvm|cron\.d|sudoers\.d|systemd/(system|user)[^/]*|rc.\.d)/')
   && !path.matches(r'^/etc/(passwd|group|g?shadow|sub[ug]id|hosts|resolv\.conf|adjtime|mailcap|ca-certificates\.conf|\.updated)$')
