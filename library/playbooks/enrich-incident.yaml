@@ -106,7 +106,8 @@ steps:
       note: >-
         Looked up ${size(steps.intel.ok)} of ${size(inputs.addresses) + size(inputs.hashes)} indicators.
         Checked ${size(steps.check.ok)} of ${inputs.hosts_total > 0 ? inputs.hosts_total : size(inputs.hosts)} hosts:
-        ${steps.judge.status == "succeeded" ? steps.judge.output.verdict : "unknown"}.
+        ${steps.judge.status == "succeeded" ? steps.judge.output.verdict : "unknown"}${size(coalesce(steps.judge.output.not_searched, [])) > 0
+        ? ", without the files of containers, snaps and snapshots" : ""}.
         Indicators on other hosts: ${size(steps.fleet.output.found.filter(f, size(f.hosts) > 0))},
         on more than ten: ${size(steps.fleet.output.found.filter(f, size(f.hosts) > 10))}.
         Missing or partial answers: ${steps.fleet.output.unknown}.
