@@ -51,6 +51,8 @@ const PROTECTED: &[&str] = &[
     "/etc/nsswitch.conf",
     "/etc/passwd",
 ];
+/// systemd deletes these files when their unit is disabled. It leaves the file of a transient unit.
+const GENERATED: &[&str] = &["/run/systemd/generator*"];
 /// Where packages put what runs.
 const PACKAGES_PLACES: &[&str] = &[
     "/bin",
@@ -84,6 +86,7 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
         };
         remedy(Removal::Quarantine, &[("path", "path"), (content, content)]).filter(|_| !is_shared)
     };
+    let disable_unit = || remedy(Removal::DisableService, &[("unit", "name")]);
     let text = spare_text(row).filter(|_| is_among(COMMAND_FILES) || is_among(SETTING_FILES));
     let line = || {
         let remedy = remedy(Removal::DisableService, &[("path", "path")]);
@@ -109,9 +112,10 @@ pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
         ("startup", "cron") | ("accounts", "sudo") | ("network", "host") if text.is_some() => line(),
         ("startup", _) if is_shared && text.is_some() => line(),
         ("startup", "systemd_unit" | "systemd_timer") if row["per_user"] == false && can_be_stopped(row) => {
-            // systemd deletes the file of a transient unit when it stops.
-            let file = quarantine().filter(|_| !is_among(&["/run/systemd/transient"]));
-            vec![remedy(Removal::DisableService, &[("unit", "name")]), file]
+            vec![disable_unit(), quarantine().filter(|_| !is_among(GENERATED))]
+        }
+        ("startup", "systemd_link") if is_among(GENERATED) && can_be_stopped(row) => {
+            vec![disable_unit()]
         }
         ("startup", "windows_service") => {
             let unit = row["name"].as_str().map(catalogue::removal::unit_of_service);
@@ -384,6 +388,27 @@ mod tests {
             "startup",
             row,
             &[r"service.disable h -- path=/root/.profile $'text=if a; then\012 b\012fi'"],
+        );
+    }
+
+    #[test]
+    fn remedy_quarantines_a_transient_unit_and_no_generated_one() {
+        let row = |kind: &str, folder: &str| {
+            let path = format!("/run/systemd/{folder}/a.service");
+            json!({"kind": kind, "path": path, "name": "a.service", "per_user": false})
+        };
+        let disable = "service.disable h -- unit=a.service";
+        let quarantine = "file.quarantine h -- path=/run/systemd/transient/a.service sha256=HASH";
+        check(
+            "startup",
+            row("systemd_unit", "transient"),
+            &[disable, quarantine],
+        );
+        check("startup", row("systemd_unit", "generator.late"), &[disable]);
+        check(
+            "startup",
+            row("systemd_link", "generator/b.target.wants"),
+            &[disable],
         );
     }
 
