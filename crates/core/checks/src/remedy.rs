@@ -255,6 +255,11 @@ pub fn of_group(group: &[Finding]) -> Vec<&Remedy> {
             remedy.only.is_none(),
             remedy.only != Some(Trait::WorldWritable),
             remedy.action,
+            // Rollbacks go in reverse, and systemd starts no socket or timer whose service is masked.
+            remedy
+                .unit
+                .as_ref()
+                .is_some_and(|unit| unit.ends_with(".service")),
         )
     });
     all

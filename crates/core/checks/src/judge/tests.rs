@@ -275,3 +275,18 @@ fn other_systems_are_named_or_are_gaps() {
     let judged = judge(&[], &[with_folders(NOT_SEARCHED_MAX + 1)], false);
     assert_eq!((judged.verdict, judged.gaps_total), (Verdict::Incomplete, 1));
 }
+
+#[test]
+fn remedies_disable_a_socket_before_its_service() {
+    let rows = ["a.service", "a.socket"].map(|name| {
+        (
+            "unowned-service",
+            json!({"kind": "systemd_unit", "path": format!("/etc/{name}"), "name": name, "per_user": false}),
+        )
+    });
+    let judged = judge(&[], &[host(&rows)], false);
+    let units = remedy::of_group(&judged.findings)
+        .into_iter()
+        .filter_map(|remedy| remedy.unit.as_deref());
+    assert_eq!(Vec::from_iter(units), ["a.socket", "a.service"]);
+}
