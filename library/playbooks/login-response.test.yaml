@@ -18,7 +18,7 @@ fakes:
   early_incident: {output: {id: INC-1}}
   contained: {output: {id: INC-1}}
   servers: {output: {}}
-  check: {output: {findings: []}}
+  changes: {output: {table: startup, complete: true, rows: []}}
   review: {output: {id: INC-1}}
   early_report: {output: {reports: []}}
   end_sessions: {output: {user: ann}}
@@ -265,17 +265,17 @@ cases:
     inputs: {ip: 203.0.113.9, users: [a, b, c, d, e, f, g, h]}
     expect: {run: succeeded, steps: {block: {tasks: 3}}, outputs: {why: password spraying}}
 
-  only the entered server is checked:
+  only the entered server is asked what has changed:
     fakes: *entered
     people: *agree
-    expect: {run: succeeded, steps: {review: skipped}, asked: [{step: check, host: bastion, times: 1}, {step: check, times: 1}]}
+    expect: {run: succeeded, steps: {review: skipped}, asked: [{step: changes, host: bastion, times: 1}, {step: changes, times: 1}]}
 
-  a finding there becomes a task of the incident:
-    fakes: {earlier_logins: *found, logins: *found, check: {output: {findings: [{table: ssh_keys, severity: low, check: key-of-root}]}}}
+  a change there becomes a task of the incident:
+    fakes: {earlier_logins: *found, logins: *found, changes: {output: {table: startup, complete: true, rows: [{kind: ssh_key, path: /home/ann/.ssh/authorized_keys}]}}}
     people: *agree
     expect: {run: succeeded, asked: [{step: review, with: {incident: INC-1}, times: 1}]}
 
-  so does a check that failed:
-    fakes: {earlier_logins: *found, logins: *found, check: {error: unsupported}}
+  so does a query that failed:
+    fakes: {earlier_logins: *found, logins: *found, changes: {error: not_permitted}}
     people: *agree
     expect: {run: succeeded, steps: {end_sessions: succeeded, review: succeeded}}

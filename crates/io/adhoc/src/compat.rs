@@ -15,15 +15,10 @@ pub(crate) fn is_extra(run: &Run, step: &Step) -> bool {
     matches!(
         (run.playbook.as_str(), step.name.as_str()),
         (
-            "cryptominer"
-                | "hunt"
-                | "ioc-sweep"
-                | "login-response"
-                | "ransomware-contain"
-                | "suspicious-process"
-                | "webshell",
+            "cryptominer" | "hunt" | "ioc-sweep" | "ransomware-contain" | "suspicious-process" | "webshell",
             "check"
         ) | ("isolate", "processes")
+            | ("login-response", "changes")
             | ("un-isolate", "inspect")
     )
 }
