@@ -39,7 +39,11 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             confirm,
         } => {
             let asked = isolation(chosen.with(hosts), &reason, ttl, &allow);
-            return start(out, client, asked, break_glass, incident, confirm).await;
+            let start = Start {
+                break_glass,
+                ..watched(asked, incident, confirm)
+            };
+            return super::run::start(out, client, start).await;
         }
         Agent::Release {
             hosts,
@@ -48,15 +52,12 @@ pub async fn run(out: Output, client: &mut Client, command: Agent) -> Result<u8>
             incident,
             confirm,
         } => {
-            return start(
-                out,
-                client,
-                release(chosen.with(hosts), &reason),
-                None,
-                incident,
-                confirm,
-            )
-            .await;
+            // The run succeeds even if a host's release fails.
+            let start = Start {
+                strict: true,
+                ..watched(release(chosen.with(hosts), &reason), incident, confirm)
+            };
+            return super::run::start(out, client, start).await;
         }
         Agent::Confirm { ids, chosen, confirm } => {
             let chosen = chosen.with(ids);
@@ -112,25 +113,17 @@ fn library_run(playbook: &str, chosen: HostFlags, reason: &str) -> PlanArgs {
     }
 }
 
-/// Starts a run as `run start` does, and follows it.
-async fn start(
-    out: Output,
-    client: &mut Client,
-    asked: PlanArgs,
-    break_glass: Option<String>,
-    incident: crate::args::InIncident,
-    confirm: bool,
-) -> Result<u8> {
-    let start = Start {
+/// The arguments of `run start --watch`.
+fn watched(asked: PlanArgs, incident: crate::args::InIncident, confirm: bool) -> Start {
+    Start {
         asked,
         plan: None,
-        break_glass,
+        break_glass: None,
         incident,
         watch: true,
         strict: false,
         confirm,
-    };
-    super::run::start(out, client, start).await
+    }
 }
 
 /// Returns the ids of unconfirmed agents, after the operator confirms that the hosts are who they claim to be.

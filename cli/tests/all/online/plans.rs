@@ -132,6 +132,30 @@ async fn a_plan_is_shown_and_nothing_is_started() {
 }
 
 #[tokio::test]
+async fn release_fails_if_a_host_stays_isolated() {
+    let mut run = at(1, "succeeded", "failed");
+    run.steps[0].kind = "do".into();
+    let cluster = Cluster::start(vec![Script {
+        plan: planned("beef", &["host.release: contain"]),
+        runs: vec![run],
+        tasks: vec![proto::v1::Task {
+            step: "find".into(),
+            agent_id: "web-1".into(),
+            action: "host.release".into(),
+            status: "failed".into(),
+            ..Default::default()
+        }],
+        ..Script::default()
+    }])
+    .await;
+    let output = cluster
+        .cordon("agent release web-1 --reason cleaned-up --confirm")
+        .await;
+    assert!(out(&output).contains("run r1 succeeded"), "{}", err(&output));
+    assert_eq!(output.status.code(), Some(1), "{}", err(&output));
+}
+
+#[tokio::test]
 async fn hosts_are_isolated_and_released_by_the_library() {
     let cluster = Cluster::start(vec![Script {
         plan: planned("beef", &["host.isolate: contain"]),
