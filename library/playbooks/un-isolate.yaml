@@ -38,9 +38,7 @@ steps:
   inspect:                                  # it only informs, so it walks no disk and no release waits for it
     needs: [check.done]
     targets: all
-    when: >-                                # a host that still has a file stays isolated anyway
-      inputs.approve_all && !inputs.require_clean
-      && !(steps.check.here.status == "succeeded" && size(steps.check.here.output.matches) > 0)
+    when: inputs.approve_all && !inputs.require_clean
     do: host.check
     with: {tables: [accounts, processes, sockets, ssh_keys, startup], inventory: false}
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
