@@ -27,7 +27,7 @@ impl Load {
         change: impl Future<Output = Result<()>>,
     ) -> Result<()> {
         let running = async {
-            while !self.is_over.get() {
+            while !self.is_over.take() {
                 let operator = operator()?;
                 let started = operator.start_run(PLAYBOOK, &json!({})).await?;
                 let run = operator.ended(&started.run_id, RUN_MAX).await?;

@@ -59,7 +59,7 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
             node.ready().await?;
             load.goes_on().await
         };
-        let upgrade = async {
+        let there_and_back = async {
             replace(c1, Version::Held).await?;
             replace(c2, Version::New).await?;
             replace(c3, Version::New).await?;
@@ -70,13 +70,18 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
             replace(c2, Version::Old).await?;
             replace(c1, Version::New).await?;
             json(&cluster, "cluster transfer 2");
-            load.goes_on().await?;
-            same_state_everywhere(&cluster).await?;
-            assert_eq!(
-                cluster.operator_at(c1)?.cluster_status().await?.feature_level,
-                PREVIOUS
-            );
+            Ok(())
+        };
+        load.during(|| Ok(cluster.operator()?), Box::pin(there_and_back))
+            .await?;
+        // Under load, three nodes are at the same index only by chance.
+        same_state_everywhere(&cluster).await?;
+        assert_eq!(
+            cluster.operator_at(c1)?.cluster_status().await?.feature_level,
+            PREVIOUS
+        );
 
+        let upgrade = async {
             replace(c2, Version::New).await?;
             level("the new level", RUN_MAX, async || {
                 let status = json(&cluster, "cluster status");
