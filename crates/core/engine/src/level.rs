@@ -19,7 +19,7 @@ use crate::command::triage::TRIAGE_LEVEL;
 use crate::command::{AccessCommand, Command, SignedPolicyChange, StartRun};
 
 /// The highest level that this build supports.
-pub const FEATURE_LEVEL: u32 = 3;
+pub const FEATURE_LEVEL: u32 = 4;
 /// The level of a state that was never raised.
 pub const FIRST_LEVEL: u32 = 1;
 /// From this level on, all who chose what a run does are its requesters, a broken glass only tightens, more files are
