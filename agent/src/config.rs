@@ -6,6 +6,7 @@ mod signatures;
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use catalogue::Protection;
 use catalogue::RunsOn;
 use program::config::{Problem, Table};
 use values::config::single_entry;
@@ -15,7 +16,6 @@ use crate::addresses::check_endpoint;
 use crate::backup::Repository;
 use crate::context::IsolationMode;
 use crate::guard::{Policy, Protected};
-use crate::self_test::Protection;
 use crate::source_policy::SourcePolicy;
 
 /// The file in the state folder that enrolment leaves for agents whose `agent.toml` names no coordinators.

@@ -14,7 +14,7 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use catalogue::{Impact, NOT_IMPLEMENTED, RunsOn};
+use catalogue::{Consent, Impact, NOT_IMPLEMENTED, OnAgent, Protection, RunsOn};
 use serde::Deserialize;
 
 pub use self::protected::Protected;
@@ -22,7 +22,7 @@ pub(crate) use self::secrets::Secrets;
 pub use self::signatures::{SignatureGuard, SignaturePolicy};
 use crate::backup::Repository;
 use crate::peer::Peer;
-use crate::self_test::{self, Protection};
+use crate::self_test;
 use crate::session::event::{Assignment, Failure};
 use crate::source_policy::SourcePolicy;
 
@@ -182,15 +182,16 @@ impl Policy {
                 self_test::explain(&lacking)
             ));
         }
+        let consent = OnAgent::of(action).map(|agent| agent.consent);
         match &self.actions {
             Some(allowed) if !allowed.contains(action) => Some(format!(
                 "this host's policy allows only {}, not {action}",
                 allowed.join(", ")
             )),
-            None if catalogue::find(action).is_some_and(|known| known.opt_in) => Some(format!(
+            None if consent == Some(Consent::ByName) => Some(format!(
                 "this host's policy does not enable {action}: add it to `[policy] actions` in agent.toml"
             )),
-            _ if action == "host.diagnose" => self.denial_of_command(&assignment.parameters_json),
+            _ if consent == Some(Consent::ByCommand) => self.denial_of_command(&assignment.parameters_json),
             _ => None,
         }
     }

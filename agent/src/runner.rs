@@ -6,6 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use catalogue::Impact;
+use catalogue::{OnAgent, RunsIn};
 use futures::future::BoxFuture;
 use host::ActionError;
 use program::now_ms;
@@ -38,10 +39,11 @@ impl Executor for Actions {
     fn run(&self, action: String, context: Context) -> BoxFuture<'static, Result<Value, ActionError>> {
         let children = self.children.clone();
         Box::pin(async move {
-            if child::action::runs_in_child(&action) {
-                return child::action::run(&children, &action, context).await;
+            match OnAgent::of(&action).map(|agent| agent.runs_in) {
+                Some(RunsIn::Child(reuse)) => child::action::run(&children, &action, reuse, context).await,
+                // An unknown action ends in an error that names the known ones.
+                Some(RunsIn::Agent) | None => trial::run(&action, context).await,
             }
-            trial::run(&action, context).await
         })
     }
 }

@@ -8,13 +8,12 @@ use std::path::Path;
 use std::process::ExitCode;
 
 use anyhow::{Context as _, bail, ensure};
-use catalogue::measure::Kind;
+use catalogue::Protection;
 use certs::files::{SECRET_MODE, create_new, make_private_folder};
 use confine::job;
 use confine::sandbox::{self, Limits};
 use host::confined::Fence;
 use host::path::{bytes_of, path_of};
-use serde::Deserialize;
 
 use crate::child::arguments::CHILD_ARGUMENT;
 use crate::config::Config;
@@ -30,55 +29,9 @@ const LIMITS: Limits = Limits {
     cpu_s_max: 10,
 };
 
-/// Something that the agent relies on.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Deserialize)]
-#[serde(rename_all = "snake_case")]
-pub enum Protection {
-    /// Other users cannot read the agent's key.
-    KeyAccess,
-    /// No link or junction leads out of the policy's roots.
-    Links,
-    /// The scanner cannot exceed its memory, write a file or read the key.
-    ScannerLimits,
-}
-
 /// Each protection that was tried, and why it failed.
 #[derive(Default)]
 pub struct Results(pub BTreeMap<Protection, Result<(), String>>);
-
-impl Protection {
-    /// As in `agent.toml`.
-    pub fn name(self) -> &'static str {
-        match self {
-            Protection::KeyAccess => "key_access",
-            Protection::Links => "links",
-            Protection::ScannerLimits => "scanner_limits",
-        }
-    }
-
-    /// Whether an action rests on it. Ending a measure never does.
-    pub fn is_needed_by(self, action: &str) -> bool {
-        match self {
-            // Whoever has the key can answer in the host's name, and fetch what its tasks name.
-            Protection::KeyAccess => {
-                action != "host.info" && !matches!(Kind::of_action(action), Some((_, false)))
-            }
-            Protection::Links => matches!(
-                action,
-                "file.collect"
-                    | "file.find"
-                    | "file.hash"
-                    | "host.check"
-                    | "host.collect"
-                    | "host.query"
-                    | "host.scan"
-                    | "scan.indicators"
-                    | "scan.yara"
-            ),
-            Protection::ScannerLimits => matches!(action, "host.scan" | "scan.yara"),
-        }
-    }
-}
 
 impl Results {
     /// Tries all protections in the state folder. It blocks. A test that cannot be set up has failed.

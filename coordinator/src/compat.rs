@@ -17,7 +17,7 @@ pub(crate) fn machine_life(life: String, boot_id: &str) -> String {
 /// An older agent would refuse the parameter `pack`. Without it, the agent sends the same rows whole.
 pub(crate) fn fit_to_agent(mut assignment: Assignment, packs_rows: bool) -> Assignment {
     if !packs_rows
-        && assignment.action == "host.query"
+        && assignment.action == catalogue::HOST_QUERY.name
         && let Ok(serde_json::Value::Object(mut with)) = serde_json::from_str(&assignment.parameters)
         && with.remove(catalogue::query::PACK).is_some()
     {

@@ -53,111 +53,90 @@ mod sessions;
 mod users;
 mod whole_list;
 
-use catalogue::{Json, NOT_IMPLEMENTED, RunsOn};
+use catalogue::{HostAction, Json, NOT_IMPLEMENTED};
+use futures::future::BoxFuture;
 use host::ActionError;
+use serde_json::Value;
 
 use crate::context::Context;
 
 /// The actions of this build, sorted.
 pub fn supported() -> Vec<&'static str> {
-    let is_here =
-        |name: &&str| catalogue::find(name).is_some_and(|known| known.runs_on_platform(std::env::consts::OS));
-    SUPPORTED.iter().copied().filter(is_here).collect()
+    let here = catalogue::all()
+        .iter()
+        .filter(|action| action.runs_on_platform(std::env::consts::OS));
+    here.map(|action| action.name)
+        .filter(|name| HostAction::named(name).and_then(implementation).is_some())
+        .collect()
 }
-
-const SUPPORTED: &[&str] = &[
-    "account.disable",
-    "account.enable",
-    "backup.plan",
-    "backup.restore",
-    "file.collect",
-    "file.find",
-    "file.hash",
-    "file.quarantine",
-    "file.restore",
-    "host.check",
-    "host.collect",
-    "host.diagnose",
-    "host.info",
-    "host.isolate",
-    "host.query",
-    "host.release",
-    "host.run",
-    #[cfg(feature = "yara")]
-    "host.scan",
-    "identity.revoke_sessions",
-    "net.block",
-    "net.unblock",
-    "process.dump",
-    "process.kill",
-    "process.list",
-    "process.pause",
-    "process.resume",
-    "scan.indicators",
-    #[cfg(feature = "yara")]
-    "scan.yara",
-    "service.disable",
-    "service.enable",
-    "ssh_key.remove",
-    "ssh_key.restore",
-];
 
 /// Runs an action of the catalogue. The output is a JSON object of at most 64 KiB.
 ///
 /// # Errors
 /// `not_implemented` for an action that no agent of this version has, `unsupported` for one that this build
 /// lacks; else the action's own.
-pub async fn run(action: &str, context: Context) -> Result<serde_json::Value, ActionError> {
-    Ok(match action {
-        "file.collect" => file_collect::run(context).await?.to_json(),
-        "file.find" => file_find::run(context).await?.to_json(),
-        "file.hash" => file_hash::run(context).await?.to_json(),
-        "host.check" => host_check::run(context).await?.to_json(),
-        "host.collect" => host_collect::run(context).await?.to_json(),
-        "host.info" => host_info::run()?.to_json(),
-        "host.query" => host_query::run(context).await?.to_json(),
-        #[cfg(feature = "yara")]
-        "host.scan" => scan_yara::whole_host::run(context).await?.to_json(),
-        "process.kill" => process_kill::run(context).await?.to_json(),
-        "process.list" => process_list::run(context).await?.to_json(),
-        "process.pause" => removal::pause::pause(context).await?.to_json(),
-        "process.resume" => removal::pause::resume(context).await?.to_json(),
-        "scan.indicators" => scan_indicators::run(context).await?.to_json(),
-        #[cfg(feature = "yara")]
-        "scan.yara" => scan_yara::run(context).await?.to_json(),
-        "service.disable" => removal::disable_service(context).await?.to_json(),
-        "service.enable" => removal::enable_service(context).await?.to_json(),
-        #[cfg(target_os = "linux")]
-        _ => run_on_linux(action, context).await?,
-        #[cfg(windows)]
-        _ => return Err(no_such_action(action)),
-    })
+pub async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
+    let start = HostAction::named(action)
+        .and_then(implementation)
+        .ok_or_else(|| no_such_action(action))?;
+    start(context).await
 }
 
-#[cfg(target_os = "linux")]
-async fn run_on_linux(action: &str, context: Context) -> Result<serde_json::Value, ActionError> {
-    Ok(match action {
-        "account.disable" => account::disable(context).await?.to_json(),
-        "account.enable" => account::enable(context).await?.to_json(),
-        "backup.plan" => backup_restore::plan(context).await?.to_json(),
-        "backup.restore" => backup_restore::run(context).await?.to_json(),
-        "file.quarantine" => removal::quarantine::quarantine(context).await?.to_json(),
-        "file.restore" => removal::quarantine::restore(context).await?.to_json(),
-        "host.isolate" => host_isolate::run(context).await?.to_json(),
-        "host.release" => host_release::run(context).await?.to_json(),
-        "host.diagnose" | "host.run" => host_run::run(context).await?.to_json(),
-        "identity.revoke_sessions" => sessions::revoke(context).await?.to_json(),
-        "net.block" => net::block(context).await?.to_json(),
-        "net.unblock" => net::unblock(context).await?.to_json(),
-        "process.dump" => process_dump::run(context).await?.to_json(),
-        "ssh_key.remove" => removal::keys::remove(context).await?.to_json(),
-        "ssh_key.restore" => removal::keys::restore(context).await?.to_json(),
-        _ => return Err(no_such_action(action)),
-    })
+type Start = fn(Context) -> BoxFuture<'static, Result<Value, ActionError>>;
+
+/// An action's function as a [`Start`]. With `if`, it is None in builds that do not meet this `cfg`.
+macro_rules! start {
+    ($function:path) => {
+        Some::<Start>(|context| Box::pin(async { Ok($function(context).await?.to_json()) }))
+    };
+    ($function:path, if $build:meta) => {{
+        #[cfg($build)]
+        let start = start!($function);
+        #[cfg(not($build))]
+        let start = None;
+        start
+    }};
+}
+
+/// None: this build lacks the action.
+fn implementation(action: HostAction) -> Option<Start> {
+    match action {
+        HostAction::AccountDisable => start!(account::disable, if target_os = "linux"),
+        HostAction::AccountEnable => start!(account::enable, if target_os = "linux"),
+        HostAction::BackupPlan => start!(backup_restore::plan, if target_os = "linux"),
+        HostAction::BackupRestore => start!(backup_restore::run, if target_os = "linux"),
+        HostAction::FileCollect => start!(file_collect::run),
+        HostAction::FileFind => start!(file_find::run),
+        HostAction::FileHash => start!(file_hash::run),
+        HostAction::FileQuarantine => start!(removal::quarantine::quarantine, if target_os = "linux"),
+        HostAction::FileRestore => start!(removal::quarantine::restore, if target_os = "linux"),
+        HostAction::HostCheck => start!(host_check::run),
+        HostAction::HostCollect => start!(host_collect::run),
+        HostAction::HostDiagnose | HostAction::HostRun => start!(host_run::run, if target_os = "linux"),
+        HostAction::HostInfo => Some(|_| Box::pin(async { Ok(host_info::run()?.to_json()) })),
+        HostAction::HostIsolate => start!(host_isolate::run, if target_os = "linux"),
+        HostAction::HostQuery => start!(host_query::run),
+        HostAction::HostRelease => start!(host_release::run, if target_os = "linux"),
+        HostAction::HostScan => start!(scan_yara::whole_host::run, if feature = "yara"),
+        HostAction::IdentityRevokeSessions => start!(sessions::revoke, if target_os = "linux"),
+        HostAction::NetBlock => start!(net::block, if target_os = "linux"),
+        HostAction::NetUnblock => start!(net::unblock, if target_os = "linux"),
+        HostAction::ProcessDump => start!(process_dump::run, if target_os = "linux"),
+        HostAction::ProcessKill => start!(process_kill::run),
+        HostAction::ProcessList => start!(process_list::run),
+        HostAction::ProcessPause => start!(removal::pause::pause),
+        HostAction::ProcessResume => start!(removal::pause::resume),
+        HostAction::ScanIndicators => start!(scan_indicators::run),
+        HostAction::ScanYara => start!(scan_yara::run, if feature = "yara"),
+        HostAction::ServiceDisable => start!(removal::disable_service),
+        HostAction::ServiceEnable => start!(removal::enable_service),
+        HostAction::SshKeyRemove => start!(removal::keys::remove, if target_os = "linux"),
+        HostAction::SshKeyRestore => start!(removal::keys::restore, if target_os = "linux"),
+    }
 }
 
 fn no_such_action(action: &str) -> ActionError {
-    let is_for_agents = catalogue::find(action).is_some_and(|known| known.runs_on != RunsOn::Coordinator);
+    let is_for_agents = HostAction::named(action).is_some();
     let message = format!(
         "this agent ({}, version {}) has no action {action:?}; it has: {}. Upgrade the agent, or leave this host out",
         std::env::consts::OS,

@@ -16,6 +16,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use anyhow::Context as _;
+use catalogue::{HostAction, Reuse};
 use confine::channel::{self, Socket};
 use confine::child::ExitReason;
 use confine::handover::{receive_item, send_item};
@@ -34,17 +35,6 @@ use crate::attempt::AttemptKey;
 use crate::child::pool::{Pool, Rights, enters_containers};
 use crate::child::process::Process;
 use crate::context::{Context, CoordinatorProbe, Environment, EvidenceSink, Receipt};
-
-/// The actions that run in a child. They change nothing.
-const IN_A_CHILD: &[&str] = &[
-    "file.find",
-    "file.hash",
-    "host.check",
-    "host.info",
-    "host.query",
-    "process.list",
-    "scan.indicators",
-];
 
 /// The limit on a child's output for one task: an escaped 64 KiB result plus its upload requests.
 const ANSWERS_BYTES_MAX: u64 = 4 << 20;
@@ -115,20 +105,20 @@ impl From<Problem> for ActionError {
     }
 }
 
-/// Whether an action is to be done in a child.
-pub(crate) fn runs_in_child(action: &str) -> bool {
-    IN_A_CHILD.contains(&action)
-}
-
 /// Runs the action in a child, which is abandoned if it hangs.
 ///
 /// # Errors
 /// The action's own; `not_responding` when the kernel holds too many children already.
-pub(crate) async fn run(pool: &Pool, action: &str, context: Context) -> Result<Value, ActionError> {
+pub(crate) async fn run(
+    pool: &Pool,
+    action: &str,
+    reuse: Reuse,
+    context: Context,
+) -> Result<Value, ActionError> {
     // A child has no connection to the cluster.
-    let evidence = match action {
-        "host.check" => actions::host_check::fetch_checks(&context).await?,
-        "scan.indicators" => actions::scan_indicators::fetch_set(&context).await?,
+    let evidence = match HostAction::named(action) {
+        Some(HostAction::HostCheck) => actions::host_check::fetch_checks(&context).await?,
+        Some(HostAction::ScanIndicators) => actions::scan_indicators::fetch_set(&context).await?,
         _ => Vec::new(),
     };
     let order = ChildRequest {
@@ -143,7 +133,7 @@ pub(crate) async fn run(pool: &Pool, action: &str, context: Context) -> Result<V
     let broken = |error: io::Error| ActionError::io("talking to the action's child process", &error);
     let order = to_line(&order).map_err(broken)?;
     let session = async {
-        let rights = Rights::of(action, &context);
+        let rights = Rights::of(action, reuse, &context);
         let mut process = match pool.take(&rights, context.timeout) {
             Some(process) => process,
             None => Process::start(context.timeout, context.environment.status.clone()).await?,
@@ -163,7 +153,7 @@ pub(crate) async fn run(pool: &Pool, action: &str, context: Context) -> Result<V
         };
         // A slower task may have given up on a thread that is stuck in the kernel.
         let is_healthy = answer.is_ok() && began.elapsed() < host::process::ANSWER_WITHIN;
-        if is_healthy && !enters_containers(action, &context.parameters) {
+        if is_healthy && reuse != Reuse::Never && !enters_containers(&context.parameters) {
             pool.keep(process, rights);
         }
         answer

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use catalogue::Impact;
+use catalogue::{Impact, Reuse};
 use serde_json::Value;
 use tokio::time::Instant;
 use tokio_util::task::AbortOnDropHandle;
@@ -29,8 +29,7 @@ struct Idle {
 /// Hostile input may have taken a child over, so all tasks of one child are equal in these.
 #[derive(PartialEq, Eq)]
 pub(super) struct Rights {
-    /// Stands for the people who chose the task and read its answer. `host.info` has none: it takes no parameters, and
-    /// reads the same for everyone.
+    /// Stands for the people who chose the task and read its answer. None for [`Reuse::AcrossRuns`].
     run_id: Option<String>,
     impact: Option<Impact>,
     roots: Vec<PathBuf>,
@@ -38,10 +37,10 @@ pub(super) struct Rights {
 }
 
 impl Rights {
-    pub(super) fn of(action: &str, context: &Context) -> Rights {
+    pub(super) fn of(action: &str, reuse: Reuse, context: &Context) -> Rights {
         let parameter = |name: &str| context.parameters.get(name).cloned();
         Rights {
-            run_id: (action != "host.info").then(|| context.key.run_id.clone()),
+            run_id: (reuse != Reuse::AcrossRuns).then(|| context.key.run_id.clone()),
             impact: catalogue::find(action).map(|action| action.impact_with(parameter)),
             roots: context.environment.roots.clone(),
             secret_paths: context.environment.secret_paths.clone(),
@@ -49,11 +48,9 @@ impl Rights {
     }
 }
 
-/// Whether the task may parse a container's files. Their owner has fewer rights than the host, so the child must not go on.
-pub(super) fn enters_containers(action: &str, parameters: &Value) -> bool {
-    matches!(action, "host.check" | "scan.indicators")
-        || !parameters["container"].is_null()
-        || parameters.to_string().contains(host::CONTAINERS)
+/// Whether the parameters lead to a container's files. Their owner has fewer rights than the host, so the child must not go on.
+pub(super) fn enters_containers(parameters: &Value) -> bool {
+    !parameters["container"].is_null() || parameters.to_string().contains(host::CONTAINERS)
 }
 
 impl Pool {

@@ -1,7 +1,6 @@
 //! `action list|describe`: the catalogue, offline.
 
 use catalogue::RunsOn;
-use client::view;
 use serde_json::Value;
 
 use super::yes;
@@ -21,10 +20,10 @@ client::view! {
         #[serde(skip)] place: &'static str = action.runs_on.as_str(),
         runs_on: &'static str = compat::released_place(action).as_str(),
         runs_on_either: bool = action.runs_on == RunsOn::Either,
-        opt_in: bool,
+        opt_in: bool = action.is_opt_in(),
         /// Released programs read this field.
         built: bool = true,
-        platforms: &'static [&'static str] = action.platforms,
+        platforms: &'static [&'static str] = action.platforms(),
         default_timeout_ms: u64,
     }
 
@@ -44,7 +43,7 @@ pub fn run(out: Output, command: &Action) -> Result<u8> {
 }
 
 fn list(out: Output) -> Result<()> {
-    let actions: Vec<Summary> = view::list(catalogue::all());
+    let actions: Vec<Summary> = catalogue::all().iter().copied().map(Summary::new).collect();
     let columns = [
         column::name("action"),
         column::text("impact"),
@@ -87,10 +86,9 @@ fn describe(out: Output, name: &str) -> Result<()> {
         ),
     ]);
     text += &format!("\n{}", parameters(out, action));
-    if let Some(example) = action.example() {
-        let (line, step) = (command_line(action, &example), step(action, &example));
-        text += &format!("\nExample:\n  {line}\nThe same as a step of a playbook:\n{step}");
-    }
+    let example = action.example();
+    let (line, step) = (command_line(action, &example), step(action, &example));
+    text += &format!("\nExample:\n  {line}\nThe same as a step of a playbook:\n{step}");
     let output = out.wrapped(&action.output_fields(), ["output", "type", "meaning"], |field| {
         [field.name.clone(), field.kind.clone(), field.description.clone()]
     });
@@ -173,8 +171,8 @@ fn step(action: &catalogue::Action, parameters: &Value) -> String {
 
 fn runs_on(action: &catalogue::Action) -> String {
     let place = action.runs_on.as_str();
-    let platforms = action.platforms.join(", ");
-    match (action.runs_on, action.opt_in) {
+    let platforms = action.platforms().join(", ");
+    match (action.runs_on, action.is_opt_in()) {
         (RunsOn::Coordinator, _) => place.to_owned(),
         (RunsOn::Either, _) => format!("agent ({platforms}) with `targets`, coordinator with `connection`"),
         (RunsOn::Agent, false) => format!("{place} ({platforms})"),

@@ -294,7 +294,12 @@ async fn show(out: Output, client: &mut Client, id: String, with_tasks: bool) ->
 
 /// The hosts of an isolating run that last reported being isolated. Its outputs miss later releases.
 async fn isolated_now(client: &mut Client, run: &view::Run) -> Result<Vec<view::Agent>> {
-    let isolates = |step: &view::Step| ["host.isolate", "host.release"].contains(&step.action.as_str());
+    let isolates = |step: &view::Step| {
+        matches!(
+            catalogue::measure::Kind::of_action(&step.action),
+            Some((catalogue::measure::Kind::Isolation, _))
+        )
+    };
     if !run.steps.iter().any(isolates) {
         return Ok(Vec::new());
     }

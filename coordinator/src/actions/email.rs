@@ -64,7 +64,7 @@ pub(super) async fn authenticate(context: &Context, task: &Task<'_>) -> Result<A
     artifact::require_access(context, task, parameters.message)?;
     let connections = context.connections();
     let named = task.parameters[catalogue::CONNECTION].as_str();
-    let connection = connections.choose(named, "email.authenticate")?;
+    let connection = connections.choose(named, catalogue::EMAIL_AUTHENTICATE.name)?;
     let dns = connections.module::<Dns>(&connection)?;
     let (loaded, is_report) = load(context, &parameters).await?;
     let delivery = parser::mail::delivery(&loaded.content, is_report).await;

@@ -33,7 +33,7 @@ pub(super) async fn search(context: &Context, task: &Task<'_>) -> Result<Found, 
     {
         return Err(CallError::failed(INCOMPLETE, reason));
     }
-    let action = catalogue::find("events.search").expect("the catalogue declares it");
+    let action = &catalogue::EVENTS_SEARCH;
     for event in &mut findings.events {
         conform(event, &action.output_schema()["properties"]["events"]["items"]);
     }

@@ -36,7 +36,12 @@ pub(super) async fn find(context: &Context, task: &Task<'_>) -> Result<Found, Ca
     let mut found = found.map_err(|error| CallError::failed(codes::INTERNAL, error.to_string()))?;
     if let Some(connection) = connection {
         let answer = context
-            .call(&connection, "inventory.find", &task.parameters, task)
+            .call(
+                &connection,
+                catalogue::INVENTORY_FIND.name,
+                &task.parameters,
+                task,
+            )
             .await?;
         let malformed = |_| {
             CallError::failed(

@@ -32,7 +32,7 @@ fn check_searched(output: Found) -> Result<Found, CallError> {
 /// Purges or restores. The task succeeds only if no message is left behind.
 pub(super) async fn move_messages(context: &Context, task: &Task<'_>) -> Result<Moved, CallError> {
     let (assignment, connections) = (task.assignment, context.connections());
-    let is_purge = assignment.action == "mail.purge";
+    let is_purge = assignment.action == catalogue::MAIL_PURGE.name;
     let mut parameters = task.parameters.clone();
     let connection = connections.choose(parameters["connection"].as_str(), &assignment.action)?;
     if connections.kind(&connection) == Some("imap") && (is_purge || assignment.is_undo) {

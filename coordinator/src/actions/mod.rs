@@ -1,7 +1,7 @@
 //! The actions that the leader carries out, one file for each noun.
 //!
 //! A leader can die at any point of an action, and the next leader repeats it. So each action must be safe to repeat.
-//! An action that only goes to another system needs no code here: its connection's kind provides it.
+//! An action that only goes to another system is forwarded: its connection's kind provides it.
 
 pub(crate) mod announcements;
 mod artifact;
@@ -25,7 +25,7 @@ pub(crate) mod plan;
 mod task;
 pub(crate) mod triage;
 
-use catalogue::Json;
+use catalogue::{CoordinatorAction, Json};
 use connect::CallError;
 use engine::Assignment;
 use engine::command::CallEnded;
@@ -55,24 +55,32 @@ fn recognises_resend(context: &Context, task: &Task<'_>) -> bool {
 
 async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError> {
     let context = &context.denying(context.view_for(task, |_, _, view| view.denied_connections())?);
-    Ok(match task.assignment.action.as_str() {
-        engine::NOTIFY => notify::notify(context, task).await?,
-        "events.search" => events::search(context, task).await?.to_json(),
-        "alert.raise" => triage::raise(context, task).await?.to_json(),
-        "artifact.quarantine" => artifact::quarantine(context, task).await?.to_json(),
-        "artifact.release" => artifact::release(context, task).await?.to_json(),
-        "check.judge" => check::judge(context, task).await?.to_json(),
-        "email.authenticate" => email::authenticate(context, task).await?.to_json(),
-        "email.parse" => email::parse(context, task).await?.to_json(),
-        "file.scan" => file::scan(context, task).await?.to_json(),
-        "incident.open" => incident::open(context, task).await?.to_json(),
-        "incident.report" => incident::report(context, task).await?.to_json(),
-        "incident.update" => incident::update(context, task).await?.to_json(),
-        "intel.lookup" => intel::run(context, task).await?.to_json(),
-        "inventory.find" => inventory::find(context, task).await?.to_json(),
-        "mail.search" => mail::search(context, task).await?.to_json(),
-        "mail.purge" | "mail.restore" => mail::move_messages(context, task).await?.to_json(),
-        _ => context.forward(task).await?,
+    if task.assignment.action == engine::NOTIFY {
+        return notify::notify(context, task).await;
+    }
+    let Some(action) = CoordinatorAction::named(&task.assignment.action) else {
+        // It is an action on hosts that a connection provides.
+        return context.forward(task).await;
+    };
+    Ok(match action {
+        CoordinatorAction::EventsSearch => events::search(context, task).await?.to_json(),
+        CoordinatorAction::AlertRaise => triage::raise(context, task).await?.to_json(),
+        CoordinatorAction::ArtifactQuarantine => artifact::quarantine(context, task).await?.to_json(),
+        CoordinatorAction::ArtifactRelease => artifact::release(context, task).await?.to_json(),
+        CoordinatorAction::CheckJudge => check::judge(context, task).await?.to_json(),
+        CoordinatorAction::EmailAuthenticate => email::authenticate(context, task).await?.to_json(),
+        CoordinatorAction::EmailParse => email::parse(context, task).await?.to_json(),
+        CoordinatorAction::FileScan => file::scan(context, task).await?.to_json(),
+        CoordinatorAction::IncidentOpen => incident::open(context, task).await?.to_json(),
+        CoordinatorAction::IncidentReport => incident::report(context, task).await?.to_json(),
+        CoordinatorAction::IncidentUpdate => incident::update(context, task).await?.to_json(),
+        CoordinatorAction::IntelLookup => intel::run(context, task).await?.to_json(),
+        CoordinatorAction::InventoryFind => inventory::find(context, task).await?.to_json(),
+        CoordinatorAction::MailSearch => mail::search(context, task).await?.to_json(),
+        CoordinatorAction::MailPurge | CoordinatorAction::MailRestore => {
+            mail::move_messages(context, task).await?.to_json()
+        }
+        CoordinatorAction::HttpCall => context.forward(task).await?,
     })
 }
 

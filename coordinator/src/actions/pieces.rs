@@ -52,7 +52,7 @@ pub(super) async fn call(
         Some(messages) if messages.len() > FAILED_NAMED_MAX => std::mem::take(messages),
         _ => return parse(&context.call(connection, action, &parameters, task).await?),
     };
-    let is_purge = action == "mail.purge";
+    let is_purge = action == catalogue::MAIL_PURGE.name;
     let (total, name) = (left.len(), receipts_name(context, task, &left));
     let mut all = Receipt::default();
     for mut receipt in receipts(context, key, &name).await {

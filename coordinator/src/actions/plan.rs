@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::{CONNECTION, Connections as Uses};
 use connect::{CallError, Connections};
 use engine::plan::Plan;
 use expr::eval::Scope;
@@ -9,15 +10,6 @@ use playbook::manifest::{Kind, Manifest, OnFailure, Step, Template};
 use serde_json::Value;
 
 use super::notify;
-
-/// The parameters besides `connection` that name connections, by action.
-const HELPERS: [(&str, &str); 3] = [
-    ("intel.lookup", "providers"),
-    ("file.scan", "clamd"),
-    ("file.scan", "hash_lookup"),
-];
-/// Without a `connection`, this action takes the only one that provides it.
-const AUTHENTICATE: &str = "email.authenticate";
 
 /// Returns warnings about a plan's calls and messages. Values known only at run time are not checked.
 pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
@@ -54,8 +46,12 @@ pub(crate) fn warnings_of(
     for step in steps.filter(|step| !is_skipped(step)) {
         let helpers = calls(step)
             .flat_map(|(action, with)| {
-                let named = HELPERS.iter().filter(move |(of, _)| of == action);
-                named.filter_map(|(_, parameter)| with.get(*parameter))
+                let named = match connections_of(action) {
+                    Some(Uses::Named(parameters)) => parameters,
+                    _ => &[],
+                };
+                let others = named.iter().filter(|parameter| **parameter != CONNECTION);
+                others.filter_map(|parameter| with.get(*parameter))
             })
             .flat_map(|template| match scope.preview(template) {
                 Value::Array(names) => names,
@@ -64,7 +60,9 @@ pub(crate) fn warnings_of(
             .filter_map(|name| connections.get(&as_known(name)?).err());
         let calls = calls(step).filter_map(|(action, with)| match with.get("connection") {
             Some(name) => connections.provider(&known(name)?, action).err(),
-            None if action == AUTHENTICATE => connections.choose(None, action).err(),
+            None if matches!(connections_of(action), Some(Uses::NamedOrOnlyProvider)) => {
+                connections.choose(None, action).err()
+            }
             None => None,
         });
         let inverse = inverse(step).and_then(|(action, inverse, connection)| {
@@ -83,6 +81,10 @@ pub(crate) fn warnings_of(
         }
     }
     all
+}
+
+fn connections_of(action: &str) -> Option<Uses> {
+    Some(catalogue::find(action)?.connections)
 }
 
 /// The actions and parameters of the calls that a step may make.

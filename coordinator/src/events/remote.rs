@@ -75,7 +75,7 @@ async fn search_one(
         });
         let key = uuid::Uuid::now_v7().to_string();
         let call = Call {
-            action: "events.search",
+            action: catalogue::EVENTS_SEARCH.name,
             parameters: &parameters,
             idempotency_key: &key,
             read_deadline: connect::ReadDeadline::default(),

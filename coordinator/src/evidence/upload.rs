@@ -262,9 +262,9 @@ impl UploadTrailer {
     }
 }
 
-/// `file.quarantine` contains, and also keeps the file that it takes away.
 fn keeps_files(assignment: &Assignment) -> bool {
-    assignment.impact == catalogue::Impact::Collect || assignment.action == "file.quarantine"
+    let containment = catalogue::find(&assignment.action).and_then(catalogue::Action::containment);
+    assignment.impact == catalogue::Impact::Collect || containment.is_some_and(|it| it.keeps_evidence)
 }
 
 fn gives_whole_lists(action: &str) -> bool {

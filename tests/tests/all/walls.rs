@@ -7,7 +7,7 @@ use std::process::Command;
 /// The pure crates, and what each may use of this workspace.
 const PURE: &[(&str, &[&str])] = &[
     ("values", &[]),
-    ("approval", &[]),
+    ("approval", &["catalogue", "values"]),
     ("indicators", &["values"]),
     ("checks", &["approval", "catalogue", "expr", "values"]),
     ("rulesets", &["checks", "values"]),

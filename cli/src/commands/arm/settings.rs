@@ -238,7 +238,7 @@ impl Arming<'_> {
     /// The connections to suggest, the best first. What a plain HTTP server does is not known, so it is never suggested.
     async fn offers(&mut self, system: System) -> Result<Vec<String>> {
         let mut found = self.fitting(system).await?;
-        found.retain(|connection| connection.kind != "http" && system.action != "http.call");
+        found.retain(|connection| connection.kind != "http" && system.action != catalogue::HTTP_CALL.name);
         found.sort_by_key(|connection| {
             system
                 .kinds

@@ -29,9 +29,7 @@ struct Row<'a> {
 pub(super) fn outline(lift: &Lift) -> Result<Order> {
     let row = Row::of(lift);
     let given = row.connection.and_then(|_| lift.kind.parameters_in(&row.subject));
-    let with = given
-        .or_else(|| lift.kind.inverse().example())
-        .unwrap_or_default();
+    let with = given.unwrap_or_else(|| lift.kind.inverse().example());
     Order::new(
         adhoc::lift::job(lift.kind, row.connection, &with, row.reason)?,
         row.host,

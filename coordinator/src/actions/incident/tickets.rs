@@ -189,7 +189,7 @@ impl TicketSystem<'_> {
             "category": incident.category, "severity": incident.severity, "priority": incident.priority,
             "description": description, "observables": incident.observables,
         });
-        match serde_json::from_value(self.call("incident.open", parameters, key).await?) {
+        match serde_json::from_value(self.call(catalogue::INCIDENT_OPEN.name, parameters, key).await?) {
             // The lengths are those of the action's output.
             Ok(Created { id, url }) if (1..=256).contains(&id.len()) => Ok(Ticket {
                 id,
@@ -218,7 +218,8 @@ impl TicketSystem<'_> {
             "status": if closure.is_some() { "closed" } else { "open" },
             "verdict": closure.map(|closure| closure.verdict),
         });
-        self.call("incident.update", parameters, &key).await?;
+        self.call(catalogue::INCIDENT_UPDATE.name, parameters, &key)
+            .await?;
         Ok(Ticket { entries, ..ticket })
     }
 

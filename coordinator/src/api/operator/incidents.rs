@@ -115,7 +115,7 @@ impl Operators {
         let fields = fields
             .into_iter()
             .filter_map(|(name, value)| Some((name, value?)));
-        let mut details = checked("incident.open", "incident", fields.collect())?;
+        let mut details = checked(catalogue::INCIDENT_OPEN.name, "incident", fields.collect())?;
         if asked.hosts.len() > INCIDENT_HOSTS_MAX {
             let problem = format!("name at most {INCIDENT_HOSTS_MAX} hosts; the hosts of its runs count too");
             return Err(invalid("hosts", problem));
@@ -308,7 +308,7 @@ fn parse_change(id: IncidentId, text: &str) -> Result<IncidentChange, ApiError> 
     if let Value::Object(fields) = &mut change {
         fields.insert("incident".into(), id.to_string().into());
     }
-    checked("incident.update", "change", change)
+    checked(catalogue::INCIDENT_UPDATE.name, "change", change)
 }
 
 /// A person's change has the limits of a playbook's action.

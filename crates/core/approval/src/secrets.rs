@@ -4,6 +4,7 @@
 //! on. Any other fits at any depth, so also in containers and backups. It covers all that is beneath what it fits.
 //! On a drive of Windows, such as `/C:/Users`, case does not count.
 
+use catalogue::{OnAgent, Sensitive};
 use serde_json::Value;
 
 /// An edition of the files that are secret on every host that demands signatures.
@@ -111,33 +112,28 @@ const PUBLIC_PATTERNS: &[&str] = &[
     "*.pub",
 ];
 
-/// Whether a task asks for secrets: with `secrets: true`, by naming a secret file in the `paths` of `file.collect`, or
-/// for the memory or the environment of a process. Any other task runs without signatures, and the host leaves secret
-/// files out.
+/// Whether a task asks for secrets: with `secrets: true`, or as its action's [`Sensitive`] says. Any other task runs
+/// without signatures, and the host leaves secret files out.
 pub fn are_asked_for(action: &str, parameters_json: &str, defaults: Defaults) -> bool {
-    if action == "process.dump" {
-        return true;
+    let parsed = || serde_json::from_str::<Value>(parameters_json).unwrap_or_default();
+    let has_flag = |parameters: &Value| parameters["secrets"] == true;
+    match OnAgent::of(action).map_or(Sensitive::No, |agent| agent.sensitive) {
+        Sensitive::Always => true,
+        Sensitive::If(condition) => {
+            let parameters = parsed();
+            has_flag(&parameters) || condition.holds_for(&parameters[condition.parameter()])
+        }
+        Sensitive::IfReadsSecretFile(list) => {
+            let parameters = parsed();
+            let files = parameters[list].as_array().into_iter().flatten();
+            let mut paths = files.filter_map(|file| file.as_str().or(file["path"].as_str()));
+            has_flag(&parameters) || paths.any(|path| defaults.cover(path.as_bytes()))
+        }
+        // Most tasks end here, so their parameters are rarely parsed.
+        Sensitive::No | Sensitive::IfRemovesSystemFile(_) => {
+            parameters_json.contains("\"secrets\"") && has_flag(&parsed())
+        }
     }
-    // Most tasks end here, so their parameters are not parsed.
-    if !matches!(action, "file.collect" | "host.query") && !parameters_json.contains("\"secrets\"") {
-        return false;
-    }
-    let Ok(parameters) = serde_json::from_str::<Value>(parameters_json) else {
-        return false;
-    };
-    let named = parameters["paths"]
-        .as_array()
-        .filter(|_| action == "file.collect");
-    let mut paths = named
-        .into_iter()
-        .flatten()
-        .filter_map(|path| path.as_str().or(path["path"].as_str()));
-    let included = parameters["include"]
-        .as_array()
-        .filter(|_| action == "host.query");
-    parameters["secrets"] == true
-        || included.is_some_and(|extras| extras.contains(&"environment".into()))
-        || paths.any(|path| defaults.cover(path.as_bytes()))
 }
 
 /// Whether an absolute path is secret by the defaults, or by one of the host's `own` patterns.

@@ -1,5 +1,6 @@
 //! Files of the system. Without one of them a host may not boot, or may let anybody in.
 
+use catalogue::{OnAgent, Sensitive};
 use serde_json::Value;
 
 use crate::secrets::{Defaults, covers};
@@ -14,12 +15,15 @@ pub fn is_system_file(path: &[u8]) -> bool {
 
 /// Whether a task quarantines a file of the system or a secret one. A host that demands signatures demands them for it.
 pub fn is_removed_by(action: &str, parameters_json: &str, defaults: Defaults) -> bool {
-    action == "file.quarantine"
-        && serde_json::from_str::<Value>(parameters_json).is_ok_and(|parameters| {
-            let file = &parameters["path"];
-            let path = file.as_str().or(file["path"].as_str()).unwrap_or_default();
-            is_system_file(path.as_bytes()) || defaults.cover(path.as_bytes())
-        })
+    let Some(Sensitive::IfRemovesSystemFile(parameter)) = OnAgent::of(action).map(|agent| agent.sensitive)
+    else {
+        return false;
+    };
+    serde_json::from_str::<Value>(parameters_json).is_ok_and(|parameters| {
+        let file = &parameters[parameter];
+        let path = file.as_str().or(file["path"].as_str()).unwrap_or_default();
+        is_system_file(path.as_bytes()) || defaults.cover(path.as_bytes())
+    })
 }
 
 #[cfg(test)]

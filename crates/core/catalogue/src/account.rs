@@ -1,51 +1,78 @@
 //! `account.*`: disables accounts, on a host or in a directory.
 
-use std::sync::OnceLock;
-
+use crate::declaration::*;
 use crate::identity::user;
-use crate::output::{outputs, returns};
+use crate::output::outputs;
 use crate::parameters::parameters;
 use crate::placement::connection;
 use crate::schema::{TEXT_LENGTH_MAX, list, text};
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn disable() -> Action {
-    Action {
-        name: "account.disable",
-        summary: "Disables an account, so that nobody can sign in with it. Open sessions go on.",
-        success: "The account is disabled. On a host, its password is locked and it has expired, which also stops logins with a key.",
-        impact: Impact::Contain,
-        inverse: Some("account.enable"),
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Either,
-        opt_in: false,
+pub static ACCOUNT_DISABLE: Action = Action {
+    name: "account.disable",
+    summary: "Disables an account, so that nobody can sign in with it. Open sessions go on.",
+    success: "The account is disabled. On a host, its password is locked and it has expired, which also stops logins with a key.",
+    example: r#"{"user": "deploy"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "disabled the account {}",
+        measure: Some(measure::Kind::Account),
+        restricts: Some(Asset::Account),
+        already_done: Some("was_disabled"),
+        ends_processes: false,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: Some("account.enable"),
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 60_000,
-        parameters: Account::schema,
-        output: returns::<Disabled>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: Account::schema,
+    check: None,
+    output: returns_without_gaps::<Disabled>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn enable() -> Action {
-    Action {
-        name: "account.enable",
-        summary: "Enables a disabled account. Does nothing to one that is enabled.",
-        success: "The account is enabled. On a host, it is as it was before Cordon disabled it. As an undo on a host, only its own run's order ends: if the account stays disabled, `enabled` is false, and `disabled_by` names the other runs.",
-        impact: Impact::Contain,
-        inverse: None,
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Either,
-        opt_in: false,
+pub static ACCOUNT_ENABLE: Action = Action {
+    name: "account.enable",
+    summary: "Enables a disabled account. Does nothing to one that is enabled.",
+    success: "The account is enabled. On a host, it is as it was before Cordon disabled it. As an undo on a host, only its own run's order ends: if the account stays disabled, `enabled` is false, and `disabled_by` names the other runs.",
+    example: r#"{"user": "deploy"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "enabled the account {}",
+    },
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 60_000,
-        parameters: Account::schema,
-        output: returns::<Enabled>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: Account::schema,
+    check: None,
+    output: returns_without_gaps::<Enabled>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `account.disable` and `account.enable`.

@@ -1,35 +1,37 @@
 //! `alert.raise`: hands what a playbook has found to triage.
 
-use std::sync::OnceLock;
-
 use serde_json::json;
 
-use crate::output::{outputs, returns};
+use crate::declaration::*;
+use crate::output::outputs;
 use crate::parameters::parameters;
 use crate::schema::{TEXT_LENGTH_MAX, boolean, filled_text, one_of};
-use crate::{Action, Impact, RunsOn};
 
 /// In the order of OCSF's `severity_id`, from 1.
 pub const SEVERITIES: &[&str] = &["informational", "low", "medium", "high", "critical"];
 
-pub(crate) const fn raise() -> Action {
-    Action {
-        name: "alert.raise",
-        summary: "Raises an alert. It joins the incident of this run, and changes its score.",
-        success: "The alert is stored.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 30_000,
-        parameters: Raise::schema,
-        output: returns::<Raised>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static ALERT_RAISE: Action = Action {
+    name: "alert.raise",
+    summary: "Raises an alert. It joins the incident of this run, and changes its score.",
+    success: "The alert is stored.",
+    example: r#"{"title": "A second host has the file", "severity": "high", "host": "web-2"}"#,
+    levels: Levels::since(3),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Raise::schema,
+    check: None,
+    output: returns_without_gaps::<Raised>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `alert.raise`.

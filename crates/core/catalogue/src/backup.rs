@@ -1,57 +1,89 @@
 //! `backup.*`: restores hosts from backups.
 
 use std::path::PathBuf;
-use std::sync::OnceLock;
 
 use serde_json::Value;
 
-use crate::output::{Schema, outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{Schema, outputs};
 use crate::parameters::{choice, parameters};
 use crate::placement::connection;
 use crate::schema::{duration, found_path, host, list, name, path, some, text, timestamp};
-use crate::{Action, Impact, RunsOn};
 
 /// The snapshots of one restore on a host.
 pub const RESTORE_SNAPSHOTS_MAX: usize = 40;
 
-pub(crate) const fn plan() -> Action {
-    Action {
-        name: "backup.plan",
-        summary: "Names the snapshots that `backup.restore` would take on a host, with their age.",
-        success: "With the same parameters, `backup.restore` takes the snapshots in the output. Nothing was changed.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static BACKUP_PLAN: Action = Action {
+    name: "backup.plan",
+    summary: "Names the snapshots that `backup.restore` would take on a host, with their age.",
+    success: "With the same parameters, `backup.restore` takes the snapshots in the output. Nothing was changed.",
+    example: r#"{"point": "2026-03-01T00:00:00Z", "paths": ["/srv"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 900_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 900_000,
-        parameters: plan_parameters,
-        output: returns::<Planned>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: plan_parameters,
+    check: None,
+    output: returns::<Planned>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn restore() -> Action {
-    Action {
-        name: "backup.restore",
-        summary: "Restores a host from its last backup before a given time. Newer data on the host is lost.",
-        success: "The backup named in the output is restored. On a host, the restored files were read again and match it; files that are not in the backup stay.",
-        impact: Impact::Destroy,
-        inverse: None,
-        // A second restore would delete what was written since the first.
-        idempotent: false,
-        urgent: false,
-        runs_on: RunsOn::Either,
-        opt_in: false,
+pub static BACKUP_RESTORE: Action = Action {
+    name: "backup.restore",
+    summary: "Restores a host from its last backup before a given time. Newer data on the host is lost.",
+    success: "The backup named in the output is restored. On a host, the restored files were read again and match it; files that are not in the backup stay.",
+    example: r#"{"point": "2026-03-01T00:00:00Z", "paths": ["/srv"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Destroy,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "restored a backup on",
+    },
+    reach: Some(Reach::Device("host")),
+    inverse: None,
+    // A second restore would delete what was written since the first.
+    idempotent: false,
+    urgent: false,
+    default_timeout_ms: 21_600_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 21_600_000,
-        parameters: Restore::schema,
-        output: returns::<Restored>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding {
+        on_hosts: Placement {
+            required: &[],
+            refused: &[CONNECTION, "host"],
+        },
+        over_connection: Placement {
+            required: &[CONNECTION, "host"],
+            refused: &["repository", "outdated", "snapshots"],
+        },
+        output_defaults: None,
+    }),
+    parameters: Restore::schema,
+    check: None,
+    output: returns::<Restored>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `backup.restore`.
@@ -106,6 +138,22 @@ outputs! {
         paths: Option<Vec<String>> => list(found_path(), 10),
         more_paths: Option<u64>,
     }
+}
+
+impl Covered for Planned {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::listed(&self.snapshots).with(self.skipped.iter().map(outdated))
+    }
+}
+
+impl Covered for Restored {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(self.restored_files.unwrap_or(0)).with(self.skipped.iter().flatten().map(outdated))
+    }
+}
+
+fn outdated(snapshot: &Snapshot) -> coverage::Gap {
+    coverage::Gap::at(format!("snapshot {}", snapshot.id), "skipped")
 }
 
 choice! {

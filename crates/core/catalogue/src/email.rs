@@ -1,56 +1,63 @@
 //! `email.*`: examines one message. Mailboxes are `mail.*`.
 
-use std::sync::OnceLock;
-
 use serde_json::{Value, json};
 
-use crate::output::{outputs, returns};
+use crate::coverage::{Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::outputs;
 use crate::parameters::{choice, parameters};
 use crate::schema::{TEXT_LENGTH_MAX, about, artifact, boolean, list, name, sha256, text, truncated};
-use crate::{Action, Impact, RunsOn};
 
 /// Header fields, addresses, links or attachments of one message.
 const PARTS_MAX: u64 = 1_000;
 /// The longest address (RFC 5321: 64 + 1 + 255).
 const ADDRESS_LENGTH_MAX: u64 = 320;
 
-pub(crate) const fn parse() -> Action {
-    Action {
-        name: "email.parse",
-        summary: "Reads a message: headers, addresses, links, attachments, observables.",
-        success: "The whole message was read, or `truncated` is true and `notes` says what was left out.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 60_000,
-        parameters: Examine::schema,
-        output: returns::<Parsed>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static EMAIL_PARSE: Action = Action {
+    name: "email.parse",
+    summary: "Reads a message: headers, addresses, links, attachments, observables.",
+    success: "The whole message was read, or `truncated` is true and `notes` says what was left out.",
+    example: r#"{"message": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Evidence("message")),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Examine::schema,
+    check: None,
+    output: returns::<Parsed>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn authenticate() -> Action {
-    Action {
-        name: "email.authenticate",
-        summary: "Checks who sent a message: SPF, DKIM, DMARC, and how old the sender's domain is.",
-        success: "Every check was made. A check without an answer says so in its result.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 60_000,
-        parameters: authenticate_parameters,
-        output: returns::<Authenticated>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static EMAIL_AUTHENTICATE: Action = Action {
+    name: "email.authenticate",
+    summary: "Checks who sent a message: SPF, DKIM, DMARC, and how old the sender's domain is.",
+    success: "Every check was made. A check without an answer says so in its result.",
+    example: r#"{"message": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Evidence("message")),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::NamedOrOnlyProvider,
+    parameters: authenticate_parameters,
+    check: None,
+    output: returns_without_gaps::<Authenticated>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `email.parse` and `email.authenticate`.
@@ -137,6 +144,12 @@ outputs! {
         dmarc_policy: Option<DmarcPolicy>,
         /// Why a check did not pass or could not be made.
         notes: Option<Vec<String>> => list(text(TEXT_LENGTH_MAX), PARTS_MAX),
+    }
+}
+
+impl Covered for Parsed {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(1).cut(self.truncated == Some(true))
     }
 }
 

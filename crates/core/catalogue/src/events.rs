@@ -1,32 +1,35 @@
 //! `events.*`: searches events, in the cluster and at their sources.
 
-use std::sync::OnceLock;
-
 use serde_json::Value;
 
-use crate::output::{WholeList, outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{WholeList, outputs};
 use crate::parameters::{Span, parameters};
 use crate::schema::{between, condition, duration, list, listing, name, ocsf, text, truncated, whole_list};
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn search() -> Action {
-    Action {
-        name: "events.search",
-        summary: "Finds the events of an OCSF class for which a condition holds, the newest first.",
-        success: "Every event of that time was checked, or `truncated` says that there are more.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 60_000,
-        parameters: Search::schema,
-        output: returns::<Found>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static EVENTS_SEARCH: Action = Action {
+    name: "events.search",
+    summary: "Finds the events of an OCSF class for which a condition holds, the newest first.",
+    success: "Every event of that time was checked, or `truncated` says that there are more.",
+    example: r#"{"class": "authentication", "where": "event.status_id == 2", "within": "1h"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Fleet),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Search::schema,
+    check: None,
+    output: returns::<Found>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `events.search`.
@@ -55,5 +58,17 @@ outputs! {
         /// How many events were checked.
         searched: Option<u64>,
         truncated: bool => truncated(),
+    }
+}
+
+impl Covered for Found {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(self.searched.unwrap_or(self.events.len() as u64))
+            .with(
+                self.incomplete
+                    .iter()
+                    .map(|why| coverage::Gap::of_all(coverage::INCOMPLETE, why)),
+            )
+            .lists(self.truncated, &[self.whole_list.as_ref()])
     }
 }

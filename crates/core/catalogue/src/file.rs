@@ -1,97 +1,137 @@
 //! `file.*`: finds, hashes and collects files of a host, beneath roots, never through a symbolic link; scans a file
 //! that is already evidence.
 
-use std::sync::OnceLock;
-
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
 use crate::intel::PROVIDERS_MAX;
-use crate::output::{ExactPath, Gap, WholeList, outputs, returns};
+use crate::output::{ExactPath, Gap, WholeList, outputs};
 use crate::parameters::{Missing, Size, Span, parameters};
 use crate::schema::{
     TEXT_LENGTH_MAX, any_of, artifact, between, boolean, copies, count, duration, given_file, globs, list,
     missing, name, pid, ruleset, secrets, sha256, size, some, text, truncated, whole_list,
 };
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn find() -> Action {
-    Action {
-        name: "file.find",
-        summary: "Finds files beneath roots by name, size, age or hash.",
-        success: "Every root was searched, except the places in `errors` and what `truncated` left out. Without a match there is no such file. The task fails with `incomplete` if a root could not be read, unless `missing: allow`.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static FILE_FIND: Action = Action {
+    name: "file.find",
+    summary: "Finds files beneath roots by name, size, age or hash.",
+    success: "Every root was searched, except the places in `errors` and what `truncated` left out. Without a match there is no such file. The task fails with `incomplete` if a root could not be read, unless `missing: allow`.",
+    example: r#"{"roots": ["/tmp", "/dev/shm"], "newer_than": "24h", "hash": true}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 900_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 900_000,
-        parameters: Find::schema,
-        output: returns::<Found>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Child(Reuse::WithinRun),
+        needs: &[Protection::KeyAccess, Protection::Links],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Find::schema,
+    check: None,
+    output: Returns {
+        promise: Some(Promise {
+            fields: &["sha256"],
+            if_any: &["hash", "sha256"],
+            unless: &[],
+        }),
+        ..returns::<Found>()
+    },
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn hash() -> Action {
-    Action {
-        name: "file.hash",
-        summary: "Computes the SHA-256 of files.",
-        success: "Every file was read and hashed. The task fails with `incomplete` if one could not be read, unless `missing: allow`.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static FILE_HASH: Action = Action {
+    name: "file.hash",
+    summary: "Computes the SHA-256 of files.",
+    success: "Every file was read and hashed. The task fails with `incomplete` if one could not be read, unless `missing: allow`.",
+    example: r#"{"paths": ["/usr/sbin/sshd"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 900_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 900_000,
-        parameters: Hash::schema,
-        output: returns::<Hashed>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Child(Reuse::WithinRun),
+        needs: &[Protection::KeyAccess, Protection::Links],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Hash::schema,
+    check: None,
+    output: returns::<Hashed>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn collect() -> Action {
-    Action {
-        name: "file.collect",
-        summary: "Copies files into evidence, and hashes them while reading.",
-        success: "Every named path, process and root was read, and all files that fit are evidence, except those in `skipped`. The task fails if files fit and none could be kept. It fails with `incomplete` if something named could not be read, unless `missing: allow`.",
-        impact: Impact::Collect,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static FILE_COLLECT: Action = Action {
+    name: "file.collect",
+    summary: "Copies files into evidence, and hashes them while reading.",
+    success: "Every named path, process and root was read, and all files that fit are evidence, except those in `skipped`. The task fails if files fit and none could be kept. It fails with `incomplete` if something named could not be read, unless `missing: allow`.",
+    example: r#"{"paths": ["/etc/crontab"], "max_bytes": "10MiB"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Collect,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 3_600_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 3_600_000,
-        parameters: || {
-            any_of(
-                Collect::schema(),
-                &[&["paths"], &["processes"], &["roots", "globs"]],
-            )
-        },
-        output: returns::<Collected>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess, Protection::Links],
+        sensitive: Sensitive::IfReadsSecretFile("paths"),
+    }),
+    connections: Connections::None,
+    parameters: || {
+        any_of(
+            Collect::schema(),
+            &[&["paths"], &["processes"], &["roots", "globs"]],
+        )
+    },
+    check: None,
+    output: returns::<Collected>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn scan() -> Action {
-    Action {
-        name: "file.scan",
-        summary: "Scans one piece of evidence with YARA rules and clamd, and asks providers about its hash.",
-        success: "The whole file was scanned, and every provider was asked. `unanswered` names those that did not answer.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 300_000,
-        parameters: || any_of(Scan::schema(), &[&["yara"], &["clamd"], &["hash_lookup"]]),
-        output: returns::<Scanned>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static FILE_SCAN: Action = Action {
+    name: "file.scan",
+    summary: "Scans one piece of evidence with YARA rules and clamd, and asks providers about its hash.",
+    success: "The whole file was scanned, and every provider was asked. `unanswered` names those that did not answer.",
+    example: r#"{"artifact": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08", "yara": "ruleset://maldoc"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Evidence("artifact")),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 300_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Named(&["clamd", "hash_lookup"]),
+    parameters: || any_of(Scan::schema(), &[&["yara"], &["clamd"], &["hash_lookup"]]),
+    check: None,
+    output: returns::<Scanned>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `file.find`.
@@ -246,5 +286,40 @@ outputs! {
         /// The rule, or the provider's name for the threat.
         name: String => text(TEXT_LENGTH_MAX),
         tags: Vec<String> => list(text(128), 64),
+    }
+}
+
+impl Covered for Collected {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::listed(&self.files)
+            .paths(&self.skipped)
+            .lists(self.truncated, &[self.whole_list.as_ref()])
+    }
+}
+
+impl Covered for Found {
+    fn coverage(&self, ending: Ending) -> Coverage {
+        Coverage::new(self.visited)
+            .paths(&self.errors)
+            .lists(self.truncated, &[self.whole_list.as_ref()])
+            .of_search(ending)
+    }
+}
+
+impl Covered for Hashed {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::listed(&self.files)
+            .paths(&self.errors)
+            .lists(self.truncated, &[self.whole_list.as_ref()])
+    }
+}
+
+impl Covered for Scanned {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(1).with(
+            self.unanswered
+                .iter()
+                .map(|name| coverage::Gap::at(name, coverage::UNANSWERED)),
+        )
     }
 }

@@ -1,10 +1,10 @@
 //! `host.check` tests a host's tables with checks. `check.judge` compares the answers of many hosts, and ranks them.
 
-use std::sync::OnceLock;
-
 use serde_json::Value;
 
-use crate::output::{Gap, WholeList, outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{Gap, WholeList, outputs};
 use crate::parameters::{choice, parameters};
 use crate::query::table_name;
 use crate::removal::Trait;
@@ -13,7 +13,6 @@ use crate::schema::{
     text, truncated, whole_list,
 };
 use crate::table::TEXT_BYTES_MAX;
-use crate::{Action, Impact, RunsOn};
 
 /// The action on hosts.
 pub const CHECK: &str = "host.check";
@@ -24,43 +23,57 @@ pub const TEXT_CHARS_MAX: usize = 400;
 /// The most links, and the most remedies, of one match.
 pub const PARTS_MAX: usize = 32;
 
-pub(crate) const fn check() -> Action {
-    Action {
-        name: CHECK,
-        summary: "Tests the host's tables for signs of an intruder. Runs no program of the host.",
-        success: "Every check saw every row of its table, or `gaps` names what was left out.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static HOST_CHECK: Action = Action {
+    name: CHECK,
+    summary: "Tests the host's tables for signs of an intruder. Runs no program of the host.",
+    success: "Every check saw every row of its table, or `gaps` names what was left out.",
+    example: r#"{"tables": ["startup", "processes"]}"#,
+    levels: Levels::since(3),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 1_800_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 1_800_000,
-        parameters: Check::schema,
-        output: returns::<Checked>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Child(Reuse::Never),
+        needs: &[Protection::KeyAccess, Protection::Links],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Check::schema,
+    check: None,
+    output: returns::<Checked>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn judge() -> Action {
-    Action {
-        name: JUDGE,
-        summary: "Compares the answers to `host.check` with each other and with the baseline, and ranks the findings.",
-        success: "Every host of the step was judged, or `gaps` says why not. With `alert`, the new findings are events.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 1_800_000,
-        parameters: Judge::schema,
-        output: returns::<Judged>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static CHECK_JUDGE: Action = Action {
+    name: JUDGE,
+    summary: "Compares the answers to `host.check` with each other and with the baseline, and ranks the findings.",
+    success: "Every host of the step was judged, or `gaps` says why not. With `alert`, the new findings are events.",
+    example: r#"{"step": "check"}"#,
+    levels: Levels::since(3),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 1_800_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Judge::schema,
+    check: None,
+    output: returns::<Judged>(),
+    schemas: OnceLock::new(),
+};
 
 choice! {
     /// How surely a finding means an intruder.
@@ -252,6 +265,27 @@ outputs! {
         /// Empty: the host as a whole.
         place: String => sentence(),
         code: String => sentence(),
+    }
+}
+
+impl Covered for Judged {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(self.checked)
+            .with(
+                self.gaps.iter().map(|gap| {
+                    coverage::Gap::at(format!("{} {}", gap.host, gap.place).trim_end(), &gap.code)
+                }),
+            )
+            .out_of(self.gaps_total)
+            .lists(self.truncated, &[self.whole_list.as_ref()])
+    }
+}
+
+impl Covered for Checked {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(self.rows)
+            .paths(&self.gaps)
+            .lists(self.truncated, &[self.whole_list.as_ref()])
     }
 }
 

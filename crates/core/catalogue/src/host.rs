@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
 use crate::file::CollectedFile;
-use crate::output::{ExactPath, Gap, Schema, WholeList, outputs, returns};
+use crate::output::{ExactPath, Gap, Schema, WholeList, outputs};
 use crate::parameters::{Size, Span, choice, parameters};
 use crate::placement::connection;
 use crate::schema::{
@@ -17,148 +18,261 @@ use crate::schema::{
 };
 use crate::table::sockets::Socket;
 use crate::table::{Row, row_schema};
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn info() -> Action {
-    Action {
-        name: "host.info",
-        summary: "Reads what the host is: system, network interfaces, disks.",
-        success: "The output was read from the host just now.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static HOST_INFO: Action = Action {
+    name: "host.info",
+    summary: "Reads what the host is: system, network interfaces, disks.",
+    success: "The output was read from the host just now.",
+    example: "{}",
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 30_000,
-        parameters: || object(json!({}), &[]),
-        output: returns::<Info>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Child(Reuse::AcrossRuns),
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: || object(json!({}), &[]),
+    check: None,
+    output: returns::<Info>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn isolate() -> Action {
-    Action {
-        name: "host.isolate",
-        summary: "Isolates the host from the network in one transaction. Only the coordinators and what `allow` names stay reachable.",
-        success: "The firewall rules are in force, and a new connection to a coordinator succeeded through them. On a host that only checks rules (`isolation.mode = \"check\"`) the task fails with `not_applied`. With `dry_run` nothing is isolated, and `isolated` is false. Over a connection, the other system says that the device is isolated.",
-        impact: Impact::Contain,
-        inverse: Some("host.release"),
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Either,
-        opt_in: false,
+pub static HOST_ISOLATE: Action = Action {
+    name: "host.isolate",
+    summary: "Isolates the host from the network in one transaction. Only the coordinators and what `allow` names stay reachable.",
+    success: "The firewall rules are in force, and a new connection to a coordinator succeeded through them. On a host that only checks rules (`isolation.mode = \"check\"`) the task fails with `not_applied`. With `dry_run` nothing is isolated, and `isolated` is false. Over a connection, the other system says that the device is isolated.",
+    example: r#"{"ttl": "4h", "allow": ["coordinator", "10.0.9.7:22"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "isolated",
+        measure: Some(measure::Kind::Isolation),
+        restricts: None,
+        already_done: Some("was_isolated"),
+        ends_processes: false,
+        keeps_evidence: false,
+    }),
+    reach: Some(Reach::Device("device")),
+    inverse: Some("host.release"),
+    idempotent: true,
+    urgent: true,
+    // Waiting for the confirmation alone may take 30 s.
+    default_timeout_ms: 90_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        // Waiting for the confirmation alone may take 30 s.
-        default_timeout_ms: 90_000,
-        parameters: Isolate::schema,
-        output: returns::<Isolated>(),
-        schemas: OnceLock::new(),
-    }
-}
-
-pub(crate) const fn release() -> Action {
-    Action {
-        name: "host.release",
-        summary: "Ends an isolation. Does nothing on a host that is not isolated.",
-        success: "Cordon no longer isolates the host, whether it did before or not. As an undo, only the isolation by its own run ends: if other runs isolate the host too, it stays isolated, `released` is false, and `isolated_by` names them. On a host that only checks rules the task fails with `not_applied`. With `dry_run` nothing is released, and `released` is false.",
-        impact: Impact::Contain,
-        inverse: None,
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Either,
-        opt_in: false,
-        platforms: &["linux"],
-        default_timeout_ms: 60_000,
-        parameters: Release::schema,
-        output: returns::<Released>(),
-        schemas: OnceLock::new(),
-    }
-}
-
-pub(crate) const fn scan() -> Action {
-    Action {
-        name: "host.scan",
-        summary: "Searches for signs of an intrusion: files with YARA rules, processes and logs with Sigma rules.",
-        success: "Everything that was named was searched, except what `skipped` names and `truncated` left out. Sigma rules that could not be judged are in `sigma.not_evaluated`.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
-        platforms: crate::PLATFORMS,
-        default_timeout_ms: 1_800_000,
-        parameters: || any_of(Scan::schema(), &[&["yara"], &["sigma"]]),
-        output: returns::<Scanned>(),
-        schemas: OnceLock::new(),
-    }
-}
-
-pub(crate) const fn collect() -> Action {
-    Action {
-        name: "host.collect",
-        summary: "Copies a host's files, logs and artifacts into evidence, and hashes them while reading.",
-        success: "Everything that was named was read, and all that fits is evidence, except what `skipped` names.",
-        impact: Impact::Collect,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
-        platforms: crate::PLATFORMS,
-        default_timeout_ms: 3_600_000,
-        parameters: || {
-            any_of(
-                Collect::schema(),
-                &[&["files"], &["logs"], &["artifacts", "definitions"]],
-            )
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding {
+        on_hosts: Placement {
+            required: &["ttl"],
+            refused: &[CONNECTION, "device", "reason"],
         },
-        output: returns::<Collected>(),
-        schemas: OnceLock::new(),
-    }
-}
+        over_connection: Placement {
+            required: &[CONNECTION, "device"],
+            refused: &["ttl", "allow", "confirm_within", "dry_run"],
+        },
+        output_defaults: Some(
+            r#"{"lease_until_ms": 0, "allowed": [], "connections_cut": 0, "ruleset_sha256": ""}"#,
+        ),
+    }),
+    parameters: Isolate::schema,
+    check: None,
+    output: returns::<Isolated>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn diagnose() -> Action {
-    Action {
-        name: "host.diagnose",
-        summary: "Runs one of the diagnostic commands that the host's own policy lists.",
-        success: "The program ended by itself, with an exit code that `accept` names.",
-        // The host's owner vouches that the command only reads.
-        impact: Impact::Collect,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static HOST_RELEASE: Action = Action {
+    name: "host.release",
+    summary: "Ends an isolation. Does nothing on a host that is not isolated.",
+    success: "Cordon no longer isolates the host, whether it did before or not. As an undo, only the isolation by its own run ends: if other runs isolate the host too, it stays isolated, `released` is false, and `isolated_by` names them. On a host that only checks rules the task fails with `not_applied`. With `dry_run` nothing is released, and `released` is false.",
+    example: r#"{"reason": "cleaned and patched"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "ended the isolation of",
+    },
+    reach: Some(Reach::Device("device")),
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 300_000,
-        parameters: Diagnose::schema,
-        output: returns::<Exited>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding {
+        on_hosts: Placement {
+            required: &[],
+            refused: &[CONNECTION, "device"],
+        },
+        over_connection: Placement {
+            required: &[CONNECTION, "device"],
+            refused: &["dry_run"],
+        },
+        output_defaults: Some(r#"{"foreign_edits": []}"#),
+    }),
+    parameters: Release::schema,
+    check: None,
+    output: returns_without_gaps::<Released>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn run() -> Action {
-    Action {
-        name: "host.run",
-        summary: "Runs a program on the host, without a shell.",
-        success: "The program ended by itself, with an exit code that `accept` names. Cordon does not know what it did.",
-        // Nobody can know what it does.
-        impact: Impact::Destroy,
-        inverse: None,
-        idempotent: false,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: true,
+pub static HOST_SCAN: Action = Action {
+    name: "host.scan",
+    summary: "Searches for signs of an intrusion: files with YARA rules, processes and logs with Sigma rules.",
+    success: "Everything that was named was searched, except what `skipped` names and `truncated` left out. Sigma rules that could not be judged are in `sigma.not_evaluated`.",
+    example: r#"{"yara": "ruleset://webshells", "paths": ["/var/www"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 1_800_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: crate::PLATFORMS,
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[
+            Protection::KeyAccess,
+            Protection::Links,
+            Protection::ScannerLimits,
+        ],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: || any_of(Scan::schema(), &[&["yara"], &["sigma"]]),
+    check: None,
+    output: Returns {
+        promise: Some(Promise {
+            fields: &["sigma", "records"],
+            if_any: &["sigma"],
+            unless: &["yara"],
+        }),
+        ..returns::<Scanned>()
+    },
+    schemas: OnceLock::new(),
+};
+
+pub static HOST_COLLECT: Action = Action {
+    name: "host.collect",
+    summary: "Copies a host's files, logs and artifacts into evidence, and hashes them while reading.",
+    success: "Everything that was named was read, and all that fits is evidence, except what `skipped` names.",
+    example: r#"{"files": ["**/*.php"], "roots": ["/var/www"], "max_bytes": "200MiB"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Collect,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 3_600_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: crate::PLATFORMS,
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess, Protection::Links],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: || {
+        any_of(
+            Collect::schema(),
+            &[&["files"], &["logs"], &["artifacts", "definitions"]],
+        )
+    },
+    check: None,
+    output: returns::<Collected>(),
+    schemas: OnceLock::new(),
+};
+
+pub static HOST_DIAGNOSE: Action = Action {
+    name: "host.diagnose",
+    summary: "Runs one of the diagnostic commands that the host's own policy lists.",
+    success: "The program ended by itself, with an exit code that `accept` names.",
+    example: r#"{"program": "/usr/bin/ss", "arguments": ["-anp"]}"#,
+    levels: Levels::since(1),
+    // The host's owner vouches that the command only reads.
+    impact: Impact::Collect,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 300_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 300_000,
-        parameters: Run::schema,
-        output: returns::<Exited>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByCommand,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Diagnose::schema,
+    check: None,
+    output: returns::<Exited>(),
+    schemas: OnceLock::new(),
+};
+
+pub static HOST_RUN: Action = Action {
+    name: "host.run",
+    summary: "Runs a program on the host, without a shell.",
+    success: "The program ended by itself, with an exit code that `accept` names. Cordon does not know what it did.",
+    example: r#"{"program": "/usr/bin/systemctl", "arguments": ["restart", "nginx"]}"#,
+    levels: Levels::since(1),
+    // Nobody can know what it does.
+    impact: Impact::Destroy,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "ran the program {}",
+    },
+    reach: None,
+    inverse: None,
+    idempotent: false,
+    urgent: false,
+    default_timeout_ms: 300_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: &["linux"],
+        consent: Consent::ByName,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Run::schema,
+    check: None,
+    output: returns::<Exited>(),
+    schemas: OnceLock::new(),
+};
 
 choice! {
     /// What `host.isolate` cuts off.
@@ -459,6 +573,47 @@ outputs! {
         /// Bytes that are not UTF-8 are escaped.
         stderr: String => text(16 * 1024),
         truncated: bool => truncated(),
+    }
+}
+
+impl Covered for Collected {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new((self.files.len() + self.logs.len()) as u64)
+            .paths(&self.skipped)
+            .lists(self.truncated, &[self.whole_list.as_ref()])
+    }
+}
+
+impl Covered for Info {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(1)
+            .paths(self.errors.as_deref().unwrap_or_default())
+            .cut(self.truncated == Some(true))
+    }
+}
+
+impl Covered for Isolated {
+    fn coverage(&self, _: Ending) -> Coverage {
+        self.cut.as_ref().map_or(Coverage::new(0), |cut| {
+            Coverage::listed(&cut.connections).lists(cut.truncated, &[cut.whole_list.as_ref()])
+        })
+    }
+}
+
+impl Covered for Exited {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(1).cut(self.truncated)
+    }
+}
+
+impl Covered for Scanned {
+    fn coverage(&self, _: Ending) -> Coverage {
+        let rules = self.sigma.as_ref().and_then(|sigma| sigma.whole_list.as_ref());
+        let unjudged = self.sigma.iter().flat_map(|sigma| &sigma.not_evaluated);
+        Coverage::new(self.scanned.saturating_add(self.records.unwrap_or(0)))
+            .paths(&self.skipped)
+            .with(unjudged.map(|one| coverage::Gap::at(format!("rule {}", one.rule), "not_evaluated")))
+            .lists(self.truncated, &[self.whole_list.as_ref(), rules])
     }
 }
 

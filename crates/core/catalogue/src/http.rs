@@ -1,39 +1,57 @@
 //! `http.*`: systems that have an HTTP API and no action of their own.
 
-use std::sync::OnceLock;
-
 use serde_json::{Map, Value, json};
 
-use crate::output::{outputs, returns};
+use crate::coverage::{Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::outputs;
 use crate::parameters::parameters;
 use crate::schema::{
     REQUEST_PATH_PATTERN, TEXT_LENGTH_MAX, any_json, between, list, map, one_of, sha256, text,
     with_connection,
 };
-use crate::{Action, Impact, RunsOn};
 
 /// The longest body that is sent or kept as text.
 const BODY_LENGTH_MAX: u64 = 64 * 1024;
 
-pub(crate) const fn call() -> Action {
-    Action {
-        name: "http.call",
-        summary: "Sends a request over a named connection, with the task's key as `Idempotency-Key`.",
-        success: "The other system answered with a status that `accept` names. Cordon does not know what it did.",
-        // The worst case: only the other system knows what a request does, unless its method only reads.
-        impact: Impact::Configure,
-        inverse: None,
-        idempotent: false,
-        urgent: true,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 30_000,
-        parameters: || with_connection(Call::schema()),
-        output: returns::<Response>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static HTTP_CALL: Action = Action {
+    name: "http.call",
+    summary: "Sends a request over a named connection, with the task's key as `Idempotency-Key`.",
+    success: "The other system answered with a status that `accept` names. Cordon does not know what it did.",
+    example: r#"{"connection": "firewall", "method": "PUT", "path": "/block/203.0.113.9"}"#,
+    levels: Levels::since(1),
+    // The worst case: only the other system knows what a request does, unless its method only reads.
+    impact: Impact::Configure,
+    impact_if: Some((Condition::IsOneOf("method", &["GET", "HEAD"]), Impact::Observe)),
+    effect: Effect::Contains(Containment {
+        verb: "changed a setting in {}",
+        measure: None,
+        restricts: None,
+        already_done: None,
+        ends_processes: false,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: None,
+    idempotent: false,
+    urgent: true,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Named(&[CONNECTION]),
+    parameters: || with_connection(Call::schema()),
+    check: None,
+    output: Returns {
+        // The other system's API decides on the body, as it does on every field in it.
+        promise: Some(Promise {
+            fields: &["json", "text"],
+            if_any: &[],
+            unless: &[],
+        }),
+        ..returns::<Response>()
+    },
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `http.call`.
@@ -73,11 +91,12 @@ outputs! {
     }
 }
 
-fn query_value() -> Value {
-    json!({"type": ["string", "number", "boolean", "null"], "title": "text, number or bool", "maxLength": 4 * TEXT_LENGTH_MAX})
+impl Covered for Response {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(1).cut(self.truncated == Some(true))
+    }
 }
 
-/// A request with this method changes nothing, by the rules of HTTP.
-pub(crate) fn only_reads(method: &Value) -> bool {
-    matches!(method.as_str(), Some("GET" | "HEAD"))
+fn query_value() -> Value {
+    json!({"type": ["string", "number", "boolean", "null"], "title": "text, number or bool", "maxLength": 4 * TEXT_LENGTH_MAX})
 }

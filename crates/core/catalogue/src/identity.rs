@@ -1,33 +1,48 @@
 //! `identity.*`: people's sessions, on a host or at an identity provider.
 
-use std::sync::OnceLock;
-
 use serde_json::Value;
 
-use crate::output::{outputs, returns};
+use crate::declaration::*;
+use crate::output::outputs;
 use crate::parameters::parameters;
 use crate::placement::connection;
 use crate::schema::{TEXT_LENGTH_MAX, about, filled_text, text};
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn revoke_sessions() -> Action {
-    Action {
-        name: "identity.revoke_sessions",
-        summary: "Ends all sessions of a user, who must then sign in again.",
-        success: "The identity provider has ended every session of the user. On a host, no process of these sessions is left.",
-        impact: Impact::Contain,
-        inverse: None,
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Either,
-        opt_in: false,
+pub static IDENTITY_REVOKE_SESSIONS: Action = Action {
+    name: "identity.revoke_sessions",
+    summary: "Ends all sessions of a user, who must then sign in again.",
+    success: "The identity provider has ended every session of the user. On a host, no process of these sessions is left.",
+    example: r#"{"user": "deploy"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "ended the sessions of {}",
+        measure: None,
+        restricts: Some(Asset::Account),
+        already_done: None,
+        ends_processes: true,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 30_000,
-        parameters: RevokeSessions::schema,
-        output: returns::<Revoked>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: RevokeSessions::schema,
+    check: None,
+    output: returns_without_gaps::<Revoked>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `identity.revoke_sessions`.

@@ -1,13 +1,12 @@
 //! `incident.*`: opens and changes incidents, and writes their reports.
 
-use std::sync::OnceLock;
-
 use serde_json::{Value, json};
 
-use crate::output::{Schema, outputs, returns};
+use crate::declaration::*;
+use crate::email;
+use crate::output::{Schema, outputs};
 use crate::parameters::{choice, parameters};
 use crate::schema::{TEXT_LENGTH_MAX, artifact, filled_text, list, name, object, ocsf, one_of, text};
-use crate::{Action, Impact, RunsOn, email};
 
 /// Observables of one call.
 const OBSERVABLES_MAX: u64 = 1_000;
@@ -20,62 +19,74 @@ const SECTIONS: &[&str] = &[
     "hosts", "offered", "observables", "evidence", "tasks", "timeline", "metrics",
 ];
 
-pub(crate) const fn open() -> Action {
-    Action {
-        name: "incident.open",
-        summary: "Opens an incident for this run, or joins the open one with the same key.",
-        success: "The incident is open, and this run belongs to it.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 30_000,
-        parameters: || with_details(Open::schema(), &["title", "category"]),
-        output: returns::<Opened>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static INCIDENT_OPEN: Action = Action {
+    name: "incident.open",
+    summary: "Opens an incident for this run, or joins the open one with the same key.",
+    success: "The incident is open, and this run belongs to it.",
+    example: r#"{"title": "Web shell on web-2", "category": "malware", "severity": "high"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::KeepsIncident,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Named(&[CONNECTION]),
+    parameters: || with_details(Open::schema(), &["title", "category"]),
+    check: None,
+    output: returns_without_gaps::<Opened>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn update() -> Action {
-    Action {
-        name: "incident.update",
-        summary: "Changes an incident, adds to it, or closes it.",
-        success: "The incident has the change, and this run belongs to it.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 30_000,
-        parameters: || with_details(Update::schema(), &["incident"]),
-        output: returns::<Updated>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static INCIDENT_UPDATE: Action = Action {
+    name: "incident.update",
+    summary: "Changes an incident, adds to it, or closes it.",
+    success: "The incident has the change, and this run belongs to it.",
+    example: r#"{"incident": "INC-7", "note": "the host is isolated"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::KeepsIncident,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Named(&[CONNECTION]),
+    parameters: || with_details(Update::schema(), &["incident"]),
+    check: None,
+    output: returns_without_gaps::<Updated>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn report() -> Action {
-    Action {
-        name: "incident.report",
-        summary: "Writes an incident's report from the log, and keeps it as evidence.",
-        success: "The report is evidence, in every requested format.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 120_000,
-        parameters: Report::schema,
-        output: returns::<Reported>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static INCIDENT_REPORT: Action = Action {
+    name: "incident.report",
+    summary: "Writes an incident's report from the log, and keeps it as evidence.",
+    success: "The report is evidence, in every requested format.",
+    example: r#"{"incident": "INC-7", "formats": ["html"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::KeepsIncident,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 120_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Report::schema,
+    check: None,
+    output: returns_without_gaps::<Reported>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of both `incident.open` and `incident.update`. The severities are OCSF's.

@@ -1,39 +1,48 @@
 //! `scan.indicators`: searches a host for a set of indicators.
 
-use std::sync::OnceLock;
-
 use serde_json::json;
 
-use crate::output::{ExactPath, Gap, Schema, WholeList, outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{ExactPath, Gap, Schema, WholeList, outputs};
 use crate::parameters::{Missing, Size, choice, parameters};
 use crate::schema::{
     between, found_path, given_file, list, listing, missing, one_of, pid, size, text, truncated, whole_list,
 };
-use crate::{Action, Impact, RunsOn};
 
 const KINDS: &[&str] = &[
     "sha256", "sha1", "md5", "ip", "cidr", "domain", "url", "email", "path", "filename",
 ];
 const FOLDERS_MAX: u64 = 64;
 
-pub(crate) const fn scan() -> Action {
-    Action {
-        name: "scan.indicators",
-        summary: "Searches files, processes, sockets and logs for a set of indicators.",
-        success: "Every place was searched for every kind of indicator that can occur there. Otherwise `complete` is false, `skipped` and `kinds_not_searched` say why, and the task fails with `incomplete`, unless `missing: allow`.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static SCAN_INDICATORS: Action = Action {
+    name: "scan.indicators",
+    summary: "Searches files, processes, sockets and logs for a set of indicators.",
+    success: "Every place was searched for every kind of indicator that can occur there. Otherwise `complete` is false, `skipped` and `kinds_not_searched` say why, and the task fails with `incomplete`, unless `missing: allow`.",
+    example: r#"{"indicators": "sha256:9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08", "roots": ["/home"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 3_600_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 3_600_000,
-        parameters: Scan::schema,
-        output: returns::<Scanned>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Child(Reuse::Never),
+        needs: &[Protection::KeyAccess, Protection::Links],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Scan::schema,
+    check: None,
+    output: returns::<Scanned>(),
+    schemas: OnceLock::new(),
+};
 
 choice! {
     /// Where indicators are searched for.
@@ -109,6 +118,30 @@ outputs! {
         processes: u64,
         sockets: u64,
         logs: u64,
+    }
+}
+
+impl Covered for Scanned {
+    fn coverage(&self, _: Ending) -> Coverage {
+        let unlisted = !self.stopped && coverage::is_cut(self.truncated, &[self.whole_list.as_ref()]);
+        let counts = &self.searched;
+        let counts = [counts.files, counts.processes, counts.sockets, counts.logs];
+        Coverage::new(counts.into_iter().fold(0, u64::saturating_add))
+            .paths(&self.skipped)
+            .out_of(self.skipped_total)
+            .with(
+                self.kinds_not_searched
+                    .iter()
+                    .map(|kind| coverage::Gap::at(kind, coverage::KIND_NOT_SEARCHED)),
+            )
+            .cut(self.stopped)
+            .claimed(self.complete)
+            .with(unlisted.then(|| {
+                coverage::Gap::of_all(
+                    coverage::NOT_LISTED,
+                    "some matches were only counted; ask for less",
+                )
+            }))
     }
 }
 

@@ -1,41 +1,45 @@
 //! `intel.*`: asks providers of threat intelligence. A question also tells them what you investigate.
 
 use std::cmp::Ordering;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use crate::output::{outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::outputs;
 use crate::parameters::{Span, choice, parameters};
 use crate::schema::{
     TEXT_LENGTH_MAX, between, code, duration, filled_text, list, name, one_of, sha256, text,
 };
-use crate::{Action, Impact, RunsOn};
 
 /// Providers of one question.
 pub(crate) const PROVIDERS_MAX: u64 = 32;
 /// What can be asked about.
 const TYPES: &[&str] = &["ip", "domain", "url", "email", "sha256"];
 
-pub(crate) const fn lookup() -> Action {
-    Action {
-        name: "intel.lookup",
-        summary: "Asks providers of threat intelligence about one address, link, domain or hash.",
-        success: "Every provider was asked. The output names those that did not answer.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 30_000,
-        parameters: Lookup::schema,
-        output: returns::<Finding>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static INTEL_LOOKUP: Action = Action {
+    name: "intel.lookup",
+    summary: "Asks providers of threat intelligence about one address, link, domain or hash.",
+    success: "Every provider was asked. The output names those that did not answer.",
+    example: r#"{"type": "ip", "value": "203.0.113.9", "providers": ["blocklist"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Named(&["providers"]),
+    parameters: Lookup::schema,
+    check: None,
+    output: returns::<Finding>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `intel.lookup`.
@@ -89,6 +93,23 @@ outputs! {
         matched: Option<String> => text(4 * TEXT_LENGTH_MAX),
         /// The list could not be refreshed, so an older copy answered.
         stale: Option<bool>,
+    }
+}
+
+impl Answer {
+    /// Whether the provider failed or is stale. One that does not know this type of value owes no answer.
+    pub fn is_missing(&self) -> bool {
+        self.stale == Some(true) || self.error.as_ref().is_some_and(|code| code != "unsupported")
+    }
+}
+
+impl Covered for Finding {
+    fn coverage(&self, _: Ending) -> Coverage {
+        let answers = self.answers.as_deref().unwrap_or_default();
+        let silent = answers.iter().filter(|answer| answer.is_missing());
+        Coverage::listed(answers)
+            .with(silent.map(|answer| coverage::Gap::at(&answer.provider, coverage::UNANSWERED)))
+            .claimed(self.complete != Some(false))
     }
 }
 

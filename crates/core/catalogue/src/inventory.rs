@@ -1,33 +1,37 @@
 //! `inventory.*`: finds hosts of the organisation.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 
 use values::Kind;
 
-use crate::output::{outputs, returns};
+use crate::coverage::{Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::outputs;
 use crate::parameters::parameters;
 use crate::schema::{any_of, connection, host, list, map, text, typed_text};
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn find() -> Action {
-    Action {
-        name: "inventory.find",
-        summary: "Finds hosts by address, name or user, among the agents and in an inventory.",
-        success: "The whole inventory was searched. Without a host in the output, it knows none.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: 30_000,
-        parameters: || any_of(Find::schema(), &[&["ip"], &["mac"], &["hostname"], &["user"]]),
-        output: returns::<Found>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static INVENTORY_FIND: Action = Action {
+    name: "inventory.find",
+    summary: "Finds hosts by address, name or user, among the agents and in an inventory.",
+    success: "The whole inventory was searched. Without a host in the output, it knows none.",
+    example: r#"{"ip": "10.0.4.17"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Fleet),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 30_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: || any_of(Find::schema(), &[&["ip"], &["mac"], &["hostname"], &["user"]]),
+    check: None,
+    output: returns::<Found>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `inventory.find`.
@@ -64,5 +68,11 @@ outputs! {
         addresses: Option<Vec<String>> => list(text(64), 256),
         labels: Option<BTreeMap<String, String>> => map(text(256)),
         owner: Option<String> => text(320),
+    }
+}
+
+impl Covered for Found {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::listed(&self.hosts).cut(self.truncated)
     }
 }

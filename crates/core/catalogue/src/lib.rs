@@ -4,18 +4,19 @@
 //! parameters that it renders and reports that it gets) and the agent (for its tasks). So a parameter means the same
 //! everywhere.
 //!
+//! - `declaration`: [`Action`], whose fields are all that other code knows about an action. `agent`, `effect`, `placement`
+//!   and `reach` have the types of these fields.
+//! - `list`: all actions, and the enums on which the agent and the coordinator dispatch.
 //! - `host`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
 //! - `query`, [`table`]: the action that reads a host's tables, and their columns.
 //! - `findings`: the actions that check these tables for signs of an intruder.
 //! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
 //! - `alert`, `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
-//! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection. `placement` says how the two differ.
-//! - `reach`: what an action touches besides its targets, for scopes and caps.
+//! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection.
 //! - `parameters`: declares an action's parameters once, as a schema and as the struct that its executor reads.
 //! - [`output`]: declares what an action returns once, as a schema and as the struct that writers and readers share.
 //! - [`schema`]: the building blocks of the schemas, and what `action describe` shows of them.
-//! - `example`: valid parameters for each action, which `action describe` shows.
 //! - `check`: compiled validators, and their errors as text for people.
 //! - `typed`: the canonical spelling of hashes, addresses and other typed parameters.
 //! - [`coverage`]: what a task read and left out, and whether its result is complete.
@@ -26,6 +27,7 @@
 //!   cannot send more than its schema allows. Only data from other systems may be open, as OCSF events or any JSON;
 //!   its total size is limited.
 //! - An executor can read all parameters that pass [`Action::check_parameters`]: both use one parser for each type.
+//! - No code decides a property of an action by its name. Only code about one action names it, as [`HOST_QUERY`].
 //! - An inverse is an action of the catalogue without an inverse. It takes its required parameters from the action
 //!   that it undoes.
 //! - "Succeeded" means done, as [`Action::success`] says for each action. Whatever was not done or not read fails the
@@ -33,14 +35,16 @@
 //! - The crate is pure: it has no clock, no files and no network, and carries nothing out.
 
 pub mod account;
+mod agent;
 pub mod alert;
 pub mod artifact;
 pub mod backup;
 mod check;
 pub mod coverage;
+mod declaration;
+mod effect;
 pub mod email;
 pub mod events;
-mod example;
 pub mod fault;
 pub mod file;
 pub mod findings;
@@ -51,6 +55,7 @@ pub mod incident;
 pub mod indicators;
 pub mod intel;
 pub mod inventory;
+mod list;
 pub mod mail;
 pub mod measure;
 pub mod net;
@@ -67,14 +72,16 @@ pub mod table;
 mod typed;
 pub mod units;
 
-use std::sync::OnceLock;
-
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-pub use output::{ExactPath, Gap, Json, Output, WholeList};
+pub use agent::{Consent, OnAgent, Protection, Reuse, RunsIn, Sensitive};
+pub use declaration::{Action, Condition, Levels};
+pub use effect::{Containment, Effect};
+pub use list::*;
+pub use output::{ExactPath, Gap, Json, Promise, WholeList};
 pub use parameters::{Missing, Size, Span};
-pub use placement::{CONNECTION, Placement};
+pub use placement::{CONNECTION, Connections, Forwarding, Placement};
 pub use reach::{Asset, Reach};
 pub use schema::{Parameter, REQUEST_PATH_PATTERN};
 pub use typed::{canonical, kind_of};
@@ -141,103 +148,6 @@ impl RunsOn {
     }
 }
 
-/// An action with its properties and schemas.
-#[derive(Debug)]
-pub struct Action {
-    /// `noun.verb`.
-    pub name: &'static str,
-    /// One line for people.
-    pub summary: &'static str,
-    /// What "succeeded" means for this action, and which doubts fail the task.
-    pub success: &'static str,
-    /// The impact while the parameters are not known. [`Action::impact_with`] gives it for known ones.
-    pub impact: Impact,
-    /// The action that undoes it. It gets the same parameters, as far as it has them.
-    pub inverse: Option<&'static str>,
-    /// Whether doing it twice has the same effect as doing it once.
-    pub idempotent: bool,
-    /// Whether it uses the urgent lane, ahead of scans and collection.
-    pub urgent: bool,
-    /// Where it is carried out.
-    pub runs_on: RunsOn,
-    /// Whether the host's own policy must name it.
-    pub opt_in: bool,
-    /// `std::env::consts::OS` values of supported hosts. Empty for actions on coordinators.
-    pub platforms: &'static [&'static str],
-    /// How long an attempt may run, unless the playbook says otherwise.
-    pub default_timeout_ms: u64,
-    /// Builds the schema for [`Action::parameters_schema`].
-    parameters: fn() -> Value,
-    /// The type of its output, for [`Action::output_schema`] and [`Output::read`].
-    output: output::Returns,
-    schemas: OnceLock<check::Schemas>,
-}
-
-/// Sorted by name, for the binary search in `find`. A test checks the order.
-static ALL: [Action; 49] = [
-    account::disable(),
-    account::enable(),
-    alert::raise(),
-    artifact::quarantine(),
-    artifact::release(),
-    backup::plan(),
-    backup::restore(),
-    findings::judge(),
-    email::authenticate(),
-    email::parse(),
-    events::search(),
-    file::collect(),
-    file::find(),
-    file::hash(),
-    removal::quarantine_file(),
-    removal::restore_file(),
-    file::scan(),
-    findings::check(),
-    host::collect(),
-    host::diagnose(),
-    host::info(),
-    host::isolate(),
-    query::query(),
-    host::release(),
-    host::run(),
-    host::scan(),
-    http::call(),
-    identity::revoke_sessions(),
-    incident::open(),
-    incident::report(),
-    incident::update(),
-    intel::lookup(),
-    inventory::find(),
-    mail::purge(),
-    mail::restore(),
-    mail::search(),
-    net::block(),
-    net::unblock(),
-    process::dump(),
-    process::kill(),
-    process::list_processes(),
-    removal::pause(),
-    removal::resume(),
-    indicators::scan(),
-    scan::yara(),
-    removal::disable_service(),
-    removal::enable_service(),
-    removal::remove_key(),
-    removal::restore_key(),
-];
-
-/// Finds an action by its name.
-pub fn find(name: &str) -> Option<&'static Action> {
-    ALL.binary_search_by_key(&name, |action| action.name)
-        .ok()
-        .map(|at| &ALL[at])
-}
-
-/// All actions, sorted by name.
-pub fn all() -> &'static [Action] {
-    &ALL
-}
-
 impl Action {
     /// Tells people that agents on this operating system lack the action, and what to do.
     pub fn missing_on(&self, os: &str) -> String {
@@ -248,9 +158,14 @@ impl Action {
         format!("agents on {os} have no {}: {advice}", self.name)
     }
 
-    /// Whether agents on this operating system have the action.
-    pub fn runs_on_platform(&self, os: &str) -> bool {
-        self.platforms.contains(&os)
+    /// Typical parameters. An action that can run on hosts has those for hosts.
+    pub fn example(&self) -> Value {
+        serde_json::from_str(self.example).expect("a test reads every example")
+    }
+
+    /// The optional fields of its output that parameters make certain.
+    pub fn promise(&self) -> Option<Promise> {
+        self.output.promise
     }
 
     /// The JSON Schema (draft 2020-12) of the parameters: always an object.
@@ -265,19 +180,19 @@ impl Action {
 
     /// The impact with these parameters. `parameter` returns the value of a parameter, if it is known.
     pub fn impact_with(&self, parameter: impl Fn(&str) -> Option<Value>) -> Impact {
-        if self.name == "host.query"
-            && parameter("include").is_some_and(|extras| query::copies_secrets(&extras))
-        {
-            return Impact::Collect;
+        match self.impact_if {
+            Some((condition, impact))
+                if parameter(condition.parameter()).is_some_and(|value| condition.holds_for(&value)) =>
+            {
+                impact
+            }
+            _ => self.impact,
         }
-        let only_reads =
-            self.name == "http.call" && parameter("method").is_some_and(|m| http::only_reads(&m));
-        if only_reads { Impact::Observe } else { self.impact }
     }
 
     /// Whether it undoes another action, and so needs no inverse itself.
     pub fn undoes_another(&self) -> bool {
-        ALL.iter().any(|action| action.inverse == Some(self.name))
+        all().iter().any(|action| action.inverse == Some(self.name))
     }
 
     /// Whether it can store a long list as evidence (`whole_list` in its output, or in a field of that).
@@ -312,8 +227,10 @@ impl Action {
     pub fn check_parameters(&self, parameters: &Value) -> Vec<String> {
         let mut findings = self.schemas().check_parameters(parameters);
         typed::add_causes(self.parameters_schema(), parameters, &mut findings);
-        if findings.is_empty() && self.name == "host.query" {
-            findings = query::check(parameters);
+        if findings.is_empty()
+            && let Some(check) = self.check
+        {
+            findings = check(parameters);
         }
         findings
     }

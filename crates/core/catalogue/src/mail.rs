@@ -1,89 +1,109 @@
 //! `mail.*`: searches and changes mailboxes, over a connection to a mail system. `email.*` examines one message.
 
-use std::sync::OnceLock;
-
 use serde_json::{Value, json};
 use values::Kind;
 
-use crate::output::{Returns, Schema, WholeList, outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{Schema, WholeList, outputs};
 use crate::parameters::{Span, parameters};
 use crate::schema::{
     LISTING_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, between, code, duration, listing, one_of, text,
     truncated, typed_text, whole_list, with_connection,
 };
-use crate::{Action, Impact, RunsOn};
 
 /// Time for thousands of mailboxes on a server that throttles.
 const CAMPAIGN_MS: u64 = 1_800_000;
 
-pub(crate) const fn search() -> Action {
-    Action {
-        name: "mail.search",
-        summary: "Finds a message's copies in all mailboxes.",
-        success: "Every mailbox was searched, or `truncated` says that there are more.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: CAMPAIGN_MS,
-        // Without any of these, every message of every mailbox would match.
-        parameters: || {
-            any_of(
-                with_connection(Search::schema()),
-                &[&["sender"], &["subject"], &["message_id"]],
-            )
-        },
-        output: returns::<Found>(),
-        schemas: OnceLock::new(),
-    }
-}
+pub static MAIL_SEARCH: Action = Action {
+    name: "mail.search",
+    summary: "Finds a message's copies in all mailboxes.",
+    success: "Every mailbox was searched, or `truncated` says that there are more.",
+    example: r#"{"connection": "mail", "sender": "billing@example.net", "within": "7d"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: CAMPAIGN_MS,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    // Without any of these, every message of every mailbox would match.
+    parameters: || {
+        any_of(
+            with_connection(Search::schema()),
+            &[&["sender"], &["subject"], &["message_id"]],
+        )
+    },
+    check: None,
+    output: returns::<Found>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn purge() -> Action {
-    Action {
-        name: "mail.purge",
-        summary: "Removes messages from mailboxes, so that their owners no longer see them. `mail.restore` puts them back.",
-        success: "Every named message is removed from its mailbox.",
-        impact: Impact::Contain,
-        inverse: Some("mail.restore"),
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: CAMPAIGN_MS,
-        parameters: purge_parameters,
-        output: Returns {
-            schema: || moved("purged", "restored"),
-            ..returns::<Moved>()
-        },
-        schemas: OnceLock::new(),
-    }
-}
+pub static MAIL_PURGE: Action = Action {
+    name: "mail.purge",
+    summary: "Removes messages from mailboxes, so that their owners no longer see them. `mail.restore` puts them back.",
+    success: "Every named message is removed from its mailbox.",
+    example: r#"{"connection": "mail", "messages": [{"id": "4711", "mailbox": "sales@example.com"}]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "removed the mail from the mailboxes of {}",
+        measure: None,
+        restricts: Some(Asset::Mailbox),
+        already_done: None,
+        ends_processes: false,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: Some("mail.restore"),
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: CAMPAIGN_MS,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: purge_parameters,
+    check: None,
+    output: Returns {
+        schema: || moved("purged", "restored"),
+        ..returns_without_gaps::<Moved>()
+    },
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn restore() -> Action {
-    Action {
-        name: "mail.restore",
-        summary: "Puts removed messages back into their mailboxes. Does nothing to messages that are there.",
-        success: "Every named message is in its mailbox.",
-        impact: Impact::Contain,
-        inverse: None,
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Coordinator,
-        opt_in: false,
-        platforms: &[],
-        default_timeout_ms: CAMPAIGN_MS,
-        parameters: || with_connection(Move::schema()),
-        output: Returns {
-            schema: || moved("restored", "purged"),
-            ..returns::<Moved>()
-        },
-        schemas: OnceLock::new(),
-    }
-}
+pub static MAIL_RESTORE: Action = Action {
+    name: "mail.restore",
+    summary: "Puts removed messages back into their mailboxes. Does nothing to messages that are there.",
+    success: "Every named message is in its mailbox.",
+    example: r#"{"connection": "mail", "messages": [{"id": "4711", "mailbox": "sales@example.com"}]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "put the mail back into the mailboxes of {}",
+    },
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: CAMPAIGN_MS,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: || with_connection(Move::schema()),
+    check: None,
+    output: Returns {
+        schema: || moved("restored", "purged"),
+        ..returns_without_gaps::<Moved>()
+    },
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `mail.search`.
@@ -162,6 +182,19 @@ outputs! {
         id: String => text(TEXT_LENGTH_MAX),
         mailbox: String => text(320),
         code: String => code(),
+    }
+}
+
+impl Covered for Found {
+    fn coverage(&self, _: Ending) -> Coverage {
+        let unsearched = self.unsearched.iter().flatten().map(|one| match &one.folder {
+            Some(folder) => coverage::Gap::at(format!("{}/{folder}", one.mailbox), &one.code),
+            None => coverage::Gap::at(&one.mailbox, &one.code),
+        });
+        Coverage::listed(&self.messages)
+            .with(unsearched)
+            .out_of(self.unsearched_count.unwrap_or(0))
+            .lists(self.truncated, &[self.whole_list.as_ref()])
     }
 }
 

@@ -53,7 +53,15 @@ impl Kind {
 
     /// The name, as in the API.
     pub fn as_str(self) -> &'static str {
-        self.names().0
+        match self {
+            Kind::Isolation => "isolation",
+            Kind::Account => "account",
+            Kind::Process => "process",
+            Kind::Service => "service",
+            Kind::Key => "key",
+            Kind::File => "file",
+            Kind::Block => "block",
+        }
     }
 
     /// The kind of this name.
@@ -63,8 +71,8 @@ impl Kind {
 
     /// The kind that an action begins (true) or ends (false).
     pub fn of_action(action: &str) -> Option<(Kind, bool)> {
-        Kind::ALL.into_iter().find_map(|kind| {
-            let begins = crate::find(kind.names().1)?;
+        crate::all().iter().find_map(|begins| {
+            let kind = begins.containment()?.measure?;
             let is_begin = begins.name == action;
             (is_begin || begins.inverse == Some(action)).then_some((kind, is_begin))
         })
@@ -95,7 +103,10 @@ impl Kind {
 
     /// The action that ends a measure of this kind.
     pub fn inverse(self) -> &'static Action {
-        let inverse = crate::find(self.names().1).and_then(|begins| crate::find(begins.inverse?));
+        let inverse = crate::all().iter().find_map(|begins| {
+            let is_own = begins.containment()?.measure == Some(self);
+            crate::find(begins.inverse.filter(|_| is_own)?)
+        });
         inverse.expect("each kind is that of an action with an inverse")
     }
 
@@ -124,38 +135,5 @@ impl Kind {
             }
             Kind::Service | Kind::File | Kind::Process => return None,
         })
-    }
-
-    /// Its name, and the action that begins it.
-    fn names(self) -> (&'static str, &'static str) {
-        match self {
-            Kind::Isolation => ("isolation", "host.isolate"),
-            Kind::Account => ("account", "account.disable"),
-            Kind::Process => ("process", "process.pause"),
-            Kind::Service => ("service", "service.disable"),
-            Kind::Key => ("key", "ssh_key.remove"),
-            Kind::File => ("file", "file.quarantine"),
-            Kind::Block => ("block", "net.block"),
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::RunsOn;
-
-    /// Otherwise `cordon active` would not show a new action's work.
-    #[test]
-    fn kind_exists_for_every_action_on_hosts_that_has_an_inverse() {
-        for action in crate::all()
-            .iter()
-            .filter(|action| action.runs_on != RunsOn::Coordinator)
-        {
-            let Some(inverse) = action.inverse else { continue };
-            let (kind, is_begin) = Kind::of_action(action.name).expect(action.name);
-            assert!(is_begin && Kind::named(kind.as_str()) == Some(kind));
-            assert_eq!(Kind::of_action(inverse), Some((kind, false)));
-        }
     }
 }

@@ -1,57 +1,85 @@
 //! `net.*`: blocks addresses, in a host's firewall or over a connection.
 
 use std::net::IpAddr;
-use std::sync::OnceLock;
 
 use serde_json::{Value, json};
 use values::Kind;
 
-use crate::output::{outputs, returns};
+use crate::declaration::*;
+use crate::output::outputs;
 use crate::parameters::{Span, parameters};
 use crate::placement::connection;
 use crate::schema::{TEXT_LENGTH_MAX, about, duration, list, text};
-use crate::{Action, Impact, RunsOn};
 
 /// The form of an address or a network. [`parse_address`] checks the rest.
 pub(crate) const ADDRESS_PATTERN: &str = "^[0-9a-fA-F:.]{2,45}(/[0-9]{1,3})?$";
 
-pub(crate) const fn block() -> Action {
-    Action {
-        name: "net.block",
-        summary: "Blocks all traffic from and to an address or a network, for a time.",
-        success: "The block is in force. On a host it was read back from the kernel, which ends it by itself. On a host that only checks rules the task fails with `not_applied`.",
-        impact: Impact::Contain,
-        inverse: Some("net.unblock"),
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Either,
-        opt_in: false,
+pub static NET_BLOCK: Action = Action {
+    name: "net.block",
+    summary: "Blocks all traffic from and to an address or a network, for a time.",
+    success: "The block is in force. On a host it was read back from the kernel, which ends it by itself. On a host that only checks rules the task fails with `not_applied`.",
+    example: r#"{"address": "203.0.113.9", "ttl": "24h"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "blocked {}",
+        measure: Some(measure::Kind::Block),
+        restricts: Some(Asset::Address),
+        already_done: Some("was_blocked"),
+        ends_processes: false,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: Some("net.unblock"),
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 60_000,
-        parameters: Block::schema,
-        output: returns::<Blocked>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: Block::schema,
+    check: None,
+    output: returns_without_gaps::<Blocked>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn unblock() -> Action {
-    Action {
-        name: "net.unblock",
-        summary: "Ends a block. Does nothing if there is none.",
-        success: "Cordon no longer blocks the address. As an undo on a host, only the block by its own run ends: if other runs block the address too, `unblocked` is false, and `blocked_by` names them.",
-        impact: Impact::Contain,
-        inverse: None,
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Either,
-        opt_in: false,
+pub static NET_UNBLOCK: Action = Action {
+    name: "net.unblock",
+    summary: "Ends a block. Does nothing if there is none.",
+    success: "Cordon no longer blocks the address. As an undo on a host, only the block by its own run ends: if other runs block the address too, `unblocked` is false, and `blocked_by` names them.",
+    example: r#"{"address": "203.0.113.9"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "lifted the block of {}",
+    },
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Either,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 60_000,
-        parameters: Unblock::schema,
-        output: returns::<Unblocked>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::Forwarded(Forwarding::UNCHANGED),
+    parameters: Unblock::schema,
+    check: None,
+    output: returns_without_gaps::<Unblocked>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `net.block`.

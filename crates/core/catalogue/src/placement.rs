@@ -1,4 +1,4 @@
-//! Actions that run either on hosts or over a connection, and how the two uses differ.
+//! How an action uses connections, and how its use over a connection differs from that on hosts.
 
 use serde_json::Value;
 
@@ -7,6 +7,45 @@ use crate::{Action, RunsOn};
 
 /// The parameter that sends an action to another system.
 pub const CONNECTION: &str = "connection";
+
+/// The connections that an action uses on a coordinator.
+#[derive(Clone, Copy, Debug)]
+pub enum Connections {
+    /// None that a plan could check.
+    None,
+    /// These parameters name them, one or a list each. A plan warns of those that are missing.
+    Named(&'static [&'static str]),
+    /// [`CONNECTION`] names it. Without that, it is the only one that provides the action.
+    NamedOrOnlyProvider,
+    /// A connection gets the action as the playbook wrote it, so an integration can provide it.
+    Forwarded(Forwarding),
+}
+
+/// How an action that a connection provides differs from the same action on hosts.
+#[derive(Clone, Copy, Debug)]
+pub struct Forwarding {
+    /// The rules for its parameters on hosts.
+    pub on_hosts: Placement,
+    /// The rules for its parameters over a connection.
+    pub over_connection: Placement,
+    /// A JSON object with the required fields of the output that only mean something on hosts.
+    pub output_defaults: Option<&'static str>,
+}
+
+impl Forwarding {
+    /// Only [`CONNECTION`] differs.
+    pub const UNCHANGED: Forwarding = Forwarding {
+        on_hosts: Placement {
+            required: &[],
+            refused: &[CONNECTION],
+        },
+        over_connection: Placement {
+            required: &[CONNECTION],
+            refused: &[],
+        },
+        output_defaults: None,
+    };
+}
 
 /// What one place asks of the parameters, beyond their schema.
 #[derive(Clone, Copy, Debug)]
@@ -27,39 +66,22 @@ impl Action {
         }
     }
 
+    /// How a connection provides it, if one can.
+    pub fn forwarding(&self) -> Option<Forwarding> {
+        match self.connections {
+            Connections::Forwarded(forwarding) => Some(forwarding),
+            Connections::None | Connections::Named(_) | Connections::NamedOrOnlyProvider => None,
+        }
+    }
+
     /// The rules for its parameters on hosts.
     pub fn on_hosts(&self) -> Placement {
-        let (required, refused): (&[_], &[_]) = match self.name {
-            "backup.restore" => (&[], &[CONNECTION, "host"]),
-            "host.isolate" => (&["ttl"], &[CONNECTION, "device", "reason"]),
-            "host.release" => (&[], &[CONNECTION, "device"]),
-            _ => (&[], &[CONNECTION]),
-        };
-        Placement { required, refused }
+        self.forwarding().unwrap_or(Forwarding::UNCHANGED).on_hosts
     }
 
     /// The rules for its parameters over a connection.
     pub fn over_connection(&self) -> Placement {
-        let (required, refused): (&[_], &[_]) = match self.name {
-            "backup.restore" => (&[CONNECTION, "host"], &["repository", "outdated", "snapshots"]),
-            "host.isolate" => (
-                &[CONNECTION, "device"],
-                &["ttl", "allow", "confirm_within", "dry_run"],
-            ),
-            "host.release" => (&[CONNECTION, "device"], &["dry_run"]),
-            _ => (&[CONNECTION], &[]),
-        };
-        Placement { required, refused }
-    }
-
-    /// The output field that is true if a call changed nothing. A rollback skips the inverse of such a call.
-    pub fn found_already_done(&self) -> Option<&'static str> {
-        match self.name {
-            "account.disable" => Some("was_disabled"),
-            "host.isolate" => Some("was_isolated"),
-            "net.block" => Some("was_blocked"),
-            _ => None,
-        }
+        self.forwarding().unwrap_or(Forwarding::UNCHANGED).over_connection
     }
 }
 

@@ -1,73 +1,109 @@
 //! `process.*`: lists, dumps and ends processes.
 
-use std::sync::OnceLock;
-
 use serde_json::Value;
 
-use crate::output::{Gap, Schema, WholeList, outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{Gap, Schema, WholeList, outputs};
 use crate::parameters::{Missing, Size, choice, parameters};
 use crate::schema::{
     boolean, code, copies, count, found_path, given_file, glob, list, missing, path_base64, pid, sha256,
     size, some, text, truncated, whole_list,
 };
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn list_processes() -> Action {
-    Action {
-        name: "process.list",
-        summary: "Lists processes, with the start time and program that identify each.",
-        success: "Every process was checked, except those in `unseen` and what `truncated` left out. Without a process in the output, none fits. If the agent does not run as root and cannot see which programs run, a search by `exe` fails with `incomplete`, unless `missing: allow`.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static PROCESS_LIST: Action = Action {
+    name: "process.list",
+    summary: "Lists processes, with the start time and program that identify each.",
+    success: "Every process was checked, except those in `unseen` and what `truncated` left out. Without a process in the output, none fits. If the agent does not run as root and cannot see which programs run, a search by `exe` fails with `incomplete`, unless `missing: allow`.",
+    example: r#"{"exe": "/tmp/**", "with_hash": true}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 60_000,
-        parameters: List::schema,
-        output: returns::<Listed>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Child(Reuse::WithinRun),
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: List::schema,
+    check: None,
+    output: returns::<Listed>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn dump() -> Action {
-    Action {
-        name: "process.dump",
-        summary: "Copies the memory of a process into evidence, as an ELF core file.",
-        success: "The process was the one that was seen, and its memory is evidence, except the mappings that `skipped` names. It ran on meanwhile. Memory holds secrets, so on a host that demands signatures the task waits for them.",
-        impact: Impact::Collect,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static PROCESS_DUMP: Action = Action {
+    name: "process.dump",
+    summary: "Copies the memory of a process into evidence, as an ELF core file.",
+    success: "The process was the one that was seen, and its memory is evidence, except the mappings that `skipped` names. It ran on meanwhile. Memory holds secrets, so on a host that demands signatures the task waits for them.",
+    example: r#"{"pid": 4711, "start_ticks": 982211}"#,
+    levels: Levels::since(1),
+    impact: Impact::Collect,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 1_800_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: &["linux"],
-        default_timeout_ms: 1_800_000,
-        parameters: Dump::schema,
-        output: returns::<Dumped>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::Always,
+    }),
+    connections: Connections::None,
+    parameters: Dump::schema,
+    check: None,
+    output: returns::<Dumped>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn kill() -> Action {
-    Action {
-        name: "process.kill",
-        summary: "Ends processes if they are still the same: same start time and same program.",
-        success: "None of the processes runs any more. The signal ended those in `killed`; those in `gone` had ended before. The task fails if a process survives, and `refused` says why.",
-        impact: Impact::Destroy,
-        inverse: None,
-        idempotent: false,
-        urgent: true,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static PROCESS_KILL: Action = Action {
+    name: "process.kill",
+    summary: "Ends processes if they are still the same: same start time and same program.",
+    success: "None of the processes runs any more. The signal ended those in `killed`; those in `gone` had ended before. The task fails if a process survives, and `refused` says why.",
+    example: r#"{"processes": [{"pid": 4711, "start_ticks": 982211}], "signal": "KILL"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Destroy,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "ended the process {}",
+        measure: None,
+        restricts: None,
+        already_done: None,
+        ends_processes: true,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: None,
+    idempotent: false,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 60_000,
-        parameters: Kill::schema,
-        output: returns::<Killed>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Kill::schema,
+    check: None,
+    output: returns_without_gaps::<Killed>(),
+    schemas: OnceLock::new(),
+};
 
 choice! {
     /// How `process.kill` ends a process.
@@ -195,6 +231,22 @@ outputs! {
         killed: u64,
         gone: u64,
         refused: u64,
+    }
+}
+
+impl Covered for Dumped {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(1).paths(&self.skipped).cut(self.truncated)
+    }
+}
+
+impl Covered for Listed {
+    fn coverage(&self, _: Ending) -> Coverage {
+        let unseen = self.unseen.filter(|count| *count > 0);
+        let why = unseen.map(|count| format!("the programs of {count} processes could not be seen"));
+        Coverage::listed(&self.processes)
+            .with(why.map(|why| coverage::Gap::of_all("unseen", why)))
+            .lists(self.truncated, &[self.whole_list.as_ref()])
     }
 }
 

@@ -1,21 +1,21 @@
 //! `host.query`: reads one [table] of a host.
 
 use std::collections::BTreeMap;
-use std::sync::OnceLock;
 use std::time::Duration;
 
 use serde::de::Error;
 use serde::{Deserialize, Deserializer};
 use serde_json::{Value, json};
 
-use crate::output::{Gap, WholeList, outputs, returns};
+use crate::coverage::{Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{Gap, WholeList, outputs};
 use crate::parameters::{Missing, parameters};
 use crate::schema::{
     between, boolean, container, given_file, list, listing, map, missing, one_of, secrets, some, truncated,
     whole_list,
 };
 use crate::table::{self, TEXT_BYTES_MAX};
-use crate::{Action, Impact, RunsOn};
 
 /// The values of `include`: columns that are costly or private.
 pub const INCLUDE: &[&str] = &[
@@ -34,27 +34,43 @@ pub const PACK_LEVEL: u32 = 3;
 /// The name of the evidence with the rows of a task that has [`PACK`].
 pub const PACKED_ROWS: &str = "host.query/packed.jsonl";
 
+/// A process's environment may hold secrets.
+const WITH_ENVIRONMENT: Condition = Condition::Contains("include", "environment");
+
 /// The parameters that only some tables take.
 const OF_SOME_TABLES: [&str; 4] = ["paths", "depth", "changed_since", "container"];
 
-pub(crate) const fn query() -> Action {
-    Action {
-        name: "host.query",
-        summary: "Reads a table of the host, such as its sockets or processes. Runs no program of the host.",
-        success: "The table was read. If `complete` is false, `gaps` names what could not be read, or the table was too long. The task fails with `incomplete` if one of `paths` or the `container` could not be read, unless `missing: allow`.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static HOST_QUERY: Action = Action {
+    name: "host.query",
+    summary: "Reads a table of the host, such as its sockets or processes. Runs no program of the host.",
+    success: "The table was read. If `complete` is false, `gaps` names what could not be read, or the table was too long. The task fails with `incomplete` if one of `paths` or the `container` could not be read, unless `missing: allow`.",
+    example: r#"{"table": "mounts"}"#,
+    levels: Levels {
+        action: 1,
+        parameters: &[("pack", 3)],
+    },
+    impact: Impact::Observe,
+    impact_if: Some((WITH_ENVIRONMENT, Impact::Collect)),
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 900_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 900_000,
-        parameters: Query::schema,
-        output: returns::<Rows>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Child(Reuse::WithinRun),
+        needs: &[Protection::KeyAccess, Protection::Links],
+        sensitive: Sensitive::If(WITH_ENVIRONMENT),
+    }),
+    connections: Connections::None,
+    parameters: Query::schema,
+    check: Some(check),
+    output: returns::<Rows>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `host.query`.
@@ -96,6 +112,21 @@ outputs! {
     }
 }
 
+impl Covered for Rows {
+    fn coverage(&self, ending: Ending) -> Coverage {
+        let packed = self.whole_list.as_ref().filter(|_| self.rows.is_empty());
+        let coverage = Coverage::new(packed.map_or(self.rows.len() as u64, |list| list.entries))
+            .paths(&self.gaps)
+            .lists(self.truncated, &[self.whole_list.as_ref()])
+            .claimed(self.complete);
+        // In other tables the missing file is a source of rows, such as the history of logins.
+        match self.table == "files" {
+            true => coverage.without_empty_places(ending),
+            false => coverage,
+        }
+    }
+}
+
 /// The title of the schema of a [`Since`].
 pub(crate) const SINCE: &str = "time or duration";
 
@@ -129,13 +160,11 @@ impl<'de> Deserialize<'de> for Since {
 
 /// Whether this value of `include` copies what may be secret. The task's impact is then `collect`.
 pub fn copies_secrets(include: &Value) -> bool {
-    include
-        .as_array()
-        .is_some_and(|extras| extras.iter().any(|extra| extra == "environment"))
+    WITH_ENVIRONMENT.holds_for(include)
 }
 
 /// Finds parameters that do not fit the chosen table. The schema has accepted them.
-pub(crate) fn check(parameters: &Value) -> Vec<String> {
+fn check(parameters: &Value) -> Vec<String> {
     let Some(table) = parameters["table"].as_str().and_then(table::find) else {
         return Vec::new();
     };

@@ -59,14 +59,7 @@ impl Asset {
 impl Action {
     /// How it reaches hosts that are not among its targets, if it does.
     pub fn reach(&self) -> Option<Reach> {
-        match self.name {
-            "backup.restore" => Some(Reach::Device("host")),
-            "host.isolate" | "host.release" => Some(Reach::Device("device")),
-            "artifact.quarantine" | "artifact.release" | "file.scan" => Some(Reach::Evidence("artifact")),
-            "email.authenticate" | "email.parse" => Some(Reach::Evidence("message")),
-            "events.search" | "inventory.find" => Some(Reach::Fleet),
-            _ => None,
-        }
+        self.reach
     }
 
     /// The parameter that names the host which a call changes. The cluster's policy and scopes apply to that host.
@@ -79,12 +72,7 @@ impl Action {
 
     /// The kind of asset that it restricts. None for an action that ends a restriction.
     pub fn restricts(&self) -> Option<Asset> {
-        match self.name {
-            "account.disable" | "identity.revoke_sessions" | "ssh_key.remove" => Some(Asset::Account),
-            "mail.purge" => Some(Asset::Mailbox),
-            "net.block" => Some(Asset::Address),
-            _ => None,
-        }
+        self.containment()?.restricts
     }
 }
 

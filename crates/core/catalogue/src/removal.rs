@@ -1,17 +1,15 @@
 //! Actions that take an intruder's things out of use, and their inverses: files, units, cron lines, keys and processes.
 
-use std::sync::OnceLock;
-
 use serde_json::{Value, json};
 
-use crate::output::{ExactPath, Returns, Schema, outputs, returns};
+use crate::declaration::*;
+use crate::output::{ExactPath, Schema, outputs};
 use crate::parameters::{choice, parameters};
 use crate::process::{Gone, Refused, Target};
 use crate::schema::{
     PATH_LENGTH_MAX, TEXT_LENGTH_MAX, about, any_of, boolean, filled_text, given_file, list, pid, sha256,
     some, text,
 };
-use crate::{Action, Impact, RunsOn};
 
 /// The name of a unit that starts programs. Targets, mounts and slices hold the system together, and are left out.
 pub(crate) const UNIT_PATTERN: &str =
@@ -80,38 +78,6 @@ choice! {
     }
 }
 
-/// All of these actions contain, on Linux hosts, and may be repeated.
-const fn action(
-    (name, inverse): (&'static str, Option<&'static str>),
-    summary: &'static str,
-    success: &'static str,
-    default_timeout_ms: u64,
-    parameters: fn() -> Value,
-    output: Returns,
-) -> Action {
-    Action {
-        name,
-        summary,
-        success,
-        impact: Impact::Contain,
-        inverse,
-        idempotent: true,
-        urgent: true,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
-        platforms: &["linux"],
-        default_timeout_ms,
-        parameters,
-        output,
-        schemas: OnceLock::new(),
-    }
-}
-
-const fn on_all_platforms(mut action: Action) -> Action {
-    action.platforms = crate::PLATFORMS;
-    action
-}
-
 /// The `unit` that stands for a service of Windows. As in systemd, `\x20` is a space.
 pub fn unit_of_service(name: &str) -> String {
     let spell = |byte: u8| match byte.is_ascii_alphanumeric() || b":_.-".contains(&byte) {
@@ -134,96 +100,282 @@ pub fn service_of_unit(unit: &str) -> Option<String> {
     String::from_utf8(name).ok()
 }
 
-pub(crate) const fn quarantine_file() -> Action {
-    let mut quarantine = action(
-        ("file.quarantine", Some("file.restore")),
-        "Takes a file or a link out of reach, if it is still the same, and keeps it as evidence.",
-        "The path is gone, or with `only` that trait. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
-        900_000,
-        || any_of(Quarantine::schema(), &[&["sha256"], &["target"]]),
-        returns::<Quarantined>(),
-    );
+pub static FILE_QUARANTINE: Action = Action {
+    name: "file.quarantine",
+    summary: "Takes a file or a link out of reach, if it is still the same, and keeps it as evidence.",
+    success: "The path is gone, or with `only` that trait. The agent keeps the file with its attributes, and its content is evidence. Processes that run it go on.",
+    example: r#"{"path": "/tmp/.x", "sha256": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}"#,
+    levels: Levels {
+        action: 1,
+        parameters: &[("only", 3)],
+    },
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "quarantined {}",
+        measure: Some(measure::Kind::File),
+        restricts: None,
+        already_done: None,
+        ends_processes: false,
+        keeps_evidence: true,
+    }),
+    reach: None,
+    inverse: Some("file.restore"),
+    idempotent: true,
     // It uploads evidence, which must not hold up an isolation.
-    quarantine.urgent = false;
-    quarantine
-}
+    urgent: false,
+    default_timeout_ms: 900_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: &["linux"],
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::IfRemovesSystemFile("path"),
+    }),
+    connections: Connections::None,
+    parameters: || any_of(Quarantine::schema(), &[&["sha256"], &["target"]]),
+    check: None,
+    output: returns_without_gaps::<Quarantined>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn restore_file() -> Action {
-    action(
-        ("file.restore", None),
-        "Puts a quarantined file back. Never replaces another file.",
-        "The file is back with its bytes, owner, mode, times and attributes. As an undo, only its own run's order ends: if the file stays in quarantine, `restored` is false, and `held_by` names the other runs.",
-        900_000,
-        || any_of(Restore::schema(), &[&["sha256"], &["target"]]),
-        returns::<Restored>(),
-    )
-}
+pub static FILE_RESTORE: Action = Action {
+    name: "file.restore",
+    summary: "Puts a quarantined file back. Never replaces another file.",
+    success: "The file is back with its bytes, owner, mode, times and attributes. As an undo, only its own run's order ends: if the file stays in quarantine, `restored` is false, and `held_by` names the other runs.",
+    example: r#"{"path": "/tmp/.x", "sha256": "9f86d081884c7d659a2feaa0c55ad015a3bf4f1b2b0b822cd15d6c15b0f00a08"}"#,
+    levels: Levels {
+        action: 1,
+        parameters: &[("only", 3)],
+    },
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes { verb: "put back {}" },
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 900_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: &["linux"],
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: || any_of(Restore::schema(), &[&["sha256"], &["target"]]),
+    check: None,
+    output: returns_without_gaps::<Restored>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn disable_service() -> Action {
-    on_all_platforms(action(
-        ("service.disable", Some("service.enable")),
-        "Stops and masks a systemd unit, disables a service of Windows, or takes a line out of a crontab or a shell's profile.",
-        "The unit does not run and cannot be started, or the crontab no longer has the line. A cron job that runs goes on.",
-        180_000,
-        || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
-        returns::<ServiceDisabled>(),
-    ))
-}
+pub static SERVICE_DISABLE: Action = Action {
+    name: "service.disable",
+    summary: "Stops and masks a systemd unit, disables a service of Windows, or takes a line out of a crontab or a shell's profile.",
+    success: "The unit does not run and cannot be started, or the crontab no longer has the line. A cron job that runs goes on.",
+    example: r#"{"unit": "updater.service"}"#,
+    levels: Levels {
+        action: 1,
+        parameters: &[("secrets", 3)],
+    },
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "disabled {}",
+        measure: Some(measure::Kind::Service),
+        restricts: None,
+        already_done: None,
+        ends_processes: true,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: Some("service.enable"),
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 180_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: crate::PLATFORMS,
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
+    check: None,
+    output: returns_without_gaps::<ServiceDisabled>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn enable_service() -> Action {
-    on_all_platforms(action(
-        ("service.enable", None),
-        "Puts back a unit or a cron line that Cordon disabled.",
-        "The unit is unmasked, and runs if it ran before; or the line is in its crontab. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
-        180_000,
-        || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
-        returns::<Restored>(),
-    ))
-}
+pub static SERVICE_ENABLE: Action = Action {
+    name: "service.enable",
+    summary: "Puts back a unit or a cron line that Cordon disabled.",
+    success: "The unit is unmasked, and runs if it ran before; or the line is in its crontab. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
+    example: r#"{"unit": "updater.service"}"#,
+    levels: Levels {
+        action: 1,
+        parameters: &[("secrets", 3)],
+    },
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes { verb: "enabled {}" },
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 180_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: crate::PLATFORMS,
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: || any_of(Service::schema(), &[&["unit"], &["path", "text"]]),
+    check: None,
+    output: returns_without_gaps::<Restored>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn remove_key() -> Action {
-    action(
-        ("ssh_key.remove", Some("ssh_key.restore")),
-        "Removes a key from an account's authorised keys. Open sessions go on.",
-        "None of the account's files of authorised keys has the key.",
-        60_000,
-        Key::schema,
-        returns::<KeyRemoved>(),
-    )
-}
+pub static SSH_KEY_REMOVE: Action = Action {
+    name: "ssh_key.remove",
+    summary: "Removes a key from an account's authorised keys. Open sessions go on.",
+    success: "None of the account's files of authorised keys has the key.",
+    example: r#"{"user": "deploy", "fingerprint": "SHA256:n4bQgYhMfWWaL+qgxVrQFaO/TxsrC4Is0V1sFbDwCgg"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "removed an SSH key of {}",
+        measure: Some(measure::Kind::Key),
+        restricts: Some(Asset::Account),
+        already_done: None,
+        ends_processes: false,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: Some("ssh_key.restore"),
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: &["linux"],
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Key::schema,
+    check: None,
+    output: returns_without_gaps::<KeyRemoved>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn restore_key() -> Action {
-    action(
-        ("ssh_key.restore", None),
-        "Puts back a key that Cordon removed, with its options.",
-        "The key's lines are in their files. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
-        60_000,
-        Key::schema,
-        returns::<Restored>(),
-    )
-}
+pub static SSH_KEY_RESTORE: Action = Action {
+    name: "ssh_key.restore",
+    summary: "Puts back a key that Cordon removed, with its options.",
+    success: "The key's lines are in their files. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
+    example: r#"{"user": "deploy", "fingerprint": "SHA256:n4bQgYhMfWWaL+qgxVrQFaO/TxsrC4Is0V1sFbDwCgg"}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "put back an SSH key of {}",
+    },
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: &["linux"],
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Key::schema,
+    check: None,
+    output: returns_without_gaps::<Restored>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn pause() -> Action {
-    on_all_platforms(action(
-        ("process.pause", Some("process.resume")),
-        "Stops processes without ending them, if they are still the same. Their memory stays.",
-        "The processes in `paused` are stopped; those in `gone` had ended before. The task does not succeed if one runs on, and `refused` says why.",
-        60_000,
-        Pause::schema,
-        returns::<Paused>(),
-    ))
-}
+pub static PROCESS_PAUSE: Action = Action {
+    name: "process.pause",
+    summary: "Stops processes without ending them, if they are still the same. Their memory stays.",
+    success: "The processes in `paused` are stopped; those in `gone` had ended before. The task does not succeed if one runs on, and `refused` says why.",
+    example: r#"{"processes": [{"pid": 4711, "start_ticks": 982211}]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Contains(Containment {
+        verb: "paused the process {}",
+        measure: Some(measure::Kind::Process),
+        restricts: None,
+        already_done: None,
+        ends_processes: false,
+        keeps_evidence: false,
+    }),
+    reach: None,
+    inverse: Some("process.resume"),
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: crate::PLATFORMS,
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[Protection::KeyAccess],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Pause::schema,
+    check: None,
+    output: returns_without_gaps::<Paused>(),
+    schemas: OnceLock::new(),
+};
 
-pub(crate) const fn resume() -> Action {
-    on_all_platforms(action(
-        ("process.resume", None),
-        "Lets processes that Cordon paused go on, and the children that it paused with them.",
-        "The processes are as before the pause, or have ended. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
-        60_000,
-        Resume::schema,
-        returns::<Restored>(),
-    ))
-}
+pub static PROCESS_RESUME: Action = Action {
+    name: "process.resume",
+    summary: "Lets processes that Cordon paused go on, and the children that it paused with them.",
+    success: "The processes are as before the pause, or have ended. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
+    example: r#"{"processes": [{"pid": 4711, "start_ticks": 982211}]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Contain,
+    impact_if: None,
+    effect: Effect::Changes {
+        verb: "resumed the process {}",
+    },
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: true,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
+        platforms: crate::PLATFORMS,
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: Resume::schema,
+    check: None,
+    output: returns_without_gaps::<Restored>(),
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `file.quarantine`.

@@ -1,33 +1,53 @@
 //! `scan.*`: scans the contents of files and the memory of processes.
 
-use std::sync::OnceLock;
-
-use crate::output::{ExactPath, Gap, WholeList, outputs, returns};
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{ExactPath, Gap, WholeList, outputs};
 use crate::parameters::{Missing, Size, parameters};
 use crate::schema::{
     RULES_LENGTH_MAX, any_of, between, code, count, filled_text, found_path, given_file, glob, globs, list,
     missing, pid, secrets, sha256, size, some, text, truncated, whole_list,
 };
-use crate::{Action, Impact, RunsOn};
 
-pub(crate) const fn yara() -> Action {
-    Action {
-        name: "scan.yara",
-        summary: "Scans files and the memory of processes with YARA rules, in a child process with limits.",
-        success: "Every root was searched. At least one file was scanned, unless the roots are empty folders, and at least one process if `processes` is given. `skipped` and `truncated` say what was left out. Otherwise the task fails with `incomplete`, unless `missing: allow`.",
-        impact: Impact::Observe,
-        inverse: None,
-        idempotent: true,
-        urgent: false,
-        runs_on: RunsOn::Agent,
-        opt_in: false,
+pub static SCAN_YARA: Action = Action {
+    name: "scan.yara",
+    summary: "Scans files and the memory of processes with YARA rules, in a child process with limits.",
+    success: "Every root was searched. At least one file was scanned, unless the roots are empty folders, and at least one process if `processes` is given. `skipped` and `truncated` say what was left out. Otherwise the task fails with `incomplete`, unless `missing: allow`.",
+    example: r#"{"rules": "rule miner { strings: $a = \"stratum+tcp\" condition: $a }", "roots": ["/tmp"]}"#,
+    levels: Levels::since(1),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 1_800_000,
+    runs_on: RunsOn::Agent,
+    agent: Some(OnAgent {
         platforms: crate::PLATFORMS,
-        default_timeout_ms: 1_800_000,
-        parameters: || any_of(Yara::schema(), &[&["roots"], &["processes"]]),
-        output: returns::<Scanned>(),
-        schemas: OnceLock::new(),
-    }
-}
+        consent: Consent::ByDefault,
+        runs_in: RunsIn::Agent,
+        needs: &[
+            Protection::KeyAccess,
+            Protection::Links,
+            Protection::ScannerLimits,
+        ],
+        sensitive: Sensitive::No,
+    }),
+    connections: Connections::None,
+    parameters: || any_of(Yara::schema(), &[&["roots"], &["processes"]]),
+    check: None,
+    output: Returns {
+        promise: Some(Promise {
+            fields: &["processes"],
+            if_any: &["processes"],
+            unless: &[],
+        }),
+        ..returns::<Scanned>()
+    },
+    schemas: OnceLock::new(),
+};
 
 parameters! {
     /// The parameters of `scan.yara`.
@@ -124,5 +144,21 @@ outputs! {
         name: String => text(256),
         /// Why it was not scanned.
         code: String => code(),
+    }
+}
+
+impl Covered for Scanned {
+    fn coverage(&self, ending: Ending) -> Coverage {
+        let processes = self.processes.as_ref();
+        let skipped = processes.into_iter().flat_map(|processes| &processes.skipped);
+        let in_memory = processes.and_then(|processes| processes.whole_list.as_ref());
+        Coverage::new(
+            self.scanned
+                .saturating_add(processes.map_or(0, |processes| processes.scanned)),
+        )
+        .paths(&self.skipped)
+        .with(skipped.map(|one| coverage::Gap::at(format!("process {} ({})", one.pid, one.name), &one.code)))
+        .lists(self.truncated, &[self.whole_list.as_ref(), in_memory])
+        .of_search(ending)
     }
 }

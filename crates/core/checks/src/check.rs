@@ -89,7 +89,7 @@ impl Check {
         })?;
         if let Some(mut with) = tree["with"].as_object().cloned() {
             with.insert("table".into(), table.name.into());
-            let query = catalogue::find("host.query").expect("the catalogue declares it");
+            let query = &catalogue::HOST_QUERY;
             let mut with = Value::Object(with);
             if let Some(paths) = with.get_mut("paths") {
                 catalogue::canonical(&query.parameters_schema()["properties"]["paths"], paths);

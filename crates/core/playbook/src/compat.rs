@@ -3,9 +3,11 @@
 //! The format's number is in the manifest's hash, by which runs and published playbooks name it. To keep that hash
 //! stable, a playbook compiles to the lowest format that has all of its features.
 
+use std::collections::BTreeMap;
+
 use catalogue::findings::{CHECK, JUDGE};
 
-use crate::manifest::{FORMAT, FanOut, Kind, Manifest, Step};
+use crate::manifest::{FORMAT, FanOut, Kind, Manifest, Step, Template};
 
 /// The format for playbooks that do not read `coverage`, and check no hosts.
 pub(crate) const FORMAT_NOTIFIED: u32 = 6;
@@ -73,10 +75,7 @@ fn format_of(step: &Step) -> u32 {
     let in_groups = strategy.has_groups();
     match &step.kind {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
-        Kind::Do { action, .. } if action == CHECK || action == JUDGE || action == "alert.raise" => FORMAT,
-        Kind::Do { action, with } if action.starts_with("file.") && with.contains_key("only") => FORMAT,
-        Kind::Do { action, with } if action == "host.query" && with.contains_key("pack") => FORMAT,
-        Kind::Do { action, with } if action.starts_with("service.") && with.contains_key("secrets") => FORMAT,
+        Kind::Do { action, with } if level_of(action, with) > 1 => FORMAT,
         Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
         _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {
             FORMAT_COUNTED
@@ -85,6 +84,11 @@ fn format_of(step: &Step) -> u32 {
         _ if step.follows() => FORMAT_FOLLOWED,
         _ => FORMAT_WHOLE,
     }
+}
+
+/// The feature level whose coordinators know an action with these parameters.
+fn level_of(action: &str, with: &BTreeMap<String, Template>) -> u32 {
+    catalogue::find(action).map_or(1, |action| action.levels.needed(|name| with.contains_key(name)))
 }
 
 #[cfg(test)]

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::{Action, Impact, Output, Reach};
+use catalogue::{Action, Impact, Output};
 use engine::Timestamp;
 use engine::id::AgentId;
 use serde_json::{Map, Value, json};
@@ -32,11 +32,7 @@ pub(crate) struct Change {
 /// Whether a task holds an attacker back. A release, a restore, or a mark on Cordon's own evidence does not. Nobody
 /// knows what a program does, and a child run has tasks of its own.
 pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
-    let is_other =
-        |known: &Action| known.undoes_another() || matches!(known.reach(), Some(Reach::Evidence(_)));
-    impact >= Impact::Contain
-        && !matches!(action, "backup.restore" | "host.run")
-        && !catalogue::find(action).is_none_or(is_other)
+    impact >= Impact::Contain && catalogue::find(action).and_then(Action::containment).is_some()
 }
 
 /// False if the output of a task that succeeded says that nothing changed.

@@ -1,6 +1,6 @@
 //! The changes that runs made, in plain words.
 
-use catalogue::{Impact, Output, Reach};
+use catalogue::{Action, Impact, Output};
 use engine::Timestamp;
 use serde_json::Value;
 
@@ -11,31 +11,6 @@ use crate::text::{Names, Text, count, list, name, quote_if_any, say, say_if_any,
 
 /// A sentence has one time. So a change after a longer pause gets a sentence of its own.
 const MERGED_GAP_MS_MAX: u64 = 300_000;
-
-/// What each action did. `{}` stands for its objects. An action without one is about its hosts.
-const VERBS: [(&str, &str); 21] = [
-    ("account.disable", "disabled the account {}"),
-    ("account.enable", "enabled the account {}"),
-    ("backup.restore", "restored a backup on"),
-    ("file.quarantine", "quarantined {}"),
-    ("file.restore", "put back {}"),
-    ("host.isolate", "isolated"),
-    ("host.release", "ended the isolation of"),
-    ("host.run", "ran the program {}"),
-    ("http.call", "changed a setting in {}"),
-    ("identity.revoke_sessions", "ended the sessions of {}"),
-    ("mail.purge", "removed the mail from the mailboxes of {}"),
-    ("mail.restore", "put the mail back into the mailboxes of {}"),
-    ("net.block", "blocked {}"),
-    ("net.unblock", "lifted the block of {}"),
-    ("process.kill", "ended the process {}"),
-    ("process.pause", "paused the process {}"),
-    ("process.resume", "resumed the process {}"),
-    ("service.disable", "disabled {}"),
-    ("service.enable", "enabled {}"),
-    ("ssh_key.remove", "removed an SSH key of {}"),
-    ("ssh_key.restore", "put back an SSH key of {}"),
-];
 
 /// Tasks that one party did in a row, with the same action, reason and approvers.
 #[derive(Clone, Debug)]
@@ -56,10 +31,9 @@ pub(crate) struct Deed {
 
 /// Whether a step changes hosts or other systems. Cordon's own evidence is neither.
 pub(crate) fn is_change(step: &StepRecord) -> bool {
-    let is_outside = |action: &catalogue::Action| !matches!(action.reach(), Some(Reach::Evidence(_)));
     matches!(step.role, Role::Action | Role::Undo)
         && step.impact >= Impact::Contain
-        && catalogue::find(&step.action).is_some_and(is_outside)
+        && catalogue::find(&step.action).and_then(Action::verb).is_some()
 }
 
 /// Whether a task only checked that it could make its change.
@@ -92,7 +66,7 @@ impl Deed {
             Deed::of_step(by, step),
             Output::read(&step.action, &parsed(&task.output)).ok(),
         );
-        let device = catalogue::find(&step.action).and_then(catalogue::Action::device_parameter);
+        let device = catalogue::find(&step.action).and_then(Action::device_parameter);
         let device = device
             .and_then(|field| parameters[field].as_str())
             .map(str::to_owned);
@@ -105,7 +79,9 @@ impl Deed {
             hosts: Names::from_iter(task.host.as_ref().map(ToString::to_string).or(device)),
             caveat: match step.action.as_str() {
                 // Only the playbook knows what a request means.
-                "http.call" => say(" Its step is called {}.", [name(&step.name)]),
+                action if action == catalogue::HTTP_CALL.name => {
+                    say(" Its step is called {}.", [name(&step.name)])
+                }
                 _ => match &output {
                     Some(output) => held(is_held(output)) + caveat(output),
                     None if task.output.as_deref().is_none_or(|text| text == LEFT_OUT) => Text::default(),
@@ -117,9 +93,9 @@ impl Deed {
     }
 
     pub fn sentence(&self) -> Text {
-        let verb = VERBS.iter().find(|(action, _)| *action == self.action);
+        let verb = catalogue::find(&self.action).and_then(Action::verb);
         let on_hosts = say_if_any(" on {}", &self.hosts);
-        let done = match verb.map(|(_, verb)| (*verb, verb.contains("{}"))) {
+        let done = match verb.map(|verb| (verb, verb.contains("{}"))) {
             Some((verb, true)) if !self.objects.is_empty() => say(verb, [list(&self.objects)]) + on_hosts,
             Some((verb, false)) if !self.hosts.is_empty() => say("{} {}", [words(verb), list(&self.hosts)]),
             _ => say("carried out {}{}", [name(&self.action), on_hosts]),
@@ -227,21 +203,5 @@ fn counted(sentence: &'static str, number: u64, one: &'static str, many: &'stati
     match number {
         0 => Text::default(),
         _ => say(sentence, [count(number as usize, one, many)]),
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    /// Otherwise the first page would name a new action as programs do.
-    #[test]
-    fn deeds_have_a_verb_for_every_action_that_changes_something() {
-        let changing = catalogue::all().iter().filter(|action| {
-            action.impact >= Impact::Contain && !matches!(action.reach(), Some(Reach::Evidence(_)))
-        });
-        let mut actions = Vec::from_iter(changing.map(|action| action.name));
-        actions.sort_unstable();
-        assert_eq!(actions, VERBS.map(|(action, _)| action));
     }
 }

@@ -259,6 +259,8 @@ impl Recorder<'_> {
     }
 
     fn role(&self, step: u16, impact: Impact) -> Role {
+        let keeps_incident =
+            |action: &catalogue::Action| matches!(action.effect, catalogue::Effect::KeepsIncident);
         match &self.run.declared(step).kind {
             _ if self.run.undoes(step).is_some() => Role::Undo,
             Kind::Score { rules } => Role::Score(rules.clone()),
@@ -272,7 +274,9 @@ impl Recorder<'_> {
                 )
             }
             Kind::Ask { .. } => Role::Decision(Some("answered by a person".into())),
-            Kind::Do { action, .. } if action.starts_with("incident.") => Role::Bookkeeping,
+            Kind::Do { action, .. } if catalogue::find(action).is_some_and(keeps_incident) => {
+                Role::Bookkeeping
+            }
             Kind::Do { .. } | Kind::WaitEvent { .. } if impact < Impact::Contain => Role::Finding,
             _ => Role::Action,
         }

@@ -50,7 +50,7 @@ impl RunRows<'_> {
         let steps = run
             .steps
             .iter()
-            .filter(|step| step.action != "incident.report" || step.status.is_end());
+            .filter(|step| step.action != catalogue::INCIDENT_REPORT.name || step.status.is_end());
         let is_finishing = !run.status.is_end() && steps.clone().all(|step| step.status.is_end());
         self.trigger(if is_finishing {
             "finishing"
@@ -398,7 +398,7 @@ pub(crate) fn parsed(json: &Option<Arc<str>>) -> Value {
 
 /// The address that the task blocked in a system that keeps no timeout, unless a later task of the run ended the block.
 fn endless_block(steps: &[StepRecord], step: &StepRecord, task: &TaskRecord) -> Option<String> {
-    if step.action != "net.block" || task.host.is_some() {
+    if step.action != catalogue::NET_BLOCK.name || task.host.is_some() {
         return None;
     }
     let block = Blocked::from_json(&parsed(&task.output)).ok()?;
@@ -412,7 +412,7 @@ fn endless_block(steps: &[StepRecord], step: &StepRecord, task: &TaskRecord) -> 
     let blocked = place(step, task);
     let is_lifted = steps
         .iter()
-        .filter(|step| step.action == "net.unblock")
+        .filter(|step| step.action == catalogue::NET_UNBLOCK.name)
         .any(|step| {
             step.tasks.iter().any(|unblock| {
                 unblock.status == TaskStatus::Succeeded

@@ -9,29 +9,11 @@ use serde_json::{Map, Value, json};
 /// The action behind `cordon connection test`.
 pub const PREFLIGHT: &str = "preflight";
 
-/// The actions that reach a connection as the playbook wrote them.
-const FORWARDED: &[&str] = &[
-    "account.disable",
-    "account.enable",
-    "backup.restore",
-    "host.isolate",
-    "host.release",
-    "identity.revoke_sessions",
-    "inventory.find",
-    "mail.purge",
-    "mail.restore",
-    "mail.search",
-    "net.block",
-    "net.unblock",
-];
-
 static ALL: LazyLock<Vec<Contract>> = LazyLock::new(|| {
-    let forwarded = FORWARDED.iter().filter_map(|name| catalogue::find(name));
-    let mut all: Vec<Contract> = forwarded
-        .map(Contract::forwarded)
-        .chain(lookups())
-        .chain(messages())
-        .collect();
+    let forwarded = catalogue::all()
+        .iter()
+        .filter_map(|action| Some(Contract::forwarded(action, action.forwarding()?)));
+    let mut all: Vec<Contract> = forwarded.chain(lookups()).chain(messages()).collect();
     all.sort_by_key(|contract| contract.name);
     all
 });
@@ -93,8 +75,8 @@ impl Contract {
         }
     }
 
-    fn forwarded(action: &'static catalogue::Action) -> Contract {
-        let placement = action.over_connection();
+    fn forwarded(action: &'static catalogue::Action, forwarding: catalogue::Forwarding) -> Contract {
+        let placement = forwarding.over_connection;
         let mut parameters = action.parameters_schema().clone();
         let required = required_fields(&parameters).chain(placement.required.iter().copied());
         let required: std::collections::BTreeSet<_> = required.filter(|name| *name != "connection").collect();
@@ -107,15 +89,9 @@ impl Contract {
         } else {
             Effect::Changes
         };
-        let defaults = match action.name {
-            "host.isolate" => {
-                json!({"lease_until_ms": 0, "allowed": [], "connections_cut": 0, "ruleset_sha256": ""})
-            }
-            "host.release" => json!({"foreign_edits": []}),
-            _ => Value::Null,
-        };
+        let defaults = forwarding.output_defaults.unwrap_or("{}");
         Contract {
-            output_defaults: defaults.as_object().cloned().unwrap_or_default(),
+            output_defaults: serde_json::from_str(defaults).expect("the catalogue's tests read them"),
             ..Contract::new(action.name, effect, parameters, action.output_schema().clone())
         }
     }
@@ -272,7 +248,6 @@ mod tests {
     #[test]
     fn every_contract_has_valid_schemas_and_is_documented() {
         let page = include_str!("../../../../docs/reference/integrations.md");
-        assert!(FORWARDED.iter().all(|name| Contract::find(name).is_some()));
         for contract in Contract::all() {
             assert!(
                 contract.check_parameters(&json!(1)).is_err() && contract.check_output(&json!(1)).is_err()

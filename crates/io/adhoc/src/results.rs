@@ -6,9 +6,8 @@ use std::{
 };
 
 use catalogue::{
-    Action,
+    Action, Output,
     coverage::{self, Coverage, Gap},
-    output::Output,
     table::Table,
 };
 use client::{
@@ -154,7 +153,7 @@ impl Results {
             return Err(invalid(what, format!("name one of them: {}", names.join(", "))));
         }
         let view = match &run.steps[..] {
-            [step] if step.action == "host.query" => narrowed(&inputs[VIEW_INPUT], view),
+            [step] if step.action == catalogue::HOST_QUERY.name => narrowed(&inputs[VIEW_INPUT], view),
             _ => view.clone(),
         };
         let is_waiting = steps.iter().any(|step| step.tasks.waiting > 0);
@@ -577,7 +576,7 @@ fn columns_and_filter(
 
 /// The table of a step of `host.query`, if all its tasks read the same one.
 fn queried_table(action: &Action, answers: &[Answer], inputs: &Value) -> Option<&'static Table> {
-    if action.name != "host.query" {
+    if action.name != catalogue::HOST_QUERY.name {
         return None;
     }
     let table_of = |answer: &Answer| match Output::read(action.name, &answer.output) {

@@ -70,7 +70,7 @@ impl ModuleConfig for Config {
 #[async_trait]
 impl Connector for Clamd {
     fn provides(&self, action: &str) -> bool {
-        action == "file.scan"
+        action == catalogue::FILE_SCAN.name
     }
 
     async fn call(&self, _: &Call<'_>) -> Result<Value, CallError> {

@@ -144,7 +144,7 @@ impl Config {
 #[async_trait]
 impl Connector for Postgres {
     fn provides(&self, action: &str) -> bool {
-        action == "events.search"
+        action == catalogue::EVENTS_SEARCH.name
     }
 
     async fn call(&self, call: &Call<'_>) -> Result<Value, CallError> {

@@ -9,8 +9,9 @@ mod tests;
 use serde::Serialize;
 use serde_json::{Value, json};
 
+pub(crate) use self::outputs::is_cut;
 use crate::schema::{boolean, code, count, found_path, listing, object};
-use crate::{Impact, Output};
+use crate::{Action, Impact};
 
 /// The feature level from which playbooks may read `coverage`.
 pub const LEVEL: u32 = 3;
@@ -23,6 +24,15 @@ pub const TRUNCATED: &str = "truncated";
 pub const NOT_LISTED: &str = "not_listed";
 /// The code of a kind of indicator that was compared with nothing.
 pub const KIND_NOT_SEARCHED: &str = "kinds_not_searched";
+/// The code of a provider that gave no answer.
+pub(crate) const UNANSWERED: &str = "unanswered";
+/// The code of a gap for which the answer gives no code.
+pub(crate) const INCOMPLETE: &str = "incomplete";
+
+/// An output that says what its action read and left out.
+pub(crate) trait Covered {
+    fn coverage(&self, ending: Ending) -> Coverage;
+}
 
 /// What one task covered.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -73,7 +83,7 @@ impl Gap {
         }
     }
 
-    fn at(place: impl Into<String>, code: &str) -> Gap {
+    pub(crate) fn at(place: impl Into<String>, code: &str) -> Gap {
         Gap {
             place: place.into(),
             ..Gap::of_all(code, code)
@@ -84,12 +94,12 @@ impl Gap {
 impl Coverage {
     /// The coverage of a task of this action. `output` is null if it has none. Long lists count as read whole.
     pub fn of(action: &str, output: &Value, ending: Ending) -> Coverage {
-        let coverage = match output {
-            Value::Null if only_reads(action) => Coverage::unanswered(),
+        let coverage = match (crate::find(action).filter(|action| may_have_gaps(action)), output) {
+            (Some(action), Value::Null) if action.impact <= Impact::Collect => Coverage::unanswered(),
             // A probe or a person can confirm a change without an output.
-            _ if output.is_null() || !Coverage::applies_to(action) => Coverage::new(0),
-            _ => match Output::read(action, output) {
-                Ok(output) => outputs::derive(&output, ending),
+            (None, _) | (_, Value::Null) => Coverage::new(0),
+            (Some(action), _) => match action.output.coverage_of(output, ending) {
+                Ok(coverage) => coverage,
                 // Agents send this with an error.
                 Err(_)
                     if ending == Ending::Unfinished
@@ -118,11 +128,7 @@ impl Coverage {
 
     /// Whether a task of this action may have gaps although it succeeded.
     pub fn applies_to(action: &str) -> bool {
-        only_reads(action)
-            || matches!(
-                action,
-                "backup.restore" | "host.isolate" | "host.run" | "http.call"
-            )
+        crate::find(action).is_some_and(may_have_gaps)
     }
 
     pub fn is_complete(&self) -> bool {
@@ -152,7 +158,7 @@ impl Coverage {
         )
     }
 
-    fn new(read: u64) -> Coverage {
+    pub(crate) fn new(read: u64) -> Coverage {
         Coverage {
             complete: true,
             read,
@@ -160,13 +166,13 @@ impl Coverage {
         }
     }
 
-    fn with(mut self, gaps: impl IntoIterator<Item = Gap>) -> Coverage {
+    pub(crate) fn with(mut self, gaps: impl IntoIterator<Item = Gap>) -> Coverage {
         self.gaps.extend(gaps);
         self.complete = self.gaps.is_empty();
         self
     }
 }
 
-fn only_reads(action: &str) -> bool {
-    crate::find(action).is_some_and(|action| action.impact <= Impact::Collect)
+fn may_have_gaps(action: &Action) -> bool {
+    action.impact <= Impact::Collect || action.output.coverage.is_some()
 }

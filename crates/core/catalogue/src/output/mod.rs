@@ -13,82 +13,9 @@ use serde_json::Value;
 pub(crate) use self::declare::{Schema, outputs};
 pub use self::json::{Json, ReadError};
 pub use self::path::ExactPath;
+use crate::coverage::{Coverage, Covered, Ending};
+pub use crate::list::Output;
 use crate::schema::{code, sha256};
-use crate::{
-    account, alert, artifact, backup, email, events, file, findings, host, http, identity, incident,
-    indicators, intel, inventory, mail, net, process, query, removal, scan,
-};
-
-macro_rules! any_output {
-    ($($variant:ident($type:ty),)+) => {
-        /// The output of any action. Actions that return the same type share a variant.
-        #[derive(Clone, Debug, PartialEq)]
-        pub enum Output {
-            $($variant($type),)+
-        }
-
-        impl Output {
-            /// The output as it is sent and stored.
-            pub fn to_json(&self) -> Value {
-                match self {
-                    $(Output::$variant(output) => output.to_json(),)+
-                }
-            }
-        }
-
-        $(impl From<$type> for Output {
-            fn from(output: $type) -> Output {
-                Output::$variant(output)
-            }
-        })+
-    };
-}
-
-any_output! {
-    AccountDisable(account::Disabled),
-    AccountEnable(account::Enabled),
-    AlertRaise(alert::Raised),
-    Artifact(artifact::Marked),
-    BackupPlan(backup::Planned),
-    BackupRestore(backup::Restored),
-    CheckJudge(findings::Judged),
-    EmailAuthenticate(email::Authenticated),
-    EmailParse(email::Parsed),
-    EventsSearch(events::Found),
-    FileCollect(file::Collected),
-    FileFind(file::Found),
-    FileHash(file::Hashed),
-    FileQuarantine(removal::Quarantined),
-    FileScan(file::Scanned),
-    HostCheck(findings::Checked),
-    HostCollect(host::Collected),
-    HostInfo(host::Info),
-    HostIsolate(host::Isolated),
-    HostQuery(query::Rows),
-    HostRelease(host::Released),
-    HostRun(host::Exited),
-    HostScan(host::Scanned),
-    HttpCall(http::Response),
-    IdentityRevokeSessions(identity::Revoked),
-    IncidentOpen(incident::Opened),
-    IncidentReport(incident::Reported),
-    IncidentUpdate(incident::Updated),
-    IntelLookup(intel::Finding),
-    InventoryFind(inventory::Found),
-    MailMove(mail::Moved),
-    MailSearch(mail::Found),
-    NetBlock(net::Blocked),
-    NetUnblock(net::Unblocked),
-    ProcessDump(process::Dumped),
-    ProcessKill(process::Killed),
-    ProcessList(process::Listed),
-    ProcessPause(removal::Paused),
-    Restore(removal::Restored),
-    ScanIndicators(indicators::Scanned),
-    ScanYara(scan::Scanned),
-    ServiceDisable(removal::ServiceDisabled),
-    SshKeyRemove(removal::KeyRemoved),
-}
 
 impl Output {
     /// Reads an output of the action with this name. Limits are not checked, so a whole list may stand for its start.
@@ -140,11 +67,55 @@ impl Gap {
 pub(crate) struct Returns {
     pub(crate) schema: fn() -> Value,
     pub(crate) read: fn(&Value) -> Result<Output, ReadError>,
+    /// None: a task that succeeds has left nothing out.
+    pub(crate) coverage: Option<ReadCoverage>,
+    pub(crate) promise: Option<Promise>,
 }
 
-pub(crate) const fn returns<T: Schema + Json + Into<Output>>() -> Returns {
+type ReadCoverage = fn(&Value, Ending) -> Result<Coverage, ReadError>;
+
+/// Optional fields of an output that certain parameters make certain. A playbook may then read them without `has`.
+#[derive(Clone, Copy, Debug)]
+pub struct Promise {
+    /// The fields, at any depth.
+    pub fields: &'static [&'static str],
+    /// One of these parameters must be set. Empty: none is needed.
+    pub if_any: &'static [&'static str],
+    /// None of these parameters may be set.
+    pub unless: &'static [&'static str],
+}
+
+impl Promise {
+    /// Whether an output has this field, given which parameters are set.
+    pub fn covers(self, field: &str, is_set: impl Fn(&str) -> bool) -> bool {
+        let any = |names: &[&str]| names.iter().any(|name| is_set(name));
+        self.fields.contains(&field) && (self.if_any.is_empty() || any(self.if_any)) && !any(self.unless)
+    }
+}
+
+impl Returns {
+    pub(crate) fn coverage_of(&self, output: &Value, ending: Ending) -> Result<Coverage, ReadError> {
+        match self.coverage {
+            Some(coverage) => coverage(output, ending),
+            None => (self.read)(output).map(|_| Coverage::new(0)),
+        }
+    }
+}
+
+/// An output that says what its action left out.
+pub(crate) const fn returns<T: Schema + Json + Into<Output> + Covered>() -> Returns {
+    Returns {
+        coverage: Some(|output, ending| Ok(T::from_json(output)?.coverage(ending))),
+        ..returns_without_gaps::<T>()
+    }
+}
+
+/// The output of an action that does all of its work, or fails.
+pub(crate) const fn returns_without_gaps<T: Schema + Json + Into<Output>>() -> Returns {
     Returns {
         schema: T::schema,
         read: |output| Ok(T::from_json(output)?.into()),
+        coverage: None,
+        promise: None,
     }
 }

@@ -1,5 +1,6 @@
 //! What must hold of every action, and of the words that checks answer with.
 
+mod declarations;
 mod outputs;
 mod reference;
 mod released;
@@ -12,6 +13,7 @@ fn every_action_is_found_by_its_name_and_the_list_is_sorted() {
     let names: Vec<_> = all().iter().map(|action| action.name).collect();
     let mut sorted = names.clone();
     sorted.sort_unstable();
+    sorted.dedup();
     assert_eq!(names, sorted);
     for name in names {
         assert_eq!(find(name).map(|action| action.name), Some(name));
@@ -130,18 +132,14 @@ fn where_an_action_runs_fits_what_it_is() {
     for action in all() {
         let name = action.name;
         assert_eq!(
-            action.platforms.is_empty(),
+            action.platforms().is_empty(),
             action.runs_on == RunsOn::Coordinator,
             "{name}"
-        );
-        assert!(
-            !action.opt_in || action.runs_on == RunsOn::Agent,
-            "{name}: only agents have a policy"
         );
         assert!(action.default_timeout_ms > 0, "{name}");
         assert!(action.success.ends_with('.'), "{name}: what does success mean?");
     }
-    assert!(find("host.run").is_some_and(|action| action.opt_in && action.impact == Impact::Destroy));
+    assert!(find("host.run").is_some_and(|action| action.is_opt_in() && action.impact == Impact::Destroy));
 }
 
 #[test]

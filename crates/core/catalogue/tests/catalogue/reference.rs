@@ -18,7 +18,7 @@ fn actions_are_on_their_page() {
     for (title, about, schema) in shared_types() {
         text += &format!("\n## {title}\n{about}\n{}", table("field", schema));
     }
-    text.extend(all().iter().map(section));
+    text.extend(all().iter().copied().map(section));
     check_page("actions.md", &text);
 }
 
@@ -69,7 +69,7 @@ fn check_page(name: &str, generated: &str) {
 fn section(action: &Action) -> String {
     let mut text = format!("\n## {}\n{}\n\n", action.name, action.summary);
     let place = match action.runs_on {
-        RunsOn::Agent if action.opt_in => "hosts whose policy names it",
+        RunsOn::Agent if action.is_opt_in() => "hosts whose policy names it",
         RunsOn::Agent => "hosts",
         RunsOn::Coordinator => "the coordinator",
         RunsOn::Either => "[hosts, or over a connection](#on-hosts-or-over-a-connection)",
@@ -87,7 +87,7 @@ fn section(action: &Action) -> String {
         action.success, action.name
     );
     text.extend((action.runs_on != RunsOn::Coordinator).then_some("targets: web\n"));
-    let example = action.example().expect("an example");
+    let example = action.example();
     let example = example.as_object().expect("a map");
     text.extend((!example.is_empty()).then_some("with:\n"));
     text.extend(example.iter().map(|(name, value)| format!("  {name}: {value}\n")));

@@ -33,6 +33,19 @@ fn released_fields_keep_their_names_types_and_limits() {
     }
 }
 
+/// Otherwise a playbook with a new action would start while a coordinator does not know that action.
+#[test]
+fn released_actions_alone_have_the_first_level() {
+    for action in catalogue::all().iter().filter(|action| action.levels.action == 1) {
+        let start = format!("{} parameters", action.name);
+        assert!(
+            RELEASED.lines().any(|line| line.starts_with(&start)),
+            "{} is new: give it the level of the next release",
+            action.name
+        );
+    }
+}
+
 fn add_lines(place: &str, schema: &Value, lines: &mut BTreeSet<String>) {
     let mut own = schema.as_object().expect("a schema").clone();
     own.remove("description");

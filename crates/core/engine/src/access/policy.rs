@@ -247,7 +247,8 @@ pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
 
 /// Whether a containment ends processes. No undo brings them back, so breaking the glass does not cover it.
 pub(crate) fn ends_processes(action: &str, is_on_hosts: bool) -> bool {
-    is_on_hosts && matches!(action, "identity.revoke_sessions" | "service.disable")
+    let containment = catalogue::find(action).and_then(catalogue::Action::containment);
+    is_on_hosts && containment.is_some_and(|containment| containment.ends_processes)
 }
 
 /// What the parameters of `host.isolate` keep reachable, besides the coordinators.

@@ -162,7 +162,7 @@ impl PlannedStep {
                     "step {name} does not name its snapshots, so approvers cannot see their age: pass `snapshots` from `backup.plan`"
                 ));
             }
-            if action.opt_in {
+            if action.is_opt_in() {
                 to.push(format!(
                     "step {name}: {} runs only on hosts whose own policy allows it",
                     action.name

@@ -149,7 +149,7 @@ impl Compiler {
 fn findings_of(action: &catalogue::Action, name: &str, value: &Value) -> Vec<String> {
     let mut findings = action.check_parameters(&serde_json::json!({ name: value }));
     findings.retain(|f| !f.contains("is missing") || (f.contains(": ") && !f.contains("one of these")));
-    if findings.is_empty() && action.name == "events.search" {
+    if findings.is_empty() && action.name == catalogue::EVENTS_SEARCH.name {
         findings.extend(value.as_str().and_then(|text| search_finding(name, text)));
     }
     findings

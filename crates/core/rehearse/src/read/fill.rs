@@ -83,7 +83,7 @@ mod tests {
             let output = filled(action.output_schema(), json!({}));
             action.check_output(&output).is_empty()
         };
-        let silent = catalogue::all().iter().filter(answers).count();
+        let silent = catalogue::all().iter().copied().filter(answers).count();
         assert!(silent * 2 > catalogue::all().len(), "{silent}");
     }
 }

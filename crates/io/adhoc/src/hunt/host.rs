@@ -53,7 +53,10 @@ impl Host {
 /// # Errors
 /// The run is not a hunt.
 pub fn search_step(run: &view::Run) -> Result<&view::Step> {
-    let mut steps = run.steps.iter().filter(|step| step.action == "scan.indicators");
+    let mut steps = run
+        .steps
+        .iter()
+        .filter(|step| step.action == catalogue::SCAN_INDICATORS.name);
     let (Some(step), None) = (steps.next(), steps.next()) else {
         let what = format!(
             "run {} is not a hunt: it must have one step `scan.indicators`",

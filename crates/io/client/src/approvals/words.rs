@@ -346,7 +346,9 @@ fn effect(approval: &view::Approval, say: &mut impl FnMut(String)) {
         say(format!("  and {more} more, which this coordinator does not list"));
     }
     let mut parameters = approval.tasks.iter().map(|task| task.parameters.value());
-    if approval.action == "backup.restore" && parameters.any(|with| with.get("snapshots").is_none()) {
+    if approval.action == catalogue::BACKUP_RESTORE.name
+        && parameters.any(|with| with.get("snapshots").is_none())
+    {
         say("Warning: the request names no backup. The last one before `point` is restored, however old it is.".to_owned());
     }
 }

@@ -150,7 +150,7 @@ fn zones(key: &str, names: &[String]) -> Result<Vec<String>, ConfigError> {
 impl Connector for Dns {
     fn provides(&self, action: &str) -> bool {
         let has_lists = !self.block_lists.is_empty() || !self.domain_block_lists.is_empty();
-        action == "email.authenticate" || (action == "intel.lookup" && has_lists)
+        action == catalogue::EMAIL_AUTHENTICATE.name || (action == catalogue::INTEL_LOOKUP.name && has_lists)
     }
 
     async fn call(&self, call: &Call<'_>) -> Result<Value, CallError> {

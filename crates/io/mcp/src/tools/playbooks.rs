@@ -109,7 +109,7 @@ impl Tool for DescribeActions {
             })
         };
         let Some(name) = self.name else {
-            return Ok(catalogue::all().iter().map(brief).collect());
+            return Ok(catalogue::all().iter().copied().map(brief).collect());
         };
         let action = catalogue::find(&name)
             .ok_or_else(|| refusal(ErrorKind::NotFound, format!("there is no action `{name}`")))?;

@@ -110,14 +110,8 @@ fn is_promised(step: &Step, action: &str, field: &str) -> bool {
         Some(Template::Literal(Value::Array(items))) => !items.is_empty(),
         Some(_) => true,
     };
-    match (action, field) {
-        ("file.find", "sha256") => is_set("hash") || is_set("sha256"),
-        ("scan.yara", "processes") => is_set("processes"),
-        ("host.scan", "sigma" | "records") => is_set("sigma") && !is_set("yara"),
-        // The other system's API decides on the body, as it does on every field in it.
-        ("http.call", "json" | "text") => true,
-        _ => false,
-    }
+    let promise = catalogue::find(action).and_then(catalogue::Action::promise);
+    promise.is_some_and(|promise| promise.covers(field, is_set))
 }
 
 /// Whether every threshold groups by a `hostname`. Other typed keys are recognised by their form when they are compared.

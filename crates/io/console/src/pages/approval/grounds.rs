@@ -73,7 +73,7 @@ pub async fn read(client: &mut Client, approval: &view::Approval) -> Result<Grou
 async fn mails(client: &mut Client, run: &v1::Run) -> Result<Markup> {
     let mut cards = html! {};
     let has_read = |step: &&v1::Step| {
-        step.action == "email.parse" && StepStatus::of(&step.status) == StepStatus::Succeeded
+        step.action == catalogue::EMAIL_PARSE.name && StepStatus::of(&step.status) == StepStatus::Succeeded
     };
     for step in run.steps.iter().filter(has_read).take(LISTED_MAX) {
         let request = v1::GetTaskRequest {

@@ -106,7 +106,7 @@ fn table_form(query: &Params, hosts: &Markup) -> Markup {
 pub(super) fn is_question(run: &proto::v1::Run) -> bool {
     run.playbook == adhoc::hunt::PLAYBOOK
         || run.steps.iter().any(|step| step.action == JUDGE)
-        || matches!(&run.steps[..], [step] if step.action == "host.query")
+        || matches!(&run.steps[..], [step] if step.action == catalogue::HOST_QUERY.name)
 }
 
 async fn earlier(client: &mut Client) -> Result<Markup> {

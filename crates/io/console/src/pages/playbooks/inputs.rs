@@ -237,7 +237,7 @@ fn list(name: &str, item: &Type, text: &str) -> Result<Value> {
 
 /// The inputs that take a set of indicators.
 fn sets(manifest: &Manifest) -> Vec<&str> {
-    Vec::from_iter(manifest.inputs_passed_to("scan.indicators", "indicators"))
+    Vec::from_iter(manifest.inputs_passed_to(catalogue::SCAN_INDICATORS.name, "indicators"))
 }
 
 fn field_of(input: &str) -> String {
