@@ -6,6 +6,7 @@ mod result;
 
 use std::{ops::ControlFlow, path::Path, time::Instant};
 
+use adhoc::library::Library;
 use adhoc::{
     hosts::LabelTest,
     hunt::{self, PLAYBOOK},
@@ -130,7 +131,7 @@ fn content(path: &Path) -> Result<Vec<u8>> {
 
 /// Starts the run and returns its id.
 async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: List) -> Result<String> {
-    let mut job = Job::hunt(client).await?;
+    let mut job = Job::library(Library::of(client).await?, PLAYBOOK)?;
     let mut chosen = Vec::new();
     if let Some(choice) = choice {
         chosen = choice.resolve(client).await.map_err(compat::hunt_refusal)?;
@@ -157,10 +158,12 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
         .extend(given.map(|(name, value)| (name.to_owned(), value)));
     let checked = playbook::check(PLAYBOOK, &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
-    request.incident_id = super::incident::for_run(client, &args.incident).await?;
-    let plan = plan::fetch(client, &request)
+    request.run.incident_id = super::incident::for_run(client, &args.incident).await?;
+    let plan = request
+        .run
+        .plan(client)
         .await
-        .map_err(hosts::explain_targets)
+        .map_err(|error| hosts::explain_targets(error.into()))
         .map_err(compat::hunt_refusal)?;
     warn(&plan.warnings);
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;

@@ -6,9 +6,8 @@ use std::collections::BTreeSet;
 
 use adhoc::plan::{STEP_COLUMNS, as_written, parameters, people, policy, step_cells, undo};
 pub(super) use client::words::named;
-use client::{Api, Client, view};
+use client::{Client, view};
 use playbook::{Loops, YaraRules};
-use proto::v1::PlanRunRequest;
 
 use super::inputs::Inputs;
 use super::playbook::{Checked, check};
@@ -25,14 +24,9 @@ const SCREEN_LINES: usize = 36;
 
 /// A playbook that compiles, and its inputs.
 pub struct Request {
-    pub yaml: String,
-    pub inputs_json: String,
+    pub run: adhoc::start::Request,
     /// The summaries of the files that inputs were read from.
     pub notes: Vec<String>,
-    /// The reason to contain without approval.
-    pub break_glass: Option<String>,
-    /// The incident that the run starts in; empty: none.
-    pub incident_id: String,
     loops: Loops,
     /// The names of the inputs that the person gave.
     given: Vec<String>,
@@ -47,11 +41,11 @@ client::view! {
 
 pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u8> {
     let request = prepare(client, args, false).await?;
-    let mut plan = fetch(client, &request).await?;
+    let mut plan = request.run.plan(client).await?;
     Box::pin(adhoc::snapshots::add_to_plan(
         client,
         &mut plan,
-        &request.incident_id,
+        &request.run.incident_id,
     ))
     .await;
     if out.format == Format::Table {
@@ -68,7 +62,7 @@ pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u
 /// # Errors
 /// All problems of the playbook; invalid inputs.
 pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -> Result<Request> {
-    let yaml = text_to_run(client, &args.playbook).await?;
+    let yaml = super::published::text_to_send(client, &args.playbook).await?;
     let checked = check(&args.playbook, &yaml)?;
     let mut inputs = super::inputs::read(args, &checked.manifest)?;
     super::hosts::set_input(
@@ -89,20 +83,12 @@ pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -
 /// # Errors
 /// All problems of the playbook; invalid inputs.
 pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String, Vec<String>)> {
-    let yaml = text_to_run(client, &args.playbook).await?;
+    let yaml = super::published::text_to_send(client, &args.playbook).await?;
     let manifest = check(&args.playbook, &yaml)?.manifest;
     let mut inputs = super::inputs::read(args, &manifest)?;
     super::hosts::set_input(client, &args.chosen, false, &manifest, &mut inputs.values).await?;
     let inputs_json = inputs.to_json(&yaml)?;
     Ok((yaml, inputs_json, inputs.into_submissions(&manifest)?))
-}
-
-async fn text_to_run(client: &mut Client, name: &str) -> Result<String> {
-    let mut yaml = super::published::text(client, name).await?;
-    if adhoc::compat::fit_to_cluster(client, &mut yaml).await? {
-        crate::output::print_stderr(format_args!("warning: {}", adhoc::compat::OLDER_CLUSTER));
-    }
-    Ok(yaml)
 }
 
 impl Request {
@@ -121,11 +107,12 @@ impl Request {
         let given = inputs.values.keys().cloned().collect();
         inputs.upload(client).await?;
         Ok(Request {
-            yaml,
-            inputs_json,
+            run: adhoc::start::Request {
+                playbook_yaml: yaml,
+                inputs_json,
+                ..Default::default()
+            },
             notes,
-            break_glass: None,
-            incident_id: String::new(),
             loops: checked.loops,
             given,
         })
@@ -140,19 +127,6 @@ impl Request {
             false => summary::in_words(out, &plan, &self.given),
         }
     }
-}
-
-/// Asks the cluster what a run would do now.
-///
-/// # Errors
-/// The cluster refuses the run.
-pub async fn fetch(client: &mut Client, request: &Request) -> Result<view::Plan> {
-    let request = PlanRunRequest {
-        playbook_yaml: request.yaml.clone(),
-        inputs_json: request.inputs_json.clone(),
-        break_glass: request.break_glass.clone(),
-    };
-    Ok(view::Plan::new(&client.call(Api::plan_run, &request).await?))
 }
 
 /// The title and the hosts.

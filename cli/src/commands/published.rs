@@ -34,7 +34,7 @@ pub(crate) fn is_published(name: &str) -> bool {
 /// Publishes a playbook.
 pub async fn publish(out: Output, client: &mut Client, name: &str, note: String) -> Result<u8> {
     let request = v1::PublishPlaybookRequest {
-        playbook_yaml: text(client, name).await?,
+        playbook_yaml: text_to_send(client, name).await?,
         note,
         request_id: request_id(),
     };
@@ -138,6 +138,14 @@ pub async fn text(client: &mut Client, name: &str) -> Result<String> {
         Some(_) => Ok(get(client, name).await?.playbook_yaml),
         None => local(name),
     }
+}
+
+/// Like [`text`], for a playbook that the cluster is to run or to publish.
+pub async fn text_to_send(client: &mut Client, name: &str) -> Result<String> {
+    let text = text(client, name).await?;
+    let (text, warning) = adhoc::library::text_for(client, text).await?;
+    super::warn(warning.as_slice());
+    Ok(text)
 }
 
 /// The text of a file or of `library:NAME`.

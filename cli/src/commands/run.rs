@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 pub(super) use adhoc::results::tasks as tasks_of;
 use client::{Api, Client, request_id, view};
-use proto::v1::{GetRunRequest, ListTasksRequest, StartRunRequest};
+use proto::v1::{GetRunRequest, ListTasksRequest};
 
 use super::{
     agent,
@@ -51,17 +51,17 @@ pub async fn run(out: Output, client: &mut Client, command: Run) -> Result<u8> {
 /// Why it cannot run, or was not confirmed.
 pub async fn start(out: Output, client: &mut Client, args: Start) -> Result<u8> {
     let mut request = plan::prepare(client, &args.asked, args.confirm).await?;
-    request.break_glass.clone_from(&args.break_glass);
-    request.incident_id = super::incident::for_run(client, &args.incident).await?;
+    request.run.break_glass.clone_from(&args.break_glass);
+    request.run.incident_id = super::incident::for_run(client, &args.incident).await?;
     super::lists::show(&request.notes);
-    let mut plan = plan::fetch(client, &request).await?;
+    let mut plan = request.run.plan(client).await?;
     let asks = !args.confirm && !plan.above_observe.is_empty();
     let shown = asks || out.format == Format::Table;
     if shown {
         Box::pin(adhoc::snapshots::add_to_plan(
             client,
             &mut plan,
-            &request.incident_id,
+            &request.run.incident_id,
         ))
         .await;
         print_stderr(request.in_words(out, &plan).trim_end());
@@ -115,27 +115,15 @@ pub(super) async fn submit(
     request: plan::Request,
     plan_sha256: String,
 ) -> Result<view::StartedRun> {
-    let request = StartRunRequest {
-        playbook_yaml: request.yaml,
-        inputs_json: request.inputs_json,
-        request_id: request_id(),
-        plan_sha256,
-        break_glass: request.break_glass,
-        incident_id: request.incident_id,
-    };
-    let reply = client.call(Api::start_run, &request).await?;
-    if reply.incident_id != request.incident_id {
-        let (run, incident) = (&reply.run_id, &request.incident_id);
-        super::warn(&[format!(
-            "this coordinator is too old to start a run in an incident: after its upgrade, run `cordon incident attach {incident} {run}`"
-        )]);
-    }
-    if request.break_glass.is_some() {
+    let breaks_glass = request.run.break_glass.is_some();
+    let started = request.run.start(client, plan_sha256, request_id()).await?;
+    super::warn(started.warning.as_slice());
+    if breaks_glass {
         print_stderr(
             "note: you broke the glass; `cordon status` shows that until another person has reviewed it",
         );
     }
-    Ok(view::StartedRun::new(&reply))
+    Ok(started.run)
 }
 
 /// Confirms a run that does more than observe. Without a terminal, `--confirm` is required.

@@ -57,7 +57,7 @@ struct Report {
 }
 
 pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) -> Result<u8> {
-    let yaml = published::text(client, &args.playbook).await?;
+    let yaml = published::text_to_send(client, &args.playbook).await?;
     let manifest = super::playbook::check(&args.playbook, &yaml)?.manifest;
     refuse_other_text(client, &manifest, &yaml).await?;
     let constants = client
@@ -178,14 +178,17 @@ impl Arming<'_> {
             self.report.playbook
         );
         let step = json!({"notify": {"to": recipients, "severity": "low", "text": text}});
-        let request = v1::StartRunRequest {
+        let request = adhoc::start::Request {
             playbook_yaml: json!({"playbook": "test-message", "version": 1, "steps": {"tell": step}})
                 .to_string(),
             inputs_json: "{}".to_owned(),
-            request_id: request_id(),
             ..Default::default()
         };
-        let id = self.client.call(Api::start_run, &request).await?.run_id;
+        let id = request
+            .start(self.client, String::new(), request_id())
+            .await?
+            .run
+            .run_id;
         let run = watch::wait(self.out, self.client, &id, async |_, _, _| {
             Ok(ControlFlow::Continue(()))
         })

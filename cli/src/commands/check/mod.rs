@@ -4,6 +4,7 @@ mod show;
 
 use std::ops::ControlFlow;
 
+use adhoc::library::Library;
 use adhoc::{
     check::{self, PLAYBOOK, baseline, regular},
     job::Job,
@@ -57,7 +58,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
 }
 
 async fn job(client: &mut Client, args: &Check) -> Result<Job> {
-    let mut job = Job::library(PLAYBOOK)?;
+    let mut job = Job::library(Library::of(client).await?, PLAYBOOK)?;
     job.set_input("since_baseline", args.since_baseline.into());
     job.set_input("kind_label", args.kind_label.as_str().into());
     job.set_input("alert", args.alert.into());
@@ -82,10 +83,12 @@ async fn start(client: &mut Client, mut job: Job, choice: hosts::Choice, args: &
     let yaml = job.yaml();
     let checked = playbook::check(PLAYBOOK, &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
-    request.incident_id = super::incident::for_run(client, &args.incident).await?;
-    let plan = plan::fetch(client, &request)
+    request.run.incident_id = super::incident::for_run(client, &args.incident).await?;
+    let plan = request
+        .run
+        .plan(client)
         .await
-        .map_err(hosts::explain_targets)?;
+        .map_err(|error| hosts::explain_targets(error.into()))?;
     warn(&plan.warnings);
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
     let hosts = plural(plan.hosts_total as u32, "host");

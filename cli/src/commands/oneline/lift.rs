@@ -1,5 +1,6 @@
 //! `lift`: finds a row of `cordon active`, and orders its inverse.
 
+use adhoc::library::Library;
 use catalogue::measure::Kind;
 use client::{Api, Client, view};
 use proto::v1::{GetAgentRequest, ListActiveRequest};
@@ -26,12 +27,12 @@ struct Row<'a> {
 }
 
 /// The order as far as it is known before the row was seen.
-pub(super) fn outline(lift: &Lift) -> Result<Order> {
+pub(super) fn outline(library: Library, lift: &Lift) -> Result<Order> {
     let row = Row::of(lift);
     let given = row.connection.and_then(|_| lift.kind.parameters_in(&row.subject));
     let with = given.unwrap_or_else(|| lift.kind.inverse().example());
     Order::new(
-        adhoc::lift::job(lift.kind, row.connection, &with, row.reason)?,
+        adhoc::lift::job(library, lift.kind, row.connection, &with, row.reason)?,
         row.host,
         &lift.run,
     )
@@ -40,6 +41,7 @@ pub(super) fn outline(lift: &Lift) -> Result<Order> {
 /// Returns the order for the one measure that the command line names.
 pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> Result<Order> {
     let (row, kind) = (Row::of(lift), lift.kind.as_str());
+    let library = Library::of(client).await?;
     let request = ListActiveRequest {
         host: match row.connection {
             Some(_) => String::new(),
@@ -49,7 +51,7 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
         ..ListActiveRequest::default()
     };
     if lift.kind == Kind::Isolation && row.subject.is_empty() {
-        return release(client, lift, request.host).await;
+        return release(client, library, lift, request.host).await;
     }
     let mut all = view::Active::new(&client.call(Api::list_active, &request).await?).measures;
     all.retain(|one| one.connection.as_deref() == row.connection);
@@ -62,7 +64,7 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
     };
     let place = row.connection.unwrap_or(&request.host);
     let measure = found.ok_or_else(|| not_found(place, kind, &row.subject, &all))?;
-    let job = adhoc::lift::of_measure(measure, row.reason)?.ok_or_else(|| {
+    let job = adhoc::lift::of_measure(library, measure, row.reason)?.ok_or_else(|| {
         CliError::new(
             exit_codes::FAILED,
             format!("{place} has not reported how to end this measure"),
@@ -79,8 +81,8 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
 }
 
 /// An agent's release needs no row, because the cluster may not have heard of the isolation. That of an EDR does.
-async fn release(client: &mut Client, lift: &Lift, id: String) -> Result<Order> {
-    let mut order = outline(lift)?;
+async fn release(client: &mut Client, library: Library, lift: &Lift, id: String) -> Result<Order> {
+    let mut order = outline(library, lift)?;
     let agent = view::Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
     let Some(device) = adhoc::edr::device(&agent) else {
         return Ok(order);
@@ -90,7 +92,13 @@ async fn release(client: &mut Client, lift: &Lift, id: String) -> Result<Order> 
         [] => Err(not_found(&agent.id, lift.kind.as_str(), "", &[])),
         [only] => {
             let with = serde_json::json!({"device": only.subject});
-            order.job = adhoc::lift::job(lift.kind, only.connection.as_deref(), &with, Row::of(lift).reason)?;
+            order.job = adhoc::lift::job(
+                library,
+                lift.kind,
+                only.connection.as_deref(),
+                &with,
+                Row::of(lift).reason,
+            )?;
             Ok(order)
         }
         _ => Err(hosts::usage(format!("{} has several isolations", agent.id))

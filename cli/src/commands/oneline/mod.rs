@@ -16,7 +16,8 @@ use std::{
 };
 
 use adhoc::{
-    job::EDR_STEP,
+    job::{EDR_STEP, Job},
+    library::Library,
     results::{Results, StepResult, waits_only_for_offline_hosts},
     view::View,
 };
@@ -36,14 +37,22 @@ const RECONNECT: Duration = Duration::from_secs(3);
 
 pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8> {
     // Mistakes show before the cluster is asked anything.
-    let mut order = Order::of(command)?;
+    let order = Order::of(command)?;
     with_client(global, async |client| {
         let mut hosts = order.choose_hosts(client).await?;
         if !order.files.unread_on_windows.is_empty() && adhoc::hosts::any_has_windows(client, &hosts).await? {
             return Err(super::inputs::refuse_unread(&order.files));
         }
         let order = match command {
-            OneLine::Isolate { connection, .. } => {
+            OneLine::Isolate {
+                hosts: given,
+                ttl,
+                allow,
+                connection,
+                run,
+            } => {
+                let mut order =
+                    Order::new(Job::isolate(Library::of(client).await?, ttl, allow)?, given, run)?;
                 let (agents, named) = (
                     adhoc::hosts::agents(client, false, false).await?,
                     connection.as_deref(),
@@ -102,12 +111,14 @@ async fn carry_out(
     let (yaml, inputs) = order.into_run(hosts);
     let checked = playbook::check("the command's playbook", &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
-    request.break_glass.clone_from(&flags.break_glass);
-    request.incident_id = super::incident::for_run(client, &flags.incident).await?;
+    request.run.break_glass.clone_from(&flags.break_glass);
+    request.run.incident_id = super::incident::for_run(client, &flags.incident).await?;
     lists::show(&request.notes);
-    let mut plan = plan::fetch(client, &request)
+    let mut plan = request
+        .run
+        .plan(client)
         .await
-        .map_err(hosts::explain_targets)?;
+        .map_err(|error| hosts::explain_targets(error.into()))?;
     // The plan itself says what cannot be undone.
     plan.warnings
         .retain(|warning| !warning.contains(adhoc::job::NO_UNDO_WARNING));

@@ -4,6 +4,7 @@ use std::path::Path;
 
 use adhoc::{
     job::{Job, WAIT_MS_DEFAULT},
+    library::Library,
     parameters,
     view::View,
 };
@@ -120,9 +121,9 @@ impl Order {
                 allow,
                 run,
                 ..
-            } => Order::new(Job::isolate(ttl, allow)?, hosts, run),
+            } => Order::new(Job::isolate(Library::NEWEST, ttl, allow)?, hosts, run),
             OneLine::Kill(args) => kill::outline(args),
-            OneLine::Lift(args) => lift::outline(args),
+            OneLine::Lift(args) => lift::outline(Library::NEWEST, args),
             OneLine::Block {
                 address,
                 hosts,

@@ -101,9 +101,8 @@ mod tests {
     #[test]
     fn a_run_needs_level_3_only_if_it_reads_coverage() {
         for (name, level) in [("isolate", 1), ("un-isolate", 3)] {
-            let manifest = playbook::compile(playbook::library::find(name).unwrap())
-                .unwrap()
-                .manifest;
+            let text = playbook::library::for_level(playbook::library::find(name).unwrap(), 3);
+            let manifest = playbook::compile(text.unwrap()).unwrap().manifest;
             let start = serde_json::json!({
                 "run": "72000000-0000-0000-0000-000000000000", "manifest_hash": manifest.sha256(), "manifest": manifest,
                 "inputs": {}, "targets": {}, "config": {},

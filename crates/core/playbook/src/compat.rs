@@ -1,11 +1,9 @@
-//! The older formats of manifests.
+//! The older formats of manifests, and the library's playbooks for older clusters.
 //!
 //! The format's number is in the manifest's hash, by which runs and published playbooks name it. To keep that hash
 //! stable, a playbook compiles to the lowest format that has all of its features.
 
 use std::collections::BTreeMap;
-
-use catalogue::findings::{CHECK, JUDGE};
 
 use crate::manifest::{FORMAT, FanOut, Kind, Manifest, Step, Template};
 
@@ -35,35 +33,60 @@ impl Manifest {
     }
 }
 
-/// A playbook of the library for a cluster that does not know `coverage` yet. No task counts as complete in it, so it
-/// finds and contains as usual, but calls no host clean. None: the text needs no change, is not from the library,
-/// or is of no use without `check.judge`.
-pub fn without_coverage(text: &str) -> Option<String> {
-    const TESTS: [&str; 3] = [
-        "i.coverage.complete",
-        "i.coverage.gaps.all(g, g.code in inputs.accept_gaps)",
-        "coverage.gaps.all(g, g.code in inputs.accept_gaps)",
-    ];
-    crate::library::all()
-        .iter()
-        .find(|(_, known)| *known == text && !text.contains(JUDGE))?;
-    // With `false`, every address that is only watched would page somebody.
-    let older = without_checks(text).replace(
-        "steps.intel.coverage.complete",
-        "has(steps.intel.output.complete) && steps.intel.output.complete",
-    );
-    let changed = TESTS.iter().fold(older, |text, test| text.replace(test, "false"));
-    (changed != text).then_some(changed)
+/// Frozen texts of the library, for clusters that cannot run today's.
+pub(crate) struct Edition {
+    /// The highest feature level that needs it.
+    pub level_max: u32,
+    /// Name and text of each playbook. One that is missing has the text of the next edition.
+    pub playbooks: &'static [(&'static str, &'static str)],
 }
 
-/// Puts a harmless action without findings in the place of each `host.check`, whose parameters are on the next line.
-fn without_checks(text: &str) -> String {
-    let Some((before, rest)) = text.split_once(&format!("do: {CHECK}\n")) else {
-        return text.to_owned();
+macro_rules! frozen {
+    ($folder:literal: $($name:literal),* $(,)?) => {
+        &[$(($name, include_str!(concat!("../../../../library/compat/", $folder, "/", $name, ".yaml")))),*]
     };
-    let after = without_checks(rest.split_once('\n').map_or("", |(_, after)| after));
-    format!("{before}do: host.info\n{after}").replace("i.output.findings", "[]")
 }
+
+/// The oldest comes first.
+pub(crate) const EDITIONS: [Edition; 2] = [
+    Edition {
+        level_max: 2,
+        playbooks: frozen!["level-1":
+            "cryptominer",
+            "failed-logins",
+            "hunt",
+            "ioc-sweep",
+            "linux-triage",
+            "login-response",
+            "phishing-response",
+            "ransomware-contain",
+            "ransomware-response",
+            "suspicious-process",
+            "un-isolate",
+            "webshell",
+        ],
+    },
+    Edition {
+        level_max: 3,
+        playbooks: frozen!["level-3":
+            "check",
+            "cryptominer",
+            "enrich-incident",
+            "failed-logins",
+            "hunt",
+            "ioc-sweep",
+            "isolate",
+            "linux-triage",
+            "login-response",
+            "phishing-response",
+            "ransomware-contain",
+            "ransomware-response",
+            "suspicious-process",
+            "un-isolate",
+            "webshell",
+        ],
+    },
+];
 
 /// The oldest format that can express all of these steps.
 pub(crate) fn lowest_format<'a>(steps: impl Iterator<Item = &'a Step>) -> u32 {
@@ -93,7 +116,10 @@ fn level_of(action: &str, with: &BTreeMap<String, Template>) -> u32 {
 
 #[cfg(test)]
 mod tests {
+    use catalogue::findings::JUDGE;
+
     use super::*;
+    use crate::library;
 
     #[test]
     fn coverage_raises_the_format_only_where_it_is_read() {
@@ -128,12 +154,36 @@ mod tests {
     }
 
     #[test]
-    fn without_coverage_fits_the_library_to_an_older_cluster() {
-        for (name, text) in crate::library::all() {
-            let older = without_coverage(text);
-            let compiled = crate::compile(older.as_deref().unwrap_or(text)).unwrap();
-            assert_eq!(compiled.manifest.reads_coverage(), text.contains(JUDGE), "{name}");
-            assert_eq!(without_coverage(&format!("{text}# changed\n")), None);
+    fn frozen_playbook_fits_its_level_and_has_todays_inputs_and_outputs() {
+        let compile = |text| crate::compile(text).unwrap().manifest;
+        for (edition, format_max) in EDITIONS.iter().zip([FORMAT_NOTIFIED, 7]) {
+            for (name, text) in edition.playbooks {
+                let (frozen, today) = (compile(text), compile(library::find(name).unwrap()));
+                assert!(frozen.format <= format_max, "{name}");
+                assert_eq!(frozen.playbook, *name);
+                assert!(frozen.inputs.keys().eq(today.inputs.keys()), "{name}");
+                assert!(frozen.outputs.keys().eq(today.outputs.keys()), "{name}");
+                // A cluster keeps one text for each version, and today's must be publishable after the upgrade.
+                assert!(
+                    frozen.version < today.version || library::for_level(text, 3) == library::find(name),
+                    "{name}"
+                );
+            }
+        }
+    }
+
+    #[test]
+    fn library_has_a_text_for_each_level() {
+        for (name, text) in library::all() {
+            let at = |level| library::for_level(text, level).unwrap();
+            assert_eq!(at(4), *text);
+            // A playbook that judges checks is of no use without them, so it has no older text.
+            let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();
+            assert_eq!(reads_coverage, at(3).contains(JUDGE), "{name}");
+            // A copy that was saved before an upgrade is made older if need be, but never newer.
+            assert_eq!(library::for_level(at(3), 0), Some(at(2)));
+            assert_eq!(library::for_level(at(3), 4), Some(at(3)));
+            assert_eq!(library::for_level(&format!("{text}# changed\n"), 2), None);
         }
     }
 }

@@ -30,7 +30,6 @@ pub use bind::{
     canonical_value, check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts,
     named_hosts, parse_type, reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
-pub use compat::without_coverage;
 pub use compile::{Compiled, compile, schema};
 pub use constants::{missing_constants, missing_constants_at_start};
 pub use expr::document::TEXT_BYTES_MAX;

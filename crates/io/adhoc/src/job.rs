@@ -9,6 +9,7 @@ use serde_json::{Map, Value, json};
 
 use crate::{
     columns::{self, Columns},
+    library::Library,
     parameters::{self, misfit},
     refusal,
     view::{Filter, View},
@@ -104,12 +105,8 @@ impl Job {
     ///
     /// # Errors
     /// There is no such playbook.
-    pub fn library(name: &str) -> Result<Job> {
-        Job::of_text(name, playbook::library::find(name))
-    }
-
-    fn of_text(name: &str, text: Option<&str>) -> Result<Job> {
-        let tree = text.and_then(|text| expr::yaml::read(text).ok());
+    pub fn library(library: Library, name: &str) -> Result<Job> {
+        let tree = library.find(name).and_then(|text| expr::yaml::read(text).ok());
         let tree = tree.ok_or_else(|| {
             let what = format!("there is no `{name}` in the library");
             refusal(
@@ -129,28 +126,16 @@ impl Job {
     ///
     /// # Errors
     /// The duration or an address is not valid.
-    pub fn isolate(ttl: &str, allow: &[String]) -> Result<Job> {
+    pub fn isolate(library: Library, ttl: &str, allow: &[String]) -> Result<Job> {
         // The playbook would find a wrong address only when the run has begun.
         let mut with = Map::from_iter([("ttl".to_owned(), json!(ttl))]);
         with.extend((!allow.is_empty()).then(|| ("allow".to_owned(), json!(allow))));
         Job::action("isolate", parameters::action("host.isolate")?, with)?;
-        let mut job = Job::library("isolate")?;
+        let mut job = Job::library(library, "isolate")?;
         job.set_input("reason", "no reason was given".into());
         job.set_input("ttl", json!(ttl));
         job.set_input("allow", json!(allow));
         Ok(job)
-    }
-
-    /// The library's playbook that hunts. It leaves out the checks while the cluster is being upgraded.
-    ///
-    /// # Errors
-    /// A call failed.
-    pub async fn hunt(client: &mut client::Client) -> Result<Job> {
-        let mut text = playbook::library::find(crate::hunt::PLAYBOOK).map(str::to_owned);
-        if let Some(text) = &mut text {
-            crate::compat::fit_to_cluster(client, text).await?;
-        }
-        Job::of_text(crate::hunt::PLAYBOOK, text.as_deref())
     }
 
     /// Lets [`Job::isolate`] ask an EDR for these devices, each with whether it is critical. The same people approve.
@@ -201,10 +186,8 @@ impl Job {
     ///
     /// # Errors
     /// The library lacks it.
-    pub fn release() -> Result<Job> {
-        // It searches nothing, so it need not wait for the end of an upgrade.
-        let text = playbook::library::find("un-isolate").and_then(playbook::without_coverage);
-        let mut job = Job::of_text("un-isolate", text.as_deref())?;
+    pub fn release(library: Library) -> Result<Job> {
+        let mut job = Job::library(library, "un-isolate")?;
         // A rollback of the isolation asks about critical hosts only, and both ways must need the same people.
         job.set_input("approve_all", false.into());
         Ok(job)
@@ -225,7 +208,16 @@ impl Job {
     /// Makes exactly these hosts the targets. The cluster refuses one that is unknown or outside the scope.
     pub fn set_hosts(&mut self, hosts: Vec<String>) {
         self.playbook["inputs"]["hosts"] = json!({"type": "list<host>", "min": 1, "distinct": true});
-        self.playbook["targets"] = json!({TARGETS: {"hosts": "${inputs.hosts}"}});
+        let steps = ["steps", "finally"]
+            .into_iter()
+            .filter_map(|part| self.playbook[part].as_object());
+        let used = steps
+            .flat_map(Map::values)
+            .filter_map(|step| step["targets"].as_str());
+        let mut sets =
+            Map::from_iter(used.map(|set| (set.to_owned(), self.playbook["targets"][set].clone())));
+        sets.insert(TARGETS.to_owned(), json!({"hosts": "${inputs.hosts}"}));
+        self.playbook["targets"] = sets.into();
         self.inputs.insert("hosts".into(), hosts.into());
     }
 
@@ -437,7 +429,7 @@ mod tests {
     #[test]
     fn job_waits_for_hosts_within_longer_limits() {
         for name in ["hunt", "isolate"] {
-            let mut job = Job::library(name).unwrap();
+            let mut job = Job::library(Library::NEWEST, name).unwrap();
             job.set_hosts(vec!["web-1".into()]);
             job.wait_for_hosts(7 * 86_400_000);
             let manifest = compile(&job);
@@ -451,7 +443,7 @@ mod tests {
     #[test]
     fn job_isolates_by_edr_with_and_without_other_hosts() {
         for has_other_hosts in [false, true] {
-            let mut job = Job::isolate("1h", &[]).unwrap();
+            let mut job = Job::isolate(Library::NEWEST, "1h", &[]).unwrap();
             job.isolate_by_edr("edr", &[("pc-1".to_owned(), false)], has_other_hosts);
             let steps = compile(&job).steps;
             assert_eq!(steps.iter().any(|step| step.name == "isolate"), has_other_hosts);

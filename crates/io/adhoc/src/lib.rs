@@ -6,6 +6,8 @@
 //! | [`host_file`] | the names in a file of hosts |
 //! | [`parameters`] | an action's parameters from `KEY=VALUE`, typed by its schema |
 //! | [`job`] | the playbook and inputs of a run |
+//! | [`library`] | the library's playbooks, for the cluster's feature level |
+//! | [`start`] | the plan and the start of a run |
 //! | [`edr`] | the isolation of hosts whose agent cannot isolate |
 //! | [`lift`] | the run that ends one measure |
 //! | [`plan`] | a plan in words, and how it is confirmed |
@@ -14,7 +16,7 @@
 //! | [`output`] | the parts of one task's output: rows and long lists |
 //! | [`packed`] | the rows of many hosts, with each equal row once |
 //! | [`gaps`] | the gaps of a whole run |
-//! | [`compat`] | what only older clusters need |
+//! | `compat` | what only older clusters need |
 //! | [`columns`] | the columns of an action's rows |
 //! | [`view`] | conditions on rows |
 //! | [`groups`] | equal rows, counted |
@@ -33,7 +35,7 @@
 
 pub mod check;
 pub mod columns;
-pub mod compat;
+mod compat;
 pub mod edr;
 pub mod export;
 pub mod gaps;
@@ -43,6 +45,7 @@ pub mod hosts;
 pub mod hunt;
 pub mod inputs;
 pub mod job;
+pub mod library;
 pub mod lift;
 pub mod lists;
 pub mod output;
@@ -51,6 +54,7 @@ pub mod parameters;
 pub mod plan;
 pub mod results;
 pub mod snapshots;
+pub mod start;
 pub mod view;
 pub mod words;
 

@@ -4,7 +4,7 @@ use catalogue::{CONNECTION, measure::Kind};
 use client::{Result, view};
 use serde_json::Value;
 
-use crate::job::Job;
+use crate::{job::Job, library::Library};
 
 /// The step of [`Job::release`] whose result counts.
 pub const RELEASE_STEP: &str = "release";
@@ -13,14 +13,14 @@ pub const RELEASE_STEP: &str = "release";
 ///
 /// # Errors
 /// The parameters do not fit the inverse.
-pub fn of_measure(measure: &view::Measure, reason: &str) -> Result<Option<Job>> {
+pub fn of_measure(library: Library, measure: &view::Measure, reason: &str) -> Result<Option<Job>> {
     let Some(kind) = Kind::named(&measure.kind) else {
         return Ok(None);
     };
     let with = kind
         .parameters_in(&measure.subject)
         .or_else(|| measure.inverse.clone());
-    with.map(|with| job(kind, measure.connection.as_deref(), &with, reason))
+    with.map(|with| job(library, kind, measure.connection.as_deref(), &with, reason))
         .transpose()
 }
 
@@ -28,14 +28,20 @@ pub fn of_measure(measure: &view::Measure, reason: &str) -> Result<Option<Job>> 
 ///
 /// # Errors
 /// The parameters do not fit the inverse.
-pub fn job(kind: Kind, connection: Option<&str>, with: &Value, reason: &str) -> Result<Job> {
+pub fn job(
+    library: Library,
+    kind: Kind,
+    connection: Option<&str>,
+    with: &Value,
+    reason: &str,
+) -> Result<Job> {
     let mut with = with.as_object().cloned().unwrap_or_default();
     // A host may have chosen the parameters, and must not aim the run at another system.
     with.remove(CONNECTION);
     with.extend(connection.map(|name| (CONNECTION.to_owned(), name.into())));
     with.extend((kind == Kind::Isolation).then(|| ("reason".to_owned(), reason.into())));
     let mut job = match (kind, connection) {
-        (Kind::Isolation, None) => Job::release()?,
+        (Kind::Isolation, None) => Job::release(library)?,
         _ => Job::action(&format!("do-{}", kind.inverse().name), kind.inverse(), with)?,
     };
     job.set_input("reason", reason.into());
@@ -52,7 +58,7 @@ mod tests {
     fn lift_stays_on_the_host_that_named_the_parameters() {
         let with = json!({"user": "bo", "connection": "idp"});
         assert!(
-            job(Kind::Account, None, &with, "cleaned up")
+            job(Library::NEWEST, Kind::Account, None, &with, "cleaned up")
                 .unwrap()
                 .is_on_hosts()
         );

@@ -14,7 +14,7 @@ use client::{
     view::{HostSnapshots, Plan, PlannedRestore, PlannedStep, Run},
     words::named,
 };
-use proto::v1::{CancelRunRequest, GetRunRequest, StartRunRequest};
+use proto::v1::{CancelRunRequest, GetRunRequest};
 use serde_json::{Map, Value};
 use tokio::time::{Instant, sleep};
 
@@ -266,14 +266,14 @@ async fn start(
     job.set_hosts(hosts);
     job.end_tasks_within(ANSWER_WAIT.as_secs() * 1_000);
     let playbook_yaml = job.yaml();
-    let request = StartRunRequest {
+    let request = crate::start::Request {
         inputs_json: Inputs::from(job.inputs).to_json(&playbook_yaml)?,
         playbook_yaml,
-        request_id: request_id(),
         incident_id: incident_id.to_owned(),
-        ..StartRunRequest::default()
+        ..Default::default()
     };
-    Ok(Some(client.call(Api::start_run, &request).await?.run_id))
+    let started = request.start(client, String::new(), request_id()).await?;
+    Ok(Some(started.run.run_id))
 }
 
 fn asked(question: &Question, offline: &[String]) -> Vec<String> {

@@ -5,7 +5,7 @@
 
 use std::{collections::VecDeque, sync::Arc};
 
-use adhoc::{inputs::Inputs, job::NO_UNDO_WARNING, plan as words, snapshots};
+use adhoc::{inputs::Inputs, job::NO_UNDO_WARNING, plan as words, snapshots, start::Request};
 use axum::{
     Router,
     extract::{Path, State},
@@ -15,7 +15,7 @@ use axum::{
 };
 use client::{Api, ErrorKind, view};
 use maud::{Markup, html};
-use proto::v1::{IncidentSummary, ListIncidentsRequest, PlanRunRequest, StartRunRequest};
+use proto::v1::{IncidentSummary, ListIncidentsRequest};
 
 use crate::{
     error::{Error, Result},
@@ -69,7 +69,8 @@ struct Planned {
     id: String,
     proposal: Proposal,
     plan: view::Plan,
-    start: StartRunRequest,
+    request: Request,
+    request_id: String,
 }
 
 pub fn routes() -> Router<Console> {
@@ -93,12 +94,13 @@ pub async fn observe(console: &Console, proposal: Proposal) -> Result<SeeOther> 
 }
 
 async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>) -> Result<Planned> {
-    let request = PlanRunRequest {
+    let request = Request {
         playbook_yaml: proposal.playbook_yaml.clone(),
         inputs_json: Inputs::from(proposal.inputs.clone()).to_json(&proposal.playbook_yaml)?,
         break_glass,
+        incident_id: String::new(),
     };
-    let mut plan = view::Plan::new(&console.client().call(Api::plan_run, &request).await?);
+    let mut plan = request.plan(&mut console.client()).await?;
     // The plan itself says what cannot be undone.
     plan.warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
     Box::pin(snapshots::add_to_plan(
@@ -111,19 +113,12 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
     if let Ok(compiled) = playbook::compile(&proposal.playbook_yaml) {
         plan = words::as_written(&plan, &compiled.loops);
     }
-    let start = StartRunRequest {
-        playbook_yaml: request.playbook_yaml,
-        inputs_json: request.inputs_json,
-        break_glass: request.break_glass,
-        request_id: client::request_id(),
-        plan_sha256: plan.plan_sha256.clone(),
-        incident_id: String::new(),
-    };
     Ok(Planned {
         id: guard::secret(),
         proposal,
         plan,
-        start,
+        request,
+        request_id: client::request_id(),
     })
 }
 
@@ -149,11 +144,16 @@ fn kept(console: &Console, id: &str) -> Result<Arc<Planned>> {
 }
 
 async fn start(console: &Console, planned: &Planned, incident_id: &str) -> Result<SeeOther> {
-    let request = StartRunRequest {
+    let request = Request {
         incident_id: incident_id.to_owned(),
-        ..planned.start.clone()
+        ..planned.request.clone()
     };
-    let run_id = console.client().call(Api::start_run, &request).await?.run_id;
+    let (hash, request_id) = (planned.plan.plan_sha256.clone(), planned.request_id.clone());
+    let run_id = request
+        .start(&mut console.client(), hash, request_id)
+        .await?
+        .run
+        .run_id;
     Ok(SeeOther(match planned.proposal.then.as_str() {
         "" => link::run(&run_id),
         then => then.replace("{run}", &run_id),
@@ -207,7 +207,7 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
     let body = html! {
         @if let Some(error) = error { (error.notice()) }
         (ui::warnings(&[&proposal.warnings[..], &plan.warnings[..]].concat()))
-        @if let Some(reason) = &planned.start.break_glass {
+        @if let Some(reason) = &planned.request.break_glass {
             (ui::notice(Tone::Bad, html! {
                 p { strong { "This breaks the glass. " } "Another person must review it afterwards. Your reason: " (reason) }
             }))
@@ -230,7 +230,7 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
                 }
                 button.primary { "Start this plan" }
             }))
-            @if planned.start.break_glass.is_none() && plan.steps.iter().any(waits) {
+            @if planned.request.break_glass.is_none() && plan.steps.iter().any(waits) {
                 (ui::folded("If no approver can be reached", form::post(&again, html! {
                     (form::required("Why it cannot wait", "break_glass", "The policy says whether the glass may be broken."))
                     button { "Plan it without approval" }
@@ -238,7 +238,7 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
             }
         }))
     };
-    let glass = planned.start.break_glass.as_deref();
+    let glass = planned.request.break_glass.as_deref();
     let command = glass.map_or_else(
         || proposal.command.clone(),
         |reason| ui::with_flag(&proposal.command, "--break-glass", reason),

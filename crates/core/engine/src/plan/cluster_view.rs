@@ -340,7 +340,7 @@ fn is_written_by_publisher(manifest: &Manifest, hash: Digest, published: &Publis
         published.manifest_hash == hash
             || playbook::compile(&published.text).is_ok_and(|compiled| compiled.manifest == *manifest)
     };
-    playbook::library::find(&published.name) != Some(&*published.text) && is_same()
+    !playbook::library::has_text(&published.text) && is_same()
 }
 
 /// The strings of a list in a host's facts. Empty if the fact is not a list.

@@ -104,7 +104,7 @@ mod tests {
         let mut fleet = playbook::Candidates::new(fleet);
         for minutes in [1, 30, 60, 360, 1440, 10_080] {
             let text = playbook(
-                Job::library("check").unwrap(),
+                Job::library(crate::library::Library::NEWEST, "check").unwrap(),
                 &hosts,
                 &BTreeSet::from(["Role".to_owned()]),
                 &schedule(minutes * MINUTE_MS).unwrap(),

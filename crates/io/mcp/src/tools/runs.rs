@@ -1,6 +1,6 @@
 //! Runs: reading, planning and starting them.
 
-use adhoc::snapshots;
+use adhoc::{snapshots, start::Request};
 use client::{Api, ErrorKind, Result, request_id, view};
 use proto::v1;
 use schemars::JsonSchema;
@@ -132,12 +132,9 @@ impl Tool for PlanRun {
         run that only observes.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
-        let request = v1::PlanRunRequest {
-            playbook_yaml: checked_text(self.playbook, session).await?,
-            inputs_json: Value::Object(self.inputs).to_string(),
-            break_glass: None,
-        };
-        let mut plan = view::Plan::new(&session.client.call(Api::plan_run, &request).await?);
+        let (request, warning) = request(self.playbook, self.inputs, session).await?;
+        let mut plan = request.plan(&mut session.client).await?;
+        plan.warnings.extend(warning);
         if session.allow_start {
             snapshots::add_to_plan(&mut session.client, &mut plan, "").await;
         } else {
@@ -178,35 +175,37 @@ impl Tool for StartRun {
                 "`plan_sha256` and `request_id` must be those that `plan_run` gave",
             ));
         }
-        let request = v1::StartRunRequest {
-            playbook_yaml: checked_text(self.playbook, session).await?,
-            inputs_json: Value::Object(self.inputs).to_string(),
-            request_id: self.request_id,
-            plan_sha256: self.plan_sha256,
-            break_glass: None,
-            incident_id: self.incident_id,
-        };
-        let reply = session.client.call(Api::start_run, &request).await?;
-        if reply.plan_sha256 != request.plan_sha256 {
+        let (mut request, _) = request(self.playbook, self.inputs, session).await?;
+        request.incident_id = self.incident_id;
+        let hash = self.plan_sha256.clone();
+        let mut started = request.start(&mut session.client, hash, self.request_id).await?;
+        if started.run.plan_sha256 != self.plan_sha256 {
             let message = format!(
                 "nothing was started: this `request_id` belongs to the run {}; call `plan_run` for a new one",
-                reply.run_id
+                started.run.run_id
             );
             return Err(refusal(ErrorKind::Refused, message));
         }
-        let mut started = view::StartedRun::new(&reply);
-        if reply.incident_id.is_empty() && !request.incident_id.is_empty() {
-            started.warnings.push("the run is not in the incident".to_owned());
-        }
-        Ok(json!(started))
+        started.run.warnings.extend(started.warning);
+        Ok(json!(started.run))
     }
 }
 
-async fn checked_text(source: Source, session: &mut Session) -> Result<String> {
-    let mut yaml = source.text(session).await?;
-    adhoc::compat::fit_to_cluster(&mut session.client, &mut yaml).await?;
-    match compile(session, &yaml)? {
-        Ok(_) => Ok(yaml),
-        Err(problems) => Err(invalid(format!("the playbook is not valid\n{problems}"))),
+/// Also returns the warning of [`adhoc::library::text_for`].
+async fn request(
+    source: Source,
+    inputs: Map<String, Value>,
+    session: &mut Session,
+) -> Result<(Request, Option<String>)> {
+    let text = source.text(session).await?;
+    let (playbook_yaml, warning) = adhoc::library::text_for(&mut session.client, text).await?;
+    if let Err(problems) = compile(session, &playbook_yaml)? {
+        return Err(invalid(format!("the playbook is not valid\n{problems}")));
     }
+    let request = Request {
+        playbook_yaml,
+        inputs_json: Value::Object(inputs).to_string(),
+        ..Request::default()
+    };
+    Ok((request, warning))
 }

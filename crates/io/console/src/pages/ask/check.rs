@@ -1,5 +1,6 @@
 //! A check of hosts: its form, and its findings with the gravest first.
 
+use adhoc::library::Library;
 use adhoc::{check, job::Job};
 use axum::extract::State;
 use catalogue::findings::{Finding, JUDGE, Verdict};
@@ -33,7 +34,8 @@ pub(super) fn form(hosts: &Markup) -> Markup {
 
 pub(super) async fn start(State(console): State<Console>, form: Params) -> Result<SeeOther> {
     let (chosen, mut flags) = super::choose(&mut console.client(), &form).await?;
-    let mut job = Job::library(check::PLAYBOOK)?;
+    let library = Library::of(&mut console.client()).await?;
+    let mut job = Job::library(library, check::PLAYBOOK)?;
     job.set_hosts(chosen.hosts);
     job.warnings.extend(chosen.warnings);
     if form.has("since-baseline") {

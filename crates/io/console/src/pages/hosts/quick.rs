@@ -2,6 +2,7 @@
 
 use adhoc::{
     job::{Job, WAIT_MS_DEFAULT},
+    library::Library,
     parameters,
 };
 use axum::extract::{Path, State};
@@ -81,17 +82,23 @@ pub(super) async fn plan(
     Path((host, action)): Path<(String, String)>,
     form: Params,
 ) -> Result<SeeOther> {
+    let library = Library::of(&mut console.client()).await?;
     let proposal = match action == "isolate" && form.has("connection") {
-        true => Box::pin(isolation_by_edr(&console, &host, &form)).await?,
-        false => proposal(&host, &action, &form)?,
+        true => Box::pin(isolation_by_edr(&console, library, &host, &form)).await?,
+        false => proposal(library, &host, &action, &form)?,
     };
     start::show(&console, proposal).await
 }
 
-async fn isolation_by_edr(console: &Console, host: &str, form: &Params) -> Result<Proposal> {
+async fn isolation_by_edr(
+    console: &Console,
+    library: Library,
+    host: &str,
+    form: &Params,
+) -> Result<Proposal> {
     let (client, id) = (&mut *console.client(), host.to_owned());
     let agent = Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
-    let (mut job, mut hosts) = (Job::isolate(TTL_DEFAULT, &[])?, vec![agent.id.clone()]);
+    let (mut job, mut hosts) = (Job::isolate(library, TTL_DEFAULT, &[])?, vec![agent.id.clone()]);
     job.set_hosts(hosts.clone());
     job.set_input("reason", form.required("reason")?.into());
     adhoc::edr::reroute(
@@ -109,7 +116,7 @@ async fn isolation_by_edr(console: &Console, host: &str, form: &Params) -> Resul
     })
 }
 
-fn proposal(host: &str, action: &str, form: &Params) -> Result<Proposal> {
+fn proposal(library: Library, host: &str, action: &str, form: &Params) -> Result<Proposal> {
     let reason = form.required("reason")?;
     let one = |name: &str, action: &str, pairs: &[(&str, &str)]| {
         let action = parameters::action(action)?;
@@ -120,11 +127,15 @@ fn proposal(host: &str, action: &str, form: &Params) -> Result<Proposal> {
             let (ttl, allow) = (form.required("ttl")?, form.words("allow"));
             let flags = allow.iter().flat_map(|address| ["--allow", address]);
             let command = ui::shell(["isolate", host, "--ttl", ttl].into_iter().chain(flags));
-            (format!("Isolate {host}"), Job::isolate(ttl, &allow)?, command)
+            (
+                format!("Isolate {host}"),
+                Job::isolate(library, ttl, &allow)?,
+                command,
+            )
         }
         "release" => (
             format!("Release {host}"),
-            Job::release()?,
+            Job::release(library)?,
             ui::shell(["agent", "release", host]),
         ),
         "block" => {
@@ -204,7 +215,7 @@ mod tests {
             ),
             ("collect", "collect 'web-1:/tmp/a b' --reason 'it beacons'"),
         ] {
-            let proposal = proposal("web-1", action, &form).unwrap();
+            let proposal = proposal(Library::NEWEST, "web-1", action, &form).unwrap();
             assert_eq!(proposal.command, format!("cordon {command}"));
             let manifest = playbook::compile(&proposal.playbook_yaml).unwrap().manifest;
             let inputs = playbook::bind_inputs(&manifest, &proposal.inputs.into()).unwrap();

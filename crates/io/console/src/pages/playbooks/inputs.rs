@@ -104,13 +104,12 @@ pub(super) async fn plan(
 ) -> Result<SeeOther> {
     let client = &mut *console.client();
     let mut source = Source::fetch(client, &name, &form).await?;
-    let is_fitted = adhoc::compat::fit_to_cluster(client, &mut source.yaml).await?;
+    let (yaml, warning) = adhoc::library::text_for(client, source.yaml).await?;
+    source.yaml = yaml;
     let manifest = source.compile()?.manifest;
     let (mut inputs, words) = read(&manifest, &form)?;
     inputs.add_unread_on_windows(client, &manifest).await?;
-    inputs
-        .notes
-        .extend(is_fitted.then(|| adhoc::compat::OLDER_CLUSTER.to_owned()));
+    inputs.notes.extend(warning);
     // This refuses inputs that are too large before anything is stored.
     inputs.to_json(&source.yaml)?;
     let proposal = Proposal {

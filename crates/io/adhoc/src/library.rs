@@ -1,0 +1,49 @@
+//! The library's playbooks as a cluster can run them. One that is being upgraded gets frozen, older texts.
+
+use catalogue::coverage;
+use client::{Client, Result};
+use playbook::library::{for_level, has_text};
+
+const NO_COVERAGE: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
+    as complete: it calls no host clean, and releases none that it had to search";
+
+/// The library of one cluster.
+#[derive(Clone, Copy, Debug)]
+pub struct Library {
+    level: u32,
+}
+
+impl Library {
+    /// Today's texts, to check a request before the cluster is asked.
+    pub const NEWEST: Library = Library { level: u32::MAX };
+
+    /// Asks the cluster for its feature level.
+    ///
+    /// # Errors
+    /// The call failed.
+    pub async fn of(client: &mut Client) -> Result<Library> {
+        let level = crate::compat::feature_level(client).await?;
+        Ok(Library { level })
+    }
+
+    pub(crate) fn find(self, name: &str) -> Option<&'static str> {
+        for_level(playbook::library::find(name)?, self.level)
+    }
+}
+
+/// The text to send to the cluster for a playbook, and a warning if that does less. Only the library's texts differ.
+///
+/// # Errors
+/// A call failed.
+pub async fn text_for(client: &mut Client, text: String) -> Result<(String, Option<String>)> {
+    if !has_text(&text) {
+        return Ok((text, None));
+    }
+    let level = Library::of(client).await?.level;
+    let chosen = for_level(&text, level);
+    let does_less = level < coverage::LEVEL && chosen != for_level(&text, coverage::LEVEL);
+    Ok((
+        chosen.map_or(text, str::to_owned),
+        does_less.then(|| NO_COVERAGE.to_owned()),
+    ))
+}
