@@ -134,7 +134,7 @@ pub(crate) enum OneLine {
     },
     /// Isolate hosts from the network.
     ///
-    /// Runs library:isolate, or asks the EDR of a host with Windows. `cordon lift isolation` or a rollback ends it.
+    /// Runs library:isolate, which asks the EDR of a Windows host. `cordon lift isolation` or a rollback ends it.
     #[command(after_help = example("cordon isolate web-2 --ttl 4h"))]
     Isolate {
         #[arg(value_name = "HOST")]

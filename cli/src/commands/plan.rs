@@ -159,6 +159,7 @@ fn in_words(out: Output, plan: &view::Plan) -> String {
 
 /// Says what no form of a plan leaves out, and last its hash.
 fn cautions(plan: &view::Plan, say: &mut impl FnMut(String)) {
+    adhoc::plan::routes(plan, say);
     undo(plan, say);
     for step in plan.steps.iter().filter(|step| !step.left_out.is_empty()) {
         say(String::new());

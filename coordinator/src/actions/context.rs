@@ -87,6 +87,11 @@ impl Context {
         self.denying(denied).connections()
     }
 
+    /// The connections that can isolate a host.
+    pub(crate) fn edrs(&self) -> Vec<String> {
+        self.all_connections().providing(engine::access::ISOLATE)
+    }
+
     /// Reads the state as the person behind a task sees it.
     pub(super) fn view_for<R>(
         &self,

@@ -1,6 +1,6 @@
 //! Finds steps that are certain to fail because a connection is missing or does not provide their action.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::{CONNECTION, Connections as Uses};
 use connect::{CallError, Connections};
@@ -13,7 +13,16 @@ use super::notify;
 
 /// Returns warnings about a plan's calls and messages. Values known only at run time are not checked.
 pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
-    warnings_of(connections, &plan.manifest, &plan.inputs, &plan.config)
+    let mut all = warnings_of(connections, &plan.manifest, &plan.inputs, &plan.config);
+    for step in &plan.steps {
+        let routes = step.routes.iter().filter_map(|one| one.call.as_ref().ok());
+        let names = BTreeSet::from_iter(routes.map(|(route, _)| &route.connection));
+        let errors = names
+            .into_iter()
+            .filter_map(|name| connections.provider(name, &step.action).err());
+        all.extend(errors.map(|error| format!("step {}: {}: {}", step.name, error.code, error.message)));
+    }
+    all
 }
 
 /// The same for a playbook that has no plan. `inputs` may lack some.

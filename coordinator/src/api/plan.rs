@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use engine::plan::{Plan, PlannedGate, PlannedHost, PlannedStep};
+use engine::plan::{Plan, PlannedGate, PlannedHost, PlannedRoute, PlannedStep};
 use playbook::manifest::OnExpiry;
 use proto::v1;
 
@@ -56,6 +56,8 @@ fn step(step: &PlannedStep) -> v1::PlannedStep {
         }),
         when: step.when.clone().unwrap_or_default(),
         parameters_json: step.parameters.to_string(),
+        verbatim: step.verbatim.clone(),
+        routes: step.routes.iter().map(route).collect(),
         gate: step.gate.as_ref().map(gate),
         policy_gate: step.policy_gate.as_ref().map(gate),
         undo: step.undo.as_str().into(),
@@ -73,6 +75,20 @@ fn step(step: &PlannedStep) -> v1::PlannedStep {
             .map(convert::left_out_to_wire)
             .collect(),
     }
+}
+
+fn route(planned: &PlannedRoute) -> v1::PlannedRoute {
+    let mut wire = v1::PlannedRoute {
+        agent_id: planned.host.to_string(),
+        ..Default::default()
+    };
+    match &planned.call {
+        Ok((route, with)) => {
+            (wire.connection, wire.parameters_json) = (route.connection.clone(), with.to_string())
+        }
+        Err(problem) => wire.problem.clone_from(problem),
+    }
+    wire
 }
 
 fn gate(gate: &PlannedGate) -> v1::PlannedGate {

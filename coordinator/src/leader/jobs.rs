@@ -59,9 +59,13 @@ impl BackgroundTasks {
 
     /// Plans runs on a separate thread, so that requests and log application continue.
     pub fn make_plan(&mut self, request: RunRequest) {
-        let (id, control, playbooks) = (request.id(), self.context.control.clone(), self.playbooks.clone());
+        let (id, playbooks) = (request.id(), self.playbooks.clone());
+        let source = PlanSource {
+            control: self.context.control.clone(),
+            edrs: self.context.edrs(),
+        };
         self.done.spawn(async move {
-            let plan = move || request.make_plan(&control, &playbooks, |_| control.raft().new_run_id());
+            let plan = move || request.make_plan(&source, &playbooks, |_| source.control.raft().new_run_id());
             let drafted = tokio::task::spawn_blocking(plan).await;
             JobResult::Drafted(Box::new(
                 drafted.unwrap_or_else(|error| id.not_drafted(&format!("planning failed: {error}"))),
@@ -110,8 +114,18 @@ impl BackgroundTasks {
     }
 }
 
-impl ReadState for Control {
+/// What the plans of triggers and child runs read.
+struct PlanSource {
+    control: Control,
+    edrs: Vec<String>,
+}
+
+impl ReadState for PlanSource {
     fn read<R>(&self, read: impl FnOnce(&engine::State) -> R) -> R {
-        self.local(read)
+        self.control.local(read)
+    }
+
+    fn edrs(&self) -> &[String] {
+        &self.edrs
     }
 }

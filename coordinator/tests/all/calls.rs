@@ -190,12 +190,12 @@ fn cluster(count: u64, url: &str) -> Cluster {
 async fn start(cluster: &Cluster, at: usize, playbook: &str) -> String {
     let operator = cluster.operator(at).await;
     let request = v1::StartRunRequest {
-        break_glass: None,
         incident_id: String::new(),
         playbook_yaml: playbook.into(),
         inputs_json: "{}".into(),
         request_id: uuid::Uuid::now_v7().to_string(),
         plan_sha256: String::new(),
+        ..Default::default()
     };
     retry(async || operator.clone().start_run(request.clone()).await)
         .await
@@ -386,12 +386,12 @@ steps:
 "#;
     let operator = cluster.operator(0).await;
     let request = v1::StartRunRequest {
-        break_glass: None,
         incident_id: String::new(),
         playbook_yaml: many.into(),
         inputs_json: serde_json::json!({"all": (0..300).collect::<Vec<_>>()}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),
         plan_sha256: String::new(),
+        ..Default::default()
     };
     let run = retry(async || operator.clone().start_run(request.clone()).await)
         .await

@@ -336,12 +336,12 @@ async fn an_approver_can_see_every_task_and_that_the_clock_stands_still() {
     let cluster = Cluster::start(1);
     let operator = cluster.operator(0).await;
     let start = v1::StartRunRequest {
-        break_glass: None,
         incident_id: String::new(),
         playbook_yaml: ASKS.into(),
         inputs_json: serde_json::json!({"numbers": (0..1_001).collect::<Vec<_>>()}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),
         plan_sha256: String::new(),
+        ..Default::default()
     };
     let run_id = retry(async || operator.clone().start_run(start.clone()).await)
         .await
@@ -402,12 +402,12 @@ async fn a_request_is_not_in_the_way_of_its_own_repeat() {
     }
     let mut operator = cluster.operator(0).await;
     let start = |hosts: &[&str]| v1::StartRunRequest {
-        break_glass: None,
         incident_id: String::new(),
         playbook_yaml: LOCKED.into(),
         inputs_json: serde_json::json!({"hosts": hosts}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),
         plan_sha256: String::new(),
+        ..Default::default()
     };
     let one = start(&["web-1"]);
     let first = operator.start_run(one.clone()).await.unwrap().into_inner();

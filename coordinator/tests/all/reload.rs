@@ -56,12 +56,12 @@ impl Daemon {
     async fn start_run(&self, step: &str) -> String {
         let operator = self.cluster.operator(0).await;
         let request = v1::StartRunRequest {
-            break_glass: None,
             incident_id: String::new(),
             playbook_yaml: format!("playbook: p\nversion: 1\nsteps:\n  s: {step}"),
             inputs_json: "{}".into(),
             request_id: uuid::Uuid::now_v7().to_string(),
             plan_sha256: String::new(),
+            ..Default::default()
         };
         retry(async || operator.clone().start_run(request.clone()).await)
             .await

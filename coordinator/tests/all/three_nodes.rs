@@ -212,12 +212,12 @@ async fn a_leader_without_room_hands_over_and_a_majority_without_refuses_runs() 
     let mut cluster = Cluster::start(3);
     let agent = cluster.enroll(0, "web-1").await;
     let asked = || v1::StartRunRequest {
-        break_glass: None,
         incident_id: String::new(),
         playbook_yaml: COLLECT.into(),
         inputs_json: serde_json::json!({"hosts": [&agent.id]}).to_string(),
         request_id: uuid::Uuid::now_v7().to_string(),
         plan_sha256: String::new(),
+        ..Default::default()
     };
     let no_room = "[disk]\nevidence_free_percent_min = 0\nruns_free_percent_min = 100\n";
     let full = cluster.leader().await;
@@ -276,12 +276,12 @@ async fn a_disk_without_room_refuses_runs_and_evidence_and_nothing_else() {
     let refused = tokio::time::timeout(PATIENCE, async {
         loop {
             let asked = v1::StartRunRequest {
-                break_glass: None,
                 incident_id: String::new(),
                 playbook_yaml: COLLECT.into(),
                 inputs_json: serde_json::json!({"hosts": ["web-1"]}).to_string(),
                 request_id: uuid::Uuid::now_v7().to_string(),
                 plan_sha256: String::new(),
+                ..Default::default()
             };
             // The leader may not be elected yet.
             match operator.start_run(asked).await {

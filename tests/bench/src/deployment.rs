@@ -160,12 +160,12 @@ impl Usage {
 /// Starts a run.
 pub async fn start(api: &mut Api, playbook: &str, inputs: &serde_json::Value) -> anyhow::Result<String> {
     let request = v1::StartRunRequest {
-        break_glass: None,
         incident_id: String::new(),
         playbook_yaml: playbook.to_owned(),
         inputs_json: inputs.to_string(),
         request_id: request_id(),
         plan_sha256: String::new(),
+        ..Default::default()
     };
     let reply = api.start_run(request).await.context("the run does not start")?;
     Ok(reply.into_inner().run_id)

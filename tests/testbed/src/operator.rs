@@ -220,12 +220,12 @@ impl OperatorClient {
         inputs: &serde_json::Value,
     ) -> Result<v1::StartRunReply, WorldError> {
         let request = v1::StartRunRequest {
-            break_glass: None,
             incident_id: String::new(),
             playbook_yaml: playbook_yaml.to_owned(),
             inputs_json: inputs.to_string(),
             request_id: request_id(),
             plan_sha256: String::new(),
+            ..Default::default()
         };
         self.call("StartRun", async |mut api| api.start_run(request.clone()).await)
             .await

@@ -84,12 +84,12 @@ fn a_run_that_would_differ_from_its_plan_does_not_start() {
         refused(&start(&first, &[])?);
         // Who asks the cluster itself is refused by the state machine, where nothing can come between.
         let direct = v1::StartRunRequest {
-            break_glass: None,
             incident_id: String::new(),
             playbook_yaml: PLAYBOOK.to_owned(),
             inputs_json: "{}".to_owned(),
             request_id: request_id(),
             plan_sha256: first.clone(),
+            ..Default::default()
         };
         let refusal = deployment
             .operator

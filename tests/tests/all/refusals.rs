@@ -209,9 +209,9 @@ fn requests_are_refused_by_their_cause() {
         let deployment = Deployment::start(world, 1, 0).await?;
         let mut api = deployment.operator.api().await.map_err(anyhow::Error::msg)?;
         let plan = |inputs: &str| v1::PlanRunRequest {
-            break_glass: None,
             playbook_yaml: PLAYBOOK.into(),
             inputs_json: inputs.into(),
+            ..Default::default()
         };
 
         let large = api.plan_run(plan(&" ".repeat(3 << 20))).await.unwrap_err();

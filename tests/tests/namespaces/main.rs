@@ -17,6 +17,7 @@ mod library_runs;
 mod oneline;
 mod restore;
 mod rollback;
+mod routes;
 mod teams;
 
 use support::needs;
@@ -36,6 +37,7 @@ fn main() -> std::process::ExitCode {
         oneline::TESTS,
         restore::TESTS,
         rollback::TESTS,
+        routes::TESTS,
         teams::TESTS,
     ];
     needs::run(&libtest_mimic::Arguments::from_args(), &modules)

@@ -3,7 +3,7 @@
 use adhoc::library::Library;
 use catalogue::measure::Kind;
 use client::{Api, Client, view};
-use proto::v1::{GetAgentRequest, ListActiveRequest};
+use proto::v1::ListActiveRequest;
 
 use super::order::Order;
 use crate::{
@@ -50,10 +50,10 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
         kinds: vec![kind.to_owned()],
         ..ListActiveRequest::default()
     };
-    if lift.kind == Kind::Isolation && row.subject.is_empty() {
-        return release(client, library, lift, request.host).await;
-    }
     let mut all = view::Active::new(&client.call(Api::list_active, &request).await?).measures;
+    if lift.kind == Kind::Isolation && row.subject.is_empty() {
+        return release(library, lift, &request.host, &all);
+    }
     all.retain(|one| one.connection.as_deref() == row.connection);
     let found = match &all[..] {
         [only] if row.subject.is_empty() => Some(only),
@@ -80,16 +80,14 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
     Order::new(job, row.host, &lift.run)
 }
 
-/// An agent's release needs no row, because the cluster may not have heard of the isolation. That of an EDR does.
-async fn release(client: &mut Client, library: Library, lift: &Lift, id: String) -> Result<Order> {
+/// Ends the isolation of a host. `rows` are its isolations. The release needs none, because the cluster may not have
+/// heard of the isolation.
+fn release(library: Library, lift: &Lift, host: &str, rows: &[view::Measure]) -> Result<Order> {
     let mut order = outline(library, lift)?;
-    let agent = view::Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
-    let Some(device) = adhoc::edr::device(&agent) else {
-        return Ok(order);
-    };
-    // The host may have got its label after it was isolated.
-    match &adhoc::edr::isolations(client, &[device, &agent.id]).await?[..] {
-        [] => Err(not_found(&agent.id, lift.kind.as_str(), "", &[])),
+    match rows {
+        _ if rows.iter().any(|row| row.connection.is_none()) => {}
+        [] => {}
+        // The host's route may be another by now, or the person had chosen the connection.
         [only] => {
             let with = serde_json::json!({"device": only.subject});
             order.job = adhoc::lift::job(
@@ -99,11 +97,14 @@ async fn release(client: &mut Client, library: Library, lift: &Lift, id: String)
                 &with,
                 Row::of(lift).reason,
             )?;
-            Ok(order)
         }
-        _ => Err(hosts::usage(format!("{} has several isolations", agent.id))
-            .with_hint("end each row of `cordon active` with `cordon lift isolation via CONNECTION DEVICE`")),
+        _ => {
+            return Err(hosts::usage(format!("{host} has several isolations")).with_hint(
+                "end each row of `cordon active` with `cordon lift isolation via CONNECTION DEVICE`",
+            ));
+        }
     }
+    Ok(order)
 }
 
 impl Row<'_> {

@@ -16,7 +16,7 @@ use std::{
 };
 
 use adhoc::{
-    job::{EDR_STEP, Job},
+    job::Job,
     library::Library,
     results::{Results, StepResult, waits_only_for_offline_hosts},
     view::View,
@@ -39,7 +39,7 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
     // Mistakes show before the cluster is asked anything.
     let order = Order::of(command)?;
     with_client(global, async |client| {
-        let mut hosts = order.choose_hosts(client).await?;
+        let hosts = order.choose_hosts(client).await?;
         if !order.files.unread_on_windows.is_empty() && adhoc::hosts::any_has_windows(client, &hosts).await? {
             return Err(super::inputs::refuse_unread(&order.files));
         }
@@ -51,21 +51,11 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
                 connection,
                 run,
             } => {
-                let mut order =
-                    Order::new(Job::isolate(Library::of(client).await?, ttl, allow)?, given, run)?;
-                let (agents, named) = (
-                    adhoc::hosts::agents(client, false, false).await?,
-                    connection.as_deref(),
-                );
-                Box::pin(adhoc::edr::reroute(
-                    client,
-                    &mut order.job,
-                    &agents,
-                    &mut hosts,
-                    named,
-                ))
-                .await?;
-                order
+                let job = Job::isolate(Library::of(client).await?, ttl, allow)?;
+                Order {
+                    edr_connection: connection.clone().unwrap_or_default(),
+                    ..Order::new(job, given, run)?
+                }
             }
             OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
             OneLine::Lift(args) => Box::pin(lift::aim(client, args, &hosts)).await?,
@@ -108,9 +98,11 @@ async fn carry_out(
     let (flags, seen) = (order.flags.clone(), order.seen.take());
     warn(&order.job.warnings);
     let mut wants_first_rows = order.job.pack_rows(client, hosts.len()).await? && out.format == Format::Table;
+    let edr_connection = std::mem::take(&mut order.edr_connection);
     let (yaml, inputs) = order.into_run(hosts);
     let checked = playbook::check("the command's playbook", &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
+    request.run.edr_connection = edr_connection;
     request.run.break_glass.clone_from(&flags.break_glass);
     request.run.incident_id = super::incident::for_run(client, &flags.incident).await?;
     lists::show(&request.notes);
@@ -119,6 +111,7 @@ async fn carry_out(
         .plan(client)
         .await
         .map_err(|error| hosts::explain_targets(error.into()))?;
+    adhoc::plan::check_routes(&plan)?;
     // The plan itself says what cannot be undone.
     plan.warnings
         .retain(|warning| !warning.contains(adhoc::job::NO_UNDO_WARNING));
@@ -171,15 +164,7 @@ async fn carry_out(
         .iter()
         .find(|step| step.name == adhoc::lift::RELEASE_STEP);
     let step = release.or(plan.steps.first()).map(|step| step.name.as_str());
-    let mut results = Results::load(client, run.clone(), step, &View::default()).await?;
-    if plan.steps.iter().any(|step| step.name == EDR_STEP) && step != Some(EDR_STEP) {
-        results.steps.extend(
-            Results::load(client, run, Some(EDR_STEP), &View::default())
-                .await?
-                .steps,
-        );
-    }
-    Ok(Some(results))
+    Ok(Some(Results::load(client, run, step, &View::default()).await?))
 }
 
 /// Ends a wait that began at this time when only offline hosts are left. The run goes on.

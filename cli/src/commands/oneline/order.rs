@@ -37,6 +37,8 @@ pub(in crate::commands) struct Order {
     pub(super) seen: Option<Seen>,
     /// The files that must become evidence first.
     pub(super) files: Inputs,
+    /// See [`adhoc::start::Request::edr_connection`].
+    pub(super) edr_connection: String,
 }
 
 impl Order {
@@ -170,6 +172,7 @@ impl Order {
             choice,
             seen: None,
             files: Inputs::default(),
+            edr_connection: String::new(),
         })
     }
 

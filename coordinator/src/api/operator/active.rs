@@ -107,6 +107,7 @@ fn convert(state: &State, key: Key, measure: Measure) -> v1::ActiveMeasure {
             at_ms: order.at.0,
             until_ms: order.until.map_or(0, |until| until.0),
             in_doubt: order.is_in_doubt,
+            pending: order.is_pending,
         });
     v1::ActiveMeasure {
         kind: key.kind.as_str().to_owned(),

@@ -44,6 +44,7 @@ impl Operators {
                 asked.inputs_json,
                 None,
                 asked.break_glass,
+                asked.edr_connection,
             )
             .await?;
         Ok(plan::plan(&drafted.plan, drafted.warnings))
@@ -58,6 +59,7 @@ impl Operators {
         inputs_json: String,
         request: Option<RequestId>,
         break_glass: Option<String>,
+        edr_connection: String,
     ) -> Result<PlanWithWarnings, ApiError> {
         let permit = CpuPermit::acquire(&self.planning).await?;
         let config = self.control.local(engine::State::config);
@@ -93,7 +95,10 @@ impl Operators {
                 .local(|state| state.check_break_glass(&operator, reason))?;
             warnings.extend(self.unheard_glass());
         }
-        let cluster_view = cluster_view.breaking_glass(break_glass);
+        let cluster_view = cluster_view.breaking_glass(break_glass).with_edrs(
+            &self.actions.edrs(),
+            Some(edr_connection).filter(|name| !name.is_empty()),
+        );
         let scope = self.control.local(|state| state.scope_of(&operator).clone());
         if !scope.is_whole_fleet() && hosts_to_check.is_empty() {
             warnings.push(format!(

@@ -173,6 +173,7 @@ impl Operators {
                     asked.inputs_json,
                     None,
                     asked.break_glass,
+                    String::new(),
                 )
                 .await?;
             for step in drafted.plan.steps {

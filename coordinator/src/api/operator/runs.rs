@@ -40,6 +40,7 @@ impl Operators {
                 asked.inputs_json,
                 super::request(&asked.request_id)?,
                 asked.break_glass,
+                asked.edr_connection,
             )
             .await?;
         let mut warnings = drafted.warnings;

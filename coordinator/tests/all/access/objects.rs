@@ -204,10 +204,10 @@ async fn lists_plans_and_watches_keep_to_a_scope() {
         .await,
     );
     let everywhere = v1::PlanRunRequest {
-break_glass: None,
         playbook_yaml: "{playbook: p, version: 1, targets: {all: {select: 'true'}}, steps: {s: {do: host.info, targets: all}}}".into(),
         inputs_json: String::new(),
-    };
+    ..Default::default()
+};
     let mut approvals = api
         .watch_approvals(v1::WatchApprovalsRequest {})
         .await
@@ -252,9 +252,9 @@ break_glass: None,
     );
     let peek = api
         .plan_run(v1::PlanRunRequest {
-            break_glass: None,
             playbook_yaml,
             inputs_json: String::new(),
+            ..Default::default()
         })
         .await;
     assert_eq!(code(&peek.unwrap_err()), "out_of_scope");

@@ -9,6 +9,8 @@ use crate::Action;
 
 /// The label with a host's name in the EDR, if that is not its id. A name that the host reports could be another's.
 pub const DEVICE_LABEL: &str = "edr-device";
+/// The label with the connection that isolates a host in place of its agent.
+pub const CONNECTION_LABEL: &str = "edr-connection";
 
 /// The most measures that one host reports. It only counts the others.
 pub const REPORTED_MAX: usize = 200;

@@ -47,12 +47,14 @@ pub struct Key {
 /// One run's order, which no later task has ended.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Order {
-    /// When its task ended.
+    /// When its task ended, or began if it is pending.
     pub at: Timestamp,
     /// None: it lasts until it is lifted.
     pub until: Option<Timestamp>,
     /// The task may not have taken effect.
     pub is_in_doubt: bool,
+    /// Its call is under way, as while an EDR waits for a device that is switched off. It is in doubt too.
+    pub is_pending: bool,
 }
 
 /// What an agent last said about a measure.
@@ -150,8 +152,8 @@ impl Key {
 impl ConnectionMeasures {
     /// Notes what a run began and ended. The order of the runs does not matter.
     pub fn add(&mut self, run: &Run) {
-        for step in steps_of(run).filter(MeasureStep::is_call) {
-            for (item, _) in step.sites() {
+        for step in steps_of(run).filter(MeasureStep::has_calls) {
+            for (item, _) in step.sites().filter(|(_, site)| *site == Site::Connections) {
                 step.add_changes(item, &mut self.0);
             }
         }
@@ -232,7 +234,7 @@ pub fn forgotten_runs(state: &State, view: View<'_>) -> usize {
 }
 
 fn is_forgotten(run: &Run) -> bool {
-    run.trimmed && steps_of(run).any(|step| step.begins && step.is_call())
+    run.trimmed && steps_of(run).any(|step| step.begins && step.has_calls())
 }
 
 /// Drops the orders that have run out, or that the person may not see. Returns whether any is left.
@@ -344,8 +346,8 @@ fn steps_of(run: &Run) -> impl Iterator<Item = MeasureStep<'_>> {
 }
 
 impl<'a> MeasureStep<'a> {
-    fn is_call(&self) -> bool {
-        self.run.steps[usize::from(self.step)].is_call()
+    fn has_calls(&self) -> bool {
+        self.run.steps[usize::from(self.step)].has_calls()
     }
 
     /// The item of each task, and where it acts.
@@ -355,7 +357,7 @@ impl<'a> MeasureStep<'a> {
         items.map(move |item| {
             (
                 item,
-                run.agent_of(step, item).map_or(Site::Connections, Site::Host),
+                run.acting_agent(step, item).map_or(Site::Connections, Site::Host),
             )
         })
     }
@@ -367,7 +369,8 @@ impl<'a> MeasureStep<'a> {
         let Some(view) = run.tasks(step, item).next() else {
             return;
         };
-        let task = view.task;
+        let (task, agent) = (view.task, run.acting_agent(step, item));
+        let is_pending = agent.is_none() && task.status == TaskStatus::Started;
         let shared = self.shared.get_or_init(|| {
             let shared = run.steps[usize::from(step)].shared.as_ref();
             shared.and_then(|shared| shared.parameters.as_deref()).map(parsed)
@@ -376,16 +379,16 @@ impl<'a> MeasureStep<'a> {
         let Some(parameters) = own.as_ref().or(shared.as_ref()) else {
             return;
         };
-        if done == TaskEffect::Nothing || parameters["dry_run"] == true {
+        if (done == TaskEffect::Nothing && !is_pending) || parameters["dry_run"] == true {
             return;
         }
         let at = task.ended_at.unwrap_or(task.queued_at);
-        let place = match view.agent {
+        let place = match agent {
             Some(host) => Place::Host(host.clone()),
             None => Place::Connection(parameters[CONNECTION].as_str().unwrap_or_default().to_owned()),
         };
         // Hosts report their measures themselves.
-        let output = view.output().filter(|_| view.agent.is_none());
+        let output = view.output().filter(|_| agent.is_none());
         let output = output.and_then(|text| Output::read(view.action, &parsed(text)).ok());
         for (number, subject) in kind.subjects(parameters).into_iter().enumerate() {
             let effect = match (self.begins, &place) {
@@ -393,7 +396,8 @@ impl<'a> MeasureStep<'a> {
                     Order {
                         at,
                         until: end_of(&place, parameters, output.as_ref(), at),
-                        is_in_doubt: done == TaskEffect::Perhaps,
+                        is_in_doubt: done != TaskEffect::Surely,
+                        is_pending,
                     },
                     inverse_of(kind, parameters, number, &subject),
                 ),

@@ -9,6 +9,7 @@
 //! | 3 | starts without their manifest; several firings in one entry |
 //! | 3 | the team's console and its sessions |
 //! | 3 | alarms about contained hosts; the inverses that agents report; repeats after a restart of an agent |
+//! | 4 | routes through an EDR; the platform of a host |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -35,6 +36,8 @@ pub(crate) const EVENT_READER_LEVEL: u32 = 3;
 pub const SAFEKEEPING_LEVEL: u32 = 3;
 /// From this level on, the state watches contained hosts, and repeats what a restart of an agent interrupted.
 pub(crate) const MEASURES_LEVEL: u32 = 3;
+/// From this level on, the state fixes the platform of each host, and a run may have routes.
+pub(crate) const ROUTES_LEVEL: u32 = 4;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -59,6 +62,13 @@ impl Command {
 impl StartRun {
     fn feature_level(&self) -> u32 {
         match &self.manifest {
+            _ if self
+                .plan_metadata
+                .as_ref()
+                .is_some_and(|plan| !plan.routes.is_empty()) =>
+            {
+                ROUTES_LEVEL
+            }
             None => STARTS_LEVEL,
             Some(_) if self.fleet_sets.is_some() => STARTS_LEVEL,
             Some(manifest) if manifest.reads_coverage() => coverage::LEVEL,

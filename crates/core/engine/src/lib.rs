@@ -56,6 +56,7 @@ pub mod plan;
 mod plan_hash;
 pub mod planner;
 pub mod replay;
+pub mod route;
 pub mod snapshot;
 mod sources;
 pub mod state;

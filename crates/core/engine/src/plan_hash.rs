@@ -11,6 +11,7 @@ use crate::compat::two_person_reason;
 use crate::hash::FieldHasher;
 use crate::host_set::{HostSet, HostSets};
 use crate::id::{AgentId, Digest};
+use crate::route::Routes;
 use crate::state::fleet::roster::Roster;
 use crate::two_people::two_person_reason_for_run;
 
@@ -26,6 +27,7 @@ pub(crate) struct PlanContent<'a> {
     pub roster: Option<&'a Roster>,
     /// Indexed by step number.
     pub steps: &'a [StepMetadata],
+    pub routes: &'a Routes,
     /// The triggering event, or null.
     pub event: &'a Value,
     /// The triggering group of events, or null.
@@ -36,7 +38,7 @@ pub(crate) struct PlanContent<'a> {
 
 impl PlanContent<'_> {
     /// Hashes everything that determines a run before it starts: the manifest, inputs, constants, frozen targets with
-    /// their labels, and each step's impact, undo action, and whether its gate needs a second person.
+    /// their labels and routes, and each step's impact, undo action, and whether its gate needs a second person.
     ///
     /// Self-reported facts, online status and roles are excluded. A flapping host could otherwise make every plan
     /// stale, and roles are checked when somebody answers.
@@ -91,6 +93,11 @@ impl PlanContent<'_> {
             if !value.is_null() {
                 hash.text(what);
                 hash.text(&canonical_json(value));
+            }
+        }
+        for (host, route) in self.routes {
+            for field in ["route", host.as_str(), &route.connection, &route.device] {
+                hash.text(field);
             }
         }
         hash.finish()

@@ -427,7 +427,7 @@ impl State {
                 if status.is_end() {
                     continue;
                 }
-                if run.steps[number].is_call() {
+                if run.steps[number].is_call_at(item) {
                     match status {
                         TaskStatus::Waiting => run.steps[number].ready.insert(item),
                         TaskStatus::Started => run.steps[number].calls.insert(item),

@@ -28,9 +28,6 @@ const PACK_HOSTS_MIN: usize = 20;
 /// The planner reads these before the run, to know where a step runs and how grave it is.
 const LITERAL: [&str; 2] = [CONNECTION, "method"];
 
-/// The step that [`crate::edr::reroute`] adds.
-pub const EDR_STEP: &str = "isolate_by_edr";
-
 /// A run that can be planned and started.
 #[derive(Clone, Debug)]
 pub struct Job {
@@ -136,50 +133,6 @@ impl Job {
         job.set_input("ttl", json!(ttl));
         job.set_input("allow", json!(allow));
         Ok(job)
-    }
-
-    /// Lets [`Job::isolate`] ask an EDR for these devices, each with whether it is critical. The same people approve.
-    pub(crate) fn isolate_by_edr(
-        &mut self,
-        connection: &str,
-        devices: &[(String, bool)],
-        has_other_hosts: bool,
-    ) {
-        let by_agent = &self.playbook["steps"]["isolate"];
-        let step = json!({
-            "foreach": {"in": "inputs.devices", "as": "device", "max_parallel": 16},
-            "do": "host.isolate",
-            "with": {"connection": connection, "device": "${device.name}", "reason": "${inputs.reason}"},
-            "gate": {"when": "device.critical", "approve": by_agent["gate"]["approve"]},
-            "strategy": by_agent["strategy"],
-        });
-        if !has_other_hosts {
-            let inputs = json!({"reason": self.playbook["inputs"]["reason"]});
-            self.playbook = json!({"playbook": "isolate", "version": 1, "inputs": inputs});
-            self.inputs.retain(|name, _| name == "reason");
-        }
-        self.playbook["steps"][EDR_STEP] = step;
-        if has_other_hosts {
-            // A failed run drops the approvals that the other step waits for. So it fails only after both have ended.
-            let both = ["isolate", EDR_STEP];
-            for step in both {
-                self.playbook["steps"][step]["on_failure"] = "continue".into();
-            }
-            let endings = both.map(|step| format!("steps.{step}.status")).join(", ");
-            self.playbook["steps"]["all_isolated"] = json!({
-                "needs": both.map(|step| format!("{step}.done")),
-                "foreach": {"in": format!("[{endings}].filter(s, s != 'succeeded')"), "as": "ending"},
-                "notify": {"to": ["log:soc"], "severity": "high", "text": "isolate ${run.id}: a step ended as ${ending}"},
-                "strategy": {"fail_when": "ok + failed + unknown > 0"},
-            });
-        }
-        self.set_input(
-            "devices",
-            devices
-                .iter()
-                .map(|(name, critical)| json!({"name": name, "critical": critical}))
-                .collect(),
-        );
     }
 
     /// The library's playbook that ends the isolation of hosts. It needs the input `reason`.
@@ -437,17 +390,6 @@ mod tests {
             assert_eq!(timeout.queue_ms, Some(7 * 86_400_000));
             assert!(manifest.limits.timeout_ms > timeout.queue_ms);
             assert!(timeout.total_ms.is_none() || timeout.total_ms > timeout.queue_ms);
-        }
-    }
-
-    #[test]
-    fn job_isolates_by_edr_with_and_without_other_hosts() {
-        for has_other_hosts in [false, true] {
-            let mut job = Job::isolate(Library::NEWEST, "1h", &[]).unwrap();
-            job.isolate_by_edr("edr", &[("pc-1".to_owned(), false)], has_other_hosts);
-            let steps = compile(&job).steps;
-            assert_eq!(steps.iter().any(|step| step.name == "isolate"), has_other_hosts);
-            assert!(steps.iter().any(|step| step.name == EDR_STEP));
         }
     }
 }

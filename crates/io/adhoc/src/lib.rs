@@ -8,7 +8,6 @@
 //! | [`job`] | the playbook and inputs of a run |
 //! | [`library`] | the library's playbooks, for the cluster's feature level |
 //! | [`start`] | the plan and the start of a run |
-//! | [`edr`] | the isolation of hosts whose agent cannot isolate |
 //! | [`lift`] | the run that ends one measure |
 //! | [`plan`] | a plan in words, and how it is confirmed |
 //! | [`snapshots`] | the snapshots that a restore would take, as its hosts name them |
@@ -36,7 +35,6 @@
 pub mod check;
 pub mod columns;
 mod compat;
-pub mod edr;
 pub mod export;
 pub mod gaps;
 pub mod groups;

@@ -13,6 +13,8 @@ use serde_json::Value;
 pub const STEP_COLUMNS: [&str; 6] = ["step", "does", "on", "impact", "waits for", "undone by"];
 /// A parameter value with more characters is shown only once, however many steps use it.
 const SHOWN_AGAIN_MAX: usize = 200;
+/// The most routes of one step that are said.
+const ROUTES_SHOWN_MAX: usize = 10;
 
 /// Whether it changes anything.
 pub fn changes(plan: &view::Plan) -> bool {
@@ -129,9 +131,55 @@ pub fn step_cells(step: &view::PlannedStep) -> [String; 6] {
 fn place(step: &view::PlannedStep) -> String {
     match (step.target_set.as_str(), step.runs_on.as_str(), step.tasks) {
         ("", place, _) => place.to_owned(),
+        (set, _, Some(tasks)) if routed(step).count() > 0 => {
+            format!(
+                "{set}: {}, {} by EDR",
+                plural(tasks, "host"),
+                routed(step).count()
+            )
+        }
         (set, _, Some(tasks)) => format!("{set}: {}", plural(tasks, "host")),
         (set, _, None) => format!("some of {set}"),
     }
+}
+
+fn routed(step: &view::PlannedStep) -> impl Iterator<Item = &view::PlannedRoute> {
+    step.routes.iter().filter(|route| route.problem.is_empty())
+}
+
+/// Says which hosts an EDR is asked about in place of their agents, and with what parameters.
+pub fn routes(plan: &view::Plan, say: &mut impl FnMut(String)) {
+    for step in plan.steps.iter().filter(|step| routed(step).count() > 0) {
+        say(String::new());
+        say(format!("{}, by EDR and not by agent:", step.name));
+        for route in routed(step).take(ROUTES_SHOWN_MAX) {
+            let with = json(&route.parameters.text);
+            say(format!("  {} via {}: {with}", route.agent_id, route.connection));
+        }
+        if let more @ 1.. = routed(step).skip(ROUTES_SHOWN_MAX).count() {
+            say(format!("  and {more} more, which `-o json` lists"));
+        }
+    }
+}
+
+/// Refuses the plan of a job if all its hosts need an EDR that cannot be asked. Other hosts must not wait for that.
+///
+/// # Errors
+/// What is missing, and how to set it up.
+pub fn check_routes(plan: &view::Plan) -> client::Result<()> {
+    let is_stuck =
+        |step: &&view::PlannedStep| step.routes.len() == plan.hosts_total && routed(step).count() == 0;
+    let stuck = plan
+        .steps
+        .iter()
+        .find(is_stuck)
+        .and_then(|step| step.routes.first());
+    stuck.map_or(Ok(()), |route| {
+        Err(client::Error {
+            kind: client::ErrorKind::Refused,
+            ..crate::bare_invalid(&route.problem)
+        })
+    })
 }
 
 fn gate_in_brief(step: &view::PlannedStep) -> String {
@@ -169,7 +217,10 @@ pub fn parameters(plan: &view::Plan, say: &mut impl FnMut(String)) {
             say(format!("  only when {}", step.when));
         }
         for (name, value) in with {
-            let value = json(value);
+            let value = match step.verbatim.contains(name) {
+                true => json(value) + " (plain text, sent as it is)",
+                false => json(value),
+            };
             match long.get(&value) {
                 Some(before) => say(format!("  {name}: the same as in {before}")),
                 None => {

@@ -13,6 +13,8 @@ pub struct Request {
     pub break_glass: Option<String>,
     /// The incident that the run starts in. Empty: none.
     pub incident_id: String,
+    /// The EDR for hosts that need one and whose labels name none. Empty: the only connection that can isolate.
+    pub edr_connection: String,
 }
 
 /// A run that has started.
@@ -32,6 +34,7 @@ impl Request {
             playbook_yaml: self.playbook_yaml.clone(),
             inputs_json: self.inputs_json.clone(),
             break_glass: self.break_glass.clone(),
+            edr_connection: self.edr_connection.clone(),
         };
         Ok(view::Plan::new(&client.call(Api::plan_run, &request).await?))
     }
@@ -52,6 +55,7 @@ impl Request {
             inputs_json: self.inputs_json,
             break_glass: self.break_glass,
             incident_id: self.incident_id,
+            edr_connection: self.edr_connection,
             plan_sha256,
             request_id,
         };

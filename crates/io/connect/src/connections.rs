@@ -209,7 +209,7 @@ impl Connections {
     }
 
     /// The names of the connections that provide an action.
-    pub(crate) fn providing(&self, action: &str) -> Vec<String> {
+    pub fn providing(&self, action: &str) -> Vec<String> {
         // The choice of a connection must not depend on who asks.
         let all = self.clone().denying(Arc::default());
         let provides = |name: &&str| all.get(name).is_ok_and(|connector| connector.provides(action));

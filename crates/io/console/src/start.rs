@@ -28,8 +28,8 @@ use crate::{
 
 /// A further plan replaces the oldest.
 const PLANS_MAX: usize = 32;
-/// The most that is shown of one parameter.
-const LINE_CHARS_MAX: usize = 2_000;
+/// The most that is shown of one parameter. It has room for the longest value that a plan computes.
+const LINE_CHARS_MAX: usize = 10_000;
 
 /// A run that somebody may want to start.
 #[derive(Clone, Debug, Default)]
@@ -40,6 +40,8 @@ pub struct Proposal {
     pub inputs: serde_json::Map<String, serde_json::Value>,
     /// The incident that it starts in. Empty: none.
     pub incident_id: String,
+    /// See [`Request::edr_connection`].
+    pub edr_connection: String,
     /// The command that does the same.
     pub command: String,
     /// Shown above the plan's own warnings.
@@ -99,6 +101,7 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
         inputs_json: Inputs::from(proposal.inputs.clone()).to_json(&proposal.playbook_yaml)?,
         break_glass,
         incident_id: String::new(),
+        edr_connection: proposal.edr_connection.clone(),
     };
     let mut plan = request.plan(&mut console.client()).await?;
     // The plan itself says what cannot be undone.
@@ -273,9 +276,9 @@ fn places(plan: &view::Plan) -> Markup {
 fn steps(plan: &view::Plan) -> Markup {
     let mut parameters = Vec::new();
     // Each line is cut by itself, so that one long list cannot hide the steps after it.
-    words::parameters(plan, &mut |line| {
-        parameters.push(ui::value(&line.into(), LINE_CHARS_MAX));
-    });
+    let mut say = |line: String| parameters.push(ui::value(&line.into(), LINE_CHARS_MAX));
+    words::routes(plan, &mut say);
+    words::parameters(plan, &mut say);
     let rows = html! {
         @for [name, does, place, impact, waits, undo] in plan.steps.iter().map(words::step_cells) {
             tr {

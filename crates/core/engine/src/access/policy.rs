@@ -9,7 +9,7 @@ use crate::limits::{APPROVAL_MS_MAX, CRITICAL_LABEL, FLEET_PERCENT_MAX};
 /// The default of [`Policy::approvers`], and its maximum.
 pub const APPROVERS_DEFAULT: u32 = 2;
 /// The action that counts against [`Policy::hosts_isolated`].
-pub(crate) const ISOLATE: &str = "host.isolate";
+pub const ISOLATE: &str = "host.isolate";
 /// The action that ends an isolation.
 pub(crate) const RELEASE: &str = "host.release";
 

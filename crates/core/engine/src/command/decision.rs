@@ -171,7 +171,9 @@ impl Decision {
                     12 * gated.items.len() + gated.problem.as_ref().map_or(0, String::len)
                 });
                 gated
-                    + shared.as_ref().map_or(0, |shared| 96 + text(&shared.parameters))
+                    + shared.as_ref().map_or(0, |shared| {
+                        96 + text(&shared.parameters) + 5 * shared.routed.len()
+                    })
                     + match tasks {
                         NewTasks::Hosts { .. } => 16,
                         NewTasks::Each(tasks) => tasks.iter().map(NewTask::size_bytes).sum(),

@@ -4,6 +4,7 @@ use catalogue::Impact;
 use serde::{Deserialize, Serialize};
 
 use crate::id::Digest;
+use crate::route::Routes;
 
 /// Facts about a run that its proposer supplies. `apply` cannot look them up: catalogues differ between builds.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -13,6 +14,9 @@ pub struct PlanMetadata {
     /// The hash of the confirmed plan; any other plan is refused. None: any plan is accepted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub expected: Option<Digest>,
+    /// The hosts that an EDR isolates and releases.
+    #[serde(default, skip_serializing_if = "Routes::is_empty")]
+    pub routes: Routes,
 }
 
 /// The catalogue's data for one step.

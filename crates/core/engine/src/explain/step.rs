@@ -249,7 +249,10 @@ impl Explainer<'_> {
     }
 
     fn is_there(&self, step: u16, item: u32) -> bool {
-        let agent = self.run.agent_of(step, item).and_then(|id| self.state.agent(id));
+        let agent = self
+            .run
+            .acting_agent(step, item)
+            .and_then(|id| self.state.agent(id));
         agent.is_none_or(crate::state::Agent::is_online)
     }
 

@@ -14,7 +14,11 @@ impl Explainer<'_> {
     /// Where a task runs, or what it is about.
     pub(super) fn place(&self, step: u16, item: u32) -> String {
         if let Some(agent) = self.run.agent_of(step, item) {
-            return agent.to_string();
+            let is_routed = self.run.acting_agent(step, item).is_none();
+            return match self.run.routes.get(agent).filter(|_| is_routed) {
+                Some(route) => format!("{agent} (via {})", escape_for_terminal(&route.connection)),
+                None => agent.to_string(),
+            };
         }
         match self.run.task(step, item).item.as_deref() {
             Some(json) => match serde_json::from_str::<serde_json::Value>(json) {
@@ -85,7 +89,10 @@ impl Explainer<'_> {
 
     fn waiting(&self, step: u16, item: u32, task: &Task) -> String {
         let state = &self.run.steps[usize::from(step)];
-        let agent = self.run.agent_of(step, item).and_then(|id| self.state.agent(id));
+        let agent = self
+            .run
+            .acting_agent(step, item)
+            .and_then(|id| self.state.agent(id));
         if let Some(agent) = agent.filter(|agent| !agent.is_online()) {
             let since = match agent.detached_at {
                 Some(at) => format!("has been offline for {}", span(self.now.0.saturating_sub(at.0))),
@@ -138,7 +145,10 @@ impl Explainer<'_> {
                 stop.reason()
             );
         }
-        let agent = self.run.agent_of(step, item).and_then(|id| self.state.agent(id));
+        let agent = self
+            .run
+            .acting_agent(step, item)
+            .and_then(|id| self.state.agent(id));
         let lost = agent
             .filter(|agent| !agent.is_online())
             .map(|agent| match agent.detached_at {

@@ -6,6 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use catalogue::measure::Kind;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -13,6 +14,7 @@ use super::proposals::{Purpose, StepContext};
 use super::{BUSY_PAUSE_MS, Now, Output, ProposalResult};
 use crate::command::{CallEnded, Command, FOUND_DONE, Outcome, OutcomeStatus, TaskError};
 use crate::id::{AttemptKey, RunId, TaskKey};
+use crate::sources::parsed;
 use crate::state::Assignment;
 use crate::time::Timestamp;
 
@@ -132,7 +134,53 @@ impl Calls {
             } else if is_new && let Some(why) = ctx.state.refusal_of_call(&call) {
                 let was_sent = self.leave(key, ctx);
                 self.end(CallEnded::new(key, forbidden(why, was_sent)));
+            } else if is_new {
+                self.abort_lifted_by(&call, ctx);
             }
+        }
+    }
+
+    /// Aborts the earlier calls that still wait for the isolation which this call ends. The next leader would send them
+    /// again, and isolate the device after its release.
+    fn abort_lifted_by(&mut self, release: &Assignment, ctx: &mut StepContext<'_>) {
+        let device_of = |call: &Assignment, begins| {
+            let subjects = || {
+                Kind::Isolation
+                    .subjects(&parsed(&call.parameters))
+                    .concat()
+                    .to_ascii_lowercase()
+            };
+            (Kind::of_action(&call.action) == Some((Kind::Isolation, begins))).then(subjects)
+        };
+        let Some(device) = device_of(release, false) else {
+            return;
+        };
+        let system = system_of(release);
+        let lifted = self.known.values().filter(|known| {
+            known.stage != Stage::Ended
+                && known.call.key.token < release.key.token
+                && known.call.action != release.action
+                && known.system == system
+                && device_of(&known.call, true).as_ref() == Some(&device)
+        });
+        for key in Vec::from_iter(lifted.map(|known| known.call.key)) {
+            let was_sent = self.leave(key, ctx);
+            let outcome = Outcome {
+                status: if was_sent {
+                    OutcomeStatus::Unknown
+                } else {
+                    OutcomeStatus::Cancelled
+                },
+                output: Value::Null,
+                error: Some(TaskError {
+                    code: "lifted".into(),
+                    message: format!(
+                        "run {} released the device before its isolation was confirmed",
+                        release.key.task.run
+                    ),
+                }),
+            };
+            self.end(CallEnded::new(key, outcome));
         }
     }
 

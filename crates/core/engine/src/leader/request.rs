@@ -65,7 +65,7 @@ impl RunRequest {
                 let run = new_run(DraftId::Child(attempt));
                 let planned = asked.bind(playbooks).and_then(|bound| {
                     let cluster_view = source.read(|state| bound.cluster_view(state));
-                    bound.make_plan(&cluster_view, run)
+                    bound.make_plan(&cluster_view.with_edrs(source.edrs(), None), run)
                 });
                 DraftResult::Child(attempt, planned.map(Box::new))
             }

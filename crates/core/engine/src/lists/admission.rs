@@ -66,7 +66,7 @@ pub(crate) fn refusals(state: &State, run: &Run, step: Option<u16>) -> Option<St
         .filter_map(|((task, _), admitted)| Some((task, admitted.err()?)));
     let (task, limit) = refused.next()?;
     let host = run
-        .agent_of(task.step, task.item)
+        .acting_agent(task.step, task.item)
         .map_or("a host", AgentId::as_str);
     let count = 1 + refused.count();
     Some(format!(

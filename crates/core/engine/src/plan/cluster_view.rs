@@ -60,6 +60,12 @@ pub struct ClusterView {
     pub(super) aliases: Arc<HostAliases>,
     /// Nobody looks at the plan before it is carried out.
     pub(super) unattended: bool,
+    /// The cluster's feature level.
+    pub(super) level: u32,
+    /// The connections that can isolate a host.
+    pub(super) edrs: Vec<String>,
+    /// The one of them that the requester chose, for hosts that need an EDR and whose labels name none.
+    pub(super) chosen_edr: Option<String>,
 }
 
 /// An agent, as far as plans look at it.
@@ -74,6 +80,8 @@ pub(super) struct AgentView {
     pub unconfirmed: bool,
     /// The host name with which it enrolled.
     pub enrolled_as: String,
+    /// See [`Agent::platform`].
+    pub platform: String,
     /// A warning, if several machines present this identity.
     pub copied: Option<String>,
 }
@@ -99,6 +107,9 @@ impl ClusterView {
             group: Value::Null,
             aliases: Arc::default(),
             unattended: false,
+            level: state.feature_level(),
+            edrs: Vec::new(),
+            chosen_edr: None,
         }
     }
 
@@ -176,6 +187,12 @@ impl ClusterView {
     /// Plans with a broken glass, if there is a reason. [`State::check_break_glass`] says whether that is allowed.
     pub fn breaking_glass(mut self, reason: Option<String>) -> ClusterView {
         self.break_glass = reason;
+        self
+    }
+
+    /// Adds the connections that can isolate a host. They are in the coordinators' configuration, not in the state.
+    pub fn with_edrs(mut self, edrs: &[String], chosen: Option<String>) -> ClusterView {
+        (self.edrs, self.chosen_edr) = (edrs.to_vec(), chosen);
         self
     }
 
@@ -301,6 +318,7 @@ impl AgentView {
             online: agent.is_online(),
             unconfirmed: agent.unconfirmed,
             enrolled_as: agent.enrolled_as.clone(),
+            platform: agent.platform.clone(),
             copied: agent.copied(),
         }
     }

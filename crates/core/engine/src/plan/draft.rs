@@ -20,6 +20,11 @@ use crate::time::Timestamp;
 pub trait ReadState {
     /// Holds the state while `read` runs.
     fn read<R>(&self, read: impl FnOnce(&State) -> R) -> R;
+
+    /// The connections that can isolate a host.
+    fn edrs(&self) -> &[String] {
+        &[]
+    }
 }
 
 impl ReadState for State {

@@ -158,6 +158,7 @@ impl BoundFiringRequest {
             plan_metadata: Some(PlanMetadata {
                 steps: steps.clone(),
                 expected: None,
+                routes: frozen.routes.found,
             }),
             fleet_sets: earlier.pool.take_fleet_sets(&mut frozen.targets),
             targets: frozen.targets,
@@ -263,7 +264,9 @@ fn draft(
     let asked = source.read(|state| FiringRequest::of(state, firing))?;
     Some(asked.and_then(|asked| {
         let bound = asked.bind(playbooks)?;
-        let mut cluster_view = source.read(|state| bound.cluster_view(state));
+        let mut cluster_view = source
+            .read(|state| bound.cluster_view(state))
+            .with_edrs(source.edrs(), None);
         cluster_view.promised.clone_from(&earlier.locks);
         earlier.work += usize::from(bound.draft.manifest().step_count());
         let start = bound.start(&cluster_view, run, earlier)?;

@@ -10,6 +10,7 @@ use playbook::manifest::{Manifest, TargetSource};
 use playbook::{Candidate, Candidates, Problems};
 use serde_json::{Value, json};
 
+use super::routes::HostRoutes;
 use super::untrusted_targeting::{NamedHosts, refuse_fact_selectors};
 use super::{ClusterView, HashedManifest, PlanError, Sets, claims};
 use crate::command::FleetSets;
@@ -28,6 +29,7 @@ pub(super) struct Frozen {
     pub inputs: Value,
     pub config: Value,
     pub targets: Sets,
+    pub routes: HostRoutes,
     pub claims: Claims,
     pub inputs_hash: Option<Digest>,
     pub left_out: Vec<String>,
@@ -91,6 +93,7 @@ impl HostPool {
             }
         }
         let frozen = Frozen {
+            routes: HostRoutes::choose(&manifest, &targets, view),
             manifest,
             manifest_hash: hashed.hash,
             inputs,

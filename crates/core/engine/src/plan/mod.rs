@@ -16,8 +16,10 @@ mod firing_key;
 mod frozen;
 mod gate;
 mod left_out;
+mod parameters;
 mod platforms;
 mod policy;
+mod routes;
 mod step;
 pub(crate) mod untrusted_targeting;
 
@@ -27,13 +29,14 @@ use std::sync::Arc;
 use catalogue::{Impact, RunsOn};
 use expr::eval::Scope;
 use playbook::Problems;
-use playbook::manifest::{Kind, Manifest, Step, Template};
+use playbook::manifest::{Kind, Manifest, Step};
 use serde_json::Value;
 
 use crate::command::{LabelRule, PlanMetadata, StartRun, StepMetadata};
 use crate::host_set::HostSet;
 use crate::id::{AgentId, Digest, RunId};
 use crate::plan_hash::{PlanContent, set_of};
+use crate::route::Routes;
 use crate::state::runs::claims::Claims;
 use crate::two_people::is_critical;
 
@@ -43,6 +46,8 @@ pub use draft::{Draft, ReadState};
 use frozen::{Frozen, HostPool};
 pub use gate::PlannedGate;
 use left_out::HostExclusions;
+use parameters::is_known;
+pub use routes::PlannedRoute;
 pub use step::{PlannedItems, PlannedStep, Undo};
 
 /// A warning names at most this many hosts.
@@ -63,6 +68,8 @@ pub struct Plan {
     pub config: Value,
     /// The frozen target sets, each sorted.
     pub targets: BTreeMap<String, Vec<AgentId>>,
+    /// The targets that an EDR isolates and releases.
+    pub routes: Routes,
     /// Every host of the targets once, in the order of their ids.
     pub hosts: Vec<PlannedHost>,
     /// How many agents there are.
@@ -191,6 +198,7 @@ fn make_plan(
         inputs,
         config,
         targets,
+        routes,
         claims,
         inputs_hash,
         left_out,
@@ -222,6 +230,14 @@ fn make_plan(
             )
         })
         .collect();
+    let mut route_warnings = Vec::new();
+    for (number, step) in (0..)
+        .zip(&mut steps)
+        .filter(|(number, _)| !ways.is_ruled_out(*number))
+    {
+        let hosts = || ways.may_act_on(number, hosts_of(number));
+        route_warnings.extend(routes.add_to_step(step, hosts, &inputs));
+    }
     policy::add_gates(&mut steps, &targets, &ways, cluster_view, requester);
     let foreseen = step::metadata(&manifest, cluster_view);
     let frozen = PlanContent {
@@ -232,6 +248,7 @@ fn make_plan(
         targets: &HostSet::by_name(&targets),
         roster: None,
         steps: &foreseen,
+        routes: &routes.found,
         event: &cluster_view.event,
         group: &cluster_view.group,
         label_rule: LabelRule::AnyCase,
@@ -241,6 +258,7 @@ fn make_plan(
     let mut warnings = left_out.clone();
     warnings.extend(unconfirmed);
     warn(&hosts, &steps, &mut warnings);
+    warnings.extend(route_warnings);
     warnings.extend(platforms::warnings(&steps, &targets, &ways, cluster_view));
     warnings.extend(policy::not_covered_by_glass(&steps, &targets, cluster_view));
     let copied = |host: &PlannedHost| cluster_view.get(&host.id)?.copied.clone();
@@ -265,6 +283,7 @@ fn make_plan(
         inputs,
         config,
         targets,
+        routes: routes.found,
         claims,
         inputs_hash,
         foreseen,
@@ -297,6 +316,7 @@ impl Plan {
             plan_metadata: Some(PlanMetadata {
                 steps: self.foreseen,
                 expected,
+                routes: self.routes,
             }),
             event: self.event,
             group: self.group,
@@ -325,12 +345,21 @@ impl PlanMetadata {
         PlanMetadata {
             steps: declared.map(StepMetadata::of).collect(),
             expected,
+            routes: Routes::new(),
         }
     }
 }
 
 /// The hosts of each target set, sorted.
 type Sets = BTreeMap<String, Vec<AgentId>>;
+
+/// Lists hosts for a warning.
+fn name_some(hosts: &[&str]) -> String {
+    match hosts.split_at_checked(NAMED_MAX) {
+        Some((named, rest)) if !rest.is_empty() => format!("{} and {} more", named.join(", "), rest.len()),
+        _ => hosts.join(", "),
+    }
+}
 
 /// Whether the step's `when` is known to be false before the run.
 fn is_skipped(step: &Step, scope: &Scope<'_>) -> bool {
@@ -373,9 +402,8 @@ fn bad_parameters_of(step: &Step, scope: &Scope<'_>) -> Option<String> {
     let Kind::Do { action, with } = &step.kind else {
         return None;
     };
-    let values = with.iter().map(|(name, one)| (name.clone(), scope.preview(one)));
-    let (declared, mut values) = (catalogue::find(action)?, Value::Object(values.collect()));
-    catalogue::canonical(declared.parameters_schema(), &mut values);
+    let declared = catalogue::find(action)?;
+    let values = parameters::preview(&step.kind, scope);
     let mut problems = declared.check_parameters(&values);
     if !problems.is_empty() && !with.values().all(|one| is_known(one, scope)) {
         // A problem begins with the path of its parameter, as in "`paths[2]`: ...".
@@ -389,13 +417,6 @@ fn bad_parameters_of(step: &Step, scope: &Scope<'_>) -> Option<String> {
     }
     let all = problems.join("; ");
     (!problems.is_empty()).then(|| format!("step {} would fail: {action}: {all}", step.name))
-}
-
-/// A preview leaves run-time expressions as written, so it equals the value only if that is fully known.
-fn is_known(template: &Template, scope: &Scope<'_>) -> bool {
-    scope
-        .render(template)
-        .is_ok_and(|value| value == scope.preview(template))
 }
 
 /// Warnings for target sets that steps use, and that may be empty.

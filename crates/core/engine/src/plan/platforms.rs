@@ -6,11 +6,11 @@
 use std::collections::BTreeMap;
 
 use catalogue::RunsOn;
-use serde::Deserialize;
 
 use super::cluster_view::ClusterView;
 use super::left_out::HostExclusions;
-use super::{NAMED_MAX, PlannedStep, Sets};
+use super::{PlannedStep, Sets, name_some};
+use crate::state::fleet::agents::reported_os;
 
 /// One warning for each step and system.
 pub(super) fn warnings(
@@ -37,22 +37,19 @@ pub(super) fn warnings(
             }
             grouped
         });
+        let is_routed =
+            |host: &crate::id::AgentId| step.routes.binary_search_by(|one| one.host.cmp(host)).is_ok();
         for (os, hosts) in by_system.iter().filter(|(os, _)| !action.runs_on_platform(os)) {
             let unable = Vec::from_iter(
                 hosts
                     .iter()
-                    .filter(|host| !ways.passes_by(number, host))
+                    .filter(|host| !ways.passes_by(number, host) && !is_routed(host))
                     .map(|host| host.as_str()),
             );
-            let named = match unable.len() {
-                0 => continue,
-                1..=NAMED_MAX => unable.join(", "),
-                count => format!(
-                    "{} and {} more",
-                    unable[..NAMED_MAX].join(", "),
-                    count - NAMED_MAX
-                ),
-            };
+            if unable.is_empty() {
+                continue;
+            }
+            let named = name_some(&unable);
             warnings.push(format!(
                 "step {} will fail on {named}, because {}",
                 step.name,
@@ -65,10 +62,5 @@ pub(super) fn warnings(
 
 /// None: the host has not reported a system for which there are agents.
 fn system_of(facts: &str) -> Option<&str> {
-    #[derive(Deserialize)]
-    struct Facts<'a> {
-        os: &'a str,
-    }
-    let Facts { os } = serde_json::from_str(facts).ok()?;
-    catalogue::PLATFORMS.contains(&os).then_some(os)
+    reported_os(facts).filter(|os| catalogue::PLATFORMS.contains(os))
 }

@@ -139,8 +139,16 @@ fn guard_reasons(step: &PlannedStep, guards: &Guards) -> Vec<String> {
         .zip(count)
         .map(|(asset, count)| guards.cap_reasons(asset, count as u64, 0));
     let connection = step.parameters[catalogue::CONNECTION].as_str();
-    let connection = connection.and_then(|name| guards.connection_reason(name));
-    caps.into_iter().flatten().chain(connection).collect()
+    let routes = step.routes.iter().filter_map(|one| one.call.as_ref().ok());
+    let connections = BTreeSet::from_iter(
+        routes
+            .map(|(route, _)| route.connection.as_str())
+            .chain(connection),
+    );
+    let connections = connections
+        .into_iter()
+        .filter_map(|name| guards.connection_reason(name));
+    caps.into_iter().flatten().chain(connections).collect()
 }
 
 /// Warns of each step that changes something, and for which the glass cannot be broken.

@@ -5,21 +5,20 @@ use std::collections::BTreeSet;
 use catalogue::{Impact, RunsOn};
 use expr::canonical::canonical_json;
 use expr::eval::{Scope, as_written};
-use playbook::manifest::{FanOut, Kind, Manifest, Step, Template, impact_of};
-use serde_json::{Map, Value, json};
+use playbook::manifest::{FanOut, Kind, Manifest, Step, impact_of};
+use serde_json::{Value, json};
 
 use super::child::worst;
 use super::cluster_view::ClusterView;
 use super::gate::{PlannedGate, Tasks, of_gate, of_question, ungated};
 use super::left_out::HostExclusions;
+use super::parameters::{self, SHOWN_BYTES_MAX};
+use super::routes::PlannedRoute;
 use crate::command::StepMetadata;
 use crate::explain::LeftOut;
 use crate::id::AgentId;
 use crate::plan_hash::set_of;
 use crate::state::runs::NOTIFY;
-
-/// Parameters with more bytes of JSON are shown unevaluated.
-const SHOWN_BYTES_MAX: usize = 8 * 1024;
 
 /// A step, before it runs.
 #[derive(Clone, Debug, PartialEq)]
@@ -46,6 +45,10 @@ pub struct PlannedStep {
     pub when: Option<String>,
     /// An object: values where they are known, `${...}` where only the run knows them.
     pub parameters: Value,
+    /// The parameters in which `${` is plain text.
+    pub verbatim: Vec<String>,
+    /// Its hosts that need an EDR, sorted.
+    pub routes: Vec<PlannedRoute>,
     /// The approval that it needs.
     pub gate: Option<PlannedGate>,
     /// The approval that the cluster's policy requires, with or without a gate.
@@ -212,6 +215,7 @@ pub(super) fn of(
         is_ruled_out: ways.is_ruled_out(number),
         items: items.as_deref(),
     };
+    let (parameters, verbatim) = parameters::show(&declared.kind, scope);
     let mut step = PlannedStep {
         name: declared.name.clone(),
         is_finally,
@@ -223,7 +227,9 @@ pub(super) fn of(
         tasks: None,
         each: each(&declared.over, items.as_deref()),
         when: declared.when.as_ref().map(as_written),
-        parameters: Value::Object(Map::new()),
+        parameters,
+        verbatim,
+        routes: Vec::new(),
         gate: None,
         policy_gate: None,
         policy_below: false,
@@ -241,10 +247,6 @@ pub(super) fn of(
                     false => RunsOn::Agent,
                 }
             });
-            step.parameters = known_parameters(action, with, scope);
-            if let Some(known) = catalogue::find(action) {
-                respell_known(known, &mut step.parameters);
-            }
             step.tasks = tasks.count(&declared.over);
             step.ungated = impact
                 .filter(|_| declared.gate.is_none() && cluster_view.policy.is_none())
@@ -253,18 +255,10 @@ pub(super) fn of(
                 of_gate(declared, gate, impact, &tasks, scope, cluster_view, requester)
             });
         }
-        Kind::Notify { to, severity, text } => {
+        Kind::Notify { to, .. } => {
             step.action = NOTIFY.to_owned();
             step.runs_on = Some(RunsOn::Coordinator);
             step.tasks = tasks.count(&declared.over).map(|items| items * to.len());
-            let mut with = std::collections::BTreeMap::from([
-                ("to".to_owned(), Template::List(to.clone())),
-                ("text".to_owned(), text.clone()),
-            ]);
-            if let Some(severity) = severity {
-                with.insert("severity".to_owned(), severity.clone());
-            }
-            step.parameters = known_parameters("", &with, scope);
         }
         Kind::Ask {
             roles, expires_ms, ..
@@ -272,11 +266,7 @@ pub(super) fn of(
             step.gate = Some(of_question(roles, *expires_ms, cluster_view));
         }
         Kind::Playbook {
-            name,
-            version,
-            wait,
-            with,
-            ..
+            name, version, wait, ..
         } => {
             step.action = match version {
                 Some(version) => format!("{name} v{version}"),
@@ -292,7 +282,6 @@ pub(super) fn of(
             let worst = found.as_ref().map(|found| worst(found));
             step.impact = worst;
             step.tasks = tasks.count(&declared.over);
-            step.parameters = known_parameters("", with, scope);
             step.gate = declared.gate.as_ref().map(|gate| {
                 let impact = worst.unwrap_or(Impact::Configure);
                 of_gate(declared, gate, impact, &tasks, scope, cluster_view, requester)
@@ -391,39 +380,4 @@ fn each(over: &FanOut, items: Option<&[Value]>) -> Option<PlannedItems> {
         name: name.clone(),
         list: short.unwrap_or_else(|| json!(format!("${{{}}}", as_written(list)))),
     })
-}
-
-/// Shows parameters in the spelling that tasks get. A parameter that still has an expression stays as written.
-fn respell_known(action: &catalogue::Action, parameters: &mut Value) {
-    let mut canonical = parameters.clone();
-    catalogue::canonical(action.parameters_schema(), &mut canonical);
-    for (name, value) in parameters.as_object_mut().into_iter().flatten() {
-        if *value != canonical[name] && !value.to_string().contains("${") {
-            *value = canonical[name].take();
-        }
-    }
-}
-
-/// The parameters as far as they are known. `action` is empty for a step without one.
-fn known_parameters(
-    action: &str,
-    with: &std::collections::BTreeMap<String, Template>,
-    scope: &Scope<'_>,
-) -> Value {
-    let schema = catalogue::find(action).map_or(&Value::Null, catalogue::Action::parameters_schema);
-    let preview = |scope: &Scope<'_>| -> Value {
-        let all = with.iter().map(|(name, template)| {
-            match catalogue::schema::is_condition(&schema["properties"][name]) {
-                true => (name.clone(), scope.preview_condition(template)),
-                false => (name.clone(), scope.preview(template)),
-            }
-        });
-        Value::Object(all.collect::<Map<_, _>>())
-    };
-    let known = preview(scope);
-    match canonical_json(&known).len() <= SHOWN_BYTES_MAX {
-        true => known,
-        // An empty scope leaves the expressions as written.
-        false => preview(&Scope::new()),
-    }
 }

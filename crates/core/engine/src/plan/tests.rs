@@ -34,6 +34,7 @@ fn known(number: usize, labels: &[(&str, &str)]) -> AgentView {
         online: true,
         unconfirmed: false,
         enrolled_as: String::new(),
+        platform: String::new(),
         copied: None,
     }
 }
@@ -58,6 +59,9 @@ fn cluster_view() -> ClusterView {
         playbooks: BTreeMap::new(),
         aliases: Default::default(),
         unattended: false,
+        level: crate::level::FEATURE_LEVEL,
+        edrs: Vec::new(),
+        chosen_edr: None,
     }
 }
 
@@ -154,6 +158,7 @@ fn the_catalogue_that_the_plan_was_drawn_with_is_in_the_hash() {
         let mut steps = PlanMetadata::of(&plan.manifest, None).steps;
         change(&mut steps[1]);
         let frozen = PlanContent {
+            routes: &plan.routes,
             event: &Value::Null,
             group: &Value::Null,
             manifest: &plan.manifest,
@@ -348,7 +353,7 @@ fn large_fleet() -> crate::State {
 fn view_loads_only_the_hosts_that_a_device_may_mean() {
     let mut state = large_fleet();
     for facts in [r#"{"addresses":["10.0.0.1"]}"#, r#"{"addresses":["10.0.0.2"]}"#] {
-        state.agents.set_facts(&"h2".parse().expect("an id"), facts);
+        state.agents.set_facts(&"h2".parse().expect("an id"), facts, 1);
     }
     for (device, loaded) in [
         (json!({"hostname": "H1.corp.example", "uid": "004"}), &["h1"][..]),
@@ -393,4 +398,79 @@ fn platforms_that_lack_a_step_are_named_and_keep_their_tasks() {
 
     let guarded = CONTAIN.replace("needs: [look]", "when: target.os == 'linux'");
     assert!(!names_it(&planned(&guarded, &json!({}), &view).unwrap()));
+}
+
+/// The second host enrolled with Windows.
+fn with_windows(edrs: &[&str], chosen: Option<&str>) -> ClusterView {
+    let edrs = Vec::from_iter(edrs.iter().map(ToString::to_string));
+    let mut view = cluster_view().with_edrs(&edrs, chosen.map(str::to_owned));
+    view.agents[1].platform = "windows".into();
+    view.agents[1].facts = r#"{"os":"windows"}"#.into();
+    view
+}
+
+/// Where the isolation of the one host that needs an EDR goes, or why it does not.
+fn route_in(view: &ClusterView) -> String {
+    let plan = planned(CONTAIN, &json!({}), view).unwrap();
+    let [route] = &plan.steps[1].routes[..] else {
+        panic!("{:?}", plan.steps[1].routes);
+    };
+    assert_eq!(plan.routes.len(), usize::from(route.call.is_ok()));
+    match &route.call {
+        Ok((_, with)) => expr::canonical::canonical_json(with),
+        Err(why) => why.clone(),
+    }
+}
+
+#[test]
+fn route_takes_the_labelled_the_chosen_or_the_only_edr() {
+    let call = |connection: &str, device: &str| {
+        format!(r#"{{"connection":"{connection}","device":"{device}","mode":"network"}}"#)
+    };
+    assert_eq!(route_in(&with_windows(&["a"], None)), call("a", "h2"));
+    assert_eq!(route_in(&with_windows(&["a", "b"], Some("b"))), call("b", "h2"));
+    assert!(route_in(&with_windows(&[], None)).contains("set one up"));
+    assert!(route_in(&with_windows(&["a", "b"], None)).contains("one of a, b"));
+    assert!(route_in(&with_windows(&["a"], Some("b"))).contains("one of a "));
+
+    let mut view = with_windows(&["a", "b"], Some("b"));
+    let labels = [("edr-connection", "a"), ("edr-device", "desk-7")];
+    view.agents[1]
+        .labels
+        .extend(labels.map(|(name, value)| (name.into(), value.into())));
+    assert_eq!(route_in(&view), call("a", "desk-7"));
+    view.level = 3;
+    assert!(route_in(&view).contains("cordon do host.isolate"));
+}
+
+#[test]
+fn route_is_in_the_hash() {
+    let hashes = [None, Some("a"), Some("b")].map(|chosen| hash(&with_windows(&["a", "b"], chosen)));
+    assert_eq!(BTreeSet::from(hashes).len(), 3);
+}
+
+#[test]
+fn route_of_an_unattended_run_needs_a_confirmed_id() {
+    let mut view = with_windows(&["a"], None).unattended(true);
+    view.agents[1].unconfirmed = true;
+    assert!(route_in(&view).contains("no admin has confirmed"));
+}
+
+#[test]
+fn parameters_are_shown_as_they_will_be_sent() {
+    let text = r#"
+playbook: p
+version: 1
+inputs: {name: {type: string}, long: {type: string}}
+steps:
+  call: {do: http.call, with: {connection: c, method: PUT, path: "/a/${inputs.name}/${run.id}", json: {a: "${inputs.long}"}}}
+  tell: {notify: {to: ["log:soc"], text: "${[inputs.name]}"}}
+"#;
+    let inputs = json!({"name": "x/${y}", "long": "a".repeat(9_000)});
+    let steps = planned(text, &inputs, &cluster_view()).unwrap().steps;
+    assert_eq!(steps[0].parameters["path"], "/a/x%2F$%7By%7D/${run.id}");
+    assert_eq!(steps[0].parameters["json"], json!({"a": "${inputs.long}"}));
+    assert!(steps[0].verbatim.is_empty());
+    assert!(steps[1].parameters["text"].is_string());
+    assert_eq!(steps[1].verbatim, ["text"]);
 }

@@ -11,6 +11,7 @@ mod judge;
 mod lists;
 mod notify;
 mod open;
+mod route;
 mod run;
 mod scope;
 mod task_action;

@@ -97,6 +97,7 @@ impl RunPlanner<'_> {
             urgent: true,
             attempt_ms: declared.timeout.attempt_ms.unwrap_or(NOTIFY_MS_DEFAULT),
             parameters: None,
+            routed: Default::default(),
         };
         Ok(Opening {
             shared,

@@ -207,6 +207,7 @@ impl RunPlanner<'_> {
             urgent: work.is_urgent(),
             attempt_ms: declared.timeout.attempt_ms.unwrap_or_else(|| work.attempt_ms()),
             parameters: same,
+            routed: BTreeSet::new(),
         };
         let groups = self.run.groups(step, shared.total);
         let own = own.then_some(&render as Render<'_>);
@@ -477,7 +478,8 @@ impl RunPlanner<'_> {
     }
 
     /// Decides to make these tasks, in pieces that fit a command.
-    fn push_tasks(&mut self, step: u16, from: u32, opening: Opening) {
+    fn push_tasks(&mut self, step: u16, from: u32, mut opening: Opening) {
+        self.route(step, from, &mut opening);
         let run = self.run.id;
         let known = self.run.steps[usize::from(step)]
             .shared

@@ -100,7 +100,7 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
         let tasks = items.into_iter().zip(parameters).zip(held);
         views.push(UndoView {
             step: declared.name.clone(),
-            action: with.map(|with| with.action),
+            action: with.as_ref().map(|with| with.action.clone()),
             roles: gate.map(|gate| gate.roles.clone()).unwrap_or_default(),
             tasks: tasks
                 .map(|((item, parameters), held)| {
@@ -112,7 +112,9 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
                             // The task's output is not known until it ends.
                             Err(_) if goes_on && undone => Ok(String::new()),
                             Err(why) if why.message.ends_with(super::lists::NOT_LOADED) => Ok(String::new()),
-                            parameters => parameters.map(|text| text.to_string()),
+                            parameters => {
+                                parameters.map(|text| plan.as_routed(of, item, with.as_ref(), &text))
+                            }
                         },
                         unknown: run.has_done(of, item) == TaskEffect::Perhaps
                             || run.may_have_found_others_work(of, item),
@@ -461,6 +463,7 @@ impl RunPlanner<'_> {
             urgent: action.urgent,
             attempt_ms: TaskWork::Action(action).attempt_ms(),
             parameters: None,
+            routed: BTreeSet::new(),
         };
         let parameters = self.all_parameters(of, &items, &with, PASS_EVAL_STEPS_MAX);
         // The next planning pass opens the rest.
@@ -527,6 +530,7 @@ impl RunPlanner<'_> {
                 urgent: false,
                 attempt_ms: CHILD_MS_DEFAULT,
                 parameters: None,
+                routed: BTreeSet::new(),
             },
             tasks: NewTasks::Each(tasks),
             gated,

@@ -133,6 +133,15 @@ fn a_connection_is_no_way_around_the_rules() {
 }
 
 #[test]
+fn routes_keep_the_rules_of_hosts_and_of_connections() {
+    let cases = include_str!("../access/routes.txt").replace(
+        "ROUTED",
+        "newest-level\nlabels a2 site berlin edr-connection edr edr-device desk-7",
+    );
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn scopes_hold_for_all_that_a_run_touches() {
     let cases = include_str!("../access/reach.txt")
         .replace("NEAR_FILE", &digest("near").to_string())
@@ -393,6 +402,7 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             .expect("a host")
             .alarms(state.now())
             .join("; "),
+        ["platform", host] => state.agent(&agent(host)).expect("a host").platform.clone(),
         ["signers", host] => world.signers(host),
         ["in-flight"] => state.tasks_in_flight().to_string(),
         ["halted"] => joined(state.emergency_stop().map(|stop| stop.runs()), ""),

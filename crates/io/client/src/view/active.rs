@@ -23,7 +23,10 @@ crate::view! {
         observed: ObservedMeasure = ObservedMeasure::new(&measure.observed.clone().unwrap_or_default()),
     }
 
-    pub struct AskedMeasure(asked: &v1::AskedMeasure) { run_id: String, at_ms: u64, until_ms: u64, in_doubt: bool }
+    pub struct AskedMeasure(asked: &v1::AskedMeasure) {
+        run_id: String, at_ms: u64, until_ms: u64, in_doubt: bool,
+        #[serde(skip_serializing_if = "std::ops::Not::not")] pending: bool,
+    }
 
     pub struct ObservedMeasure(observed: &v1::ObservedMeasure) {
         state: MeasureStatus, online: bool, until_ms: u64, run_ids: Vec<String>,
@@ -35,6 +38,7 @@ impl Measure {
     pub fn asked_text(&self) -> &'static str {
         match &self.asked[..] {
             [] => "-",
+            orders if orders.iter().all(|order| order.pending) => "pending",
             orders if orders.iter().all(|order| order.in_doubt) => "in doubt",
             _ => "done",
         }

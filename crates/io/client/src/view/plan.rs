@@ -26,8 +26,14 @@ crate::view! {
         parameters: Json = Json::new(&step.parameters_json),
         gate: Option<PlannedGate>, undo: String, undo_action: String, policy_gate: Option<PlannedGate>,
         starts: Option<PlannedRun>, left_out: Vec<LeftOut>,
+        #[serde(skip_serializing_if = "Vec::is_empty")] routes: Vec<PlannedRoute>,
+        #[serde(skip_serializing_if = "Vec::is_empty")] verbatim: Vec<String>,
         /// The cluster does not know it. `adhoc::snapshots` adds it, and it is not part of the plan's hash.
         #[serde(skip_serializing_if = "Option::is_none")] restores: Option<PlannedRestore> = None,
+    }
+
+    pub struct PlannedRoute(route: &v1::PlannedRoute) {
+        agent_id: String, connection: String, parameters: Json = Json::new(&route.parameters_json), problem: String,
     }
 
     pub struct PlannedItems(each: &v1::PlannedItems) { name: String, of: Json = Json::new(&each.list_json) }

@@ -88,7 +88,7 @@ fn state(measure: &view::Measure) -> Markup {
         ("in force", _) => ui::badge(Tone::Good, "in force"),
         ("last seen", _) => ui::badge(Tone::Warn, "last seen in force"),
         ("ABSENT", _) => ui::badge(Tone::Bad, "absent on the host"),
-        (_, "in doubt") => ui::badge(Tone::Warn, "in doubt"),
+        (_, text @ ("pending" | "in doubt")) => ui::badge(Tone::Warn, text),
         _ => ui::badge(Tone::Plain, "done, not observed"),
     }
 }

@@ -31,6 +31,9 @@ impl State {
             if from == FIRST_LEVEL && to >= TRIAGE_LEVEL {
                 self.start_triage_if_new();
             }
+            for id in Vec::from_iter(self.agents.iter().map(|agent| agent.id.clone())) {
+                self.agents.fix_platform(&id, to);
+            }
             let detail = json!({"from": from, "to": to});
             self.record(ctx, "cluster.level", String::new(), &detail);
             // A backup of an older level could not take the pause when it was restored.

@@ -16,7 +16,7 @@ use super::roster::{LazyRoster, Roster};
 use super::sessions::continuity::Continuity;
 use crate::command::{HostStatus, Measure, Measures, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
-use crate::level::MEASURES_LEVEL;
+use crate::level::{MEASURES_LEVEL, ROUTES_LEVEL};
 use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
 use crate::names::{Directory, HostNames};
 use crate::state::cluster::restore::Rejoin;
@@ -64,6 +64,10 @@ pub struct Agent {
     /// The host name with which it enrolled; empty: not recorded.
     #[serde(default, skip_serializing_if = "String::is_empty")]
     pub enrolled_as: String,
+    /// The first operating system that its machine reported, so that an intruder cannot change the host's route later.
+    /// Empty: none was reported yet, or the cluster's feature level is below 4.
+    #[serde(default, skip_serializing_if = "String::is_empty")]
+    pub platform: String,
     /// The last host status that it reported.
     #[serde(default, skip_serializing_if = "Observed::is_empty")]
     pub observed: Observed,
@@ -265,6 +269,7 @@ impl Agent {
             superseded: (0, Timestamp(0)),
             unconfirmed: false,
             enrolled_as: String::new(),
+            platform: String::new(),
             observed: Observed::default(),
             lowered_demand: None,
             containment: Containment::default(),
@@ -316,6 +321,15 @@ impl Agent {
         let newest = [Some(self.key), self.previous_key].into_iter().flatten();
         newest.chain(self.other_keys.iter().copied())
     }
+}
+
+/// The operating system in a host's facts.
+pub(crate) fn reported_os(facts: &str) -> Option<&str> {
+    #[derive(Deserialize)]
+    struct Facts<'a> {
+        os: &'a str,
+    }
+    serde_json::from_str(facts).ok().map(|Facts { os }| os)
 }
 
 /// All agents.
@@ -430,9 +444,21 @@ impl Agents {
         self.roster = LazyRoster::default();
     }
 
-    pub(crate) fn set_facts(&mut self, id: &AgentId, facts: &str) {
+    pub(crate) fn set_facts(&mut self, id: &AgentId, facts: &str, level: u32) {
         if self.get(id).is_some_and(|agent| *agent.facts != *facts) {
             self.change_names(id, |agent| agent.facts = facts.into());
+        }
+        self.fix_platform(id, level);
+    }
+
+    /// Takes an agent's [`Agent::platform`] from its facts, unless it has one.
+    pub(crate) fn fix_platform(&mut self, id: &AgentId, level: u32) {
+        if level >= ROUTES_LEVEL
+            && let Some(agent) = self.get(id).filter(|agent| agent.platform.is_empty())
+            && let Some(os) = reported_os(&agent.facts).map(|os| first_chars(os, 64).to_owned())
+            && let Some(agent) = self.get_mut(id)
+        {
+            agent.platform = os;
         }
     }
 

@@ -104,7 +104,9 @@ impl Run {
         if ctx.level < MEASURES_LEVEL || task.token == 0 || self.impact(step) != catalogue::Impact::Contain {
             return;
         }
-        let agent = self.agent_of(step, item).and_then(|id| ctx.agents.get_mut(id));
+        let agent = self
+            .acting_agent(step, item)
+            .and_then(|id| ctx.agents.get_mut(id));
         let (Some(agent), Some((kind, begins))) = (agent, self.kind(step).1.and_then(Kind::of_action)) else {
             return;
         };

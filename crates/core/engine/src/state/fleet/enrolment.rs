@@ -12,6 +12,7 @@ use crate::command::NodeInfo;
 use crate::effect::{Effect, Reply};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, NodeId, id_from_hostname};
+use crate::level::ROUTES_LEVEL;
 use crate::limits::{LABEL_BYTES_MAX, LABELS_MAX, MESSAGE_BYTES_MAX, NODES_MAX, TOKEN_USES_MAX, TOKENS_MAX};
 use crate::state::cluster::nodes::Cluster;
 use crate::state::{ApplyContext, State};
@@ -384,7 +385,11 @@ impl State {
             .agents
             .get(id)
             .ok_or_else(|| not_found("agent", id.as_str()))?;
-        let weakens = !is_critical(labels) || (guards_device_uid && drops_device_uid(&agent.labels, labels));
+        let reroutes =
+            self.feature_level() >= ROUTES_LEVEL && crate::route::is_changed_by(&agent.labels, labels);
+        let weakens = !is_critical(labels)
+            || reroutes
+            || (guards_device_uid && drops_device_uid(&agent.labels, labels));
         if self.access.rules().guards_critical_label && is_critical(&agent.labels) && weakens {
             return self.ask_to_relabel(id, labels, ctx);
         }

@@ -83,6 +83,7 @@ impl State {
             return Err(not_found("agent", id.as_str()));
         };
         agent.machines = Machines::default();
+        agent.platform.clear();
         agent.alarm = None;
         agent.former_keys.clear();
         token.clone_into(&mut agent.token);

@@ -116,7 +116,7 @@ impl Run {
         self.steps[usize::from(step)].set_status(item, TaskStatus::Waiting);
         self.task_mut(step, item).queued_at = ctx.now;
         let (agent, impact) = (ctx.agents.get_of(self, step, item), self.impact_of(step, item));
-        if self.steps[usize::from(step)].is_call() || agent.is_some_and(|agent| agent.takes(impact)) {
+        if self.steps[usize::from(step)].is_call_at(item) || agent.is_some_and(|agent| agent.takes(impact)) {
             self.steps[usize::from(step)].ready.insert(item);
         }
         self.set_wake(step, item, ctx);

@@ -42,6 +42,7 @@ use crate::host_set::HostSets;
 use crate::id::{AgentId, AttemptKey, Digest, RunId, TaskKey, TriggerId};
 use crate::limits::{CALLS_PARALLEL_DEFAULT, DEPTH_MAX, FINISHED_TASK_BYTES_MAX};
 use crate::lists::large_bytes;
+use crate::route::Routes;
 use crate::time::Timestamp;
 
 /// The status of a run.
@@ -101,6 +102,9 @@ pub struct Run {
     /// The target sets by name, each sorted and frozen at the start.
     #[serde(serialize_with = "crate::host_set::serialize_own")]
     pub targets: HostSets,
+    /// The targets that an EDR isolates and releases, frozen at the start.
+    #[serde(default, skip_serializing_if = "Routes::is_empty")]
+    pub routes: Arc<Routes>,
     /// The cluster's named constants at planning time.
     pub config: Arc<Value>,
     /// The event that triggered it; null: a person started it.
@@ -298,7 +302,13 @@ impl Run {
         shared.map_or(catalogue::Impact::Observe, |shared| shared.impact)
     }
 
-    /// The agent of a task.
+    /// The agent that carries a task out. None: the leader does.
+    pub fn acting_agent(&self, step: u16, item: u32) -> Option<&AgentId> {
+        self.agent_of(step, item)
+            .filter(|_| !self.steps[usize::from(step)].is_call_at(item))
+    }
+
+    /// The host of a task, also of a routed one.
     pub fn agent_of(&self, step: u16, item: u32) -> Option<&AgentId> {
         let step = self.steps.get(usize::from(step))?;
         let host = step.tasks.get(item as usize)?.host;

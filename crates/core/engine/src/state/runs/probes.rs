@@ -67,6 +67,7 @@ impl Run {
     /// Whether the task may be probed. False if it is being stopped, is out of time, or its agent is revoked.
     pub(crate) fn may_probe(&self, step: u16, item: u32, now: Timestamp, agents: &Agents) -> bool {
         let (task, state) = (self.task(step, item), &self.steps[usize::from(step)]);
+        // A routed task has no agent to probe it, like one whose agent is revoked.
         let denied = !state.is_call()
             && agents
                 .get_of(self, step, item)

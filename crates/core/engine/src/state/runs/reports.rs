@@ -78,7 +78,7 @@ impl Run {
         if self.trimmed {
             return Err("the run is long over".into());
         }
-        match self.agent_of(step, item) {
+        match self.acting_agent(step, item) {
             None => Err("there is no such task".into()),
             Some(agent) if *agent != report.agent => Err("the task is another agent's".into()),
             Some(_) => self.take_word(&report.key, &report.body, ctx),
@@ -88,7 +88,9 @@ impl Run {
     fn take_call(&mut self, call: &CallEnded, ctx: &mut RunContext<'_>) -> Result<(), String> {
         let step = self.steps.get(usize::from(call.key.task.step));
         if self.trimmed
-            || step.is_none_or(|step| !step.is_call() || step.tasks.len() <= call.key.task.item as usize)
+            || step.is_none_or(|step| {
+                !step.is_call_at(call.key.task.item) || step.tasks.len() <= call.key.task.item as usize
+            })
             || self.undoes_runs(call.key.task.step)
         {
             return Err("there is no such call".into());

@@ -406,7 +406,7 @@ impl Run {
             let items: Vec<u32> = (0..state.tasks.len() as u32)
                 .filter(|&item| {
                     let agent = agents.get_of(self, step, item);
-                    let denied = !state.is_call() && agent.is_none_or(|agent| agent.revoked.is_some());
+                    let denied = !state.is_call_at(item) && agent.is_none_or(|agent| agent.revoked.is_some());
                     !denied
                         && may_be_tried_again(self.task(step, item), unknown)
                         && (unknown || !self.is_done(step, item))
@@ -556,7 +556,10 @@ impl Run {
         task.stop = None;
         task.late = false;
         let attempt = task.attempt;
-        if let Some(agent) = self.agent_of(step, item).and_then(|id| ctx.agents.get_mut(id)) {
+        if let Some(agent) = self
+            .acting_agent(step, item)
+            .and_then(|id| ctx.agents.get_mut(id))
+        {
             agent.open.insert(key);
         }
         let code = "retried".to_owned();

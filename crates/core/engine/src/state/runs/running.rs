@@ -146,6 +146,12 @@ impl State {
         if let Some(plan) = plan_hash {
             detail["plan"] = json!(plan);
         }
+        let routes = start.plan_metadata.as_ref().map(|plan| &plan.routes);
+        if let Some(routes) = routes.filter(|routes| !routes.is_empty()) {
+            detail["connections"] = json!(BTreeSet::from_iter(
+                routes.values().map(|route| &route.connection)
+            ));
+        }
         if !start.left_out.is_empty() {
             detail["left_out"] = json!(start.left_out);
         }
@@ -187,6 +193,7 @@ impl State {
             requester,
             inputs: Arc::new(sorted(&start.inputs)),
             targets: targets.clone(),
+            routes: Arc::new(routes.cloned().unwrap_or_default()),
             config: Arc::new(sorted(&start.config)),
             event: Arc::new(sorted(&start.event)),
             group: Arc::new(sorted(&start.group)),
@@ -245,6 +252,7 @@ impl State {
             targets,
             roster: start.fleet_sets.as_ref().map(|_| self.agents.roster()),
             steps: &plan_metadata.steps,
+            routes: &plan_metadata.routes,
             event: &start.event,
             group: &start.group,
             label_rule: start.label_rule,

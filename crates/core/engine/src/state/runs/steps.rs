@@ -69,6 +69,9 @@ pub struct Shared {
     /// The parameters, JSON, of every task that has none of its own.
     #[serde(default)]
     pub parameters: Option<Arc<str>>,
+    /// The positions in `set` of the hosts whose tasks are calls to their EDR: see [`crate::route`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub routed: BTreeSet<u32>,
 }
 
 impl Shared {
@@ -182,6 +185,25 @@ impl StepState {
         self.shared.as_ref().is_some_and(Shared::is_call)
     }
 
+    /// Whether the leader carries out this task, because the step is a call or the task's host is routed.
+    pub fn is_call_at(&self, item: u32) -> bool {
+        let is_routed = |shared: &Shared| {
+            self.tasks
+                .get(item as usize)
+                .is_some_and(|task| shared.routed.contains(&task.host))
+        };
+        self.is_call() || self.shared.as_ref().is_some_and(is_routed)
+    }
+
+    /// Whether the leader may carry out some of its tasks.
+    pub fn has_calls(&self) -> bool {
+        self.is_call()
+            || self
+                .shared
+                .as_ref()
+                .is_some_and(|shared| !shared.routed.is_empty())
+    }
+
     /// Whether all of its tasks have been created.
     pub fn is_complete(&self) -> bool {
         let all = |shared: &Shared| self.counts.total() - self.anew.len() as u32 >= shared.total;
@@ -234,7 +256,7 @@ impl StepState {
         let from = std::mem::replace(&mut task.status, to);
         *self.counts.of_mut(from) -= 1;
         *self.counts.of_mut(to) += 1;
-        if self.is_call() {
+        if self.is_call_at(item) {
             match (from, to) {
                 (_, TaskStatus::Started) => self.calls.insert(item),
                 (TaskStatus::Started, _) => self.calls.remove(&item),

@@ -97,7 +97,7 @@ impl Run {
             return;
         }
         let waits = born == TaskStatus::Waiting;
-        if self.steps[usize::from(step)].is_call() {
+        if self.steps[usize::from(step)].is_call_at(item) {
             if waits {
                 self.steps[usize::from(step)].ready.insert(item);
             }
@@ -142,7 +142,7 @@ impl Run {
         if let Some(probes) = self.steps[usize::from(step)].probes.get_mut(&item) {
             probes.made += u32::from(probes.about.is_some());
         }
-        if self.steps[usize::from(step)].is_call() {
+        if self.steps[usize::from(step)].is_call_at(item) {
             // The leader makes the call itself, so it starts with this log entry.
             self.start(step, item, ctx);
             return;
@@ -213,7 +213,7 @@ impl Run {
     fn count_restart(&mut self, step: u16, item: u32, level: u32) -> bool {
         let is_stopping = self.task(step, item).stop.is_some();
         let state = &mut self.steps[usize::from(step)];
-        if level < MEASURES_LEVEL || is_stopping || state.stopped || state.is_call() {
+        if level < MEASURES_LEVEL || is_stopping || state.stopped || state.is_call_at(item) {
             return false;
         }
         let probes = state.probes.entry(item).or_default();
@@ -293,7 +293,7 @@ impl Run {
         let task = self.task(step, item);
         let state = &self.steps[usize::from(step)];
         let agent = self.agent_of(step, item).and_then(|id| agents.get(id));
-        let denied = !state.is_call() && agent.is_none_or(|agent| agent.revoked.is_some());
+        let denied = !state.is_call_at(item) && agent.is_none_or(|agent| agent.revoked.is_some());
         let retries = self.declared(step).retry.as_ref().map_or(0, |retry| retry.max);
         let cancelled = self.status == RunStatus::Cancelling && !self.is_finally(step);
         let attempts = task.attempt - state.attempts_before - self.probes_made(step, item);
@@ -501,16 +501,16 @@ impl Run {
     }
 
     pub(in crate::state) fn tell_agent(&self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
-        if let Some(agent) = self.agent_of(step, item) {
+        if let Some(agent) = self.acting_agent(step, item) {
             ctx.out.agents.insert(agent.clone());
         }
     }
 }
 
 impl Agents {
-    /// The agent of a task.
+    /// The agent that carries a task out.
     pub(in crate::state) fn get_of(&self, run: &Run, step: u16, item: u32) -> Option<&Agent> {
-        run.agent_of(step, item).and_then(|id: &AgentId| self.get(id))
+        run.acting_agent(step, item).and_then(|id: &AgentId| self.get(id))
     }
 }
 

@@ -163,7 +163,7 @@ impl World {
                     session: words.number("session", 1),
                     version: "0.1.0".into(),
                     boot_id: (*named.get("boot").unwrap_or(&"boot")).into(),
-                    facts: r#"{"os":"linux"}"#.into(),
+                    facts: format!(r#"{{"os":"{}"}}"#, named.get("os").unwrap_or(&"linux")),
                     running,
                     status: named.get("isolated_ms").map(|ms| HostStatus {
                         signatures: 0,

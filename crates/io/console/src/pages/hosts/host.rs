@@ -60,10 +60,7 @@ async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
         ..ListActiveRequest::default()
     };
     let active = Active::new(&client.call(Api::list_active, &request).await?);
-    let edrs = match adhoc::edr::device(agent) {
-        Some(_) => Some(adhoc::edr::connections(client).await?),
-        None => None,
-    };
+    let edrs = super::quick::edrs(client, agent).await?;
     let incidents = incidents::choice(client, "").await?;
     let facts = agent.facts.value();
     let reported = facts.as_object().into_iter().flatten().take(FACTS_SHOWN);

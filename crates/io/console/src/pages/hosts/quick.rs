@@ -6,9 +6,10 @@ use adhoc::{
     parameters,
 };
 use axum::extract::{Path, State};
-use client::{Api, view::Agent};
+use catalogue::measure::{CONNECTION_LABEL, Kind};
+use client::{Api, Client, view::Agent};
 use maud::{Markup, html};
-use proto::v1::GetAgentRequest;
+use proto::v1::ListConnectionsRequest;
 
 use crate::{
     error::{Error, Result},
@@ -24,8 +25,32 @@ use crate::{
 const COLLECTED_MAX: &str = "1GiB";
 const TTL_DEFAULT: &str = "24h";
 
-/// `incidents` is the control that chooses the run's incident. `edrs` are the connections that can isolate a host with
-/// Windows, and None for any other host.
+/// The connections to offer for a host whose agent does not isolate it. None for any other host. This only shapes the
+/// form: the plan decides the route.
+pub(super) async fn edrs(client: &mut Client, agent: &Agent) -> Result<Option<Vec<String>>> {
+    if let Some(labelled) = agent.labels.get(CONNECTION_LABEL) {
+        return Ok(Some(vec![labelled.clone()]));
+    }
+    if !has_windows(agent) {
+        return Ok(None);
+    }
+    let mut all = client
+        .call(Api::list_connections, &ListConnectionsRequest {})
+        .await?
+        .connections;
+    all.retain(|one| {
+        one.actions
+            .iter()
+            .any(|action| Kind::of_action(action) == Some((Kind::Isolation, true)))
+    });
+    Ok(Some(all.into_iter().map(|one| one.name).collect()))
+}
+
+fn has_windows(agent: &Agent) -> bool {
+    agent.facts.value()["os"] == "windows"
+}
+
+/// `incidents` is the control that chooses the run's incident, and `edrs` comes from [`edrs`].
 pub(super) fn forms(agent: &Agent, edrs: Option<&[String]>, incidents: &Markup) -> Markup {
     let action = |name: &str, words: &str, controls: Markup| {
         html! {
@@ -63,7 +88,7 @@ pub(super) fn forms(agent: &Agent, edrs: Option<&[String]>, incidents: &Markup) 
                     (form::text("Still reachable", "allow", "", "Besides the coordinators, such as `10.0.9.7:22, dns`."))
                 }))
             }
-            @if edrs.is_none() {
+            @if !has_windows(agent) {
                 (action("block", "Block an address", html! { (form::required("Address or network", "address", "")) (ttl) }))
                 (action("disable", "Disable an account", form::required("Account", "user", "")))
             }
@@ -71,7 +96,7 @@ pub(super) fn forms(agent: &Agent, edrs: Option<&[String]>, incidents: &Markup) 
         }
         p.muted {
             "Nothing happens before you have seen its plan. For a first look, " a href=(check) { "check it" }
-            @if edrs.is_none() { " or run " a href=(triage) { "linux-triage" } }
+            @if !has_windows(agent) { " or run " a href=(triage) { "linux-triage" } }
             "."
         }
     }
@@ -83,37 +108,7 @@ pub(super) async fn plan(
     form: Params,
 ) -> Result<SeeOther> {
     let library = Library::of(&mut console.client()).await?;
-    let proposal = match action == "isolate" && form.has("connection") {
-        true => Box::pin(isolation_by_edr(&console, library, &host, &form)).await?,
-        false => proposal(library, &host, &action, &form)?,
-    };
-    start::show(&console, proposal).await
-}
-
-async fn isolation_by_edr(
-    console: &Console,
-    library: Library,
-    host: &str,
-    form: &Params,
-) -> Result<Proposal> {
-    let (client, id) = (&mut *console.client(), host.to_owned());
-    let agent = Agent::new(&client.call(Api::get_agent, &GetAgentRequest { id }).await?);
-    let (mut job, mut hosts) = (Job::isolate(library, TTL_DEFAULT, &[])?, vec![agent.id.clone()]);
-    job.set_hosts(hosts.clone());
-    job.set_input("reason", form.required("reason")?.into());
-    adhoc::edr::reroute(
-        client,
-        &mut job,
-        &[agent],
-        &mut hosts,
-        Some(form.text("connection")),
-    )
-    .await?;
-    let command = ui::shell(["cordon", "isolate", host]) + &form.flags(&["connection", "reason", "incident"]);
-    Ok(Proposal {
-        incident_id: form.text("incident").to_owned(),
-        ..Proposal::of_job(format!("Isolate {host}"), command, &job)
-    })
+    start::show(&console, proposal(library, &host, &action, &form)?).await
 }
 
 fn proposal(library: Library, host: &str, action: &str, form: &Params) -> Result<Proposal> {
@@ -123,6 +118,11 @@ fn proposal(library: Library, host: &str, action: &str, form: &Params) -> Result
         Job::action(name, action, parameters::parse(action, pairs)?)
     };
     let (title, mut job, command) = match action {
+        "isolate" if form.has("connection") => (
+            format!("Isolate {host}"),
+            Job::isolate(library, TTL_DEFAULT, &[])?,
+            ui::shell(["isolate", host]) + &form.flags(&["connection"]),
+        ),
         "isolate" => {
             let (ttl, allow) = (form.required("ttl")?, form.words("allow"));
             let flags = allow.iter().flat_map(|address| ["--allow", address]);
@@ -189,6 +189,7 @@ fn proposal(library: Library, host: &str, action: &str, form: &Params) -> Result
     }
     Ok(Proposal {
         incident_id: form.text("incident").to_owned(),
+        edr_connection: form.text("connection").to_owned(),
         ..Proposal::of_job(title, command, &job)
     })
 }

@@ -75,7 +75,9 @@ impl Run {
     /// Remembers a task that has just ended, if its agent is to be asked whether it began.
     pub(in crate::state) fn note_unanswered(&self, step: u16, item: u32, ctx: &mut RunContext<'_>) {
         if is_unanswered(self.task(step, item))
-            && let Some(agent) = self.agent_of(step, item).and_then(|id| ctx.agents.get_mut(id))
+            && let Some(agent) = self
+                .acting_agent(step, item)
+                .and_then(|id| ctx.agents.get_mut(id))
             && let Some(continuity) = &mut agent.continuity
         {
             continuity.note(self.attempt(step, item));

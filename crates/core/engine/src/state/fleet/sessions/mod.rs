@@ -48,7 +48,7 @@ impl State {
                 && let Some(agent) = self.agents.get(id)
                 && agent.session.as_ref().is_some_and(|session| session.node == node)
             {
-                self.agents.set_facts(id, facts);
+                self.agents.set_facts(id, facts, self.feature_level());
             }
         }
         for (id, status) in statuses {
@@ -128,7 +128,8 @@ impl State {
         if let Some(agent) = self.agents.get_mut(&opened.agent) {
             agent.version = first_chars(&opened.version, 64).to_owned();
             if opened.facts.len() <= FACTS_BYTES_MAX && !opened.facts.is_empty() {
-                self.agents.set_facts(&opened.agent, &opened.facts);
+                self.agents
+                    .set_facts(&opened.agent, &opened.facts, self.feature_level());
             }
         }
         if let Some(what) = alarm {
@@ -161,7 +162,7 @@ impl State {
         for key in &opened.running {
             self.with_run(key.task.run, ctx, |run, ctx| {
                 let (step, item) = (key.task.step, key.task.item);
-                let current = run.agent_of(step, item) == Some(&opened.agent) && {
+                let current = run.acting_agent(step, item) == Some(&opened.agent) && {
                     let task = run.task(step, item);
                     task.status == TaskStatus::Assigned
                         && (task.attempt, task.token) == (key.attempt, key.token)

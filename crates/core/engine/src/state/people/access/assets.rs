@@ -109,7 +109,7 @@ impl Run {
             };
             reasons = guards.cap_reasons(asset, in_run, in_hour);
         }
-        if !guards.connections.is_empty() && self.steps[usize::from(step)].is_call() {
+        if !guards.connections.is_empty() && self.steps[usize::from(step)].has_calls() {
             let reason = |with: Value| guards.connection_reason(with[CONNECTION].as_str()?);
             reasons.extend(BTreeSet::from_iter(
                 self.parameters_of(step, items).filter_map(reason),

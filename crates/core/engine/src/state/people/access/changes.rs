@@ -20,7 +20,7 @@ use crate::state::fleet::enrolment::within;
 use crate::state::people::approvals::{Answer, Approval, ApprovalStatus};
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
-use crate::two_people::is_critical;
+use crate::two_people::{drops_device_uid, is_critical};
 
 /// The placeholder run id of a change request, which belongs to no run.
 pub(super) const NO_RUN: RunId = RunId(uuid::Uuid::max());
@@ -125,7 +125,11 @@ impl State {
         labels: &BTreeMap<String, String>,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
+        let old = self.agents.get(host).map(|agent| &agent.labels);
         let what = match is_critical(labels) {
+            true if old.is_some_and(|old| !drops_device_uid(old, labels)) => {
+                format!("change the route to the EDR of the critical host {host}")
+            }
             true => format!("change the {DEVICE_LABEL} of the critical host {host}"),
             false => format!("remove the critical label of {host}"),
         };

@@ -3,12 +3,16 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::measure::DEVICE_LABEL;
+
 use crate::hash::digest_of;
 use crate::id::AgentId;
+use crate::level::ROUTES_LEVEL;
 use crate::names::{HostNames, Names, NoHost};
 use crate::sources::parsed;
 use crate::state::Run;
-use crate::state::fleet::agents::Agents;
+use crate::state::fleet::agents::Agent;
+use crate::state::outbox::RunContext;
 use crate::two_people::is_critical;
 
 /// A host that a call names.
@@ -20,15 +24,20 @@ pub(super) struct Device {
 }
 
 impl Run {
-    /// The devices of these tasks, by item. Empty for any other kind of step.
-    pub(super) fn devices_at(&self, step: u16, items: &[u32], agents: &Agents) -> BTreeMap<u32, Device> {
-        let shared = self.steps[usize::from(step)]
-            .shared
-            .as_ref()
-            .filter(|shared| shared.is_call());
+    /// The devices that the calls among these tasks name, by item.
+    pub(super) fn devices_at(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> BTreeMap<u32, Device> {
+        let (state, agents) = (&self.steps[usize::from(step)], &*ctx.agents);
+        let mut calls = items.iter().filter(|&&item| state.is_call_at(item)).peekable();
+        let shared = state.shared.as_ref().filter(|_| calls.peek().is_some());
         let Some((shared, parameter)) = shared.zip(self.kind(step).1.and_then(device_parameter)) else {
             return BTreeMap::new();
         };
+        let mut by_label = BTreeMap::<String, Vec<&Agent>>::new();
+        for agent in agents.iter().filter(|_| ctx.level >= ROUTES_LEVEL) {
+            if let Some(name) = agent.labels.get(DEVICE_LABEL) {
+                by_label.entry(name.to_ascii_lowercase()).or_default().push(agent);
+            }
+        }
         let names = Names::new(agents.iter().map(HostNames::of));
         // Among all hosts an exact id wins, so a new agent could hide a critical host's name. Older runs did not look.
         let critical = agents
@@ -44,19 +53,29 @@ impl Run {
             );
             let name = parameters[parameter].as_str()?;
             let found = names.find(name);
+            // The task's own host comes first, then those to which an admin gave this name.
+            let own = self.agent_of(step, item).and_then(|id| agents.get(id));
+            let labelled = by_label
+                .get(&name.to_ascii_lowercase())
+                .into_iter()
+                .flatten()
+                .copied();
+            let mut meant = own.into_iter().chain(labelled);
             let may_be_critical = match &found {
                 Ok(found) => agents
                     .get(found.id)
                     .is_some_and(|agent| is_critical(&agent.labels)),
                 Err(error) => matches!(error, NoHost::Several { .. }),
-            } || critical.has(name);
-            let id = match found {
-                Ok(found) if !found.is_reported => found.id.clone(),
+            } || critical.has(name)
+                || meant.clone().any(|agent| is_critical(&agent.labels));
+            let id = match (meant.next(), found) {
+                (Some(agent), _) => agent.id.clone(),
+                (None, Ok(found)) if !found.is_reported => found.id.clone(),
                 _ => derived_id(name),
             };
             Some((item, Device { id, may_be_critical }))
         };
-        items.iter().filter_map(device).collect()
+        calls.filter_map(device).collect()
     }
 }
 

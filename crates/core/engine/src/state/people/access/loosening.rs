@@ -34,7 +34,7 @@ impl Run {
         };
         for &item in items {
             let Some((host, parameters)) = self
-                .agent_of(step, item)
+                .acting_agent(step, item)
                 .zip(self.effective_parameters(step, item))
             else {
                 continue;

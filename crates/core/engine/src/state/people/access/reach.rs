@@ -6,6 +6,7 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::measure::DEVICE_LABEL;
 use catalogue::{CONNECTION, Reach};
 use playbook::manifest::{Kind, Step};
 use serde_json::Value;
@@ -15,10 +16,11 @@ use crate::access::{ConnectionRule, Scope};
 use crate::codes::{NOT_ALLOWED, OUT_OF_SCOPE};
 use crate::command::TaskError;
 use crate::id::{AgentId, Digest, RunId};
+use crate::level::ROUTES_LEVEL;
 use crate::names::HostNames;
 use crate::sources::parsed;
 use crate::state::runs::task_lifecycle::error;
-use crate::state::{Assignment, AuditRecord, Run, State, StepStatus};
+use crate::state::{Agent, Assignment, AuditRecord, Run, State, StepStatus};
 
 impl State {
     /// The scope that applies to a run and its children. Triggers belong to the cluster, so their runs have none.
@@ -84,12 +86,19 @@ impl View<'_> {
             return true;
         }
         let agents = self.state.agents.iter();
-        let bearers: Vec<_> = agents.filter(|agent| HostNames::of(agent).bears(name)).collect();
+        let is_labelled = |agent: &Agent| {
+            let label = agent.labels.get(DEVICE_LABEL);
+            self.state.feature_level() >= ROUTES_LEVEL
+                && label.is_some_and(|label| label.eq_ignore_ascii_case(name))
+        };
+        let bearers: Vec<_> = agents
+            .filter(|agent| is_labelled(agent) || HostNames::of(agent).bears(name))
+            .collect();
         // A host that chose its own id could have taken the name of any device.
         bearers.iter().all(|agent| self.scope.covers(&agent.labels))
-            && bearers
-                .iter()
-                .any(|agent| !agent.unconfirmed && HostNames::of(agent).is_certainly(name))
+            && bearers.iter().any(|agent| {
+                !agent.unconfirmed && (is_labelled(agent) || HostNames::of(agent).is_certainly(name))
+            })
     }
 
     /// Whether the person may read events that this host sent. Events from elsewhere may be about any host.
@@ -158,7 +167,7 @@ impl View<'_> {
             return false;
         }
         let reach = match &declared.kind {
-            Kind::Do { action, .. } if state.is_call() => reach_of(action),
+            Kind::Do { action, .. } if state.has_calls() => reach_of(action),
             _ => None,
         };
         let Some(reach @ (Reach::Device(parameter) | Reach::Evidence(parameter))) = reach else {
@@ -168,7 +177,10 @@ impl View<'_> {
             Reach::Device(_) => self.has_device(name),
             _ => name.parse().is_ok_and(|sha256| self.has_file(&sha256)),
         };
-        let items = Vec::from_iter(0..state.tasks.len() as u32);
+        let items = (0..state.tasks.len() as u32).filter(|&item| state.is_call_at(item));
+        // A routed task without its own parameters ended before it named a device.
+        let has_named = |item: &u32| state.is_call() || run.task(step, *item).parameters.is_some();
+        let items = Vec::from_iter(items.filter(has_named));
         // A trimmed run no longer says what its tasks named.
         !run.trimmed
             && run

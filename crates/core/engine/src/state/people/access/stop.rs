@@ -158,12 +158,11 @@ impl Run {
     /// Asks hosts to stop their tasks. Calls to other systems finish, because breaking one off only hides its outcome.
     fn interrupt(&mut self, ctx: &mut RunContext<'_>) {
         for step in 0..self.steps.len() as u16 {
-            if self.steps[usize::from(step)].is_call() {
-                continue;
-            }
             for status in [TaskStatus::Assigned, TaskStatus::Started] {
                 for item in self.items_with(step, status) {
-                    self.ask_to_stop(step, item, Stop::Emergency, ctx);
+                    if !self.steps[usize::from(step)].is_call_at(item) {
+                        self.ask_to_stop(step, item, Stop::Emergency, ctx);
+                    }
                 }
             }
         }

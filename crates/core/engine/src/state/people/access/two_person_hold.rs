@@ -114,12 +114,19 @@ impl State {
 
     /// A host has become critical. Approvals of its tasks were given without knowing that.
     pub(in crate::state) fn void_agreements_on(&mut self, host: &AgentId, ctx: &mut ApplyContext<'_>) {
-        for key in self
+        let mut open = self
             .agents
             .get(host)
             .map(|agent| agent.open.clone())
-            .unwrap_or_default()
-        {
+            .unwrap_or_default();
+        // An agent does not list the tasks that are routed past it.
+        let active = self.runs.active().iter().filter_map(|id| self.runs.get(id));
+        for run in active.filter(|run| run.routes.contains_key(host)) {
+            let tasks = (0..run.steps.len() as u16).flat_map(|step| run.tasks(step, 0));
+            let own = tasks.filter(|view| view.agent == Some(host) && !view.task.status.is_end());
+            open.extend(own.map(|view| run.key(view.step, view.item)));
+        }
+        for key in open {
             self.with_run(key.run, ctx, |run, ctx| {
                 run.steps[usize::from(key.step)]
                     .oversight
@@ -169,7 +176,7 @@ impl Run {
         if !self.is_overseen(step, ctx) {
             return false;
         }
-        let devices = self.devices_at(step, items, ctx.agents);
+        let devices = self.devices_at(step, items, ctx);
         for host in self.hosts_at(step, items, &devices) {
             ctx.access
                 .usage
@@ -201,10 +208,10 @@ impl Run {
     pub(in crate::state) fn count_for_caps(&self, step: u16, items: &[u32], ctx: &mut RunContext<'_>) {
         if self.is_overseen(step, ctx) {
             let action = self.kind(step).1.unwrap_or_default();
-            for host in items.iter().filter_map(|&item| self.agent_of(step, item)) {
+            for host in items.iter().filter_map(|&item| self.acting_agent(step, item)) {
                 ctx.access.usage.count(action, host, ctx.now);
             }
-            for device in self.devices_at(step, items, ctx.agents).into_values() {
+            for device in self.devices_at(step, items, ctx).into_values() {
                 ctx.access.usage.count_device(action, device.id, ctx.now);
             }
             self.count_assets_for_hour(step, items, ctx);
@@ -272,7 +279,7 @@ impl Run {
         if items.is_empty() {
             return None;
         }
-        let devices = self.devices_at(step, &items, ctx.agents);
+        let devices = self.devices_at(step, &items, ctx);
         let policy = ctx.access.policy()?;
         let footprint = self.footprint(step, &items, &devices, policy, ctx);
         let is_alone = policy.lets_act_alone(footprint.breaks_glass);

@@ -282,7 +282,7 @@ impl Run {
         task.opened_at = now;
         task.queued_at = now;
         let (agent, impact) = (ctx.agents.get_of(self, step, item), self.impact_of(step, item));
-        if self.steps[usize::from(step)].is_call() || agent.is_some_and(|agent| agent.takes(impact)) {
+        if self.steps[usize::from(step)].is_call_at(item) || agent.is_some_and(|agent| agent.takes(impact)) {
             self.steps[usize::from(step)].ready.insert(item);
         }
         self.set_wake(step, item, ctx);

@@ -266,7 +266,7 @@ impl Run {
     /// Whether a call changed nothing, so that its inverse would undo somebody else's work. Agents track this themselves.
     fn found_already_done(&self, step: u16, item: u32) -> bool {
         let task = self.task(step, item);
-        if self.steps[usize::from(step)].is_call()
+        if self.steps[usize::from(step)].is_call_at(item)
             && task.status == TaskStatus::Succeeded
             && let Some(action) = self.kind(step).1.and_then(catalogue::find)
             && let Some((field, output)) = action.found_already_done().zip(task.output.as_ref())
