@@ -3,9 +3,11 @@
 use std::fs::{self, File};
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
+use std::time::{Duration, Instant};
 
 use certs::files::{PUBLIC_MODE, SECRET_MODE, replace};
 use clap::Subcommand;
+use host::services::Service;
 use program::command_line::Failed;
 use program::daemon;
 use serde::Deserialize;
@@ -15,12 +17,18 @@ use super::{ConfigFile, EXIT_CONFIG, EXIT_IDENTITY, EXIT_UNEXPECTED, EXIT_UNREAC
 const SERVICE: &str = "cordon-agent";
 /// A larger log becomes `agent.old.log`.
 const LOG_BYTES_MAX: u64 = 8 << 20;
+/// A stop waits for the tasks that change the host.
+const STOP_MAX: Duration = Duration::from_secs(90);
+const LOOK_EVERY: Duration = Duration::from_millis(100);
 
 #[derive(Subcommand)]
 pub(super) enum Command {
     /// As `run`, when Windows starts the service
     #[command(hide = true)]
     Service(ConfigFile),
+    /// Stop the service and wait until its process has ended, before the MSI removes the program
+    #[command(hide = true)]
+    StopService(ConfigFile),
     /// Configure and enrol this host; safe to repeat
     Setup {
         #[command(flatten)]
@@ -45,7 +53,7 @@ struct Enrolment {
 
 impl Command {
     pub fn start_log(&self) {
-        let (Command::Service(config) | Command::Setup { config, .. }) = self;
+        let (Command::Service(config) | Command::StopService(config) | Command::Setup { config, .. }) = self;
         let path = config.path.with_file_name("agent.log");
         super::log_to(move || -> Box<dyn Write> {
             match open_log(&path) {
@@ -64,6 +72,9 @@ impl Command {
                 restart,
             } => set_up(&config, &from)
                 .and_then(|()| if restart { restart_service(&config) } else { Ok(()) })
+                .inspect_err(log),
+            Command::StopService(_) => stop_service()
+                .map_err(|error| Failed::new(EXIT_UNEXPECTED, format!("the service did not stop: {error}")))
                 .inspect_err(log),
             Command::Service(config) => {
                 let serve = move || {
@@ -97,6 +108,29 @@ fn run_once_enrolled(file: ConfigFile) -> Result<(), Failed> {
             .await;
         Ok(())
     })
+}
+
+/// A service reports that it has stopped before its process ends, and until then its program cannot be deleted.
+fn stop_service() -> io::Result<()> {
+    let Some(service) = Service::open(SERVICE)? else {
+        return Ok(());
+    };
+    let started = |pid: u32| host::process::read(pid as i32).map(|process| process.start_ticks);
+    let state = service.state()?;
+    let (since, deadline) = (
+        started(state.pid).filter(|_| state.is_active && state.pid != 0),
+        Instant::now() + STOP_MAX,
+    );
+    // A service takes no request while it starts or stops, so the request is repeated until it is taken.
+    let mut asked = service.stop();
+    while service.state()?.is_active || (since.is_some() && started(state.pid) == since) {
+        if Instant::now() > deadline {
+            return asked.and(Err(io::ErrorKind::TimedOut.into()));
+        }
+        std::thread::sleep(LOOK_EVERY);
+        asked = asked.or_else(|_| service.stop());
+    }
+    Ok(())
 }
 
 fn restart_service(file: &ConfigFile) -> Result<(), Failed> {
