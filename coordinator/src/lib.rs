@@ -49,6 +49,8 @@ pub mod raft;
 mod sources;
 pub mod storage;
 
+pub use clock::WALL_CLOCK_AHEAD_MS;
+
 /// Does the work of a confined child, if this process was started as one. Every `main` that can be a coordinator calls
 /// this first, while it has one thread.
 pub fn run_if_child() -> Option<std::process::ExitCode> {

@@ -1,5 +1,7 @@
 //! The `cordon` executable, built with this package so that its tests can start it.
 //!
+//! Its coordinators follow [`testbed::Cluster::skip_time`].
+//!
 //! With the argument `__lines`, it runs each line of standard input as a command. A NUL and the exit code on standard
 //! error end each answer. A new process spends most of a short command on seeding its random numbers.
 
@@ -8,6 +10,7 @@ use std::io::{self, Write};
 use std::process::ExitCode;
 
 fn main() -> io::Result<ExitCode> {
+    coordinator::WALL_CLOCK_AHEAD_MS.get_or_init(|| testbed::skipped_ms);
     if std::env::args_os().nth(1).is_none_or(|first| first != "__lines") {
         return Ok(cordon::main());
     }

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use rustix::process::Signal;
 
-use crate::{Launch, Machine, OperatorClient, World, WorldError};
+use crate::{Launch, Machine, OperatorClient, World, WorldError, clock};
 
 /// The hidden argument under which this executable is a coordinator.
 pub const COORDINATOR_ARGUMENT: &str = "__coordinator";
@@ -16,6 +16,8 @@ const READY_MAX: Duration = Duration::from_secs(30);
 const ELECTION_MAX: Duration = Duration::from_secs(30);
 /// The first operator's name.
 const OPERATOR: &str = "demo";
+/// The file of [`clock`], in the folder of `cordon init`.
+const CLOCK_FILE: &str = "skipped-ms";
 
 /// A cluster of coordinators with fresh identities.
 pub struct Cluster {
@@ -38,6 +40,7 @@ pub struct Node {
     pub member: certs::init::Member,
     pub machine: Machine,
     config: PathBuf,
+    clock: PathBuf,
 }
 
 impl Cluster {
@@ -85,6 +88,7 @@ impl Cluster {
                     .join("coordinators")
                     .join(&member.name)
                     .join("coordinator.toml"),
+                clock: init_folder.join(CLOCK_FILE),
                 member: member.clone(),
                 machine,
             })
@@ -128,6 +132,7 @@ impl Cluster {
             member,
             machine,
             config,
+            clock: self.init_folder.join(CLOCK_FILE),
         })
     }
 
@@ -210,6 +215,11 @@ impl Cluster {
         .await
     }
 
+    /// Moves the clocks of all coordinators forward by at least `time`. A minute takes about three seconds.
+    pub async fn skip_time(&self, time: Duration) -> Result<(), WorldError> {
+        clock::skip(&self.init_folder.join(CLOCK_FILE), time).await
+    }
+
     /// Ends everything and waits until it is gone.
     pub async fn shut_down(self) -> Result<(), WorldError> {
         for node in self.nodes {
@@ -227,7 +237,8 @@ impl Node {
 
     /// Starts the coordinator with a modified launch.
     pub async fn start_with(&self, change: impl FnOnce(Launch) -> Launch) -> Result<(), WorldError> {
-        let launch = Launch::own([COORDINATOR_ARGUMENT, "--config", &self.config.to_string_lossy()]);
+        let launch = Launch::own([COORDINATOR_ARGUMENT, "--config", &self.config.to_string_lossy()])
+            .with_env(clock::FILE_VARIABLE, self.clock.to_string_lossy());
         self.machine.spawn(self.name(), change(launch)).await.map(drop)
     }
 

@@ -18,6 +18,7 @@ pub mod namespace;
 pub mod servers;
 
 mod agent;
+mod clock;
 mod cluster;
 mod hook;
 mod keeper;
@@ -37,6 +38,7 @@ use std::process::ExitCode;
 use std::time::{Duration, Instant};
 
 pub use agent::{AGENT_ARGUMENT, AgentProcess, JournalLine, all_online};
+pub use clock::skipped_ms;
 pub use cluster::{COORDINATOR_ARGUMENT, Cluster, Node, Roles, allow_full_disk};
 pub use hook::HookClient;
 pub use machine::{Machine, Output, Probe};
@@ -54,8 +56,9 @@ const LINK: &str = "eth0";
 /// How much of a log an error shows.
 const TAIL_LINES: usize = 20;
 
-/// The polling interval of `level`.
-const LOOK_AGAIN: Duration = Duration::from_millis(25);
+/// The shortest and the longest pause of [`level`].
+const PAUSE_MIN: Duration = Duration::from_millis(25);
+const PAUSE_MAX: Duration = Duration::from_millis(500);
 
 /// The kind of world that this computer supports.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -313,18 +316,19 @@ pub async fn level<T>(
     within: Duration,
     look: impl AsyncFn() -> Result<Result<T, String>, WorldError>,
 ) -> Result<T, WorldError> {
-    let give_up = Instant::now() + within;
+    let began = Instant::now();
     loop {
         match look().await? {
             Ok(found) => return Ok(found),
-            Err(seen) if Instant::now() >= give_up => {
+            Err(seen) if began.elapsed() >= within => {
                 return Err(WorldError::Awaited {
                     what: what.to_owned(),
                     seconds: within.as_secs(),
                     seen,
                 });
             }
-            Err(_) => tokio::time::sleep(LOOK_AGAIN).await,
+            // A look often starts a process. The pause grows, so that a long wait leaves the cores to other tests.
+            Err(_) => tokio::time::sleep((began.elapsed() / 8).clamp(PAUSE_MIN, PAUSE_MAX)).await,
         }
     }
 }

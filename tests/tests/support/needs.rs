@@ -72,5 +72,11 @@ pub fn run(arguments: &Arguments, modules: &[&[Test]]) -> ExitCode {
             },
         })
     });
-    libtest_mimic::run(arguments, trials.collect()).exit_code()
+    // Unlike Rust's own harness, libtest-mimic does not read this variable.
+    let from_environment = || std::env::var("RUST_TEST_THREADS").ok()?.parse().ok();
+    let arguments = Arguments {
+        test_threads: arguments.test_threads.or_else(from_environment),
+        ..arguments.clone()
+    };
+    libtest_mimic::run(&arguments, trials.collect()).exit_code()
 }

@@ -1,17 +1,13 @@
 //! The archive in a cluster, as docs/guides/sizing.md#the-archive describes it.
 
 use std::fs;
-use std::time::Duration;
 
 use serde_json::Value;
 use testbed::{AgentProcess, Cluster, World, all_online, level};
 
-use super::status_shows;
+use super::{MINUTE, status_shows};
 use crate::support::desk::Desk;
-use crate::support::in_world;
-
-/// The shortest times of the policy are one minute.
-const MOVE_MAX: Duration = Duration::from_secs(240);
+use crate::support::{RUN_MAX, in_world};
 
 /// Three coordinators whose rollback window is one minute, and one host.
 async fn cluster_with_host(world: &mut World) -> anyhow::Result<(Cluster, Desk, [Desk; 2], AgentProcess)> {
@@ -50,12 +46,22 @@ fn damage_paths(node: &testbed::Node) -> std::io::Result<()> {
 }
 
 async fn until_says(desk: &Desk, line: &str, words: &str) -> anyhow::Result<()> {
-    level(&format!("`{line}` says {words}"), MOVE_MAX, async || {
+    level(&format!("`{line}` says {words}"), RUN_MAX, async || {
         let output = desk.run(line);
         let text = String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned();
         Ok(if text.contains(words) { Ok(()) } else { Err(text) })
     })
     .await?;
+    Ok(())
+}
+
+/// Lets the rollback window pass, and waits until these runs are in the archive.
+async fn archive(cluster: &Cluster, admin: &Desk, runs: &[&str]) -> anyhow::Result<()> {
+    cluster.skip_time(MINUTE).await?;
+    for run in runs {
+        let pause = format!("run pause {run} --reason x");
+        until_says(admin, &pause, "has moved to the archive").await?;
+    }
     Ok(())
 }
 
@@ -119,14 +125,7 @@ fn archived_history_reads_as_before_also_on_a_member_that_lost_its_copy() {
             let changed = shell.run(&format!("allowlist {verb} {}", values.join(" ")))?;
             assert!(changed.status.success(), "{changed:?}");
         }
-        for run in [&alone, &member] {
-            until_says(
-                &admin,
-                &format!("run pause {run} --reason x"),
-                "has moved to the archive",
-            )
-            .await?;
-        }
+        archive(&cluster, &admin, &[&alone, &member]).await?;
         admin.check(
             &format!("run rollback {alone} --reason x"),
             6,
@@ -163,14 +162,10 @@ fn retention_deletes_archived_runs_that_are_not_held_and_keeps_the_audit() {
         let (cluster, admin, approvers, _host) = cluster_with_host(&mut world).await?;
         admin.approved_by(&approvers, "policy set --archive-retention 1m --reason test");
         let (held, free) = (look(&admin, "")?, look(&admin, "")?);
-        until_says(
-            &admin,
-            &format!("run pause {held} --reason x"),
-            "has moved to the archive",
-        )
-        .await?;
+        archive(&cluster, &admin, &[&held, &free]).await?;
         admin.ok(&format!("hold add --run {held} --reason court"));
 
+        cluster.skip_time(MINUTE).await?;
         until_says(&admin, &format!("run show {free}"), "no run").await?;
         assert_eq!(admin.json("run list")[0]["id"], held);
         admin.check(&format!("audit list --run {free}"), 0, "run.start");
@@ -210,12 +205,7 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
         assert!(count >= 70, "{}", before[0]);
         let [private, held] = [0, 1].map(|at| before[0][at]["sha256"].as_str().unwrap().to_owned());
 
-        until_says(
-            &admin,
-            &format!("run pause {run} --reason x"),
-            "has moved to the archive",
-        )
-        .await?;
+        archive(&cluster, &admin, &[&run]).await?;
         assert_eq!(answers(&admin), before);
         assert_eq!(answers(&near), before);
         assert_eq!(far.json("evidence list"), Value::Array(Vec::new()));
@@ -239,7 +229,8 @@ fn archived_custody_reads_as_before_is_deleted_and_expires() {
 
         admin.ok(&format!("hold add --file {held} --reason court"));
         admin.approved_by(&approvers, "policy set --evidence-retention 1m --reason test");
-        level("only the held file", MOVE_MAX, async || {
+        cluster.skip_time(MINUTE).await?;
+        level("only the held file", RUN_MAX, async || {
             let left = admin.json("evidence list");
             Ok(if left.get(1).is_none() {
                 Ok(())
@@ -280,12 +271,7 @@ fn an_archived_submission_reads_as_before_and_is_deleted() {
         }
 
         // The record is older than the run, so it leaves no later.
-        until_says(
-            &admin,
-            &format!("run pause {run} --reason x"),
-            "has moved to the archive",
-        )
-        .await?;
+        archive(&cluster, &admin, &[&run]).await?;
         assert_eq!(
             [&admin, &sender].map(|desk| desk.json("evidence list")),
             [before.clone(), before]
@@ -327,16 +313,11 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
         admin.ok("incident close INC-1 --verdict benign");
         let record = admin.json("evidence list --host host-1")[0].take();
         let [run, sha256] = ["run_id", "sha256"].map(|field| record[field].as_str().unwrap());
-        until_says(
-            &admin,
-            &format!("run pause {run} --reason x"),
-            "has moved to the archive",
-        )
-        .await?;
+        archive(&cluster, &admin, &[run]).await?;
 
         for node in &cluster.nodes {
             // A batch that is only in memory would be made again from the log.
-            level("the batch is on the disk", MOVE_MAX, async || {
+            level("the batch is on the disk", RUN_MAX, async || {
                 let bytes = fs::read(node.home().join("data/raft/archive.redb")).unwrap();
                 let is_there = bytes.windows(4).any(|word| word == b"path");
                 Ok(if is_there {
@@ -349,7 +330,7 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
         }
         // A restart would make the batch again from the log, so the damage comes while they run. It is repeated,
         // because a member that has not noticed it yet can still repair another from its memory.
-        level("`status` names the loss", MOVE_MAX, async || {
+        level("`status` names the loss", RUN_MAX, async || {
             cluster.nodes.iter().try_for_each(damage_paths).unwrap();
             let text = String::from_utf8_lossy(&admin.run("status").stdout).into_owned();
             Ok(text

@@ -12,11 +12,15 @@ mod sites;
 mod upgrade;
 
 use std::path::Path;
+use std::time::Duration;
 
 use serde_json::Value;
 use testbed::{Cluster, Node, level};
 
 use crate::support::{RUN_MAX, cordon};
+
+/// The shortest retention time and rollback window that the policy allows.
+const MINUTE: Duration = Duration::from_secs(60);
 
 /// Runs the first admin's command, which must succeed, and returns its JSON.
 fn json(cluster: &Cluster, line: &str) -> Value {

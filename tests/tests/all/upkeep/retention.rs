@@ -8,7 +8,7 @@ use rustix::process::Signal;
 use serde_json::json;
 use testbed::{Node, level};
 
-use super::status_shows;
+use super::{MINUTE, status_shows};
 use crate::support::desk::Desk;
 use crate::support::evidence::{copy_on, store, store_as};
 use crate::support::{RUN_MAX, in_world, same_state_everywhere};
@@ -185,6 +185,7 @@ fn retention_deletes_old_evidence_that_is_not_held() {
         admin.approved_by(&approvers, "policy set --evidence-retention 1m --reason test");
         let (held, free) = (store(&cluster, "held").await?, store(&cluster, "free").await?);
         admin.ok(&format!("hold add --file {held} --reason court"));
+        cluster.skip_time(MINUTE).await?;
         removed_from(&cluster.nodes, &free).await?;
         admin.check(&format!("evidence get {free} --to got"), 3, "by retention");
         admin.ok(&format!("evidence get {held} --to got"));

@@ -1,0 +1,56 @@
+//! Lets a cluster's time pass faster, for tests of what happens after a minute or more.
+//!
+//! A file in the cluster's folder says how much time was skipped. The tests' own executable adds that to the wall clock
+//! of each coordinator, and the cluster's time follows the wall clocks. The shipped programs ignore the file.
+
+use std::io;
+use std::path::Path;
+use std::sync::LazyLock;
+use std::time::Duration;
+
+use crate::WorldError;
+
+/// The environment variable that gives a coordinator the file's path.
+pub(crate) const FILE_VARIABLE: &str = "CORDON_TEST_SKIPPED_TIME";
+
+/// Members learn each other's clocks from heartbeats. After a leap of more than 10 s, the leader would take its own
+/// clock for wrong and step down, so time is skipped in smaller leaps.
+const LEAP: Duration = Duration::from_secs(4);
+/// The pause between two leaps, for the heartbeats.
+const LEAP_EVERY: Duration = Duration::from_millis(200);
+
+/// How much time the cluster of this coordinator process has skipped.
+///
+/// # Panics
+/// The file exists but cannot be read.
+pub fn skipped_ms() -> u64 {
+    static FILE: LazyLock<Option<std::ffi::OsString>> = LazyLock::new(|| std::env::var_os(FILE_VARIABLE));
+    FILE.as_ref().map_or(0, |file| {
+        read(file.as_ref()).expect("the test bed wrote the file")
+    })
+}
+
+/// Skips at least `time`.
+pub(crate) async fn skip(file: &Path, time: Duration) -> Result<(), WorldError> {
+    let leap = || {
+        // The rename keeps a coordinator from reading a half-written number.
+        let next = file.with_extension("next");
+        std::fs::write(&next, (read(file)? + LEAP.as_millis() as u64).to_string())?;
+        std::fs::rename(next, file)
+    };
+    for _ in 0..time.as_millis().div_ceil(LEAP.as_millis()) {
+        leap().map_err(|source| WorldError::File {
+            path: file.to_owned(),
+            source,
+        })?;
+        tokio::time::sleep(LEAP_EVERY).await;
+    }
+    Ok(())
+}
+
+fn read(file: &Path) -> io::Result<u64> {
+    match std::fs::read_to_string(file) {
+        Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(0),
+        text => text?.parse().map_err(io::Error::other),
+    }
+}
