@@ -48,6 +48,16 @@ impl Schemas {
         findings
     }
 
+    /// Like [`Schemas::check_parameters`], but a null stands for any value.
+    pub(crate) fn check_known_parameters(&self, parameters: &Value) -> Vec<String> {
+        let errors = self.parameters_validator.iter_errors(parameters);
+        let known = errors.filter(|error| !error.instance().is_null());
+        let mut findings = Vec::from_iter(known.take(FINDINGS_MAX).map(|error| describe(&error)));
+        findings.sort();
+        check_types(&self.parameters, parameters, "", &mut findings);
+        findings
+    }
+
     pub(crate) fn check_output(&self, output: &Value) -> Vec<String> {
         findings(&self.output_validator, output)
     }

@@ -50,7 +50,8 @@ pub struct Action {
     pub connections: Connections,
     /// Builds the schema for [`Action::parameters_schema`].
     pub(crate) parameters: fn() -> Value,
-    /// Finds the errors that a schema cannot express, in parameters that the schema has accepted.
+    /// Finds the errors that a schema cannot express, in parameters that the schema has accepted. It passes over
+    /// a null, which stands for a value that is not known yet.
     pub(crate) check: Option<fn(&Value) -> Vec<String>>,
     /// The type of its output, and what that says about gaps.
     pub(crate) output: Returns,

@@ -235,6 +235,22 @@ impl Action {
         findings
     }
 
+    /// Checks parameters of which only parts are known yet. A null stands for a part that is not.
+    ///
+    /// The text about a parameter begins with its name in backticks. Its first text is the most useful one.
+    pub fn check_known_parameters(&self, parameters: &Value) -> Vec<String> {
+        let mut findings = self.schemas().check_known_parameters(parameters);
+        typed::add_causes(self.parameters_schema(), parameters, &mut findings);
+        if findings.is_empty()
+            && let Some(check) = self.check
+        {
+            let given = parameters.as_object().into_iter().flatten();
+            let known = given.filter(|(_, value)| !value.is_null());
+            findings = check(&known.map(|(name, value)| (name, value.clone())).collect());
+        }
+        findings
+    }
+
     /// Checks an output and returns an error text for each problem. Empty: it is valid.
     pub fn check_output(&self, output: &Value) -> Vec<String> {
         self.schemas().check_output(output)

@@ -189,7 +189,11 @@ fn check(parameters: &Value) -> Vec<String> {
     for (given, values) in parameters["equals"].as_object().into_iter().flatten() {
         let values = values.as_array().into_iter().flatten();
         match table.column(given) {
-            Some(column) if values.clone().all(|value| column.kind.takes(value)) => {
+            Some(column)
+                if values
+                    .clone()
+                    .all(|value| value.is_null() || column.kind.takes(value)) =>
+            {
                 // One value that can match is enough: the others may be for agents of a later version.
                 let wrong: Option<Vec<_>> = values
                     .map(|value| column.check_value(value.as_str()?).err())
@@ -206,17 +210,15 @@ fn check(parameters: &Value) -> Vec<String> {
                 "`equals.{given}`: the column has the type {}",
                 column.kind.as_str()
             )),
-            None => {
-                let columns: Vec<_> = table.columns.iter().map(|column| column.name).collect();
-                findings.push(format!(
-                    "`equals`: the table `{name}` has no column `{}`; it has {}",
-                    values::first_chars(given, 64),
-                    columns.join(", ")
-                ));
-            }
+            None => findings.push(format!("`equals`: {}", table.no_column(given))),
         }
     }
     findings
+}
+
+/// The schema of a row in the output. It has the columns of all tables.
+pub fn any_row() -> &'static Value {
+    &HOST_QUERY.output_schema()["properties"]["rows"]["items"]
 }
 
 pub(crate) fn table_name() -> Value {

@@ -127,6 +127,17 @@ impl Table {
         Ok(())
     }
 
+    /// Says that it lacks a column, and lists those that it has.
+    pub fn no_column(&self, name: &str) -> String {
+        let columns = Vec::from_iter(self.columns.iter().map(|column| column.name));
+        let name = values::first_chars(name, 64);
+        format!(
+            "the table `{}` has no column `{name}`; it has {}",
+            self.name,
+            columns.join(", ")
+        )
+    }
+
     /// Finds a column by its name.
     pub fn column(&self, name: &str) -> Option<&'static Column> {
         self.columns.iter().find(|column| column.name == name)

@@ -11,6 +11,16 @@ use crate::{Place, nearest};
 /// The values of a map's known fields.
 pub type FieldNodes<'a> = BTreeMap<&'a str, &'a Node>;
 
+/// A field that another tool has. The texts say what to write instead.
+pub enum Habit {
+    /// This field takes the same value, which is checked as if it stood there.
+    Renamed(&'static str),
+    /// The rest of the map makes sense without it.
+    Ignored(String),
+    /// The rest of the map cannot be judged without it.
+    Fatal(String),
+}
+
 /// A compiler that collects problems. A method that returns nothing has recorded why.
 ///
 /// `what` names the value in messages, as in "a rule" or "`name`".
@@ -24,8 +34,14 @@ pub trait ReadFields {
         hint: impl Into<String>,
     );
 
-    /// Reads the fields of a map, and reports each unknown one.
-    fn fields<'a>(&mut self, node: &'a Node, what: &str, known: &[&str]) -> Option<FieldNodes<'a>> {
+    /// What the author probably meant by a field of `map` that is unknown, or known with another kind of value.
+    fn habit(&mut self, _map: &Node, _what: &str, _name: &str, _value: &Node) -> Option<Habit> {
+        None
+    }
+
+    /// Reads the fields of a map, and reports each unknown one. A misspelt field is read as the one that was meant, so
+    /// that the slip causes no further problems.
+    fn fields<'a>(&mut self, node: &'a Node, what: &str, known: &[&'a str]) -> Option<FieldNodes<'a>> {
         let Data::Map(entries) = &node.data else {
             self.problem(
                 "E0101",
@@ -35,17 +51,35 @@ pub trait ReadFields {
             );
             return None;
         };
-        let mut fields = FieldNodes::new();
+        let (mut fields, mut is_readable) = (FieldNodes::new(), true);
         for (key, value) in entries {
             let name = key.name.as_str();
-            if known.contains(&name) {
-                fields.insert(name, value);
-            } else {
-                let hint = nearest::hint(name, known.iter().copied());
-                self.problem("E0102", key.place, format!("{what} has no field `{name}`"), hint);
+            let (hint, meant) = match self.habit(node, what, name, value) {
+                None if known.contains(&name) => {
+                    fields.insert(name, value);
+                    continue;
+                }
+                None => (
+                    nearest::hint(name, known.iter().copied()),
+                    nearest::nearest(name, known.iter().copied()),
+                ),
+                Some(Habit::Renamed(field)) => (format!("write `{field}`"), Some(field)),
+                Some(Habit::Ignored(hint)) => (hint, None),
+                Some(Habit::Fatal(hint)) => {
+                    is_readable = false;
+                    (hint, None)
+                }
+            };
+            let message = match known.contains(&name) {
+                true => format!("`{name}` of {what} cannot be {}", value.kind()),
+                false => format!("{what} has no field `{name}`"),
+            };
+            self.problem("E0102", key.place, message, hint);
+            if let Some(field) = meant.filter(|field| node.get(field).is_none()) {
+                fields.insert(field, value);
             }
         }
-        Some(fields)
+        is_readable.then_some(fields)
     }
 
     /// Reads a text.

@@ -9,7 +9,7 @@ mod secrets;
 mod source;
 mod template;
 
-pub use fields::{FieldNodes, ReadFields};
+pub use fields::{FieldNodes, Habit, ReadFields};
 pub use reader::{Fields, Reader, Variables, drop_nulls};
 pub use secrets::{find_secrets, is_secret_name};
 pub use source::{Source, TEXT_BYTES_MAX};

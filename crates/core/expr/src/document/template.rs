@@ -83,7 +83,7 @@ pub trait ReadTemplates: ReadFields {
                 return None;
             }
         };
-        for (open, close) in [("${", "}"), ("{{", "}}")] {
+        for (open, close) in [("${{", "}}"), ("${", "}"), ("{{", "}}")] {
             if source.starts_with(open) {
                 self.problem(
                     "E0202",

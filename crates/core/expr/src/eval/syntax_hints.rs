@@ -2,6 +2,13 @@
 
 /// The character offset of the first foreign token, and its hint.
 pub(super) fn first(source: &str) -> Option<(usize, &'static str)> {
+    // Of `${{ x }}`, the inner braces are left. A map would have a colon.
+    if source.starts_with('{') && source.ends_with('}') && !source.contains(':') {
+        return Some((
+            0,
+            "an expression stands in one pair of braces; write `${...}`, not `${{ ... }}`",
+        ));
+    }
     let chars: Vec<char> = source.chars().collect();
     let mut quote = None;
     let mut at = 0;
@@ -13,13 +20,15 @@ pub(super) fn first(source: &str) -> Option<(usize, &'static str)> {
             (None, '"' | '\'') => quote = Some(chars[at]),
             (None, '=' | '!' | '<' | '>') if chars.get(at + 1) == Some(&'=') => at += 1,
             (None, '=') => return Some((at, "`=` is not an operator; write `==`")),
+            (None, '|') if chars.get(at + 1) == Some(&'|') => at += 1,
+            (None, '|') => return Some((at, FILTER)),
             (None, '%') if !is_before_value(&chars[at + 1..]) => return Some((at, SHARE)),
             (None, c) if is_of_name(c) => {
                 let length = chars[at..].iter().take_while(|c| is_of_name(**c)).count();
                 let word: String = chars[at..at + length].iter().collect();
                 // `x.and` is a field.
                 let is_field = at > 0 && chars[at - 1] == '.';
-                if let Some(sign) = instead_of(&word).filter(|_| !is_field) {
+                if let Some(sign) = keyword(&word).filter(|_| !is_field) {
                     return Some((at, sign));
                 }
                 at += length - 1;
@@ -32,13 +41,29 @@ pub(super) fn first(source: &str) -> Option<(usize, &'static str)> {
 }
 
 const SHARE: &str = "`%` is the remainder, not a percentage; for more than half write `failed * 2 > total`";
+const FILTER: &str =
+    "there are no filters; call a function, as in `size(x)` or `coalesce(x, 0)`, or write `||` for \"or\"";
+
+/// The hint for a foreign function. `not (x)` is parsed as one too.
+pub(super) fn instead_of(function: &str) -> Option<&'static str> {
+    Some(match function {
+        "always" => "for `always()` write `needs: [STEP.done]`, or move the step to `finally`",
+        "failure" => {
+            "for `failure()` write `needs: [STEP.failed]`, and give that step `on_failure: continue`"
+        }
+        "success" => "for `success()` write `needs: [STEP]`",
+        "len" | "length" => "for the length write `size(x)`",
+        other => return keyword(other),
+    })
+}
 
 /// The hint for a foreign keyword.
-pub(super) fn instead_of(word: &str) -> Option<&'static str> {
+fn keyword(word: &str) -> Option<&'static str> {
     Some(match word {
         "and" | "AND" => "for `and` write `&&`",
         "or" | "OR" => "for `or` write `||`",
         "not" | "NOT" => "for `not` write `!`, as in `!(a in b)`",
+        "is" => "there is no `is`; compare with `==`, or for `is defined` write `has(a.b)`",
         _ => return None,
     })
 }
@@ -107,6 +132,9 @@ mod tests {
             ("failed > 50 % && true", Some(12)),
             ("failed % 2 > a %(b)", None),
             ("a = 1", Some(2)),
+            ("{ a.b }", Some(0)),
+            ("a || b | length", Some(7)),
+            ("a.b is defined", Some(4)),
             ("a == 1 && b != 2 && android && nothing", None),
         ] {
             assert_eq!(first(source).map(|(at, _)| at), at, "{source}");

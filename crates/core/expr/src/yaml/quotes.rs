@@ -26,6 +26,9 @@ pub(super) fn hint(text: &str, error: &Error) -> String {
     if indentation.contains('\t') {
         return "indent with spaces: YAML does not allow tabs for indentation".to_owned();
     }
+    if [": {{", "- {{", "[{{"].iter().any(|start| line.contains(start)) {
+        return "`{{ x }}` is not evaluated: write \"${x}\", in quotes".to_owned();
+    }
     match quoted(line.trim(), error) {
         Some(texts) => format!("put quotes around the text: {}", texts.join(", ")),
         None => GENERAL.to_owned(),

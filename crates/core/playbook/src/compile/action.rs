@@ -1,15 +1,18 @@
-//! Checks the literal parameters of an action.
+//! Checks the parameters of an action, as far as they are literal.
 
 use std::collections::BTreeMap;
 
 use expr::Place;
-use expr::document::ReadFields;
+use expr::document::{ReadFields, SCOPE};
 use expr::nearest;
 use serde_json::Value;
 
 use super::Compiler;
 use super::types::cannot_give;
 use crate::manifest::Template;
+
+/// The code of a parameter that only a full check finds invalid. Only `validate` refuses it.
+pub(super) const INVALID_PARAMETER: &str = "E0331";
 
 impl Compiler {
     /// Checks that the action exists and that its literal parameters are valid.
@@ -33,18 +36,22 @@ impl Compiler {
         }
         let with = &*with;
         let parameters = action.parameters();
+        let mut misspelt = Vec::new();
         for (given, at) in places {
             if !parameters.iter().any(|p| p.name == *given) {
+                misspelt.extend(nearest::nearest(
+                    given,
+                    parameters.iter().map(|p| p.name.as_str()),
+                ));
                 let hint = nearest::hint(given, parameters.iter().map(|p| p.name.as_str()));
                 self.problem("E0131", *at, format!("`{name}` has no parameter `{given}`"), hint);
             }
         }
         let required_here = self.check_placement(action, places);
         let is_required = |p: &catalogue::Parameter| p.required || required_here.contains(&p.name.as_str());
-        for parameter in parameters
-            .iter()
-            .filter(|p| is_required(p) && !places.contains_key(&p.name))
-        {
+        for parameter in parameters.iter().filter(|p| {
+            is_required(p) && !places.contains_key(&p.name) && !misspelt.contains(&p.name.as_str())
+        }) {
             let message = format!("`{name}` needs `{}`: {}", parameter.name, parameter.description);
             self.problem(
                 "E0132",
@@ -98,7 +105,7 @@ impl Compiler {
                 _ => None,
             })
             .collect();
-        if let Some(all) = literal.filter(|all| !all.is_empty()) {
+        if let Some(all) = literal.filter(|all| !all.is_empty() && misspelt.is_empty()) {
             for finding in action
                 .check_parameters(&all.into())
                 .into_iter()
@@ -111,6 +118,61 @@ impl Compiler {
                     format!("see `cordon action describe {name}`"),
                 );
             }
+        }
+        self.check_known_parts(action, place, with, places);
+        if action.name == catalogue::INCIDENT_OPEN.name {
+            self.warn_merged_incidents(place, with);
+        }
+    }
+
+    /// Checks the literals as the executor will, also those beside expressions. Each parameter gets one error at most.
+    fn check_known_parts(
+        &mut self,
+        action: &catalogue::Action,
+        place: Place,
+        with: &BTreeMap<String, Template>,
+        places: &BTreeMap<String, Place>,
+    ) {
+        let known = with.iter().map(|(name, template)| (name, known_parts(template)));
+        let has_error = places.values().any(|at| self.has_error_at(*at));
+        for finding in action.check_known_parameters(&known.collect()) {
+            let parameter = finding
+                .strip_prefix('`')
+                .and_then(|rest| rest.split(['`', '.', '[']).next());
+            let at = match parameter {
+                Some(name) => places.get(name).copied(),
+                // It is about the parameters as a whole, so any other error may be its cause.
+                None => Some(place).filter(|_| !has_error),
+            };
+            if let Some(at) = at.filter(|at| !self.has_error_at(*at)) {
+                let hint = format!("see `cordon action describe {}`", action.name);
+                self.problem(
+                    INVALID_PARAMETER,
+                    at,
+                    format!("`{}`: {finding}", action.name),
+                    hint,
+                );
+            }
+        }
+    }
+
+    /// Warns if all items of a `foreach` open the same incident.
+    fn warn_merged_incidents(&mut self, place: Place, with: &BTreeMap<String, Template>) {
+        let Some(item) = self.item.clone() else { return };
+        // A name that Cordon does not bind is the item, or a value that may be computed from it.
+        let varies = |parameter: &str| {
+            let expressions = with.get(parameter).into_iter().flat_map(Template::expressions);
+            let mut parsed = expressions.filter_map(|expression| expr::eval::cached(expression).ok());
+            parsed.any(|parsed| parsed.names.iter().any(|name| !SCOPE.contains(&name.as_str())))
+        };
+        let is_meant = with.contains_key("dedupe_key") && !varies("title");
+        if !is_meant && !varies("dedupe_key") && !varies("category") {
+            self.problem(
+                "W0420",
+                place,
+                "all items have the same `category` and `dedupe_key`, so the first opens an incident and the others join it",
+                format!("for one incident each, give a `dedupe_key` that reads `{item}`, such as \"${{run.id}}-${{{item}}}\""),
+            );
         }
     }
 
@@ -142,6 +204,19 @@ impl Compiler {
             }
         }
         placement.required
+    }
+}
+
+/// A template's value, with null for each part that has an expression.
+fn known_parts(template: &Template) -> Value {
+    match template {
+        Template::Literal(value) => value.clone(),
+        Template::List(items) => items.iter().map(known_parts).collect(),
+        Template::Map(fields) => fields
+            .iter()
+            .map(|(name, field)| (name, known_parts(field)))
+            .collect(),
+        Template::Expression(_) | Template::Text(_) => Value::Null,
     }
 }
 

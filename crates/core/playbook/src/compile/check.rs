@@ -52,7 +52,10 @@ impl Compiler {
         let order = Order::of(steps, has_circle);
         let steps = Steps::new(steps, finally, self.written.clone(), order, &self.uses);
         for placed in steps.steps.iter().chain(steps.finally) {
-            self.check_over(manifest, placed);
+            let ((), has_error) = self.watch(|compiler| compiler.check_over(manifest, placed));
+            self.excused
+                .misplaced
+                .extend(has_error.then(|| placed.step.name.clone()));
         }
         if !has_circle {
             self.check_reach(steps.steps, &steps.order.sorted);
@@ -358,11 +361,12 @@ impl Compiler {
             Context::FailWhen(_) => known.extend(["failed", "ok", "unknown", "total"]),
             _ => {}
         }
+        let excused = self.excused.names.clone();
         for name in used
             .parsed
             .names
             .iter()
-            .filter(|name| !known.contains(&name.as_str()))
+            .filter(|name| !known.contains(&name.as_str()) && !excused.contains(name))
         {
             self.focus_on(used, std::slice::from_ref(name));
             let message = if SCOPE.contains(&name.as_str()) {
@@ -376,7 +380,12 @@ impl Compiler {
                 )
             };
             let hint = nearest::hint(name, known.iter().copied());
-            self.problem("E0306", used.place, message, hint);
+            self.problem(
+                "E0306",
+                used.place,
+                message,
+                super::habits::instead_of_name(name).unwrap_or(hint),
+            );
         }
         known
     }
@@ -410,7 +419,12 @@ impl Compiler {
             return;
         }
         let other = &steps.steps[number];
-        if field == "here" && !is_unknown(&other.step) {
+        let is_misplaced = |placed: &Placed| self.excused.misplaced.contains(&placed.step.name);
+        if field == "here"
+            && !is_unknown(&other.step)
+            && !is_misplaced(other)
+            && !own.is_some_and(is_misplaced)
+        {
             if !own.is_some_and(|own| same_set(&own.step.over, &other.step.over))
                 || !matches!(other.step.over, FanOut::Targets(_))
             {
@@ -434,6 +448,7 @@ impl Compiler {
         if let Some(at) = at
             && !steps.order.before[at].contains(number)
             && !steps.is_unknown_before(at)
+            && !self.is_unordered(steps, at)
         {
             let reader = &steps.steps[at].step.name;
             let hint = if at == number {

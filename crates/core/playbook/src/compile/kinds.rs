@@ -13,7 +13,7 @@ use super::action::with_defaults;
 use super::fields::{self, Fields};
 use super::template::Context;
 use super::top::undeclared;
-use crate::manifest::{DEPTH_MAX, Field, Kind, Rule, ScoreRule, Template};
+use crate::manifest::{DEPTH_MAX, Expression, Field, Kind, Rule, ScoreRule, Template};
 
 /// The most rules in one table.
 const RULES_MAX: usize = 1_000;
@@ -100,9 +100,12 @@ impl Compiler {
         let Some(node) = node else { return (with, places) };
         for (key, value) in self.entries(node, "`with`") {
             places.insert(key.name.clone(), key.place);
-            if let Some(template) = self.template(value, at) {
-                with.insert(key.name.clone(), template);
-            }
+            let template = match self.watch(|compiler| compiler.template(value, at)) {
+                (Some(template), false) => template,
+                // The parameter counts as given, with a value that no further check can judge.
+                _ => Template::Expression(Expression("null".to_owned())),
+            };
+            with.insert(key.name.clone(), template);
         }
         (with, places)
     }

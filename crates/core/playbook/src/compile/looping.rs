@@ -17,10 +17,11 @@ use std::sync::Arc;
 use expr::Place;
 use expr::document::{ReadFields, ReadTemplates};
 use expr::eval::Parsed;
-use expr::yaml::{Data, Node};
+use expr::yaml::{Data, Key, Node};
 
 use super::Compiler;
 use super::fields;
+use super::habits::is_list_of_items;
 use super::step::Placed;
 use super::template::{Context, replace};
 use crate::loops::Loop;
@@ -89,6 +90,8 @@ pub(super) struct Raw<'a> {
 
 /// The source of a raw step.
 pub(super) enum StepSource<'a> {
+    /// A loop whose error is reported. Other steps may still name it.
+    BrokenLoop,
     /// A step that the author wrote.
     Step(&'a Node),
     /// The step that decides whether a round runs.
@@ -123,6 +126,18 @@ struct Body {
     fans_out: bool,
 }
 
+impl<'a> Raw<'a> {
+    fn outside_loops(key: &Key, what: StepSource<'a>) -> Raw<'a> {
+        Raw {
+            name: key.name.clone(),
+            place: key.place,
+            what,
+            round: Round::default(),
+            after: Vec::new(),
+        }
+    }
+}
+
 impl Compiler {
     /// The steps of a section, loops unrolled. Needs refer to positions in this list.
     pub(super) fn unrolled<'a>(&mut self, node: &'a Node, section: &str) -> Vec<Raw<'a>> {
@@ -131,14 +146,8 @@ impl Compiler {
         let mut loops = 0;
         for (key, value) in self.entries(node, &what) {
             self.identifier(&key.name, key.place, "a step");
-            let Some(inner) = value.get("loop") else {
-                all.push(Raw {
-                    name: key.name.clone(),
-                    place: key.place,
-                    what: StepSource::Step(value),
-                    round: Round::default(),
-                    after: Vec::new(),
-                });
+            let Some(inner) = value.get("loop").filter(|inner| !is_list_of_items(inner)) else {
+                all.push(Raw::outside_loops(key, StepSource::Step(value)));
                 continue;
             };
             if section == "finally" {
@@ -150,7 +159,11 @@ impl Compiler {
                 );
                 continue;
             }
+            let count = all.len();
             self.unroll(&key.name, key.place, value, inner, (&mut all, &mut loops));
+            if all.len() == count {
+                all.push(Raw::outside_loops(key, StepSource::BrokenLoop));
+            }
         }
         if loops > UNROLLED_MAX {
             self.problem(
@@ -203,7 +216,7 @@ impl Compiler {
         };
         for (key, value) in body {
             self.identifier(&key.name, key.place, "a step");
-            if value.get("loop").is_some() {
+            if value.get("loop").is_some_and(|inner| !is_list_of_items(inner)) {
                 self.problem(
                     "E0143",
                     key.place,

@@ -5,10 +5,12 @@ mod bits;
 mod check;
 mod cycles;
 mod embedded;
+mod excused;
 mod fields;
 mod flow;
 mod follow;
 mod guards;
+mod habits;
 mod index;
 mod kinds;
 mod looping;
@@ -28,7 +30,7 @@ mod view;
 
 use std::collections::BTreeMap;
 
-use expr::document::{ReadFields, Source};
+use expr::document::{Habit, ReadFields, Source};
 use expr::yaml::Node;
 use expr::{Place, Problem, Problems};
 
@@ -37,6 +39,13 @@ use crate::loops::Loops;
 use crate::manifest::{FORMAT, Manifest};
 
 pub use schema::schema;
+
+/// The errors that earlier versions did not find. Only [`Compiled::validated`] refuses them.
+const ONLY_FOR_VALIDATE: [&str; 3] = [
+    flow::INVALID_LITERAL,
+    flow::UNKNOWN_COLUMN,
+    action::INVALID_PARAMETER,
+];
 
 /// A playbook that compiled.
 #[derive(Clone, Debug, PartialEq)]
@@ -53,7 +62,7 @@ impl Compiled {
     /// Applies the stricter rule of `validate`. `text` is the playbook.
     ///
     /// # Errors
-    /// A literal is not a value of its type. [`compile`] only warns about that: published playbooks are compiled again
+    /// A literal or a column is invalid. [`compile`] only warns about that: published playbooks are compiled again
     /// by later versions, and must keep starting.
     pub fn validated(self, text: &str) -> Result<Compiled, Problems> {
         match self.warnings.iter().all(Problem::is_warning) {
@@ -75,6 +84,7 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
         ..Compiler::default()
     };
     let mut manifest = compiler.playbook(&root).map(|(manifest, steps, finally)| {
+        compiler.warn_braced_names(&root);
         compiler.check(&manifest, &steps, &finally);
         compiler.secrets(&root);
         manifest
@@ -82,7 +92,7 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
     let can_run = |found: &[Problem]| {
         found
             .iter()
-            .all(|problem| problem.is_warning() || problem.code == flow::INVALID_LITERAL)
+            .all(|problem| problem.is_warning() || ONLY_FOR_VALIDATE.contains(&problem.code))
     };
     // The types of literals are known only after the checks, so a second pass puts their canonical form in.
     if can_run(&compiler.found) && !compiler.respelled.is_empty() {
@@ -116,6 +126,7 @@ struct Compiler {
     found: Vec<Problem>,
     /// The sections that are not maps, as messages name them.
     not_maps: Vec<String>,
+    excused: excused::Excused,
     uses: Vec<template::Use>,
     /// The conditions that precede the next expression, each as its use and its result.
     assumed: Vec<(usize, bool)>,
@@ -144,6 +155,10 @@ struct Compiler {
 }
 
 impl ReadFields for Compiler {
+    fn habit(&mut self, map: &Node, what: &str, name: &str, value: &Node) -> Option<Habit> {
+        self.find_habit(map, what, name, value)
+    }
+
     /// Records a problem, mapped to the names and the position in the source.
     fn problem(
         &mut self,
@@ -184,6 +199,9 @@ impl Compiler {
 
     /// Builds the manifest. Also returns `steps` and `finally` with their places.
     fn playbook(&mut self, root: &Node) -> Option<(Manifest, Vec<step::Placed>, Vec<step::Placed>)> {
+        if self.refuse_foreign_file(root) {
+            return None;
+        }
         let fields = self.fields(root, "a playbook", fields::TOP)?;
         let playbook = self.name_of(root, &fields);
         let version = self.version_of(root, &fields);

@@ -134,6 +134,7 @@ impl Compiler {
         self.repeated = self.round.is_repeated();
         let placed = match &raw.what {
             StepSource::Step(node) => self.step(&raw.name, raw.place, node, finally, names),
+            StepSource::BrokenLoop => None,
             StepSource::Asked { condition, node } => self.round_begins(raw, condition, node, names),
             StepSource::Gathered {
                 condition,
@@ -169,6 +170,12 @@ impl Compiler {
         let step_place = Context::Step(name.to_owned());
         let task_place = Context::Task(name.to_owned());
         let (over, targets, item, parallel) = self.over(&fields, &step_place, &task_place);
+        if (fields.contains_key("foreach") && item.is_none())
+            || (fields.contains_key("targets") && targets.is_none())
+        {
+            // The error is reported. Without its items or hosts, the rest of the step cannot be judged.
+            return None;
+        }
         self.item.clone_from(&item);
         let kind = self.kind(name, place, &fields, &task_place);
         if let Some(kind) = &kind {
@@ -191,7 +198,11 @@ impl Compiler {
                 );
                 Vec::new()
             }
-            Some(node) => self.needs(node, names),
+            Some(node) => {
+                let (needs, has_error) = self.watch(|compiler| compiler.needs(node, names));
+                self.excused.unordered.extend(has_error.then(|| name.to_owned()));
+                needs
+            }
             None => Vec::new(),
         };
         let gate = fields.get("gate").and_then(|n| self.gate(n, &task_place));
@@ -330,12 +341,14 @@ impl Compiler {
             .get("host")
             .and_then(|n| self.expression(n, task, Some(ExpectedType::Text)));
         let (Some(list), Some((as_place, name))) = (list, name) else {
-            self.problem(
-                "E0127",
-                node.place,
-                "`foreach` needs `in` and `as`",
-                "foreach: {in: a list, as: name}",
-            );
+            if !inner.contains_key("in") || !inner.contains_key("as") {
+                self.problem(
+                    "E0127",
+                    node.place,
+                    "`foreach` needs `in` and `as`",
+                    "foreach: {in: a list, as: name}",
+                );
+            }
             return (FanOut::Once, None, None, None);
         };
         self.identifier(&name, as_place, "an item");

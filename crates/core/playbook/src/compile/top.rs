@@ -284,7 +284,10 @@ impl Compiler {
                     "E0101",
                     node.place,
                     format!("{what} must be a map of names, found {}", node.kind()),
-                    "write `name: value` lines beneath it",
+                    match (what, &node.data) {
+                        ("`steps`" | "`finally`", Data::List(_)) => super::habits::NAMED_STEPS,
+                        _ => "write `name: value` lines beneath it",
+                    },
                 );
                 &[]
             }

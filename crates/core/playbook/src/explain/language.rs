@@ -678,6 +678,33 @@ pub(super) const ALL: &[Explanation] = &[
         "look: {do: host.info, targets: all, when: \"duration('5m') > duration('1m')\"}",
     ),
     with_example(
+        "E0330",
+        "The table has no such column",
+        "Another table has this column, but no row of the queried one does, so a search for it would find nothing. \
+         `validate` refuses the playbook; planning and publishing only warn.",
+        Steps,
+        "ask: {do: host.query, targets: all, with: {table: accounts}, expect: \"output.rows.exists(r, has(r.user))\"}",
+        "ask: {do: host.query, targets: all, with: {table: accounts}, expect: \"output.rows.exists(r, has(r.username))\"}",
+    ),
+    with_example(
+        "E0331",
+        "Every task would fail with these parameters",
+        "A literal cannot be read as its type, or the parameters do not fit each other, whatever the expressions beside \
+         them give. `validate` refuses the playbook; planning and publishing only warn.",
+        Steps,
+        "look: {do: file.find, targets: all, with: {roots: [/srv], globs: [\"${inputs.name}\", \"*.[ch\"]}}",
+        "look: {do: file.find, targets: all, with: {roots: [/srv], globs: [\"${inputs.name}\", \"*.[ch]\"]}}",
+    ),
+    with_example(
+        "E0332",
+        "The file is for another tool",
+        "Cordon runs neither workflows of GitHub Actions nor Ansible playbooks. A step names an action of the catalogue \
+         with `do`, and there is no shell.",
+        Whole,
+        "name: look\njobs: {look: {steps: [{run: uname -a}]}}\n",
+        "playbook: look\nversion: 1\ntargets: {all: {select: \"true\"}}\nsteps: {look: {do: host.info, targets: all}}\n",
+    ),
+    with_example(
         "W0401",
         "The action cannot be undone",
         "A warning: the action changes the host and the catalogue knows no inverse of it. Have the step reviewed by a second \
@@ -797,6 +824,24 @@ pub(super) const ALL: &[Explanation] = &[
         Steps,
         "send: {do: http.call, with: {connection: chat, method: POST, path: /, text: '{\"user\": \"${inputs.name}\"}'},\n  compensate: {do: http.call, with: {connection: chat, method: DELETE, path: /}}}",
         "send: {do: http.call, with: {connection: chat, method: POST, path: /, json: {user: \"${inputs.name}\"}},\n  compensate: {do: http.call, with: {connection: chat, method: DELETE, path: /}}}",
+    ),
+    with_example(
+        "W0420",
+        "All items open the same incident",
+        "A warning: `incident.open` joins an open incident with the same `category` and `dedupe_key`, and the default key \
+         is the run's id. So only the first item's title, owner and description are kept. If one incident is meant, give \
+         all items the same `dedupe_key` and `title`.",
+        Steps,
+        "open: {do: incident.open, foreach: {in: [a, b], as: team}, with: {title: \"${team}\", category: malware}}",
+        "open: {do: incident.open, foreach: {in: [a, b], as: team},\n  with: {title: \"${team}\", category: malware, dedupe_key: \"${run.id}-${team}\"}}",
+    ),
+    with_example(
+        "W0421",
+        "Double braces are not evaluated",
+        "A warning: only `${...}` puts a value into a text. For literal braces around this name, write `${\"{{ name }}\"}`.",
+        Steps,
+        "tell: {notify: {to: [\"log:soc\"], text: \"found {{ name }}\"}}",
+        "tell: {notify: {to: [\"log:soc\"], text: \"found ${inputs.name}\"}}",
     ),
     plain(
         "E0501",

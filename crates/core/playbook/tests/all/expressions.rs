@@ -273,7 +273,9 @@ fn a_parameter_can_make_a_field_certain() {
 fn the_library_has_no_such_findings() {
     for (name, text) in playbook::library::all() {
         let mut warnings = playbook::compile(text).expect(name).warnings;
-        warnings.retain(|warning| ["W0407", "W0408", "E0320"].contains(&warning.code));
+        warnings.retain(|warning| {
+            ["W0407", "W0408", "W0420", "W0421", "E0320", "E0330", "E0331"].contains(&warning.code)
+        });
         assert_eq!(warnings, [], "{name}");
     }
 }

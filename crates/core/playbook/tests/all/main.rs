@@ -8,3 +8,4 @@ mod never_panics;
 mod problems;
 mod reach;
 mod schema;
+mod slips;

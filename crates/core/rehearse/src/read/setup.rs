@@ -227,6 +227,20 @@ fn fake(reader: &mut Reader, asked: StepKind<'_>, fleet: Option<&[&str]>, node: 
     })
 }
 
+/// The schema of `host.query` takes the columns of all tables, so it accepts a row that no host would send.
+fn stray_column(action: &catalogue::Action, output: &serde_json::Value) -> Option<String> {
+    let name = output["table"].as_str();
+    let table = catalogue::table::find(name.filter(|_| action.name == catalogue::HOST_QUERY.name)?)?;
+    let rows = output["rows"]
+        .as_array()?
+        .iter()
+        .filter_map(|row| row.as_object());
+    let stray = rows
+        .flat_map(|row| row.keys())
+        .find(|name| table.column(name).is_none())?;
+    Some(table.no_column(stray))
+}
+
 fn answer(reader: &mut Reader, asked: StepKind<'_>, node: &Node) -> Option<Answer> {
     let after_ms = match node.get("after") {
         None => AFTER_MS,
@@ -251,8 +265,11 @@ fn answer(reader: &mut Reader, asked: StepKind<'_>, node: &Node) -> Option<Answe
         let mut value = output.to_json();
         match asked {
             StepKind::Action(action) => {
+                let stray = stray_column(action, &value);
                 value = filled(action.output_schema(), value);
-                for finding in action.check_output(&value) {
+                let findings = action.check_output(&value);
+                let stray = stray.filter(|_| findings.is_empty());
+                for finding in findings.into_iter().chain(stray) {
                     let hint = format!("see `cordon action describe {}`", action.name);
                     let message = format!("{} never returns this: {finding}", action.name);
                     reader.problem("T0105", output.place, message, hint);

@@ -178,3 +178,23 @@ fn every_code_is_explained_and_every_explanation_is_of_a_code() {
         }
     }
 }
+
+#[test]
+fn fakes_of_a_query_have_only_the_columns_of_their_table() {
+    let text = "playbook: p\nversion: 1\ntargets: {all: {select: 'true'}}\n\
+                steps: {ask: {targets: all, do: host.query, with: {table: accounts}}}";
+    let compiled = playbook::compile(text).unwrap();
+    let read = |column: &str| {
+        let tests = "playbook: p\nfleet: {web-1: {}}\ncases:\n  found:\n    expect: {run: succeeded}\n    \
+                     fakes: {ask: {output: {table: accounts, rows: [{COLUMN: bob}]}}}";
+        Suite::read(&compiled, text, &tests.replace("COLUMN", column))
+            .err()
+            .map(|problems| problems.in_short())
+    };
+    assert_eq!(read("username"), None);
+    assert!(
+        read("user")
+            .unwrap()
+            .contains("the table `accounts` has no column `user`")
+    );
+}

@@ -1,9 +1,10 @@
 //! Follows values from their origins through expressions, `foreach` and `decide`.
 //!
-//! It finds reads of optional output fields that no `has` guards, literals that are compared with typed values, and lists
-//! that can outgrow a parameter.
+//! It finds reads of optional output fields that no `has` guards, literals that are compared with typed values, columns
+//! that a table lacks, and lists that can outgrow a parameter.
 //! Its findings never keep a playbook from running, so it can follow values further than the type checks do.
 
+mod columns;
 mod lengths;
 mod literals;
 mod origin;
@@ -16,6 +17,7 @@ use std::rc::Rc;
 use expr::document::{ExpectedType, ReadFields};
 use serde_json::Value;
 
+pub(super) use self::columns::UNKNOWN_COLUMN;
 use self::origin::{Leaf, Origins, Part};
 use self::walk::{Traced, Walk};
 use super::Compiler;
@@ -142,9 +144,10 @@ impl Compiler {
             own: own.map(|own| &own.step),
             bound: item.into_iter().collect(),
             literals: literals::Literals::default(),
+            unknown_columns: Vec::new(),
         };
         let mut traced = walk.node(used.parsed.program.expression());
-        let literals = walk.literals;
+        let (literals, mut unknown_columns) = (walk.literals, walk.unknown_columns);
         traced.guard(present);
         if !traced.unguarded.is_empty() {
             for &(condition, result) in &used.assumed {
@@ -153,8 +156,15 @@ impl Compiler {
         }
 
         self.repeated = used.repeated;
+        unknown_columns.dedup_by(|a, b| a.part == b.part);
         for read in &traced.unguarded {
             let name = read.text();
+            if unknown_columns
+                .iter()
+                .any(|column| name.ends_with(&format!(".{}", column.part)))
+            {
+                continue;
+            }
             self.focus_on(used, std::slice::from_ref(&name));
             self.problem(
                 "W0407",
@@ -167,6 +177,9 @@ impl Compiler {
             );
         }
         self.source.clear_focus();
+        for column in unknown_columns {
+            self.problem(UNKNOWN_COLUMN, used.place, column.message, column.hint);
+        }
         self.warn_refanged(used.place, &literals.refanged);
         if let Some(source) = literals.respelled(&used.parsed) {
             self.respelled.insert(number, source);

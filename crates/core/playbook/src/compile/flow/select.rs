@@ -1,5 +1,7 @@
 //! The origins of a field, and whether the field is optional.
 
+use std::collections::BTreeMap;
+
 use serde_json::Value;
 
 use super::Flow;
@@ -98,12 +100,18 @@ fn is_optional(object: &Value, field: &str) -> bool {
     object["additionalProperties"] == false && !required.any(|name| name == field)
 }
 
+/// The parameters with which a step, or else its probe, calls an action.
+pub(super) fn parameters_of<'a>(step: &'a Step, action: &str) -> Option<&'a BTreeMap<String, Template>> {
+    match (&step.kind, &step.probe) {
+        (Kind::Do { action: own, with }, _) if own == action => Some(with),
+        (_, probe) => Some(&probe.as_ref()?.with),
+    }
+}
+
 /// Whether the way that an action is called makes an optional field certain.
 fn is_promised(step: &Step, action: &str, field: &str) -> bool {
-    let with = match (&step.kind, &step.probe) {
-        (Kind::Do { action: own, with }, _) if own == action => with,
-        (_, Some(probe)) => &probe.with,
-        _ => return false,
+    let Some(with) = parameters_of(step, action) else {
+        return false;
     };
     let is_set = |parameter: &str| match with.get(parameter) {
         None | Some(Template::Literal(Value::Bool(false))) => false,

@@ -6,7 +6,7 @@ use cel::common::ast::{
 use expr::eval::{Shape, name_of};
 
 use super::Flow;
-use super::literals::{Literals, is_typed, text_of};
+use super::literals::{Invalid, Literals, is_typed, text_of};
 use super::origin::{Leaf, Origins, Part};
 use super::select::{action_output, output_of};
 use crate::compile::bits::Bits;
@@ -68,6 +68,7 @@ pub(super) struct Walk<'f, 'a> {
     /// The item of `foreach` and the variables of the enclosing comprehensions.
     pub bound: Vec<(&'a str, Origins<'a>)>,
     pub literals: Literals,
+    pub unknown_columns: Vec<Invalid>,
 }
 
 impl<'a> Walk<'_, 'a> {
@@ -136,6 +137,7 @@ impl<'a> Walk<'_, 'a> {
             Expr::Select(inner) if is_test => self.select(inner, true),
             _ => self.node(&select.operand),
         };
+        self.check_column(&traced.origins, &select.field);
         let selected = self.flow.select(&traced.origins, &select.field);
         for (field, action) in selected.optional {
             match is_test {
@@ -184,6 +186,7 @@ impl<'a> Walk<'_, 'a> {
                 }
             }
             (operators::IN, [_, map]) if let Some(name) = text_of(nodes[0]) => {
+                self.check_column(&map.origins, name);
                 let optional = self.flow.select(&map.origins, name).optional;
                 traced.present[1] = optional.into_iter().map(|(field, _)| field).collect();
             }

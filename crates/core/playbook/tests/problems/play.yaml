@@ -1,0 +1,2 @@
+- hosts: web
+  tasks: [{name: Restart, service: {name: nginx, state: restarted}}]

@@ -1,0 +1,7 @@
+playbook: unquoted
+version: 1
+steps:
+  tell:
+    notify:
+      to: ["log:soc"]
+      text: {{ run.id }} has begun
