@@ -164,9 +164,11 @@ mod tests {
                 assert!(frozen.inputs.keys().eq(today.inputs.keys()), "{name}");
                 assert!(frozen.outputs.keys().eq(today.outputs.keys()), "{name}");
                 // A cluster keeps one text for each version, and today's must be publishable after the upgrade.
+                let newest = library::find(name).unwrap();
+                let is_unchanged = library::for_level(newest, 3) == Some(newest);
                 assert!(
-                    frozen.version < today.version || library::for_level(text, 3) == library::find(name),
-                    "{name}"
+                    is_unchanged || frozen.version < today.version,
+                    "{name} needs a higher version"
                 );
             }
         }
