@@ -1,87 +1,114 @@
-//! The first page of the help: the commands in groups, by task. clap itself has only one list of commands.
+//! The commands in groups, by task: the common ones on the first page of the help, and all in `cordon commands`. clap
+//! itself has only one list of commands.
 
 use clap::Command;
 
+/// The heading of flags that most uses of their command do not need.
+pub const RARE: &str = "Less common options";
+
+/// Commands are separated by blanks. A command that this build lacks is left out.
 struct Group {
     title: &'static str,
-    /// Separated by blanks. A command that this build lacks is left out.
-    commands: &'static str,
+    /// The commands of the first page.
+    common: &'static str,
+    other: &'static str,
     examples: &'static [&'static str],
 }
 
 const GROUPS: [Group; 8] = [
     Group {
+        title: "Get started",
+        common: "demo up agent status ui",
+        other: "down doctor commands completions",
+        examples: &["up", "agent installer"],
+    },
+    Group {
         title: "Look at hosts",
-        commands: "check ps ls cat get collect query hunt evidence",
-        examples: &[
-            "ps web-2",
-            "query sockets --all --group-by port,exe",
-            "hunt iocs.csv",
-        ],
+        common: "check ps query get hunt",
+        other: "ls cat collect evidence",
+        examples: &["check web-2", "query sockets --all --group-by port,exe"],
     },
     Group {
         title: "Contain and remove",
-        commands: "isolate kill block do active lift action stop",
-        examples: &["isolate web-2 --ttl 4h", "action describe host.isolate"],
+        common: "isolate block kill active lift stop",
+        other: "do action",
+        examples: &["isolate web-2 --ttl 4h"],
     },
     Group {
         title: "Follow the response",
-        commands: "ui results run approval alert incident hold retention audit",
-        examples: &["run show last", "run list --host web-2 --since 2h"],
+        common: "incident run approval",
+        other: "results alert hold retention audit",
+        examples: &["run show last"],
     },
     Group {
         title: "Automate",
-        commands: "playbook trigger report constant allowlist ruleset explain",
-        examples: &["playbook publish contain.yaml"],
+        common: "playbook",
+        other: "trigger report constant allowlist ruleset explain",
+        examples: &["playbook new my-response"],
     },
     Group {
         title: "Connect other systems",
-        commands: "event source hook mapping connection integration mcp",
+        common: "",
+        other: "event source hook mapping connection integration mcp",
         examples: &["hook create wazuh --mapping wazuh"],
     },
     Group {
         title: "Decide who may do what",
-        commands: "auth session user role policy operator program",
+        common: "",
+        other: "auth session user role policy operator program",
         examples: &["user grant bob responder --scope site=berlin"],
     },
     Group {
         title: "Run the cluster",
-        commands: "status doctor agent enroll-token cluster coordinator ca",
-        examples: &["agent list"],
-    },
-    Group {
-        title: "Get started",
-        commands: "up down init demo completions",
-        examples: &["up"],
+        common: "",
+        other: "init enroll-token cluster coordinator ca",
+        examples: &["cluster status"],
     },
 ];
 
-/// Replaces the list of commands in the help.
-pub fn grouped(root: Command) -> Command {
-    let (heading, mut groups) = (*root.get_styles().get_header(), String::new());
-    for group in &GROUPS {
-        let members = group.commands.split(' ').filter_map(|name| {
-            let about = root.find_subcommand(name)?.get_about().cloned();
-            Some(Command::new(name).about(about.unwrap_or_default()))
-        });
-        // clap aligns and wraps the lines.
-        let mut list = Command::new("")
-            .disable_help_subcommand(true)
-            .help_template("{subcommands}")
-            .subcommands(members);
-        groups += &format!(
-            "{heading}{}:{heading:#}\n{}",
-            group.title,
-            list.render_help().ansi()
-        );
-        groups.extend(group.examples.iter().map(|line| format!("    $ cordon {line}\n")));
-        groups.push('\n');
-    }
+/// Replaces the list of commands in the help by the common ones.
+pub fn with_first_page(root: Command) -> Command {
+    let heading = *root.get_styles().get_header();
+    let common = GROUPS.iter().filter(|group| !group.common.is_empty());
+    let sections: String = common
+        .map(|group| section(&root, group, &[group.common]))
+        .collect();
     root.help_template(format!(
-        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{groups}\
+        "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{sections}\
+         `cordon commands` lists all commands, also those for people, connections and the cluster.\n\
          `cordon COMMAND --help` says more. Ids can be short, or `last`.\n\n\
          {heading}Options:{heading:#}\n{{options}}{{after-help}}"
     ))
+}
+
+/// All commands in their groups, as text without colours.
+pub fn all_commands() -> String {
+    let root = crate::command().styles(clap::builder::Styles::plain());
+    let sections = GROUPS.map(|group| section(&root, &group, &[group.common, group.other]));
+    sections.concat() + "`cordon COMMAND --help` says more.\n"
+}
+
+/// A group's title, these of its commands, and its examples.
+fn section(root: &Command, group: &Group, commands: &[&'static str]) -> String {
+    let names = commands.iter().flat_map(|names| names.split_whitespace());
+    let members = names.filter_map(|name| {
+        let about = root.find_subcommand(name)?.get_about().cloned();
+        Some(Command::new(name).about(about.unwrap_or_default()))
+    });
+    // clap aligns and wraps the lines.
+    let mut list = Command::new("")
+        .styles(root.get_styles().clone())
+        .disable_help_subcommand(true)
+        .help_template("{subcommands}")
+        .subcommands(members);
+    let heading = root.get_styles().get_header();
+    let mut text = format!(
+        "{heading}{}:{heading:#}\n{}",
+        group.title,
+        list.render_help().ansi()
+    );
+    text.extend(group.examples.iter().map(|line| format!("    $ cordon {line}\n")));
+    text + "\n"
 }
 
 #[cfg(test)]
@@ -96,7 +123,8 @@ mod tests {
         let mut visible: Vec<&str> = visible.map(Command::get_name).collect();
         let mut grouped: Vec<&str> = GROUPS
             .iter()
-            .flat_map(|group| group.commands.split(' '))
+            .flat_map(|group| [group.common, group.other])
+            .flat_map(str::split_whitespace)
             .collect();
         visible.sort_unstable();
         grouped.sort_unstable();

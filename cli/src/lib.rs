@@ -7,7 +7,7 @@
 //! | `demo` | a whole deployment on one computer, and a response through it |
 //! | `compat` | what only older coordinators and older programs need |
 //! | `flags` | a refusal of the cluster, reworded with the flag that caused it |
-//! | `help` | the first page of the help, grouped by task |
+//! | `help` | the commands grouped by task, and the first page of the help |
 //! | `output` | tables, CSV and JSON; untrusted text escaped |
 //! | `error`, `exit_codes` | what happened, why, how to fix it, and the code for scripts |
 //!
@@ -40,7 +40,9 @@ pub fn main() -> ExitCode {
 
 /// Runs a command line, whose first word is the program's name, and returns the exit code.
 pub fn run(words: &[OsString]) -> u8 {
-    let given = help::grouped(command()).try_get_matches_from(words);
+    let given = help::with_first_page(command())
+        .try_get_matches_from(words)
+        .inspect(|given| compat::warn_of_until(given, words));
     let cli = match given.and_then(|given| Cli::from_arg_matches(&given)) {
         Ok(cli) => cli,
         Err(problem) => {

@@ -47,11 +47,8 @@ pub enum Agent {
         #[command(flatten)]
         chosen: HostFlags,
     },
-    /// Isolate hosts from the network. Runs library:isolate and follows the run.
-    ///
-    /// The plan, approvals and audit records are those of `run start library:isolate`. See
-    /// docs/reference/library/isolate.md#approvals-and-undo.
-    #[command(after_help = example(r#"cordon agent isolate web-1 web-2 --reason "beacons to a known address""#))]
+    /// The same as `cordon isolate`, with the output of `cordon run start library:isolate --watch`.
+    #[command(hide = true)]
     Isolate {
         /// The agents' ids or host names.
         #[arg(required_unless_present_any = HOST_FLAGS, value_name = "HOST")]
@@ -78,7 +75,7 @@ pub enum Agent {
     },
     /// End the isolation of hosts. Runs library:un-isolate and follows the run.
     ///
-    /// It needs the same people as the rollback of `agent isolate`: the approvers for critical hosts or much of the
+    /// It needs the same people as the rollback of `cordon isolate`: the approvers for critical hosts or much of the
     /// fleet, and otherwise nobody.
     #[command(after_help = example(r#"cordon agent release web-1 web-2 --reason "cleaned and patched""#))]
     Release {

@@ -10,7 +10,7 @@ const HOW: [&str; 6] = [
     "checks",
     "kind_label",
     "alert",
-    "until",
+    "wait_offline",
     "every",
 ];
 
@@ -24,17 +24,17 @@ pub(crate) struct Check {
     #[arg(long)]
     pub since_baseline: bool,
     /// Also use your own checks, which `cordon ruleset publish` has given this name.
-    #[arg(long, value_name = "RULESET")]
+    #[arg(long, value_name = "RULESET", help_heading = super::RARE)]
     pub checks: Option<String>,
     /// Compare hosts that have the same system and the same value of this label.
-    #[arg(long, value_name = "KEY", default_value = "role")]
+    #[arg(long, value_name = "KEY", default_value = "role", help_heading = super::RARE)]
     pub kind_label: String,
     /// Raise the findings as alerts, unless they were raised before.
     #[arg(long)]
     pub alert: bool,
-    /// Wait this long for hosts that are offline [default: 1m]
-    #[arg(long, value_name = "DURATION", value_parser = super::oneline::wait_ms)]
-    pub until: Option<u64>,
+    /// Wait this long for hosts that are offline, such as `7d` [default: 1m]
+    #[arg(long, alias = "until", value_name = "DURATION", value_parser = super::oneline::wait_ms, help_heading = super::RARE)]
+    pub wait_offline: Option<u64>,
     /// Do not check now, but arm a regular check that raises alerts, such as every `6h`. It replaces the one before.
     #[arg(long, value_name = "DURATION", value_parser = super::oneline::wait_ms)]
     pub every: Option<u64>,

@@ -16,8 +16,14 @@ pub enum Evidence {
         /// Only evidence of this run.
         #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
         run: String,
-        /// Only evidence from this host, as with --host.
-        #[arg(long, value_name = "ID", default_value = "", hide_default_value = true)]
+        /// A released spelling of --host.
+        #[arg(
+            long,
+            value_name = "ID",
+            default_value = "",
+            hide_default_value = true,
+            hide = true
+        )]
         agent: String,
         #[command(flatten)]
         chosen: HostFlags,

@@ -2,19 +2,21 @@
 
 use clap::Args;
 
+const HEADING: &str = "Choose hosts";
+
 /// The ids of these flags, for an argument that they can replace.
 pub(crate) const HOST_FLAGS: [&str; 3] = ["host", "select", "all"];
 
 #[derive(Clone, Debug, Default, Args)]
 pub(crate) struct HostFlags {
     /// These hosts: names with commas between them, or @FILE.
-    #[arg(long, value_name = "HOST")]
+    #[arg(long, value_name = "HOST", help_heading = HEADING)]
     pub host: Vec<String>,
     /// Only hosts with such labels: KEY=VALUE, KEY!=VALUE, KEY or !KEY, with commas between them.
-    #[arg(long, value_name = "LABELS")]
+    #[arg(long, value_name = "LABELS", help_heading = HEADING)]
     pub select: Vec<String>,
     /// Every host in your scope.
-    #[arg(long, conflicts_with = "host")]
+    #[arg(long, conflicts_with = "host", help_heading = HEADING)]
     pub all: bool,
 }
 

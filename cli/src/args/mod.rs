@@ -43,7 +43,7 @@ pub(crate) use self::{
     integration::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*,
     session::*, source::*, ui::*, up::*, user::*,
 };
-use crate::output::Choice;
+use crate::{help::RARE, output::Choice};
 
 /// Fleet-wide incident response that survives the loss of a coordinator.
 #[derive(Debug, Parser)]
@@ -60,16 +60,18 @@ pub(crate) struct Cli {
     pub command: Command,
 }
 
+const GLOBAL: &str = "Options of all commands";
+
 #[derive(Debug, Args)]
 pub(crate) struct Global {
     /// The output format.
-    #[arg(short, long, global = true, value_enum, default_value = "table")]
+    #[arg(short, long, global = true, help_heading = GLOBAL, value_enum, default_value = "table")]
     pub output: Choice,
     /// The context of the configuration file to use.
-    #[arg(long, global = true, env = "CORDON_CONTEXT", value_name = "NAME")]
+    #[arg(long, global = true, help_heading = GLOBAL, env = "CORDON_CONTEXT", value_name = "NAME")]
     pub context: Option<String>,
     /// The configuration file [default: $CORDON_CONFIG, then ~/.config/cordon/config.toml]
-    #[arg(long, global = true, value_name = "FILE")]
+    #[arg(long, global = true, help_heading = GLOBAL, value_name = "FILE")]
     pub config: Option<PathBuf>,
 }
 
@@ -131,13 +133,13 @@ pub enum Command {
     /// ends the measures of a run. See docs/guides/recovery.md#see-what-is-in-force.
     #[command(after_help = example("cordon active\ncordon active --host web-2 --kind file"))]
     Active(Active),
-    /// List and manage agents.
+    /// Install, list, label and revoke the agents of hosts.
     #[command(subcommand)]
     Agent(Agent),
     /// Manage the tokens that agents use to join.
     #[command(subcommand)]
     EnrollToken(EnrollToken),
-    /// Validate, test, plan, draw, publish, import and export playbooks.
+    /// Write, test, plan and publish playbooks.
     #[command(subcommand)]
     Playbook(Playbook),
     /// Explain a problem code, such as E0301, or list all codes. Works offline.
@@ -259,6 +261,8 @@ pub enum Command {
     #[command(after_help = example("cordon demo --ui\ncordon demo --chaos\ncordon demo phishing"))]
     #[cfg(feature = "demo")]
     Demo(crate::demo::Args),
+    /// List all commands, by task.
+    Commands,
     /// Print a completion script for a shell.
     ///
     /// In bash, zsh and fish, it also completes hosts, runs, evidence, playbooks and actions. For that it asks the

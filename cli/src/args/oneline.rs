@@ -36,7 +36,7 @@ pub(crate) enum OneLine {
         #[arg(long, value_name = "TIME", value_parser = super::time::moment_ms)]
         changed_since: Option<u64>,
         /// List the folders of this container.
-        #[arg(long, value_name = "NAME")]
+        #[arg(long, value_name = "NAME", help_heading = super::RARE)]
         container: Option<String>,
         #[command(flatten)]
         view: ViewFlags,
@@ -95,7 +95,8 @@ pub(crate) enum OneLine {
             long,
             value_name = "RULESET",
             default_value = "artifacts",
-            requires = "artifacts"
+            requires = "artifacts",
+            help_heading = super::RARE
         )]
         definitions: String,
         #[command(flatten)]
@@ -125,7 +126,7 @@ pub(crate) enum OneLine {
         #[arg(long, value_name = "TIME", value_parser = super::time::moment_ms)]
         changed_since: Option<u64>,
         /// Read the table of this container.
-        #[arg(long, value_name = "NAME")]
+        #[arg(long, value_name = "NAME", help_heading = super::RARE)]
         container: Option<String>,
         #[command(flatten)]
         view: ViewFlags,
@@ -226,9 +227,9 @@ pub(crate) struct Lift {
 pub(crate) struct RunFlags {
     #[command(flatten)]
     pub chosen: HostFlags,
-    /// Also ask the hosts that come online within this time, such as `7d` [default: 1m]
-    #[arg(long, value_name = "DURATION", value_parser = wait_ms)]
-    pub until: Option<u64>,
+    /// Wait this long for hosts that are offline, such as `7d` [default: 1m]
+    #[arg(long, alias = "until", value_name = "DURATION", value_parser = wait_ms, help_heading = super::RARE)]
+    pub wait_offline: Option<u64>,
     /// Why, for the run's record.
     #[arg(long)]
     pub reason: Option<String>,
@@ -238,16 +239,16 @@ pub(crate) struct RunFlags {
     #[arg(long)]
     pub dry_run: bool,
     /// Start the run only if its plan has this hash.
-    #[arg(long, value_name = "HASH", value_parser = super::run::sha256)]
+    #[arg(long, value_name = "HASH", value_parser = super::run::sha256, help_heading = super::RARE)]
     pub plan: Option<String>,
     /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.
-    #[arg(long, value_name = "REASON")]
+    #[arg(long, value_name = "REASON", help_heading = super::RARE)]
     pub break_glass: Option<String>,
     /// Do not ask for confirmation.
     #[arg(long)]
     pub confirm: bool,
     /// Do not wait for answers. `cordon results` shows them later.
-    #[arg(long)]
+    #[arg(long, help_heading = super::RARE)]
     pub no_wait: bool,
 }
 

@@ -218,6 +218,6 @@ pub enum Action {
     List,
     /// Show an action's parameters, its output, and what success means.
     #[command(after_help = example("cordon action describe host.isolate"))]
-    #[command(visible_alias = "show")]
+    #[command(alias = "show")]
     Describe { name: String },
 }

@@ -115,10 +115,10 @@ pub struct Start {
     #[command(flatten)]
     pub asked: PlanArgs,
     /// Start the run only if its plan has this hash, which `cordon playbook plan` prints last.
-    #[arg(long, value_name = "HASH", value_parser = sha256)]
+    #[arg(long, value_name = "HASH", value_parser = sha256, help_heading = super::RARE)]
     pub plan: Option<String>,
     /// Contain without approval, if the policy allows it. Approvers are notified, and another person must review it.
-    #[arg(long, value_name = "REASON")]
+    #[arg(long, value_name = "REASON", help_heading = super::RARE)]
     pub break_glass: Option<String>,
     #[command(flatten)]
     pub incident: InIncident,
@@ -144,7 +144,7 @@ pub(crate) struct PlanArgs {
     #[arg(short, long = "input", value_name = "NAME=VALUE")]
     pub inputs: Vec<String>,
     /// A JSON file with an object of inputs; --input overrides it.
-    #[arg(long, value_name = "FILE")]
+    #[arg(long, value_name = "FILE", help_heading = super::RARE)]
     pub inputs_file: Option<PathBuf>,
     #[command(flatten)]
     pub chosen: HostFlags,

@@ -75,7 +75,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
             let began = Instant::now();
             run = watch::wait(out, client, &id, async |client, run, bar| {
                 progress.update(client, run, bar).await?;
-                match args.until {
+                match args.wait_offline {
                     Some(_) => oneline::stop_if_only_offline(client, run, began).await,
                     None => Ok(ControlFlow::Continue(())),
                 }
@@ -138,7 +138,7 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
         job.set_hosts(chosen.clone());
     }
     let unread = adhoc::lists::unread(client, &list, &chosen).await?;
-    if let Some(ms) = args.until {
+    if let Some(ms) = args.wait_offline {
         job.wait_for_hosts(ms);
     }
     let yaml = job.yaml();

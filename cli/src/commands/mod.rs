@@ -158,6 +158,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Mcp { allow_start } => mcp::run(global, allow_start),
         #[cfg(feature = "demo")]
         Command::Demo(args) => Ok(crate::demo::run(&args)),
+        Command::Commands => out.print(&crate::help::all_commands()).map(|()| exit_codes::OK),
         Command::Completions { shell } => completion::script(out, shell),
         Command::Manual { dir } => manual::pages(&dir),
     }

@@ -51,7 +51,7 @@ fn manual_has_a_page_for_each_command() {
     let man1 = folder.path().join("man/man1");
     let mut cordon = std::process::Command::new(env!("CARGO_BIN_EXE_cordon"));
     assert!(cordon.arg("manual").arg(&man1).status().unwrap().success());
-    let page = fs::read_to_string(man1.join("cordon-agent-isolate.1")).unwrap();
+    let page = fs::read_to_string(man1.join("cordon-agent-revoke.1")).unwrap();
     assert!(page.contains(r"\-\-reason"), "{page}");
     assert!(man1.join("cordon.1").exists());
     // The package of the agent has a page of this name.
@@ -83,9 +83,6 @@ fn section(command: &mut Command) -> String {
     );
     if command.has_subcommands() {
         return text;
-    }
-    for alias in command.get_visible_aliases() {
-        text += &format!("\nAlias: `{alias}`.\n");
     }
     let usage = command.render_usage().to_string();
     text += &format!("```\n{}\n```\n", usage.trim_start_matches("Usage: "));

@@ -330,11 +330,11 @@ fn oneline_names_silent_hosts_and_asks_them_later() {
             .until(&format!("results {}", run_id(&block)), 1, "NO ANSWER from b")
             .await?;
 
-        let listed = fleet.json(10, &format!("ls {disk} --all --until 7d --where size==3"));
+        let listed = fleet.json(10, &format!("ls {disk} --all --wait-offline 7d --where size==3"));
         assert_eq!(column(&listed["tasks"], "outcome"), json!(["done", "pending"]));
         let hunt = fleet.json(
             10,
-            &format!("hunt iocs.txt --all --until 7d --only files --root {disk}"),
+            &format!("hunt iocs.txt --all --wait-offline 7d --only files --root {disk}"),
         );
         for run in [&listed, &hunt] {
             desk.check(&format!("run explain {}", run_id(run)), 0, "6 days more");

@@ -71,7 +71,7 @@ async fn job(client: &mut Client, args: &Check) -> Result<Job> {
         documents::fetch(client, ruleset::KIND, name.split('@').next().unwrap_or(name)).await?;
         job.set_parameter(check::STEP, "checks", format!("ruleset://{name}").into());
     }
-    if let Some(ms) = args.until {
+    if let Some(ms) = args.wait_offline {
         job.wait_for_hosts(ms);
     }
     Ok(job)

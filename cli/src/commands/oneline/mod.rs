@@ -140,7 +140,7 @@ async fn carry_out(
         runs::get(client, id).await?
     } else {
         // Whether a change was made is known only when the short wait for offline hosts is over.
-        let (leaves_offline, began) = (!changes || flags.until.is_some(), Instant::now());
+        let (leaves_offline, began) = (!changes || flags.wait_offline.is_some(), Instant::now());
         watch::wait(out, client, &id, async |client, run, bar| {
             if wants_first_rows {
                 // The result names every fault, so a first look that fails is only left out.

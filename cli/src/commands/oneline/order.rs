@@ -155,14 +155,14 @@ impl Order {
                 Impact::Destroy | Impact::Configure => true,
             };
             Some(choice)
-        } else if chosen.is_given() || flags.until.is_some() {
+        } else if chosen.is_given() || flags.wait_offline.is_some() {
             return Err(usage(
                 "the coordinators carry this action out, so it takes no hosts",
             ));
         } else {
             None
         };
-        job.wait_for_hosts(flags.until.unwrap_or(WAIT_MS_DEFAULT));
+        job.wait_for_hosts(flags.wait_offline.unwrap_or(WAIT_MS_DEFAULT));
         if let Some(reason) = &flags.reason {
             job.set_input("reason", json!(reason));
         }

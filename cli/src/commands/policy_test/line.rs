@@ -119,7 +119,7 @@ fn not_understood(error: &clap::Error) -> CliError {
     };
     let tip = text.lines().find_map(|line| line.trim().strip_prefix("tip: "));
     CliError::new(exit_codes::USAGE, format!("cannot test this command: {problem}"))
-        .with_hint(tip.unwrap_or("`cordon --help` lists the commands"))
+        .with_hint(tip.unwrap_or("`cordon commands` lists the commands"))
 }
 
 /// Splits at blanks, with quotes and backslashes as in a shell. Nothing is expanded.

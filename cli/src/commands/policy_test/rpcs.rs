@@ -197,6 +197,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("integration publish", Some("PublishDocument")),
     ("integration remove", Some("RemoveDocument")),
     ("demo", None),
+    ("commands", None),
     ("completions", None),
     ("manual", None),
 ];
