@@ -33,6 +33,11 @@ pub enum Integration {
         #[arg(required = true, value_name = "FILE")]
         files: Vec<String>,
     },
+    /// Print the JSON Schema of integrations, for editors.
+    ///
+    /// See docs/guides/playbooks.md#set-up-your-editor.
+    #[command(after_help = example("cordon integration schema > integration.schema.json"))]
+    Schema,
     /// Test an integration and publish it to the cluster.
     ///
     /// Calls that start afterwards use it. It replaces the library's integration of the same name. While roles are

@@ -26,8 +26,12 @@ pub enum Playbook {
     /// Print the JSON Schema of the playbook language, for editors.
     ///
     /// See docs/guides/playbooks.md#set-up-your-editor.
-    #[command(after_help = example("cordon playbook schema > playbook.schema.json"))]
-    Schema,
+    #[command(after_help = example("cordon playbook schema > playbook.schema.json\ncordon playbook schema --tests > playbook-test.schema.json"))]
+    Schema {
+        /// Print the schema of test files instead.
+        #[arg(long)]
+        tests: bool,
+    },
     /// Draw a playbook as a Mermaid flowchart, or as SVG.
     #[command(after_help = example("cordon playbook graph contain.yaml --format svg > contain.svg"))]
     Graph {

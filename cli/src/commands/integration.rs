@@ -1,4 +1,4 @@
-//! `integration list|show|test|publish|remove`.
+//! `integration list|show|test|schema|publish|remove`.
 
 use std::{collections::BTreeMap, path::Path};
 
@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{
     documents,
-    playbook::{LIBRARY, ProblemView, in_lines},
+    playbook::{LIBRARY, ProblemView, in_lines, print_schema},
     with_client,
 };
 use crate::{
@@ -85,6 +85,7 @@ pub fn run(out: Output, global: &Global, command: args::Integration) -> Result<u
             let test = |file: &String| Ok(test(file, &read(file)?));
             print_reports(out, &files.iter().map(test).collect::<Result<Vec<_>>>()?)
         }
+        args::Integration::Schema => print_schema(out, &integration::schema()),
         args::Integration::Publish { file } => {
             let text = CliError::read("read", &file)?;
             let report = test(&file.to_string_lossy(), &text);

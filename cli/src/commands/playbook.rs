@@ -57,7 +57,8 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
     match command {
         Validate { playbooks } => validate(out, &playbooks),
         Test(args) => playbook_test::run(out, &args),
-        Schema => schema(out),
+        Schema { tests: false } => print_schema(out, &playbook::schema()),
+        Schema { tests: true } => print_schema(out, &rehearse::schema()),
         Import(args) => cacao::import(out, &args),
         Export(args) => cacao::export(out, &args),
         Graph {
@@ -164,10 +165,8 @@ fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
     })
 }
 
-/// The language as JSON Schema.
-fn schema(out: Output) -> Result<u8> {
-    let schema = playbook::schema();
-    out.one(&format!("{schema:#}\n"), &schema)?;
+pub(super) fn print_schema(out: Output, schema: &serde_json::Value) -> Result<u8> {
+    out.one(&format!("{schema:#}\n"), schema)?;
     Ok(exit_codes::OK)
 }
 

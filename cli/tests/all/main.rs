@@ -4,5 +4,6 @@ mod cacao;
 mod cacao_imports;
 mod online;
 mod reference;
+mod schemas;
 mod streams;
 mod transcripts;

@@ -194,6 +194,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("integration list", Some("ListDocuments")),
     ("integration show", Some("GetDocument")),
     ("integration test", None),
+    ("integration schema", None),
     ("integration publish", Some("PublishDocument")),
     ("integration remove", Some("RemoveDocument")),
     ("demo", None),

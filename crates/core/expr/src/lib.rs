@@ -7,6 +7,7 @@
 //! - [`Syntax`]: keeps a value a value where `${...}` puts it into JSON or a condition.
 //! - [`eval`]: parses, type-checks and evaluates expressions, within limits.
 //! - [`Problem`], [`Problems`]: errors and warnings, each with its code, place and fix.
+//! - [`schema`]: the parts of the JSON Schemas that editors use.
 //! - [`nearest`]: spelling hints.
 //! - [`ocsf`]: the classes of events, and the fields that comparisons read as typed values.
 //! - [`canonical`]: JSON with sorted keys, for hashes and keys.
@@ -25,6 +26,7 @@ pub mod eval;
 pub mod nearest;
 pub mod ocsf;
 mod problem;
+pub mod schema;
 mod template;
 pub mod yaml;
 

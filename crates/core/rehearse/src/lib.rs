@@ -6,6 +6,7 @@
 //! - [`Suite::run`] runs one case with [`engine::State`] and [`engine::leader::Leader`].
 //!   Time jumps to the next event, so a case of hours takes milliseconds, and always goes the same way.
 //! - [`Coverage`] counts which branches of the playbook the cases took.
+//! - [`schema()`] is the format of test files as JSON Schema, for editors.
 //! - [`codes`] explains the codes of problems.
 //!
 //! It is a separate crate because it needs the engine, which itself needs the playbook language.
@@ -28,5 +29,6 @@ mod trace;
 mod world;
 
 pub use coverage::{Branch, Coverage};
+pub use read::schema;
 pub use suite::Suite;
 pub use trace::{CaseReport, RecordedAttempt, StepEnd};

@@ -1,6 +1,7 @@
 //! Integrations: YAML files that describe how actions are carried out over an HTTP API. See docs/reference/integrations.md.
 //!
 //! - [`compile()`]: text to an [`Integration`], with the expressions and messages of playbooks.
+//! - [`schema()`]: the format as JSON Schema, for editors.
 //! - [`Contract`]: the parameters and the output of each action that an integration can provide.
 //! - [`Call`]: one action as a state machine. It yields requests and pauses, and takes responses and the time.
 //! - [`Integration::test`]: drives that machine with the file's example exchanges.
@@ -23,7 +24,7 @@ pub mod library;
 mod tests;
 
 pub use call::{Call, Context, Failure, Input, Mapper, Next, RESPONSE_BYTES_MAX, Request, Response};
-pub use compile::compile;
+pub use compile::{compile, schema};
 pub use contract::{Contract, PREFLIGHT};
 pub use definition::{Integration, Setting};
 pub use example::ExampleResult;

@@ -1,7 +1,7 @@
 //! The fields of each construct of the language: their names for the compiler, and their schemas for editors.
 
 pub(super) use expr::document::FieldNodes as Fields;
-use serde_json::{Value, json};
+use serde_json::json;
 
 use super::schema::{
     self, IDENTIFIER, PLAYBOOK_NAME, SIZE_PATTERN, count, flag, list, named, pattern, refer, text,
@@ -25,19 +25,7 @@ pub(super) const KINDS: FieldNames = &[
 ];
 pub(super) const LOOP_STEP: FieldNames = &["loop", "needs", "when"];
 
-/// For each construct, declares a constant with its names and a function that builds its schema.
-/// A field is `NAME: DESCRIPTION => SCHEMA`. Editors show the description beside the field.
-macro_rules! constructs {
-    ($($names:ident, $schema:ident, required $required:tt { $($name:literal: $about:literal => $value:expr,)* })*) => {$(
-        pub(super) const $names: FieldNames = &[$($name),*];
-
-        pub(super) fn $schema() -> Value {
-            schema::closed(&$required, [$(($name, $about, $value)),*])
-        }
-    )*};
-}
-
-constructs! {
+expr::constructs! {
     TOP, top, required ["playbook", "version", "steps"] {
         "playbook": "The playbook's name." => pattern(PLAYBOOK_NAME),
         "version": "The version number. Increase it with each change." => count(u32::MAX),

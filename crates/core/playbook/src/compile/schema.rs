@@ -7,7 +7,8 @@
 //! left to `validate`. Unlike `validate`, the schema also checks the types in `info`.
 
 use catalogue::RunsOn;
-
+use expr::schema::{DURATION_PATTERN, about, bare_expression, document, duration};
+pub(super) use expr::schema::{IDENTIFIER, count, flag, list, named, pattern, refer, text, with_one_of};
 use serde_json::{Map, Value, json};
 
 use super::{fields, kinds};
@@ -32,23 +33,13 @@ const TYPES: &[&str] = &[
     "json",
 ];
 // Typed values have many spellings. These patterns catch plain slips, and `validate` judges the rest.
-const DURATION_PATTERN: &str = "[0-9].*[A-Za-z]";
 pub(super) const SIZE_PATTERN: &str = "[0-9]";
 const SHA256_PATTERN: &str = "(^|[^0-9A-Fa-f])([0-9A-Fa-f]{2}[ :-]?){31}[0-9A-Fa-f]{2}([^0-9A-Fa-f]|$)";
 pub(super) const PLAYBOOK_NAME: &str = "^[a-z0-9-]{1,63}$";
-pub(super) const IDENTIFIER: &str = "^[a-z][a-z0-9_]{0,62}$";
 
 /// The language as JSON Schema, draft 2020-12.
 pub fn schema() -> Value {
-    let mut schema = json!({
-        "$schema": "https://json-schema.org/draft/2020-12/schema",
-        "title": "Cordon playbook",
-    });
-    if let (Value::Object(whole), Value::Object(top)) = (&mut schema, fields::top()) {
-        whole.extend(top);
-    }
-    schema["$defs"] = definitions();
-    schema
+    document("Cordon playbook", fields::top(), definitions())
 }
 
 fn definitions() -> Value {
@@ -62,10 +53,8 @@ fn definitions() -> Value {
     json!({
         "value": {"description": "A value; `\"${...}\"` in it is an expression."},
         "expression_in_text": {"type": "string", "pattern": "\\$\\{"},
-        "condition": {
-            "anyOf": [{"type": "boolean"}, {"type": "string", "not": {"pattern": "^\\s*\\$\\{"}}],
-        },
-        "duration": {"type": "string", "pattern": DURATION_PATTERN, "examples": ["30s", "5m", "1h30m", "7d"]},
+        "condition": bare_expression(),
+        "duration": duration(),
         "size": {"type": ["integer", "string"], "minimum": 0, "pattern": SIZE_PATTERN, "examples": ["64KiB", "200MiB"]},
         "number": {"type": ["number", "string"], "pattern": SIZE_PATTERN},
         "class": {"type": "string", "pattern": IDENTIFIER, "examples": ["authentication", "detection_finding", "email_activity"]},
@@ -201,52 +190,4 @@ fn in_place_of(schema: &Value) -> Value {
         relaxed["description"] = description.clone();
     }
     relaxed
-}
-
-/// A map with these fields and no others.
-pub(super) fn closed<const N: usize>(required: &[&str], fields: [(&str, &str, Value); N]) -> Value {
-    let properties = Map::from_iter(
-        fields.map(|(name, description, schema)| (name.to_owned(), about(description, schema))),
-    );
-    json!({"type": "object", "properties": properties, "required": required, "additionalProperties": false})
-}
-
-/// A map from names to values of this schema.
-pub(super) fn named(schema: Value) -> Value {
-    json!({"type": "object", "propertyNames": {"pattern": IDENTIFIER}, "additionalProperties": schema})
-}
-
-/// Requires exactly one of these fields.
-pub(super) fn with_one_of(mut schema: Value, names: &[&str]) -> Value {
-    schema["oneOf"] = names.iter().map(|name| json!({"required": [name]})).collect();
-    schema
-}
-
-pub(super) fn pattern(pattern: &str) -> Value {
-    json!({"type": "string", "pattern": pattern})
-}
-
-pub(super) fn refer(name: &str) -> Value {
-    json!({"$ref": format!("#/$defs/{name}")})
-}
-
-fn about(description: &str, mut schema: Value) -> Value {
-    schema["description"] = description.into();
-    schema
-}
-
-pub(super) fn list(items: Value, least: u32) -> Value {
-    json!({"type": "array", "items": items, "minItems": least})
-}
-
-pub(super) fn count(most: u32) -> Value {
-    json!({"type": "integer", "minimum": 1, "maximum": most})
-}
-
-pub(super) fn text() -> Value {
-    json!({"type": "string"})
-}
-
-pub(super) fn flag() -> Value {
-    json!({"type": "boolean"})
 }

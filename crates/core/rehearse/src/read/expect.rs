@@ -6,48 +6,11 @@ use playbook::manifest::Manifest;
 
 use super::fields::Reader;
 use super::named::{actions, step_of};
+use super::schema::{
+    APPROVAL, APPROVAL_ENDS, ASKED, EXPECT, ITEM, NOTIFIED, RUN_ENDS, STEP, STEP_ENDS, TASK, TASK_ENDS, TOOK,
+};
 use super::{host_of, known_host};
 use crate::suite::{Expect, ExpectApproval, ExpectAsked, ExpectNotified, ExpectStep, ExpectTask, Expected};
-
-const EXPECT: &[&str] = &[
-    "run",
-    "reason",
-    "refused",
-    "steps",
-    "approvals",
-    "outputs",
-    "outputs_exact",
-    "order",
-    "asked",
-    "notified",
-    "took",
-];
-const STEP: &[&str] = &["status", "reason", "output", "tasks", "hosts", "items"];
-const TASK: &[&str] = &["status", "error", "attempts", "output"];
-const ITEM: &[&str] = &["item", "status", "error", "attempts", "output"];
-const ASKED: &[&str] = &["step", "action", "host", "item", "with", "times"];
-const NOTIFIED: &[&str] = &["to", "text", "severity", "times"];
-const APPROVAL: &[&str] = &["status", "hosts", "escalated", "quorum", "times"];
-const TOOK: &[&str] = &["at_least", "at_most"];
-
-const RUN_ENDS: &[&str] = &["succeeded", "failed", "cancelled"];
-const STEP_ENDS: &[&str] = &["succeeded", "failed", "skipped", "cancelled", "unknown"];
-const APPROVAL_ENDS: &[&str] = &[
-    "approved",
-    "answered",
-    "denied",
-    "expired",
-    "cancelled",
-    "waiting",
-];
-const TASK_ENDS: &[&str] = &[
-    "succeeded",
-    "failed",
-    "skipped",
-    "cancelled",
-    "expired",
-    "unknown",
-];
 
 pub(super) fn expect(reader: &mut Reader, manifest: &Manifest, fleet: &[&str], node: &Node) -> Expect {
     let mut all = Expect::default();

@@ -5,9 +5,8 @@ use expr::yaml::Node;
 use playbook::manifest::{Kind, Manifest};
 
 use super::fields::Reader;
+use super::schema::INCOMING;
 use crate::suite::Incoming;
-
-const INCOMING: &[&str] = &["at", "event", "ignored"];
 
 /// All events, by time.
 pub(super) fn incoming(reader: &mut Reader, manifest: &Manifest, case: &Node) -> Vec<Incoming> {

@@ -7,6 +7,7 @@ mod incoming;
 mod named;
 mod operator_commands;
 mod people;
+mod schema;
 mod setup;
 
 use expr::yaml::{self, Node};
@@ -16,24 +17,8 @@ use playbook::manifest::Manifest;
 
 use crate::suite::{CASES_MAX, Case, Suite, TEXT_BYTES_MAX};
 use fields::Reader;
-
-const TOP: &[&str] = &[
-    "playbook", "inputs", "config", "fleet", "fakes", "people", "cases",
-];
-const CASE: &[&str] = &[
-    "inputs",
-    "event",
-    "group",
-    "config",
-    "requester",
-    "at",
-    "fleet",
-    "fakes",
-    "people",
-    "events",
-    "meanwhile",
-    "expect",
-];
+pub use schema::schema;
+use schema::{CASE, TOP};
 
 /// Reads a test file of this playbook.
 pub(crate) fn suite(compiled: &Compiled, playbook: &str, text: &str) -> Result<Suite, Problems> {

@@ -6,32 +6,8 @@ use playbook::manifest::Manifest;
 use super::fields::Reader;
 use super::host_of;
 use super::named::step_of;
+use super::schema::{DEEDS, HAPPENING, RETRY, SETTLE};
 use crate::suite::{COMMANDER, OperatorCommand, ScheduledCommand, Settled, TaskSelector};
-
-/// The fields that name an operator's command.
-const DEEDS: &[&str] = &[
-    "cancel",
-    "cancel_and_rollback",
-    "rollback",
-    "pause",
-    "resume",
-    "retry",
-    "settle",
-];
-const HAPPENING: &[&str] = &[
-    "at",
-    "by",
-    "refused",
-    "cancel",
-    "cancel_and_rollback",
-    "rollback",
-    "pause",
-    "resume",
-    "retry",
-    "settle",
-];
-const RETRY: &[&str] = &["step", "unknown"];
-const SETTLE: &[&str] = &["step", "host", "item", "as", "reason"];
 
 /// All operators' commands, sorted by time.
 pub(super) fn read_commands(

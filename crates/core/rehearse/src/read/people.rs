@@ -7,11 +7,9 @@ use playbook::manifest::{Kind, Manifest};
 
 use super::fields::Reader;
 use super::named::{NamedStep, step_of};
+use super::schema::SAYS;
 use crate::suite::{AFTER_MS, AnswerKind, FakeAnswer};
 
-const SAYS: &[&str] = &[
-    "by", "role", "after", "approve", "deny", "fill", "reason", "refused",
-];
 /// The default reason of an answer.
 const REASON: &str = "as the test says";
 

@@ -15,15 +15,8 @@ use super::incoming::incoming;
 use super::named::step_of;
 use super::operator_commands::read_commands;
 use super::people::people;
+use super::schema::{ANSWER, FAKE, FAULTS, HOST, OFFLINE};
 use crate::suite::{AFTER_MS, Answer, BEGINS_AT, CaseSetup, Fake, FakeOutcome, HOSTS_MAX, Host, REQUESTER};
-
-const HOST: &[&str] = &["labels", "facts", "online", "offline"];
-const OFFLINE: &[&str] = &["from", "until"];
-const FAKE: &[&str] = &[
-    "host", "item", "with", "attempts", "output", "error", "message", "fault", "after",
-];
-const ANSWER: &[&str] = &["output", "error", "message", "fault", "after"];
-const FAULTS: &[&str] = &["timeout", "lost", "silent"];
 
 pub(super) fn given(reader: &mut Reader, manifest: &Manifest, root: &Node, case: &Node) -> CaseSetup {
     let mut object = |node: &Node, name: &str| match node.get(name) {

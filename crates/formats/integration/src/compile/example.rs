@@ -5,20 +5,9 @@ use expr::yaml::{Data, Node};
 use serde_json::{Map, Value, json};
 
 use super::Compiler;
-use super::step::METHODS;
+use super::schema::{EXAMPLE, EXCHANGE, EXPECTED_ERROR, METHODS, REQUEST, RESPONSE};
 use crate::call::{Response, as_text};
 use crate::example::{Example, Expected, ExpectedExchange};
-
-const EXAMPLE: &[&str] = &[
-    "action",
-    "with",
-    "settings",
-    "secrets",
-    "now",
-    "exchanges",
-    "output",
-    "error",
-];
 
 impl Compiler {
     pub(super) fn examples(&mut self, fields: &Fields<'_>) -> Vec<Example> {
@@ -59,9 +48,7 @@ impl Compiler {
                 is_effect_unknown: false,
             });
         }
-        let fields = self
-            .reader
-            .fields(node, "`error`", &["code", "message", "retry_after", "unknown"])?;
+        let fields = self.reader.fields(node, "`error`", EXPECTED_ERROR)?;
         Some(Expected::Error {
             message: fields
                 .get("message")
@@ -75,9 +62,7 @@ impl Compiler {
     }
 
     fn expected_exchange(&mut self, node: &Node) -> Option<ExpectedExchange> {
-        let fields = self
-            .reader
-            .fields(node, "an exchange", &["request", "response"])?;
+        let fields = self.reader.fields(node, "an exchange", EXCHANGE)?;
         let request = self
             .reader
             .required(&fields, "request")
@@ -94,11 +79,7 @@ impl Compiler {
     }
 
     fn expected_request(&mut self, node: &Node) -> Option<Value> {
-        let fields = self.reader.fields(
-            node,
-            "a request",
-            &["method", "path", "query", "headers", "json", "form", "body"],
-        )?;
+        let fields = self.reader.fields(node, "a request", REQUEST)?;
         let mut request = node.to_json();
         let method = self.reader.required(&fields, "method")?;
         request["method"] = json!(self.reader.one_of(method, "`method`", METHODS)?);
@@ -120,9 +101,7 @@ impl Compiler {
     }
 
     fn response(&mut self, node: &Node) -> Option<Response> {
-        let fields = self
-            .reader
-            .fields(node, "a response", &["status", "headers", "json", "body"])?;
+        let fields = self.reader.fields(node, "a response", RESPONSE)?;
         self.at_most_one(&fields, &["json", "body"]);
         let status = fields
             .get("status")

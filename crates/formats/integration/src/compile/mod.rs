@@ -1,6 +1,7 @@
 //! Text to an [`Integration`]. Every problem is reported, not only the first.
 
 mod example;
+mod schema;
 mod step;
 
 use expr::document::{Fields, Reader, Variables};
@@ -12,26 +13,10 @@ use crate::call::SESSION;
 use crate::contract::{Contract, Effect, PREFLIGHT, count, object, required_fields, text};
 use crate::definition::{Action, Integration, Setting};
 
+pub use schema::schema;
+
 /// The steps of one action.
 const ACTION_STEPS_MAX: usize = 64;
-
-const TOP: &[&str] = &[
-    "integration",
-    "summary",
-    "tried_against",
-    "calls_per_minute",
-    "connection",
-    "settings",
-    "secrets",
-    "headers",
-    "errors",
-    "error_message",
-    "login",
-    "logout",
-    "preflight",
-    "actions",
-    "examples",
-];
 
 /// Compiles an integration.
 ///
@@ -55,7 +40,7 @@ struct Compiler {
 
 impl Compiler {
     fn integration(&mut self, root: &Node) -> Option<Integration> {
-        let fields = self.reader.fields(root, "an integration", TOP)?;
+        let fields = self.reader.fields(root, "an integration", schema::TOP)?;
         let name = self
             .reader
             .required(&fields, "integration")
@@ -89,9 +74,10 @@ impl Compiler {
             tried_against: fields
                 .get("tried_against")
                 .and_then(|node| self.reader.text(node, "`tried_against`")),
-            calls_per_minute: fields
-                .get("calls_per_minute")
-                .and_then(|node| self.reader.count(node, "`calls_per_minute`", 1, 1_000_000)),
+            calls_per_minute: fields.get("calls_per_minute").and_then(|node| {
+                self.reader
+                    .count(node, "`calls_per_minute`", 1, schema::CALLS_PER_MINUTE_MAX)
+            }),
             settings,
             connection: self
                 .entries(&fields, "connection")
@@ -137,9 +123,10 @@ impl Compiler {
     }
 
     fn setting(&mut self, key: &Key, node: &Node, what: &'static str, is_secret: bool) -> Option<Setting> {
-        let known: &[_] = match is_secret {
-            true => &["about", "optional"],
-            false => &["about", "optional", "default"],
+        let known = if is_secret {
+            schema::SECRET
+        } else {
+            schema::SETTING
         };
         let fields = self.reader.fields(node, what, known)?;
         let default = fields.get("default").map(Node::to_json);
@@ -195,7 +182,7 @@ impl Compiler {
     fn action(&mut self, contract: &'static Contract, node: &Node, variables: &Variables) -> Option<Action> {
         let fields = self
             .reader
-            .fields(node, &format!("`{}`", contract.name), &["steps", "output"])?;
+            .fields(node, &format!("`{}`", contract.name), schema::ACTION)?;
         let steps_node = self.reader.required(&fields, "steps")?;
         let entries = self.reader.entries(steps_node, "`steps`");
         if !matches!(steps_node.data, Data::Map(_)) {

@@ -6,42 +6,18 @@ use expr::{Expression, Template, TextPart};
 use serde_json::{Value, json};
 
 use super::Compiler;
+use super::schema::{
+    ANSWERS, FAIL, FOREACH, METHODS, PAGES, PAGES_MAX, POLL, RECORDS, RULE, SESSION_STEP, STEP,
+};
 use crate::contract::{count, object, text};
 use crate::definition::{
     Body, DeclaredFailure, Exchange, ForEach, NamedTemplates, Pages, Poll, Records, Repeat, Rule, Step, Work,
 };
 
-/// The pages of one request.
-const PAGES_MAX: u32 = 10_000;
 const PAGES_DEFAULT: u32 = 100;
 const POLL_EVERY_MS_DEFAULT: u64 = 5_000;
 const POLL_TIMEOUT_MS_DEFAULT: u64 = 600_000;
 
-pub(super) const METHODS: &[&str] = &["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
-const STEP: &[&str] = &[
-    "when",
-    "foreach",
-    "fail",
-    "result",
-    "method",
-    "path",
-    "query",
-    "headers",
-    "json",
-    "form",
-    "body",
-    "read_only",
-    "api",
-    "answer",
-    "accept",
-    "errors",
-    "pages",
-    "poll",
-    "records",
-];
-const SESSION_STEP: &[&str] = &[
-    "method", "path", "query", "headers", "json", "form", "body", "answer", "errors", "result",
-];
 /// Headers that would change where a request goes or where it ends.
 const RESERVED_HEADERS: &[&str] = &[
     "host",
@@ -71,7 +47,7 @@ impl Compiler {
         let mut variables = variables.clone();
         let foreach = match fields.get("foreach") {
             Some(node) => {
-                let fields = self.reader.fields(node, "`foreach`", &["in", "as"])?;
+                let fields = self.reader.fields(node, "`foreach`", FOREACH)?;
                 Some(self.foreach(&fields, &mut variables)?)
             }
             None => None,
@@ -89,9 +65,7 @@ impl Compiler {
                     "use `errors` to turn a response into a failure",
                 );
             }
-            let fields =
-                self.reader
-                    .fields(node, "`fail`", &["code", "message", "retry_after", "unknown"])?;
+            let fields = self.reader.fields(node, "`fail`", FAIL)?;
             self.reader.required(&fields, "message");
             Work::Fail(self.raise(&fields, &variables)?)
         } else if has_only("result") {
@@ -149,7 +123,7 @@ impl Compiler {
 
     /// Compiles `records`, and adds the record and its event to the variables of `result`.
     fn records(&mut self, node: &Node, variables: &mut Variables) -> Option<Box<Records>> {
-        let fields = self.reader.fields(node, "`records`", &["in", "as", "mapping"])?;
+        let fields = self.reader.fields(node, "`records`", RECORDS)?;
         let each = self.foreach(&fields, variables);
         if variables.contains("event") {
             let hint = "choose another name after `as`";
@@ -200,7 +174,7 @@ impl Compiler {
         let poll = fields.get("poll").and_then(|node| self.poll(node, &receiving));
         let answer = fields
             .get("answer")
-            .and_then(|node| self.reader.one_of(node, "`answer`", &["json", "text"]));
+            .and_then(|node| self.reader.one_of(node, "`answer`", ANSWERS));
         let mut reading = match pages {
             Some(_) => receiving
                 .clone()
@@ -301,11 +275,7 @@ impl Compiler {
 
     fn pages(&mut self, node: &Node, step: &Fields<'_>, variables: &Variables) -> Option<Repeat> {
         const CHANGES: &[&str] = &["url", "query", "json"];
-        let fields = self.reader.fields(
-            node,
-            "`pages`",
-            &["while", "url", "query", "json", "after", "max"],
-        )?;
+        let fields = self.reader.fields(node, "`pages`", PAGES)?;
         let variables = variables
             .clone()
             .with_schema("pages", object(json!({"count": count(), "items": count()}), &[]));
@@ -336,9 +306,7 @@ impl Compiler {
     }
 
     fn poll(&mut self, node: &Node, variables: &Variables) -> Option<Repeat> {
-        let fields = self
-            .reader
-            .fields(node, "`poll`", &["until", "every", "timeout"])?;
+        let fields = self.reader.fields(node, "`poll`", POLL)?;
         self.reader.required(&fields, "until");
         let mut duration = |name: &str| {
             let node = fields.get(name)?;
@@ -366,11 +334,7 @@ impl Compiler {
     }
 
     fn rule(&mut self, node: &Node, variables: &Variables) -> Option<Rule> {
-        let fields = self.reader.fields(
-            node,
-            "an error rule",
-            &["when", "code", "message", "retry_after", "unknown"],
-        )?;
+        let fields = self.reader.fields(node, "an error rule", RULE)?;
         self.reader.required(&fields, "when");
         let when = self.condition(&fields, "when", variables);
         Some(Rule {
