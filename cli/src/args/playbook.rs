@@ -8,6 +8,15 @@ use super::{PlanArgs, example, time::moment_ms};
 
 #[derive(Debug, Subcommand)]
 pub enum Playbook {
+    /// Write a small, working playbook and its test, to start from.
+    ///
+    /// Works offline. No file is overwritten: the exit code is then 6. See docs/guides/playbooks.md.
+    #[command(after_help = example("cordon playbook new find-miner\ncordon playbook new playbooks/find-miner.yaml"))]
+    New {
+        /// The playbook's name, or the path of its file. The test goes beside it, as NAME.test.yaml.
+        #[arg(value_name = "NAME|FILE")]
+        name: String,
+    },
     /// Check playbooks and show all problems at once.
     ///
     /// Works offline. The exit code is 7 if a playbook is not valid.
@@ -23,6 +32,12 @@ pub enum Playbook {
     /// valid. See docs/reference/playbook-tests.md.
     #[command(after_help = example("cordon playbook test contain.yaml --min-coverage 100"))]
     Test(TestPlaybooks),
+    /// Try an expression on the results of a run, and print its value. Nothing is changed.
+    ///
+    /// The expression sees what an output of the run's playbook would see. It needs the role responder. The exit code
+    /// is 7 if the expression is not valid, or fails. See docs/guides/playbooks.md#try-an-expression-on-a-run.
+    #[command(after_help = example("cordon playbook eval --run last 'steps.scan.ok.map(task, task.target.id)'\ncordon playbook eval --run last --host web-2 steps.scan.here.output"))]
+    Eval(Eval),
     /// Print the JSON Schema of the playbook language, for editors.
     ///
     /// See docs/guides/playbooks.md#set-up-your-editor.
@@ -142,6 +157,18 @@ pub struct Arm {
     pub no_test: bool,
     #[command(flatten)]
     pub local: super::LocalFlags,
+}
+
+#[derive(Debug, Args)]
+pub struct Eval {
+    /// The expression, without `${...}`.
+    pub expression: String,
+    /// The run. It may still be active.
+    #[arg(long, value_name = "ID")]
+    pub run: String,
+    /// Evaluate as for a task on this host: with `target` and `steps.NAME.here`.
+    #[arg(long = "host", value_name = "HOST")]
+    pub target: Option<String>,
 }
 
 #[derive(Debug, Args)]

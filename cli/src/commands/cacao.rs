@@ -375,7 +375,7 @@ fn beside(to: &Path, ending: &str) -> PathBuf {
 }
 
 /// Creates new files only, because an existing file may be somebody's work.
-fn write_all(files: &[(PathBuf, &[u8])]) -> Result<()> {
+pub(super) fn write_all(files: &[(PathBuf, &[u8])]) -> Result<()> {
     for (path, _) in files {
         if path.exists() {
             return Err(

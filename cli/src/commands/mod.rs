@@ -50,6 +50,8 @@ mod oneline;
 mod passphrase;
 mod plan;
 mod playbook;
+mod playbook_eval;
+mod playbook_new;
 mod playbook_test;
 mod policy;
 mod policy_signed;

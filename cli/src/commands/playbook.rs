@@ -6,7 +6,7 @@ use client::view;
 use client::view::StepStatus;
 use playbook::{Compiled, Loops, Problem, Problems, YaraRules, manifest::Manifest};
 
-use super::{cacao, plan, playbook_test, published, with_client};
+use super::{cacao, plan, playbook_eval, playbook_new, playbook_test, published, with_client};
 use crate::{
     args::{Global, GraphFormat, Playbook},
     error::{CliError, Result},
@@ -16,6 +16,9 @@ use crate::{
 
 /// The prefix of a library playbook's name.
 pub(super) const LIBRARY: &str = "library:";
+
+/// The suffix of a playbook's file name.
+pub(super) const PLAYBOOK: &str = ".yaml";
 
 /// The suffix of a test file's name.
 pub(super) const TEST: &str = ".test.yaml";
@@ -55,6 +58,8 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
     use Playbook::{Diff, Export, Graph, History, Import, List, Plan, Publish, Schema, Show, Test, Validate};
     let is_local = |name: &str| !published::is_published(name);
     match command {
+        Playbook::New { name } => playbook_new::run(out, &name),
+        Playbook::Eval(args) => super::online(global, playbook_eval::run, args),
         Validate { playbooks } => validate(out, &playbooks),
         Test(args) => playbook_test::run(out, &args),
         Schema { tests: false } => print_schema(out, &playbook::schema()),

@@ -8,16 +8,13 @@ use playbook::Problems;
 use rehearse::{CaseReport, Coverage, Suite};
 use serde_json::Value;
 
-use super::playbook::{LIBRARY, ProblemView, TEST, in_lines, invalid, library_names, read};
+use super::playbook::{LIBRARY, PLAYBOOK, ProblemView, TEST, in_lines, invalid, library_names, read};
 use crate::{
     args::TestPlaybooks,
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean},
 };
-
-/// The suffix of a playbook's file name.
-const PLAYBOOK: &str = ".yaml";
 
 /// The results of one test file.
 struct TestFileResults<'a> {

@@ -19,6 +19,7 @@ mod credentials;
 mod demo;
 mod docs;
 mod enrolment;
+mod eval;
 mod leader_kill;
 mod licences;
 mod limits;

@@ -55,6 +55,8 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("enroll-token create", Some("CreateEnrollToken")),
     ("enroll-token list", Some("ListEnrollTokens")),
     ("enroll-token revoke", Some("RevokeEnrollToken")),
+    ("playbook new", None),
+    ("playbook eval", Some("EvaluateExpression")),
     ("playbook validate", None),
     ("playbook test", None),
     ("playbook schema", None),

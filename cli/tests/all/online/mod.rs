@@ -334,6 +334,7 @@ unasked! {
     publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook;
     list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply;
     get_playbook(GetPlaybookRequest) -> PublishedPlaybook;
+    evaluate_expression(EvaluateExpressionRequest) -> EvaluateExpressionReply;
     get_run_board(GetRunBoardRequest) -> GetRunBoardReply;
     get_task(GetTaskRequest) -> GetTaskReply;
     get_playbook_figures(GetPlaybookFiguresRequest) -> GetPlaybookFiguresReply;

@@ -28,9 +28,10 @@ const STARTS_MAX: usize = 8;
 const FORGET_EVERY: Duration = Duration::from_secs(10);
 
 /// These RPCs queue for a few places that all callers share. So nobody waits behind more than a few calls of another.
-const COSTLY: [&str; 17] = [
+const COSTLY: [&str; 18] = [
     "BacktestPlaybook",
     "CheckPlaybooks",
+    "EvaluateExpression",
     "GetIncidentReport",
     "GetLists",
     "GetMail",

@@ -59,6 +59,8 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.OperatorService/SettleTask", Person(Respond)),
     ("/cordon.v1.OperatorService/ExplainRun", Person(View)),
     ("/cordon.v1.OperatorService/ReplayRun", Person(View)),
+    // An expression can read the run's long lists, which are evidence, and the event that started it.
+    ("/cordon.v1.OperatorService/EvaluateExpression", Person(Respond)),
     ("/cordon.v1.OperatorService/PublishPlaybook", Person(Automate)),
     ("/cordon.v1.OperatorService/ListPlaybooks", Person(View)),
     ("/cordon.v1.OperatorService/CheckPlaybooks", Person(View)),

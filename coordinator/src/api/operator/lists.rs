@@ -13,7 +13,7 @@ use crate::error::ApiError;
 use crate::evidence::EvidenceError;
 
 /// A page ends with the pack that brings it to so many lists. One log entry audits them all.
-const PAGE_LISTS: usize = 2_000;
+pub(super) const PAGE_LISTS: usize = 2_000;
 /// A page begins no further pack after this time, and waits as long for one. Clients wait 15 s for a page.
 const PATIENCE: Duration = Duration::from_secs(4);
 

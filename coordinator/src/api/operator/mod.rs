@@ -18,6 +18,7 @@ mod constants;
 mod credentials;
 mod custody;
 mod documents;
+mod evaluate;
 mod event_search;
 mod event_test;
 mod events;

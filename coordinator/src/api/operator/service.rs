@@ -185,6 +185,7 @@ service! {
     settle_task(SettleTaskRequest) -> ControlRunReply, [Run(run_id)];
     explain_run(ExplainRunRequest) -> ExplainRunReply, [Run(run_id)];
     replay_run(ReplayRunRequest) -> ReplayRunReply, [Run(run_id)];
+    evaluate_expression(EvaluateExpressionRequest) -> EvaluateExpressionReply, [Run(run_id), Host(host)];
     publish_playbook(PublishPlaybookRequest) -> PublishedPlaybook, [];
     list_playbooks(ListPlaybooksRequest) -> ListPlaybooksReply, [];
     check_playbooks(CheckPlaybooksRequest) -> CheckPlaybooksReply, [];

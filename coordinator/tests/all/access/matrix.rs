@@ -78,6 +78,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
             "viewer responder scoped approver admin"
         }
         (_, "AcknowledgeIncident" | "MergeIncidents" | "SplitIncident" | "DetachRun") => "responder scoped",
+        (_, "EvaluateExpression") => "responder scoped",
         (_, "GetMail" | "GetLists" | "ListAlerts" | "AddMute" | "EndMute") => "responder scoped",
         (_, "SetTriage") => "admin",
         (_, "TestEvents") => "viewer responder approver admin",

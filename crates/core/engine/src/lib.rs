@@ -17,6 +17,7 @@
 //! - [`leader::Leader`] is the leader's logic, without IO.
 //! - [`planner`] is the part of the leader that evaluates expressions and proposes decisions. `apply` checks each
 //!   against the run's current state.
+//! - [`planner::evaluate()`] evaluates an operator's expression in the scope of a run.
 //! - [`replay::replay`] recomputes a run's decisions and compares them with the log.
 //! - `compat` holds what only older versions and their data need.
 //! - [`state`] is split by noun; [`limits`] has every limit; [`snapshot`] serialises the whole state.

@@ -1,6 +1,7 @@
 //! The playbook language, pure: YAML text to a [`manifest::Manifest`]. [`expr`] reads the YAML and evaluates expressions.
 //!
 //! - [`compile()`]: text to manifest; every problem at once, each with its place, a reason and a fix.
+//! - [`compile_standalone`]: one more expression for a compiled playbook, with the same checks.
 //! - [`bind_inputs`], [`resolve_targets`]: a manifest becomes a plan.
 //! - [`explain`]: what the code of a problem means.
 //! - [`schema()`]: the language as JSON Schema, for editors.
@@ -30,7 +31,7 @@ pub use bind::{
     canonical_value, check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts,
     named_hosts, parse_type, reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
-pub use compile::{Compiled, compile, schema};
+pub use compile::{Compiled, Standalone, compile, compile_standalone, schema};
 pub use constants::{missing_constants, missing_constants_at_start};
 pub use expr::document::TEXT_BYTES_MAX;
 pub use expr::{Place, Problem, Problems};

@@ -6,6 +6,7 @@
 
 mod child_outputs;
 mod compute;
+mod evaluate;
 mod gate;
 mod judge;
 mod lists;
@@ -29,6 +30,7 @@ use crate::limits::{COMMAND_BYTES, PROPOSAL_WAIT_MS};
 use crate::sources::Sources;
 use crate::state::{Run, State};
 
+pub use evaluate::{EvaluateError, evaluate};
 pub(crate) use lists::{ListState, Lookup, Reader};
 pub(crate) use scope::{here_skipped, target_value};
 pub use undo::{ROLLBACK, UndoTask, UndoView, rolled_back, undo_plan};

@@ -40,8 +40,13 @@ impl Source {
             return Err(Problems::new(vec![problem], text));
         }
         let root = yaml::read_as(text, what).map_err(|problem| Problems::new(vec![*problem], text))?;
+        Ok((Source::of(text), root))
+    }
+
+    /// The lines of any text.
+    pub fn of(text: &str) -> Source {
         let lines = text.lines().map(str::to_owned).collect();
-        Ok((Source { lines, focus: None }, root))
+        Source { lines, focus: None }
     }
 
     /// The problems, with the lines that they name.

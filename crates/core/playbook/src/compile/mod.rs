@@ -21,6 +21,7 @@ mod schema;
 mod secrets;
 mod sets;
 mod source_map;
+mod standalone;
 mod step;
 mod template;
 mod top;
@@ -39,6 +40,7 @@ use crate::loops::Loops;
 use crate::manifest::{FORMAT, Manifest};
 
 pub use schema::schema;
+pub use standalone::{Standalone, compile_standalone};
 
 /// The errors that earlier versions did not find. Only [`Compiled::validated`] refuses them.
 const ONLY_FOR_VALIDATE: [&str; 3] = [
