@@ -184,6 +184,11 @@ impl ConfigFile {
     }
 }
 
+/// The command line as data.
+pub fn grammar() -> clap::Command {
+    <Arguments as clap::CommandFactory>::command()
+}
+
 /// The whole program. `args` begins with the program's name.
 pub fn main(args: impl Iterator<Item = OsString>) -> ExitCode {
     command_line::run(args, |arguments: Arguments| {

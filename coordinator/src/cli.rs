@@ -82,6 +82,11 @@ enum Verb {
     Packaging(Packaging),
 }
 
+/// The command line as data.
+pub fn grammar() -> clap::Command {
+    <Arguments as clap::CommandFactory>::command()
+}
+
 /// Runs the program; the first argument is its name.
 pub fn main(arguments: impl Iterator<Item = OsString>) -> ExitCode {
     command_line::run(arguments, |arguments: Arguments| {

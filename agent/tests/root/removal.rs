@@ -25,6 +25,7 @@ pub const TESTS: &[Test] = tests![
     measure_undoes_itself_if_no_coordinator_answers,
     pause_freezes_a_process_that_another_one_continues,
     restore_returns_what_release_39196341_quarantined,
+    restore_returns_what_release_b814e615_removed,
     restore_waits_for_every_run_and_replaces_nothing,
     traits_leave_and_return_one_by_one,
     trait_returns_only_to_the_same_file,
@@ -183,6 +184,39 @@ fn restore_returns_what_release_39196341_quarantined() {
             host.shell(&format!("stat -c '%u %a %Y' {FILE}")),
             "0 750 1700000000\n"
         );
+        assert!(!host.observed().contains(&true));
+    });
+}
+
+/// Its ledgers hold a cron line and a setuid bit.
+fn restore_returns_what_release_b814e615_removed() {
+    with_own_mounts(|| {
+        let mut host = Host::new();
+        let packed = include_bytes!("../../../tests/tests/data/released-b814e615.tar.zst");
+        let unpacked = ruzstd::decoding::StreamingDecoder::new(&packed[..]).unwrap();
+        // The logs of the coordinators are large.
+        for entry in tar::Archive::new(unpacked).entries().unwrap() {
+            let mut entry = entry.unwrap();
+            if !entry.path().unwrap().starts_with("./cluster") {
+                entry.unpack_in(host.path("d")).unwrap();
+            }
+        }
+        let root = host.path("d/hosts/web-1");
+        for folder in ["etc", "opt"] {
+            rustix::mount::mount_bind(root.join(folder), Path::new("/").join(folder)).unwrap();
+        }
+        host.environment.state_dir = root.join("cordon/state");
+        assert_eq!(host.observed(), [true, true]);
+
+        let active = std::fs::read(host.path("d/expected/active")).unwrap();
+        let active: Vec<Value> = serde_json::from_slice(&active).unwrap();
+        for (measure, inverse) in active.iter().zip(["service.enable", "file.restore"]) {
+            let run = measure["asked"][0]["run_id"].as_str().unwrap();
+            host.run_as(run, inverse, &measure["inverse"]).unwrap();
+        }
+        let job = std::fs::read_to_string("/etc/cron.d/job").unwrap();
+        assert_eq!(job.lines().nth(1), Some("* * * * * root /tmp/.inert"));
+        assert_eq!(std::fs::metadata("/opt/tool").unwrap().mode() & 0o7777, 0o4755);
         assert!(!host.observed().contains(&true));
     });
 }

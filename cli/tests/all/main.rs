@@ -4,6 +4,7 @@ mod cacao;
 mod cacao_imports;
 mod online;
 mod reference;
+mod released;
 mod schemas;
 mod streams;
 mod transcripts;

@@ -5,14 +5,14 @@
 //! own, and in `expected/` what the commands of that version printed.
 
 use std::path::{Path, PathBuf};
-use std::sync::Mutex;
-use std::time::Duration;
+use std::time::{Duration, UNIX_EPOCH};
 
 use serde_json::{Value, json};
 use testbed::{AGENT_ARGUMENT, COORDINATOR_ARGUMENT, Launch, Machine, World, level};
+use tokio::sync::{Mutex, MutexGuard};
 
 /// All archives use the same ports, and without namespaces all worlds share them.
-static PORTS: Mutex<()> = Mutex::new(());
+static PORTS: Mutex<()> = Mutex::const_new(());
 
 /// How long one command may take on a busy machine.
 const COMMAND_MAX: Duration = Duration::from_secs(60);
@@ -21,13 +21,23 @@ const COMMAND_MAX: Duration = Duration::from_secs(60);
 struct Release {
     machine: Machine,
     folder: PathBuf,
+    /// The commands of recorded answers that this release has alone, or recorded with other arguments.
+    own_questions: Questions,
+    _ports: Option<MutexGuard<'static, ()>>,
 }
+
+/// The names of recorded answers, each with its command.
+type Questions = &'static [(&'static str, &'static str)];
 
 #[test]
 fn released_11cf871_opens_whole() {
-    let _ports = PORTS.lock();
     crate::support::in_world(async |mut world| {
-        let release = Release::open(&mut world, include_bytes!("../data/released-11cf871.tar.zst")).await?;
+        let release = Release::open(
+            &mut world,
+            include_bytes!("../data/released-11cf871.tar.zst"),
+            &[],
+        )
+        .await?;
 
         // Its operators keep their rights until somebody grants the first role.
         assert_eq!(release.ask(&["status"]).await?["roles_off"], true);
@@ -46,9 +56,13 @@ fn released_11cf871_opens_whole() {
 
 #[test]
 fn released_c711c8d_opens_whole() {
-    let _ports = PORTS.lock();
     crate::support::in_world(async |mut world| {
-        let release = Release::open(&mut world, include_bytes!("../data/released-c711c8d.tar.zst")).await?;
+        let release = Release::open(
+            &mut world,
+            include_bytes!("../data/released-c711c8d.tar.zst"),
+            &[],
+        )
+        .await?;
 
         // It keeps its behaviour, and says so.
         let uncapped = json!(["accounts", "mailboxes", "addresses"]);
@@ -72,9 +86,13 @@ fn released_c711c8d_opens_whole() {
 
 #[test]
 fn released_39196341_opens_whole() {
-    let _ports = PORTS.lock();
     crate::support::in_world(async |mut world| {
-        let release = Release::open(&mut world, include_bytes!("../data/released-39196341.tar.zst")).await?;
+        let release = Release::open(
+            &mut world,
+            include_bytes!("../data/released-39196341.tar.zst"),
+            &[],
+        )
+        .await?;
 
         // The records of its archive and those of this version are one chain.
         let audit = release.path("audit-now.jsonl");
@@ -86,23 +104,98 @@ fn released_39196341_opens_whole() {
     });
 }
 
+#[test]
+fn released_b814e615_opens_whole() {
+    const QUESTIONS: Questions = &[
+        ("alerts", "alert list --since 2026-01-01"),
+        ("audit", "audit list --limit 1000"),
+        // The baseline decides what is new.
+        ("check", "check --run 01a2c9aa-953d-709f-8a3a-191144734f3f"),
+        ("connection", "connection list"),
+        // The index of the stored events leads to this one among 17,000.
+        (
+            "events",
+            "event search authentication --within 3650d --where event.src_endpoint.ip=='198.51.100.250'",
+        ),
+        // The rows of the 20 hosts are in packs.
+        (
+            "groups",
+            "results 01a2c9aa-8da7-708e-895b-13044ac6fd6a --group-by name,version",
+        ),
+        ("incident-closed", "incident show INC-5"),
+        ("incident-set", "incident show INC-2"),
+        ("incidents", "incident list --all"),
+        ("mutes", "alert mutes --all"),
+        ("regular", "trigger list"),
+        ("regular-text", "playbook show regular-check"),
+        ("settings", "alert settings"),
+    ];
+    crate::support::in_world(async |mut world| {
+        let archive = include_bytes!("../data/released-b814e615.tar.zst");
+        let release = Release::open(&mut world, archive, QUESTIONS).await?;
+
+        // The paired phone is listed until its session expires.
+        let sessions: Value = serde_json::from_slice(&std::fs::read(release.path("sessions"))?)?;
+        let shown = release.ask(&["session", "list"]).await?;
+        match sessions[0]["expires_at_ms"].as_u64() > Some(UNIX_EPOCH.elapsed()?.as_millis() as u64) {
+            true => assert_shows("sessions", &sessions, &shown),
+            false => assert_eq!(shown, json!([])),
+        }
+
+        // Its backup becomes a cluster with the same history.
+        let [backup, from, to] = ["plain.backup", "cluster", "restored"].map(|name| release.path(name));
+        release
+            .ask(&["cluster", "restore", &backup, "--from", &from, "--to", &to])
+            .await?;
+        for member in ["c1", "c2", "c3"] {
+            release.machine.kill(member).await?;
+        }
+        std::fs::rename(&from, release.path("before"))?;
+        std::fs::rename(&to, &from)?;
+        release.start().await?;
+        let kinds = [
+            "alerts", "check", "events", "incident", "mutes", "playbook", "ruleset", "runs", "settings",
+        ];
+        release
+            .check_answers(|name| kinds.iter().any(|kind| name.starts_with(kind)))
+            .await?;
+        release.fetch_evidence().await
+    });
+}
+
 impl Release {
     /// Starts a cluster from an archive, and checks all that the archive records.
-    async fn open(world: &mut World, archive: &[u8]) -> anyhow::Result<Release> {
+    async fn open(world: &mut World, archive: &[u8], own_questions: Questions) -> anyhow::Result<Release> {
         let folder = world.folder().join("released");
         unpack(archive, &folder)?;
         let machine = world.machine("all").await?;
-        let release = Release { machine, folder };
+        let _ports = match world.isolation_support().is_real() {
+            true => None,
+            false => Some(PORTS.lock().await),
+        };
+        let release = Release {
+            machine,
+            folder,
+            own_questions,
+            _ports,
+        };
         release.start().await?;
 
         release.check_answers(|_| true).await?;
         release.fetch_evidence().await?;
-        for host in ["h1", "h2"] {
-            let config = release.path(&format!("hosts/{host}/agent.toml"));
+        for host in std::fs::read_dir(release.folder.join("hosts"))? {
+            // From b814e615 on, a host's folder is its root.
+            let host = host?.path();
+            let mut configs = ["agent.toml", "cordon/agent.toml"]
+                .map(|name| host.join(name))
+                .into_iter();
+            let config = configs.find(|file| file.exists()).expect("each host has one");
+            let config = config.to_string_lossy();
             let launch = Launch::own([AGENT_ARGUMENT, "journal", "--config", &config, "--json"]);
             let journal = release.machine.run(launch, COMMAND_MAX).await?;
             assert_eq!(journal.exit.code, Some(0), "{}", journal.stderr);
-            assert!(journal.stdout.contains("scan"), "{}", journal.stdout);
+            let has_step = ["scan", "check"].iter().any(|step| journal.stdout.contains(step));
+            assert!(has_step, "{}", journal.stdout);
         }
 
         // It is a cluster that works, not only one that can be read.
@@ -116,14 +209,19 @@ impl Release {
     async fn check_answers(&self, is_wanted: impl Fn(&str) -> bool) -> anyhow::Result<()> {
         for (name, arguments) in self.questions()?.iter().filter(|(name, _)| is_wanted(name)) {
             let arguments: Vec<&str> = arguments.iter().map(String::as_str).collect();
-            let expected = serde_json::from_slice(&std::fs::read(self.expected(name))?)?;
+            let expected: Value = serde_json::from_slice(&std::fs::read(self.expected(name))?)?;
             let mut shown = self.ask(&arguments).await?;
-            // Of some answers, only a part is recorded.
-            let shown = match name.as_str() {
-                "events" => shown["events"].take(),
-                "audit-head" => shown[0].take(),
-                _ => shown,
-            };
+            // Some answers were recorded in part, or in another order.
+            match (name.as_str(), &mut shown) {
+                ("events", _) if expected.is_array() => shown = shown["events"].take(),
+                ("audit-head", _) => shown = shown[0].take(),
+                ("alerts", Value::Array(all)) => all.reverse(),
+                ("incidents", Value::Array(all)) => all.sort_by_key(|incident| incident["id"].to_string()),
+                // A schedule may have started newer runs since.
+                ("runs", Value::Array(all)) => all.retain(|run| run["playbook"] != "regular-check"),
+                _ if expected.get("rows").is_some() => shown["rows"] = shown["story"]["rows"].take(),
+                _ => {}
+            }
             assert_shows(name, &expected, &shown);
         }
         Ok(())
@@ -221,7 +319,9 @@ impl Release {
         let mut questions = Vec::new();
         for file in std::fs::read_dir(self.folder.join("expected"))? {
             let name = file?.file_name().to_string_lossy().into_owned();
+            let own = self.own_questions.iter().find(|(known, _)| *known == name);
             let command = match name.as_str() {
+                _ if let Some((_, command)) = own => command,
                 "active" => "active",
                 "agents" => "agent list",
                 "allowlist" => "allowlist list",
@@ -289,8 +389,10 @@ impl Release {
         let config = config.to_string_lossy();
         let launch = Launch::own([&["-o", "json"], arguments].concat()).with_env("CORDON_CONFIG", config);
         let output = self.machine.run(launch, COMMAND_MAX).await?;
+        // The recorded check has findings.
+        let expected_code = if arguments[0] == "check" { 9 } else { 0 };
         anyhow::ensure!(
-            output.exit.code == Some(0),
+            output.exit.code == Some(expected_code),
             "cordon {arguments:?}: {} {}",
             output.stderr,
             output.stdout
@@ -314,6 +416,7 @@ impl Release {
                 std::fs::read(self.expected(&name))?,
                 "{sha256}"
             );
+            std::fs::remove_file(copy)?;
             fetched += 1;
         }
         assert!(fetched > 0, "no evidence was recorded");
@@ -340,8 +443,17 @@ const CHANGES_WHILE_OPEN: &[&str] = &[
     "waits",
 ];
 
-/// What differs of a schedule: it has missed its times since.
-const CHANGES_IN_A_SCHEDULE: &[&str] = &["matched", "missed", "next_at_ms", "problem", "problem_at_ms"];
+/// What differs of a schedule: it has missed its times since, or caught up with them.
+const CHANGES_IN_A_SCHEDULE: &[&str] = &[
+    "fired",
+    "last_run_id",
+    "matched",
+    "missed",
+    "next_at_ms",
+    "problem",
+    "problem_at_ms",
+    "waiting",
+];
 
 #[track_caller]
 fn assert_shows(name: &str, expected: &Value, shown: &Value) {

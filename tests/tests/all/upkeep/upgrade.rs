@@ -13,13 +13,11 @@ use super::load::Load;
 use super::{json, reconfigure, status_shows};
 use crate::support::{RUN_MAX, in_world, same_state_everywhere};
 
-const PREVIOUS: u32 = FEATURE_LEVEL - 1;
-
 #[derive(Clone, Copy)]
 enum Version {
     Old,
-    /// The new version, with the level held.
-    Held,
+    /// The new version, held at this level.
+    Held(u32),
     New,
 }
 
@@ -34,6 +32,19 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
             node.ready().await?;
         }
         let (operator, mut agents) = (cluster.operator()?, Vec::new());
+        let old_level = level("the old version's level", RUN_MAX, async || {
+            let status = operator.cluster_status().await?;
+            let offers = Vec::from_iter(status.members.iter().map(|member| member.offered_level));
+            let is_reached = offers == [status.feature_level; 3];
+            Ok(is_reached
+                .then_some(status.feature_level)
+                .ok_or(format!("{status:?}")))
+        })
+        .await?;
+        assert!(
+            old_level < FEATURE_LEVEL,
+            "the old programs offer level {old_level} too"
+        );
         for id in ["host-1", "host-2"] {
             let agent = AgentProcess::prepare(&mut world, &cluster, id, "").await?;
             agent.enroll(&cluster, &operator).await?;
@@ -60,10 +71,10 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
             load.goes_on().await
         };
         let there_and_back = async {
-            replace(c1, Version::Held).await?;
+            replace(c1, Version::Held(old_level)).await?;
             replace(c2, Version::New).await?;
             replace(c3, Version::New).await?;
-            let held = format!("stays at feature level {PREVIOUS}, because c1 offers level {PREVIOUS}");
+            let held = format!("stays at feature level {old_level}, because c1 offers level {old_level}");
             status_shows(&cluster, "warnings", &[&held]).await?;
 
             // The old version reads all that the new one wrote, and leads again.
@@ -78,7 +89,7 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
         same_state_everywhere(&cluster).await?;
         assert_eq!(
             cluster.operator_at(c1)?.cluster_status().await?.feature_level,
-            PREVIOUS
+            old_level
         );
 
         let upgrade = async {
@@ -105,10 +116,11 @@ fn upgrade_goes_member_by_member_and_back_without_losing_work() {
 
         // Now there is no way back, and trying it does no harm.
         c3.stop().await?;
-        start(c3, Version::Held).await?;
+        start(c3, Version::Held(old_level)).await?;
         let exit = c3.machine.wait(c3.name(), RUN_MAX).await?;
         let log = testbed::tail(&c3.machine.log_path(c3.name()));
-        let refusal = format!("at feature level {FEATURE_LEVEL}, and this node offers only level {PREVIOUS}");
+        let refusal =
+            format!("at feature level {FEATURE_LEVEL}, and this node offers only level {old_level}");
         assert!(exit.code != Some(0) && log.contains(&refusal), "{exit}: {log}");
         start(c3, Version::New).await?;
         c3.ready().await?;
@@ -123,14 +135,25 @@ fn previous(program: &str) -> Option<PathBuf> {
 
 async fn start(node: &Node, version: Version) -> Result<()> {
     let file = node.home().join("coordinator.toml");
-    let hold = format!("[node]\nfeature_level_max = {PREVIOUS}\n");
-    std::fs::write(&file, std::fs::read_to_string(&file)?.replace(&hold, "[node]\n"))?;
+    let text = std::fs::read_to_string(&file)?;
+    let without_hold = text
+        .split_inclusive('\n')
+        .filter(|line| !line.starts_with("feature_level_max"));
+    std::fs::write(&file, String::from_iter(without_hold))?;
+    let hold = |level| {
+        reconfigure(
+            node,
+            "[node]\n",
+            &format!("[node]\nfeature_level_max = {level}\n"),
+        )
+    };
     match (version, previous("cordon-coordinator")) {
         (Version::Old, Some(program)) => {
             let launch = Launch::program(program, ["--config", &file.to_string_lossy()]);
             return Ok(node.start_with(|_| launch).await?);
         }
-        (Version::Old | Version::Held, _) => reconfigure(node, "[node]\n", &hold)?,
+        (Version::Old, None) => hold(FEATURE_LEVEL - 1)?,
+        (Version::Held(level), _) => hold(level)?,
         (Version::New, _) => {}
     }
     Ok(node.start().await?)
