@@ -67,6 +67,7 @@ impl Backtest {
             manifest_hash: Digest::of_manifest(manifest),
             note: String::new(),
             reads_coverage: manifest.reads_coverage(),
+            needs_level_4: manifest.needs_level_4(),
             triggers: manifest.triggers.clone(),
         };
         let envelope = Envelope {

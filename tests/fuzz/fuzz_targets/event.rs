@@ -50,6 +50,7 @@ policy: None,
         manifest_hash: manifest.sha256().parse().expect("a hash"),
         note: String::new(),
         reads_coverage: manifest.reads_coverage(),
+        needs_level_4: manifest.needs_level_4(),
         triggers: manifest.triggers,
     }));
     for (index, command) in (1..).zip([bootstrap, publish]) {

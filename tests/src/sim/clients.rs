@@ -460,6 +460,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
             manifest_hash: manifest.sha256().parse().expect("a SHA-256 in hex"),
             note: String::new(),
             reads_coverage: manifest.reads_coverage(),
+            needs_level_4: manifest.needs_level_4(),
             triggers: manifest.triggers,
         })));
     }

@@ -36,6 +36,7 @@ impl Operators {
             manifest_hash,
             note: asked.note.clone(),
             reads_coverage: manifest.reads_coverage(),
+            needs_level_4: manifest.needs_level_4(),
             triggers: manifest.triggers.clone(),
         };
         self.submit(

@@ -100,7 +100,7 @@ fn convert(trigger: &Trigger, waiting: &BTreeMap<&TriggerId, u32>, view: View<'_
 fn in_words(on: &TriggerOn) -> (&'static str, String) {
     let when = |when: &Option<playbook::manifest::Expression>| {
         when.as_ref()
-            .map_or(String::new(), |when| format!(" when {}", when.0))
+            .map_or(String::new(), |when| format!(" when {when}"))
     };
     match on {
         TriggerOn::Event { class, when: of } => ("event", format!("{class}{}", when(of))),
@@ -115,7 +115,7 @@ fn in_words(on: &TriggerOn) -> (&'static str, String) {
             format!(
                 "{at_least} of {class}{} with one {} within {} s",
                 when(of),
-                by.0,
+                by,
                 within_ms / 1000
             ),
         ),

@@ -10,6 +10,7 @@
 //! | 3 | the team's console and its sessions |
 //! | 3 | alarms about contained hosts; the inverses that agents report; repeats after a restart of an agent |
 //! | 4 | routes through an EDR; the platform of a host |
+//! | 4 | playbooks with named values, defaults, narrowed target sets, or lists and gaps across hosts |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -38,6 +39,8 @@ pub const SAFEKEEPING_LEVEL: u32 = 3;
 pub(crate) const MEASURES_LEVEL: u32 = 3;
 /// From this level on, the state fixes the platform of each host, and a run may have routes.
 pub(crate) const ROUTES_LEVEL: u32 = 4;
+/// From this level on, playbooks may have named values, defaults and narrowed target sets, and read across hosts.
+const LANGUAGE_LEVEL: u32 = 4;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -53,6 +56,7 @@ impl Command {
             Command::StartRun(start) => start.feature_level(),
             Command::StartChild(child) => child.start.feature_level(),
             Command::Firings(_) => STARTS_LEVEL,
+            Command::Publish(publish) if publish.needs_level_4 => LANGUAGE_LEVEL,
             Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,
             _ => FIRST_LEVEL,
         }
@@ -70,6 +74,7 @@ impl StartRun {
                 ROUTES_LEVEL
             }
             None => STARTS_LEVEL,
+            Some(manifest) if manifest.needs_level_4() => LANGUAGE_LEVEL,
             Some(_) if self.fleet_sets.is_some() => STARTS_LEVEL,
             Some(manifest) if manifest.reads_coverage() => coverage::LEVEL,
             Some(_) => FIRST_LEVEL,
@@ -109,17 +114,29 @@ mod tests {
     }
 
     #[test]
-    fn a_run_needs_level_3_only_if_it_reads_coverage() {
-        for (name, level) in [("isolate", 1), ("un-isolate", 3)] {
-            let text = playbook::library::for_level(playbook::library::find(name).unwrap(), 3);
-            let manifest = playbook::compile(text.unwrap()).unwrap().manifest;
+    fn a_run_needs_the_level_of_what_its_playbook_uses() {
+        for (more, level) in [
+            ("", 1),
+            ("outputs: {x: '${steps.a.ok.all(i, i.coverage.complete)}'}", 3),
+            ("outputs: {x: '${steps.a.missed()}'}", 4),
+            ("outputs: {x: '${steps.a.all.errors}'}", 4),
+            ("outputs: {x: '${steps.a.ok.map(i, i.target.labels)}'}", 4),
+            ("outputs: {x: '${cel.bind(n, 1, n)}'}", 4),
+            ("let: {n: 1}", 4),
+            ("defaults: {}", 4),
+        ] {
+            let text = format!(
+                "playbook: p\nversion: 1\ntargets: {{all: {{hosts: [a]}}}}\nsteps: {{a: {{do: host.info, targets: all}}}}\n{more}"
+            );
+            let manifest = playbook::compile(&text).unwrap().manifest;
             let start = serde_json::json!({
                 "run": "72000000-0000-0000-0000-000000000000", "manifest_hash": manifest.sha256(), "manifest": manifest,
                 "inputs": {}, "targets": {}, "config": {},
             });
             assert_eq!(
                 Command::StartRun(serde_json::from_value(start).unwrap()).feature_level(),
-                level
+                level,
+                "{more}"
             );
         }
     }

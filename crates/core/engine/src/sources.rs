@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use expr::eval::FieldsRead;
 use playbook::manifest::{Expression, Template};
 use serde_json::Value;
 
@@ -9,29 +10,30 @@ use serde_json::Value;
 /// literal only binds more than is needed.
 #[derive(Default)]
 pub(crate) struct Sources<'a> {
-    texts: Vec<&'a str>,
+    expressions: Vec<&'a Expression>,
 }
 
 impl<'a> Sources<'a> {
     pub fn of(expressions: impl IntoIterator<Item = &'a Expression>) -> Sources<'a> {
         Sources {
-            texts: expressions.into_iter().map(|e| e.0.as_str()).collect(),
+            expressions: expressions.into_iter().collect(),
         }
     }
 
     pub fn add(&mut self, expression: Option<&'a Expression>) {
-        self.texts.extend(expression.map(|e| e.0.as_str()));
+        self.expressions.extend(expression);
     }
 
     pub(crate) fn add_template(&mut self, template: &'a Template) {
-        self.texts
-            .extend(template.expressions().into_iter().map(|e| e.0.as_str()));
+        self.expressions.extend(template.expressions());
     }
 
     pub fn words(&self) -> impl Iterator<Item = &'a str> {
-        self.texts
-            .iter()
-            .flat_map(|text| text.split(|c: char| !c.is_ascii_alphanumeric() && c != '_'))
+        self.expressions.iter().flat_map(|&expression| {
+            expression
+                .0
+                .split(|c: char| !c.is_ascii_alphanumeric() && c != '_')
+        })
     }
 
     /// Whether any expression contains the word.
@@ -46,7 +48,7 @@ impl<'a> Sources<'a> {
 
     /// The source before each `[key]` whose key is neither a number nor plain text in quotes.
     pub(crate) fn before_computed_keys(&self) -> impl Iterator<Item = &'a str> {
-        self.texts.iter().flat_map(|&text| {
+        self.expressions.iter().flat_map(|&Expression(text)| {
             text.match_indices('[').filter_map(move |(at, _)| {
                 let before = text[..at].trim_end();
                 let is_index = before.ends_with(|c: char| c.is_ascii_alphanumeric() || "_)]}".contains(c))
@@ -68,6 +70,34 @@ impl<'a> Sources<'a> {
             }
         }
         false
+    }
+
+    /// The fields of a name that are read.
+    pub(crate) fn fields_read(&self, name: &str) -> FieldsRead {
+        FieldsRead::of(name, &self.expressions)
+    }
+
+    /// The names that are read directly beneath `steps.STEP.FIELD`, or None if that path is not read. This is exact,
+    /// because the values that it saves are costly.
+    pub(crate) fn read_beneath(&self, step: &str, field: &str) -> Option<BTreeSet<String>> {
+        let mut names = None;
+        // An expression that does not parse reads nothing; evaluating it says why.
+        for parsed in self
+            .expressions
+            .iter()
+            .filter_map(|expression| expr::eval::cached(expression).ok())
+        {
+            for path in parsed
+                .paths
+                .iter()
+                .filter(|path| path.len() > 2 && path[..3] == ["steps", step, field])
+            {
+                names
+                    .get_or_insert_with(BTreeSet::new)
+                    .extend(path.get(3).cloned());
+            }
+        }
+        names
     }
 
     /// The steps whose item of the same host is read: variables `here_NAME`.

@@ -247,7 +247,8 @@ fn literal(part: Option<&TextPart>) -> Option<&str> {
 }
 
 fn is_to_json(expression: &Expression) -> bool {
-    expression.0.trim().starts_with("toJson(") && expression.0.trim().ends_with(')')
+    let written = as_written(expression);
+    written.trim().starts_with("toJson(") && written.trim().ends_with(')')
 }
 
 #[cfg(test)]

@@ -9,6 +9,13 @@ use serde::{Deserialize, Serialize};
 #[serde(transparent)]
 pub struct Expression(pub String);
 
+/// As its author wrote it.
+impl std::fmt::Display for Expression {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str(&crate::eval::as_written(self))
+    }
+}
+
 /// A value that may contain expressions.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -50,10 +57,10 @@ impl std::fmt::Display for Template {
         match self {
             Template::Literal(serde_json::Value::String(text)) => f.write_str(text),
             Template::Literal(value) => f.write_str(&crate::canonical::canonical_json(value)),
-            Template::Expression(expression) => write!(f, "${{{}}}", expression.0),
+            Template::Expression(expression) => write!(f, "${{{expression}}}"),
             Template::Text(parts) => parts.iter().try_for_each(|part| match part {
                 TextPart::Text(text) => f.write_str(text),
-                TextPart::Expression(expression) => write!(f, "${{{}}}", expression.0),
+                TextPart::Expression(expression) => write!(f, "${{{expression}}}"),
             }),
             Template::List(items) => {
                 let items: Vec<String> = items.iter().map(ToString::to_string).collect();

@@ -7,7 +7,9 @@ use std::collections::BTreeMap;
 
 use crate::manifest::{FORMAT, FanOut, Kind, Manifest, Step, Template};
 
-/// The format for playbooks that do not read `coverage`, and check no hosts.
+/// The format for playbooks that use nothing of feature level 4.
+pub(crate) const FORMAT_COVERED: u32 = 7;
+/// The format for playbooks that also do not read `coverage`, and check no hosts.
 pub(crate) const FORMAT_NOTIFIED: u32 = 6;
 /// The format for playbooks that also have no `notify` over items.
 pub(crate) const FORMAT_COUNTED: u32 = 5;
@@ -30,6 +32,11 @@ impl Manifest {
     /// new one.
     pub fn reads_coverage(&self) -> bool {
         self.format > FORMAT_NOTIFIED
+    }
+
+    /// Whether it has named values, defaults, narrowed target sets, or expressions that read across hosts.
+    pub fn needs_level_4(&self) -> bool {
+        self.format > FORMAT_COVERED
     }
 }
 
@@ -98,7 +105,8 @@ fn format_of(step: &Step) -> u32 {
     let in_groups = strategy.has_groups();
     match &step.kind {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
-        Kind::Do { action, with } if level_of(action, with) > 1 => FORMAT,
+        Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT,
+        Kind::Do { action, with } if level_of(action, with) > 1 => FORMAT_COVERED,
         Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
         _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {
             FORMAT_COUNTED

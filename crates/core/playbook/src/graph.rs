@@ -118,7 +118,10 @@ fn lines(step: &Step) -> Vec<String> {
     }
     match &step.over {
         FanOut::Once => {}
-        FanOut::Targets(set) => lines.push(format!("on {set}")),
+        FanOut::Targets(set) => lines.push(match &step.narrowing {
+            Some(narrowed) => format!("on {}, within {set}", narrowed.name),
+            None => format!("on {set}"),
+        }),
         FanOut::ForEach { list, name, host, .. } => {
             let within = host
                 .as_ref()

@@ -23,11 +23,11 @@ pub use self::kind::{Field, Kind, Rule, ScoreRule, impact_of};
 pub use self::limits::{Concurrency, Limits, Lock, OnConflict, OnLocked};
 pub use self::step::{Compensate, FanOut, ItemHost, Need, NeedState, OnFailure, Probe, Step};
 pub use self::strategy::{Retry, Strategy, Timeout, Wave};
-pub use self::targets::{TargetSet, TargetSource};
+pub use self::targets::{Narrowing, TargetSet, TargetSource};
 pub use self::trigger::{Dedupe, Trigger, TriggerOn};
 
 /// The newest version of this format. A reader refuses a manifest with a greater one.
-pub const FORMAT: u32 = 7;
+pub const FORMAT: u32 = 8;
 
 /// The most steps of one run, `finally` included.
 pub const STEPS_MAX: usize = 1_000;
@@ -54,6 +54,10 @@ pub struct Manifest {
     pub limits: Limits,
     /// Named sets of hosts, resolved when the run is planned, then frozen.
     pub targets: BTreeMap<String, TargetSet>,
+    /// The values of `let`, in order, for expressions that are tried on a run later. A run does not read them, because
+    /// each of its expressions contains those that it needs.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub named: Vec<(String, Expression)>,
     /// The steps in source order. `needs` and task keys refer to positions in this list. The numbers of `finally`
     /// continue after it.
     pub steps: Vec<Step>,

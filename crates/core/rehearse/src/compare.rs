@@ -220,6 +220,11 @@ impl Findings {
             let of_it = tasks
                 .iter()
                 .find(|task| task.agent.is_some_and(|agent| agent.as_str() == host));
+            // A host outside of a narrowed set has no task. Expressions see it as skipped, and so do tests.
+            let is_outside = of_it.is_none() && run.declared(number).narrowing.is_some();
+            if is_outside && wanted.value.status.as_deref() == Some("skipped") {
+                continue;
+            }
             self.task(wanted.place, &format!("{what} on {host}"), &wanted.value, of_it);
         }
         for wanted in &expected.items {

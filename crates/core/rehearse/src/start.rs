@@ -169,6 +169,7 @@ fn listening(mut state: State, suite: &Suite, given: &CaseSetup) -> Result<State
         manifest_hash: digest(&suite.playbook),
         note: String::new(),
         reads_coverage: suite.manifest.reads_coverage(),
+        needs_level_4: suite.manifest.needs_level_4(),
         triggers: suite.manifest.triggers.clone(),
     };
     let constants = given.config.iter().map(|(name, value)| Command::SetConstant {

@@ -269,9 +269,7 @@ impl Recorder<'_> {
             Kind::Decide { rules } => {
                 let rule =
                     engine::planner::decided_by(self.state, &self.run.id, step).and_then(|at| rules.get(at));
-                Role::Decision(
-                    rule.map(|rule| rule.when.as_ref().map_or("else".into(), |when| when.0.clone())),
-                )
+                Role::Decision(rule.map(|rule| rule.when.as_ref().map_or("else".into(), ToString::to_string)))
             }
             Kind::Ask { .. } => Role::Decision(Some("answered by a person".into())),
             Kind::Do { action, .. } if catalogue::find(action).is_some_and(keeps_incident) => {

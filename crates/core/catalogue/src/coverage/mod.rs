@@ -6,6 +6,8 @@ mod outputs;
 #[cfg(test)]
 mod tests;
 
+use std::collections::BTreeSet;
+
 use serde::Serialize;
 use serde_json::{Value, json};
 
@@ -18,6 +20,8 @@ pub const LEVEL: u32 = 3;
 
 /// The code of a task that did not finish, or has no output.
 pub const NO_ANSWER: &str = "no_answer";
+/// The code of a search that examined no file. It left nothing out, but it proves nothing either.
+pub const NOTHING_READ: &str = "nothing_read";
 /// The code of an answer that a limit ended.
 pub const TRUNCATED: &str = "truncated";
 /// The code of matches that a search found, but only counted.
@@ -42,6 +46,9 @@ pub struct Coverage {
     /// The files, processes or records that it examined. If the action does not count them: the entries of its answer.
     read: u64,
     gaps: Vec<Gap>,
+    /// A search of folders that met no file at all, perhaps because of a mistyped glob.
+    #[serde(skip)]
+    is_empty_search: bool,
 }
 
 /// Something that a task left out.
@@ -139,6 +146,12 @@ impl Coverage {
         &self.gaps
     }
 
+    /// The reasons why the task has not fully examined its host: the codes of its gaps, and [`NOTHING_READ`].
+    pub fn codes(self) -> BTreeSet<String> {
+        let nothing = self.is_empty_search.then(|| NOTHING_READ.to_owned());
+        self.gaps.into_iter().map(|gap| gap.code).chain(nothing).collect()
+    }
+
     /// Adds the gap [`TRUNCATED`] if `is_cut`, unless it is there.
     #[must_use]
     pub fn cut(self, is_cut: bool) -> Coverage {
@@ -163,6 +176,7 @@ impl Coverage {
             complete: true,
             read,
             gaps: Vec::new(),
+            is_empty_search: false,
         }
     }
 

@@ -40,7 +40,10 @@ impl Coverage {
     /// A search that read nothing keeps all its gaps: they say why, such as a mistyped root.
     pub(crate) fn of_search(self, ending: Ending) -> Coverage {
         match self.read {
-            0 => self,
+            0 => Coverage {
+                is_empty_search: true,
+                ..self
+            },
             _ => self.without_empty_places(ending),
         }
     }

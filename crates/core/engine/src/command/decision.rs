@@ -7,6 +7,7 @@ use serde::{Deserialize, Serialize};
 
 use super::TaskError;
 use crate::id::RunId;
+use crate::state::runs::chosen::ChosenHosts;
 use crate::state::runs::probes::ProbeSettings;
 use crate::state::runs::steps::{Shared, StepStatus};
 
@@ -172,7 +173,9 @@ impl Decision {
                 });
                 gated
                     + shared.as_ref().map_or(0, |shared| {
-                        96 + text(&shared.parameters) + 5 * shared.routed.len()
+                        96 + text(&shared.parameters)
+                            + shared.chosen.as_ref().map_or(0, ChosenHosts::size_bytes)
+                            + 5 * shared.routed.len()
                     })
                     + match tasks {
                         NewTasks::Hosts { .. } => 16,

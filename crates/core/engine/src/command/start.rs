@@ -152,6 +152,9 @@ pub struct Publish {
     /// The text reads `coverage`, so a leader of an older version could not compile it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub reads_coverage: bool,
+    /// The text uses parts of the language that came with feature level 4.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_level_4: bool,
 }
 
 /// How much of a cancelled run to undo.

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use playbook::manifest::{FanOut, NeedState};
 
 use crate::id::AgentId;
+use crate::planner::NO_HOSTS;
 use crate::state::runs::tasks::TaskStatus;
 use crate::state::{Run, StepStatus};
 
@@ -25,11 +26,19 @@ pub fn left_out(run: &Run, step: u16) -> Vec<LeftOut> {
     let FanOut::Targets(set) = &run.declared(step).over else {
         return Vec::new();
     };
+    let state = &run.steps[usize::from(step)];
+    let outside = state.chosen().filter(|chosen| !chosen.outside.is_empty());
+    let outside = outside.map(|chosen| LeftOut {
+        reason: format!("not in the target set {set}, which the plan froze"),
+        hosts: chosen.outside.clone(),
+    });
     let hosts = run
         .targets
         .get(set)
         .filter(|_| !run.trimmed && (run.followed(step).next().is_some() || has_failed(run, step)));
-    let Some(hosts) = hosts else { return Vec::new() };
+    let Some(hosts) = hosts else {
+        return Vec::from_iter(outside);
+    };
     let hosts = hosts.to_slice();
     let mut by_reason: BTreeMap<String, Vec<AgentId>> = BTreeMap::new();
     for host in run.hosts_without_item(step, hosts.len()) {
@@ -41,7 +50,9 @@ pub fn left_out(run: &Run, step: u16) -> Vec<LeftOut> {
         }
     }
     let all = by_reason.into_iter();
-    all.map(|(reason, hosts)| LeftOut { reason, hosts }).collect()
+    all.map(|(reason, hosts)| LeftOut { reason, hosts })
+        .chain(outside)
+        .collect()
 }
 
 fn has_failed(run: &Run, step: u16) -> bool {
@@ -51,6 +62,14 @@ fn has_failed(run: &Run, step: u16) -> bool {
 
 /// Why a step will never reach a host on which it has no task.
 fn why(run: &Run, step: u16, host: u32) -> Option<String> {
+    let state = &run.steps[usize::from(step)];
+    if state
+        .chosen()
+        .map_or(state.reason == NO_HOSTS, |chosen| !chosen.contains(host))
+    {
+        // The playbook did not mean this host.
+        return None;
+    }
     let too_late = || format!("{} failed before it began there", run.declared(step).name);
     unmet_need(run, step, host).or_else(|| has_failed(run, step).then(too_late))
 }

@@ -329,7 +329,7 @@ impl Explainer<'_> {
                     (n, Some(rule)) => format!(
                         ", though {n} of {} did not, because its rule `{}` did not hold",
                         plural(counts.total(), "task"),
-                        escape_for_terminal(&rule.0)
+                        escape_for_terminal(&rule.to_string())
                     ),
                 };
                 (format!("succeeded{when}{but}"), None)
@@ -419,7 +419,7 @@ impl Explainer<'_> {
             (Some(rule), StepStatus::Failed) => {
                 format!(
                     "its rule `{}` held: {}",
-                    escape_for_terminal(&rule.0),
+                    escape_for_terminal(&rule.to_string()),
                     said.join("; ")
                 )
             }
@@ -438,7 +438,7 @@ impl Explainer<'_> {
                 ""
             };
             let when = declared.when.as_ref().map_or(String::new(), |when| {
-                format!(" `{}`", escape_for_terminal(&when.0))
+                format!(" `{}`", escape_for_terminal(&when.to_string()))
             });
             return (format!("was skipped: its condition{when} was false{of}"), None);
         }

@@ -273,7 +273,7 @@ impl Explainer<'_> {
                 "was skipped: its condition{} was false",
                 declared.when.as_ref().map_or(String::new(), |when| format!(
                     " `{}`",
-                    escape_for_terminal(&when.0)
+                    escape_for_terminal(&when.to_string())
                 ))
             ),
             (TaskStatus::Failed, "settled") => format!(

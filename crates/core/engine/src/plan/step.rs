@@ -226,7 +226,7 @@ pub(super) fn of(
         set: set_of(declared).unwrap_or_default().to_owned(),
         tasks: None,
         each: each(&declared.over, items.as_deref()),
-        when: declared.when.as_ref().map(as_written),
+        when: condition(declared),
         parameters,
         verbatim,
         routes: Vec::new(),
@@ -290,6 +290,16 @@ pub(super) fn of(
         Kind::Decide { .. } | Kind::Score { .. } | Kind::WaitEvent { .. } => {}
     }
     step
+}
+
+/// A step's condition as written, after the one that its narrowed target set amounts to.
+fn condition(declared: &Step) -> Option<String> {
+    let narrowed = declared.narrowing.as_ref();
+    let narrowed = narrowed.map(|set| format!("the host is in {} ({})", set.name, set.hosts));
+    match (narrowed, declared.when.as_ref().map(as_written)) {
+        (Some(narrowed), Some(when)) => Some(format!("{narrowed}, and {when}")),
+        (narrowed, when) => narrowed.or(when),
+    }
 }
 
 /// The properties of each step that are part of the plan's hash.

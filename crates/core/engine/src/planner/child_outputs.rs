@@ -21,7 +21,7 @@ impl RunPlanner<'_> {
         let Some(child) = self.child_with_large_outputs(step, item) else {
             return Ok(Shared::new(&Value::Null));
         };
-        if !sources.may_read_field("output") {
+        if !self.reads_outputs(step, sources) {
             // A copy of the task may go into the log. The marker makes a later reader of the copy fail.
             let names: Vec<_> = child.manifest().outputs.keys().collect();
             return Ok(Shared::new(&json!({TRUNCATED_OUTPUTS: names})));
@@ -39,7 +39,7 @@ impl RunPlanner<'_> {
     /// Limits the memory of one scope over the tasks of a step.
     pub(super) fn limit_child_outputs(&self, step: u16, sources: &Sources<'_>) -> Result<(), String> {
         let state = &self.run.steps[usize::from(step)];
-        if !state.is_call() || !sources.may_read_field("output") {
+        if !state.is_call() || !self.reads_outputs(step, sources) {
             return Ok(());
         }
         let items = 0..state.tasks.len() as u32;
@@ -53,6 +53,13 @@ impl RunPlanner<'_> {
                  {LARGE_CHILD_OUTPUTS_MAX} such runs for one step: in their playbook, {SHORTEN}"
             )),
         }
+    }
+
+    fn reads_outputs(&self, step: u16, sources: &Sources<'_>) -> bool {
+        sources.may_read_field("output")
+            || sources
+                .read_beneath(&self.run.declared(step).name, "all")
+                .is_some()
     }
 
     /// A child run always reports an object. If its task holds none, the object was too large.

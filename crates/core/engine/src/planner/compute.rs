@@ -31,7 +31,7 @@ impl RunPlanner<'_> {
         for (number, rule) in rules.iter().enumerate() {
             if scope.test(&rule.when).map_err(|e| format!("expression: {e}"))? {
                 value += rule.add;
-                let note = rule.note.as_ref().unwrap_or(&rule.when.0);
+                let note = rule.note.clone().unwrap_or_else(|| rule.when.to_string());
                 fired.push(json!({"rule": number + 1, "add": rule.add, "note": note}));
             }
         }

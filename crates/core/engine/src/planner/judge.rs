@@ -1,6 +1,6 @@
 //! Judges reported outcomes: `expect` for successes, `retry.when` for failures.
 
-use expr::eval::{Scope, as_written, steps_taken};
+use expr::eval::{Scope, Shared, as_written, steps_taken};
 use playbook::manifest::{Expression, FanOut, Probe};
 use serde_json::Value;
 
@@ -109,7 +109,11 @@ impl RunPlanner<'_> {
         if let Some(coverage) = result.clone().map(|(_, coverage)| coverage).transpose()
             && self.run.manifest().reads_coverage()
         {
-            bind(&mut scope, "coverage", coverage);
+            bind(
+                &mut scope,
+                "coverage",
+                coverage.map(|coverage| Shared::new(&serde_json::json!(coverage))),
+            );
         }
         bind(&mut scope, "output", result.map(|(output, _)| output));
         scope.bind("error", &task.error.as_deref().map_or(Value::Null, error_value));

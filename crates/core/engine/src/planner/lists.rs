@@ -150,7 +150,7 @@ impl RunPlanner<'_> {
         item: u32,
         sources: &Sources<'_>,
         via: Option<&str>,
-    ) -> Result<(Shared, Option<Shared>), String> {
+    ) -> Result<(Shared, Option<Coverage>), String> {
         let task = self.run.task(step, item);
         let answer = task.output.as_deref().map_or(Value::Null, parsed);
         let (output, is_cut) = match &task.output {
@@ -166,13 +166,15 @@ impl RunPlanner<'_> {
                 status == TaskStatus::Succeeded || (status == TaskStatus::Judging && error.is_none());
             let ending = Ending::of(has_succeeded, error.map(|error| error.code.as_str()));
             // Expressions cannot judge the part of a list that they do not see.
-            Shared::new(&json!(Coverage::of(action.name, &answer, ending).cut(is_cut)))
+            Coverage::of(action.name, &answer, ending).cut(is_cut)
         });
         Ok((output, coverage))
     }
 
     pub(super) fn reads_coverage(&self, sources: &Sources<'_>) -> bool {
-        self.run.manifest().reads_coverage() && sources.has("coverage")
+        let manifest = self.run.manifest();
+        (manifest.reads_coverage() && sources.has("coverage"))
+            || (manifest.needs_level_4() && (sources.has("missed") || sources.has("gaps")))
     }
 
     /// An output with the long lists that `sources` read, and whether a long list lacks entries.

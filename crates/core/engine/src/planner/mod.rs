@@ -4,12 +4,14 @@
 //! [`Decision`]s, so the log records results and no expressions. A run is not planned while it has a proposal in
 //! flight; changes in between are picked up afterwards.
 
+mod across_hosts;
 mod child_outputs;
 mod compute;
 mod evaluate;
 mod gate;
 mod judge;
 mod lists;
+mod narrow;
 mod notify;
 mod open;
 mod route;
@@ -39,6 +41,8 @@ pub use undo::{ROLLBACK, UndoTask, UndoView, rolled_back, undo_plan};
 pub const RULED_OUT: &str = "its condition was false";
 /// Why a step is skipped whose `when` is false for each of its tasks.
 pub const ALL_RULED_OUT: &str = "every task's condition was false";
+/// Why a step is skipped whose narrowed target set has no hosts.
+pub const NO_HOSTS: &str = "its target set has no hosts";
 
 /// The index of the rule that matched in a finished `decide`. None: it did not succeed, or is not a `decide`.
 pub fn decided_by(state: &State, run: &RunId, step: u16) -> Option<usize> {

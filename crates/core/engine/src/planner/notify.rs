@@ -98,6 +98,7 @@ impl RunPlanner<'_> {
             attempt_ms: declared.timeout.attempt_ms.unwrap_or(NOTIFY_MS_DEFAULT),
             parameters: None,
             routed: Default::default(),
+            chosen: None,
         };
         Ok(Opening {
             shared,

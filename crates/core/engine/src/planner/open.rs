@@ -9,10 +9,10 @@ use expr::eval::{Scope, as_written, steps_taken};
 use playbook::manifest::{FanOut, Kind, Step, Template};
 use serde_json::{Map, Value};
 
-use super::RULED_OUT;
 use super::notify::Message;
 use super::run::{Needs, RunPlanner};
 use super::task_action::TaskWork;
+use super::{NO_HOSTS, RULED_OUT};
 use crate::command::{Decision, Gated, InitialOutcome, NewTask, NewTasks, TaskError};
 use crate::id::AgentId;
 use crate::limits::{
@@ -20,6 +20,7 @@ use crate::limits::{
 };
 use crate::lists::large_bytes;
 use crate::sources::{Sources, parsed};
+use crate::state::runs::chosen::ChosenHosts;
 use crate::state::runs::steps::Shared;
 use crate::state::runs::tasks::Task;
 use crate::state::{State, StepStatus};
@@ -78,7 +79,13 @@ impl RunPlanner<'_> {
             }
             Kind::Do { .. } | Kind::Playbook { .. } | Kind::Notify { .. } => {
                 match self.opening_of(step, declared, 0) {
-                    Ok(opening) if opening.shared.total == 0 => self.close(step, StepStatus::Succeeded, ""),
+                    Ok(Opening {
+                        shared: Shared { total: 0, chosen, .. },
+                        ..
+                    }) if chosen.as_ref().is_none_or(|chosen| chosen.outside.is_empty()) => match chosen {
+                        Some(_) => self.close(step, StepStatus::Skipped, NO_HOSTS),
+                        None => self.close(step, StepStatus::Succeeded, ""),
+                    },
                     Ok(opening) => {
                         self.push_tasks(step, 0, opening);
                         self.set_running(step);
@@ -97,6 +104,24 @@ impl RunPlanner<'_> {
                 false
             }
         }
+    }
+
+    /// Whether the step would end at once, because it has no tasks or all of them are skipped.
+    pub(super) fn has_nothing_to_do(&self, step: u16) -> bool {
+        let declared = self.run.declared(step);
+        if !declared.picks_tasks() && !matches!(declared.over, FanOut::ForEach { .. }) {
+            return false;
+        }
+        let Ok(Opening { shared, tasks, .. }) = self.opening_of(step, declared, 0) else {
+            return false;
+        };
+        let count = match declared.follows() {
+            true => self.pending_hosts(step, &[], shared.chosen.as_ref()).len(),
+            false => shared.total as usize,
+        };
+        let is_skipped = |task: &NewTask| task.born == Some(InitialOutcome::Skipped);
+        count == 0
+            || matches!(tasks, NewTasks::Each(tasks) if tasks.len() == count && tasks.iter().all(is_skipped))
     }
 
     /// Opens a step's next group of tasks, or tasks whose proposal was lost. Their inputs are evaluated again. Only
@@ -175,9 +200,15 @@ impl RunPlanner<'_> {
             }
             items => (Vec::new(), items),
         };
+        let (state, chosen) = (&self.run.steps[usize::from(step)], self.choose_hosts(step)?);
+        let is_chosen = |host: u32| chosen.as_ref().is_none_or(|chosen| chosen.contains(host));
+        let pending = || self.pending_hosts(step, hosts, chosen.as_ref());
         let total = match &items {
             Items::Once => 1,
-            Items::Hosts => hosts.len(),
+            // A host keeps its task, even if it has left the set after a retry.
+            Items::Hosts => chosen.as_ref().map_or(hosts.len(), |chosen| {
+                chosen.count() + state.tasks.iter().filter(|task| !is_chosen(task.host)).count()
+            }),
             Items::Values(values) => self.kept(step, from) + gone.len() + values.len(),
         };
         if total > STEP_TASKS_MAX {
@@ -208,8 +239,12 @@ impl RunPlanner<'_> {
             attempt_ms: declared.timeout.attempt_ms.unwrap_or_else(|| work.attempt_ms()),
             parameters: same,
             routed: BTreeSet::new(),
+            chosen: chosen.clone(),
         };
-        let groups = self.run.groups(step, shared.total);
+        let mut groups = self.run.groups(step, shared.total);
+        if declared.follows_together() && self.run.has_all_hosts(step) {
+            groups.total -= state.free.iter().filter(|host| !is_chosen(**host)).count() as u32;
+        }
         let own = own.then_some(&render as Render<'_>);
         let on_host = |host| self.new_task(declared, &scope, &sources, own, (hosts, host, None));
         let tasks = match items {
@@ -217,12 +252,12 @@ impl RunPlanner<'_> {
             Items::Once if own.is_some() => NewTasks::Each(vec![on_host(0)]),
             Items::Once => NewTasks::Hosts { count: 1 },
             Items::Hosts if declared.follows() => {
-                let ready = self.hosts_with_lists(step, &sources, self.pending_hosts(step, hosts));
+                let ready = self.hosts_with_lists(step, &sources, pending());
                 let tasks = groups.fill(ready.into_iter().map(on_host));
                 NewTasks::Each(take_within_budget(tasks, total)?)
             }
             Items::Hosts
-                if own.is_none() && self.pending_hosts(step, hosts).into_iter().eq(from..shared.total) =>
+                if own.is_none() && from < shared.total && pending().into_iter().eq(from..shared.total) =>
             {
                 NewTasks::Hosts {
                     count: groups.free_slots(),
@@ -231,9 +266,8 @@ impl RunPlanner<'_> {
             Items::Hosts => {
                 // Previously skipped tasks come first. They are skipped again if the step's needs can no longer be met.
                 let never = matches!(self.needs(step), Needs::Never(_));
-                let state = &self.run.steps[usize::from(step)];
                 let anew = state.anew.iter().map(|&item| state.tasks[item as usize].host);
-                let anew = anew.map(|host| match never {
+                let anew = anew.map(|host| match never || !is_chosen(host) {
                     true => NewTask {
                         host,
                         item: None,
@@ -242,7 +276,7 @@ impl RunPlanner<'_> {
                     },
                     false => on_host(host),
                 });
-                let to_come = self.pending_hosts(step, hosts).into_iter().map(on_host);
+                let to_come = pending().into_iter().map(on_host);
                 let tasks = groups.fill(anew.chain(to_come));
                 NewTasks::Each(take_within_budget(tasks, total)?)
             }
@@ -292,7 +326,7 @@ impl RunPlanner<'_> {
 
     /// The eligible hosts that have no task yet, in rollout order. In a staged rollout critical hosts come last, so
     /// that the action is tried elsewhere first.
-    fn pending_hosts(&self, step: u16, hosts: &[AgentId]) -> Vec<u32> {
+    fn pending_hosts(&self, step: u16, hosts: &[AgentId], chosen: Option<&ChosenHosts>) -> Vec<u32> {
         let (state, declared) = (&self.run.steps[usize::from(step)], self.run.declared(step));
         let mut to_come: Vec<u32> = match declared.follows() {
             true => state.free.iter().copied().collect(),
@@ -302,6 +336,7 @@ impl RunPlanner<'_> {
                 all.filter(|host| !have_one.contains(host)).collect()
             }
         };
+        to_come.retain(|&host| chosen.is_none_or(|chosen| chosen.contains(host)));
         if declared.strategy.has_groups() {
             let is_critical = |host: &u32| {
                 let agent = hosts.get(*host as usize).and_then(|id| self.state.agent(id));
@@ -481,15 +516,15 @@ impl RunPlanner<'_> {
     fn push_tasks(&mut self, step: u16, from: u32, mut opening: Opening) {
         self.route(step, from, &mut opening);
         let run = self.run.id;
-        let known = self.run.steps[usize::from(step)]
-            .shared
-            .as_ref()
-            .filter(|_| from > 0);
+        // A step over a narrowed set can be open before its first host has arrived.
+        let known = self.run.steps[usize::from(step)].shared.as_ref();
+        let known = known.filter(|known| from > 0 || known.chosen.is_some());
         let total = known.map(|shared| shared.total);
         // The first batch fixed the shared parameters, but an operator's retry may have changed their values since.
         let other = opening.shared.parameters.clone();
         let other = other.filter(|new| known.is_some_and(|known| known.parameters.as_ref() != Some(new)));
-        let mut shared = Some(opening.shared).filter(|shared| total != Some(shared.total));
+        let chooses_again = self.run.steps[usize::from(step)].must_choose_again();
+        let mut shared = Some(opening.shared).filter(|shared| total != Some(shared.total) || chooses_again);
         let gated = opening.gated;
         let mut push = |from: u32, count: u32, tasks: NewTasks| {
             let gated = gated.as_ref().map(|gated| gated.part(from, from + count));

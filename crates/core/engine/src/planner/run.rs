@@ -148,6 +148,17 @@ impl<'a> RunPlanner<'a> {
         self.statuses[usize::from(step)]
     }
 
+    /// Why a step ended, including this pass's decisions.
+    pub(super) fn reason(&self, step: u16) -> &str {
+        let decided = self.decisions.iter().find_map(|decision| match decision {
+            Decision::Close {
+                step: closed, reason, ..
+            } if *closed == step => Some(reason),
+            _ => None,
+        });
+        decided.unwrap_or(&self.run.steps[usize::from(step)].reason)
+    }
+
     /// Looks at every step once; true: one ended, so that others may be ready.
     fn pass(&mut self) -> bool {
         self.find_open_before();
@@ -234,6 +245,9 @@ impl<'a> RunPlanner<'a> {
                 if self.is_ruled_out(step) {
                     return true;
                 }
+                if self.has_nothing_to_do(step) {
+                    return self.begin(step);
+                }
                 self.decisions.push(Decision::Delay {
                     run: self.run.id,
                     step,
@@ -258,7 +272,10 @@ impl<'a> RunPlanner<'a> {
         } else if by_host && declared.strategy.barrier && !self.run.has_all_hosts(step) {
             all = Needs::Open;
         }
-        if self.has_reopened_predecessor(step) {
+        // After a retry, the results that narrow the step's set may still change.
+        if self.has_reopened_predecessor(step)
+            || (declared.narrowing.is_some() && !self.run.predecessors_ended(step))
+        {
             all = Needs::Open;
         }
         for need in declared.needs.iter().filter(|need| !(by_host && need.by_host)) {
@@ -328,7 +345,7 @@ impl<'a> RunPlanner<'a> {
         let waits = match in_groups {
             true => self.run.groups_of(step).is_between(),
             false => state.free.is_empty() || barrier || self.is_about_to_fail(step),
-        };
+        } || (state.must_choose_again() && !self.run.predecessors_ended(step));
         let open_more = |plan: &mut Self| {
             plan.open_more(step, opened);
             false

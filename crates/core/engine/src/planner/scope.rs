@@ -22,8 +22,12 @@ impl RunPlanner<'_> {
     pub(super) fn scope(&self, sources: &Sources<'_>) -> Scope<'static> {
         let mut scope = Scope::new();
         let run = self.run;
+        if run.manifest().needs_level_4() {
+            scope.label_results();
+        }
         if sources.has("inputs") {
-            scope.bind("inputs", &run.inputs);
+            // A list of 10,000 hosts must not be converted for each answer that is compared with a threshold.
+            scope.bind_shared("inputs", &sources.fields_read("inputs").convert(&run.inputs));
         }
         if sources.has("config") {
             scope.bind("config", &run.config);
@@ -122,10 +126,16 @@ impl RunPlanner<'_> {
         if self.run.manifest().reads_coverage() && matches!(declared.over, FanOut::Once) {
             let result = once.map(|_| self.result_value(step, 0, sources, Some(&declared.name)));
             let coverage = result.transpose()?.and_then(|(_, coverage)| coverage);
-            all = all.with(
-                "coverage",
-                coverage.unwrap_or_else(|| Shared::new(&json!(Coverage::unanswered()))),
-            );
+            let coverage = coverage.unwrap_or_else(Coverage::unanswered);
+            all = all.with("coverage", Shared::new(&json!(coverage)));
+        }
+        if self.run.manifest().needs_level_4() {
+            if let Some(names) = sources.read_beneath(&declared.name, "all") {
+                all = all.with("all", self.joined_lists(step, &names, sources)?);
+            }
+            if sources.read_beneath(&declared.name, "gaps").is_some() {
+                all = all.with("gaps", self.gaps(step, sources)?);
+            }
         }
         for (name, _, list) in lists {
             all = all.with(
@@ -142,7 +152,11 @@ impl RunPlanner<'_> {
         let (status, error) = self.task_result(step, item);
         let mut value = Map::new();
         if let Some(agent) = self.run.agent_of(step, item) {
-            value.insert("target".into(), json!({"id": agent}));
+            let mut target = json!({"id": agent});
+            if self.run.manifest().needs_level_4() && sources.has("labels") {
+                target["labels"] = self.labels_of(agent);
+            }
+            value.insert("target".into(), target);
         }
         value.insert("status".into(), status.as_str().into());
         value.insert("error".into(), error.map_or(Value::Null, error_value));
@@ -162,7 +176,7 @@ impl RunPlanner<'_> {
         }
         let (output, coverage) = result?;
         if let Some(coverage) = coverage {
-            value = value.with("coverage", coverage);
+            value = value.with("coverage", Shared::new(&json!(coverage)));
         }
         Ok(value.with("output", output))
     }
@@ -180,6 +194,12 @@ impl RunPlanner<'_> {
             let value = there.unwrap_or_else(|| Ok(Shared::new(&here_skipped(self.run.manifest(), agent))));
             bind(scope, &format!("here_{name}"), value);
         }
+    }
+
+    pub(super) fn labels_of(&self, host: &AgentId) -> Value {
+        self.state
+            .agent(host)
+            .map_or_else(|| json!({}), |agent| json!(agent.labels))
     }
 
     pub(super) fn target_value(&self, id: &AgentId, sources: &Sources<'_>) -> Value {

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use catalogue::schema::{LISTING_LENGTH_MAX, is_condition};
 use catalogue::{Action, Impact};
-use expr::eval::{EvalError, Scope};
+use expr::eval::{EntryParameter, EvalError, Scope};
 use playbook::manifest::{Kind, Template};
 use serde_json::Value;
 
@@ -92,6 +92,9 @@ impl TaskWork {
         match &action.parameters_schema()["properties"][parameter] {
             schema if schema["pattern"] == catalogue::REQUEST_PATH_PATTERN => scope.render_path(template),
             schema if is_condition(schema) => scope.render_condition(template),
+            schema if let Some(entries) = EntryParameter::of(schema) => {
+                scope.render_entries(template, entries)
+            }
             _ => scope.render(template),
         }
     }

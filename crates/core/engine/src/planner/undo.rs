@@ -464,6 +464,7 @@ impl RunPlanner<'_> {
             attempt_ms: TaskWork::Action(action).attempt_ms(),
             parameters: None,
             routed: BTreeSet::new(),
+            chosen: None,
         };
         let parameters = self.all_parameters(of, &items, &with, PASS_EVAL_STEPS_MAX);
         // The next planning pass opens the rest.
@@ -531,6 +532,7 @@ impl RunPlanner<'_> {
                 attempt_ms: CHILD_MS_DEFAULT,
                 parameters: None,
                 routed: BTreeSet::new(),
+                chosen: None,
             },
             tasks: NewTasks::Each(tasks),
             gated,

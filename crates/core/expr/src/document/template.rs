@@ -243,6 +243,11 @@ pub trait ReadTemplates: ReadFields {
                 return None;
             }
         };
+        if source.contains(eval::ADDED) {
+            let message = format!("the comment `{}` is reserved", eval::ADDED.trim());
+            self.problem("E0205", place, message, "remove it");
+            return None;
+        }
         if let Some(name) = parsed.names.iter().find(|name| name.starts_with(HERE_PREFIX)) {
             self.problem(
                 "E0205",

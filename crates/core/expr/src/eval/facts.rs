@@ -137,7 +137,7 @@ fn chooses_hosts(node: &IdedExpr) -> bool {
     paths(node, &mut |path| match path {
         [target, id] if target == "target" && id == "id" => of_host = true,
         [steps, _, gave, ..] if steps == "steps" => {
-            of_steps |= ["ok", "items", "failed", "unknown"].contains(&gave.as_str())
+            of_steps |= ["ok", "items", "failed", "unknown", "all"].contains(&gave.as_str())
                 || (gave == "output" && path.len() > 3);
         }
         _ => {}

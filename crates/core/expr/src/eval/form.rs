@@ -317,15 +317,32 @@ impl<'s> Form<'_, 's> {
                 | "startsWith",
                 _,
             ) => of_type("boolean"),
-            ("join" | "lowerAscii" | "string" | "trim" | "upperAscii", _) => of_type("string"),
+            ("join" | "lowerAscii" | "string" | "toText" | "trim" | "upperAscii", _) => of_type("string"),
             (
                 "base64" | "base64url" | "replace" | "sha256" | "substring" | "toJson" | "truncate"
                 | "urlEncode",
                 _,
             ) => of_type("string"),
-            ("chunks", _) => of_type("array"),
+            ("chunks" | "paths", _) => of_type("array"),
+            ("pick", [_, names]) => {
+                if let Expr::List(names) = &names.expr {
+                    for name in &names.elements {
+                        if let Expr::Literal(LiteralValue::String(name)) = &name.expr {
+                            self.followed(items_of(&first()), &["entry".to_owned(), name.inner().to_owned()]);
+                        }
+                    }
+                }
+                of_type("array")
+            }
+            ("groupBy", _) => {
+                let or_any = |schema: Schema<'s>| schema.map_or_else(|| json!({}), Cow::into_owned);
+                let fields =
+                    json!({"key": or_any(given.get(1).and_then(items_of)), "items": or_any(first())});
+                let group = json!({"type": "object", "properties": fields, "additionalProperties": false});
+                Some(Cow::Owned(list_of(group)))
+            }
             ("merge", _) => of_type("object"),
-            ("distinct" | "sort" | "take", _) => first().or_else(|| of_type("array")),
+            ("distinct" | "except" | "sort" | "take", _) => first().or_else(|| of_type("array")),
             ("flatten", _) => {
                 let items = given.first().and_then(items_of);
                 match items.as_deref().and_then(types) {
@@ -336,7 +353,7 @@ impl<'s> Form<'_, 's> {
                 }
             }
             ("min" | "max", _) => given.first().and_then(items_of),
-            ("split", _) => Some(Cow::Owned(list_of(json!({"type": "string"})))),
+            ("hosts" | "missed" | "split", _) => Some(Cow::Owned(list_of(json!({"type": "string"})))),
             ("int" | "size" | "unixMillis", _) => of_type("integer"),
             (name, _) if super::time::is_accessor(name) => of_type("integer"),
             ("double", _) => of_type("number"),

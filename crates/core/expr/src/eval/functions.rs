@@ -9,11 +9,11 @@ use jiff::{SignedDuration, Timestamp};
 use regex::Regex;
 use values::Kind;
 
-use super::lists::{join, of_list, take};
+use super::lists::{except, group_by, join, of_list, take};
 use super::meter::{Fault, Meter};
 use super::signatures::usage;
 use super::value::Cel;
-use super::{convert, time};
+use super::{convert, entries, time};
 
 pub(crate) const MAP_ITERATED: &str =
     "cannot iterate over a map: its order is undefined; iterate over a list, or look up a key";
@@ -67,6 +67,14 @@ pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Re
         ("distinct" | "sort" | "flatten" | "min" | "max", Cel::List(items), None) => {
             of_list(name, items, meter)
         }
+        ("except", Cel::List(items), Some(Cel::List(others))) => except(items, others, meter),
+        ("groupBy", Cel::List(items), Some(Cel::List(keys))) => group_by(items, keys, meter),
+        ("hosts", Cel::List(items), None) => entries::hosts(items, meter),
+        ("paths", Cel::List(items), None) => entries::paths(items, meter),
+        ("pick", Cel::List(items), Some(Cel::List(names))) => entries::pick(items, names, meter),
+        ("missed", Cel::List(steps), None) => entries::missed(steps, &[], meter),
+        ("missed", Cel::List(steps), Some(Cel::List(accepted))) => entries::missed(steps, accepted, meter),
+        ("toText", _, None) => meter.text(crate::embedded::readable(first.to_json().map_err(Fault::Limit)?)),
         ("string", _, None) => string(&first, meter).ok_or_else(|| wrong(&first))?,
         ("int", _, None) => int(&first).ok_or_else(|| wrong(&first))?,
         ("double", Cel::Int(i), None) => Ok(Cel::Float(*i as f64)),

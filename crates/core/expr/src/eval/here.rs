@@ -15,19 +15,19 @@ pub fn here_variables(expression: &Expression) -> Vec<String> {
     names.into_iter().collect()
 }
 
-/// The expression as its author wrote it, for people: `steps.NAME.here` again.
+/// The expression as its author wrote it, for people: with `steps.NAME.here` again, and without the definitions of named
+/// values.
 pub fn as_written(expression: &Expression) -> String {
-    here_variables(expression)
-        .iter()
-        .fold(expression.0.clone(), |source, step| {
-            let variable = format!(r"\b{PREFIX}{step}\b");
-            match regex::Regex::new(&variable) {
-                Ok(pattern) => pattern
-                    .replace_all(&source, format!("steps.{step}.here"))
-                    .into_owned(),
-                Err(_) => source,
-            }
-        })
+    let source = super::named::without_definitions(&expression.0).unwrap_or_else(|| expression.0.clone());
+    here_variables(expression).iter().fold(source, |source, step| {
+        let variable = format!(r"\b{PREFIX}{step}\b");
+        match regex::Regex::new(&variable) {
+            Ok(pattern) => pattern
+                .replace_all(&source, format!("steps.{step}.here"))
+                .into_owned(),
+            Err(_) => source,
+        }
+    })
 }
 
 fn collect(expression: &Expression, names: &mut BTreeSet<String>) {

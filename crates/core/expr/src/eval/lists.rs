@@ -1,6 +1,6 @@
 //! The functions on lists.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use super::meter::{Fault, Meter};
@@ -108,27 +108,72 @@ pub(super) fn of_list(name: &str, items: &[Cel], meter: &mut Meter) -> Result<Ce
     }
 }
 
-fn distinct(items: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
-    let mut texts = BTreeSet::new();
-    let mut others: BTreeMap<u64, Vec<&Cel>> = BTreeMap::new();
-    let mut kept = Vec::new();
+pub(super) fn distinct(items: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
+    let (mut seen, mut kept) = (Numbering::default(), Vec::new());
     for item in items {
-        let is_new = match item {
-            Cel::Text(text) => texts.insert(text),
-            _ => {
-                let alike = others.entry(fingerprint(item, meter)?).or_default();
-                let mut steps = 0;
-                let is_new = !alike.iter().any(|other| other.equals(item, &mut steps));
-                meter.steps(steps)?;
-                alike.extend(is_new.then_some(item));
-                is_new
-            }
-        };
-        if is_new {
+        if seen.number(item, meter)? == kept.len() {
             kept.push(item.clone());
         }
     }
     meter.list(kept)
+}
+
+/// The items that are not among `others`, in linear time.
+pub(super) fn except(items: &[Cel], others: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
+    meter.steps((items.len() + others.len()) as u64)?;
+    let (mut seen, mut kept) = (Numbering::default(), Vec::new());
+    for other in others {
+        seen.number(other, meter)?;
+    }
+    let excluded = seen.count;
+    for item in items {
+        if seen.number(item, meter)? >= excluded {
+            kept.push(item.clone());
+        }
+    }
+    meter.list(kept)
+}
+
+/// One `{key, items}` for each key, in the order in which the keys first appear. `keys` has the key of each item.
+pub(super) fn group_by(items: &[Cel], keys: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
+    let (mut seen, mut groups) = (Numbering::default(), Vec::<(&Cel, Vec<Cel>)>::new());
+    for (item, key) in items.iter().zip(keys) {
+        match groups.get_mut(seen.number(key, meter)?) {
+            Some((_, group)) => group.push(item.clone()),
+            None => groups.push((key, vec![item.clone()])),
+        }
+    }
+    meter.items((items.len() + 4 * groups.len()) as u64)?;
+    let group =
+        |(key, items): (&Cel, _)| Cel::map([("key", key.clone()), ("items", Cel::list(items))].into_iter());
+    meter.list(groups.into_iter().map(group).collect())
+}
+
+/// Numbers values from 0 in the order in which they first appear. Equal values get the same number.
+#[derive(Default)]
+struct Numbering<'a> {
+    texts: BTreeMap<&'a str, usize>,
+    others: BTreeMap<u64, Vec<(&'a Cel, usize)>>,
+    count: usize,
+}
+
+impl<'a> Numbering<'a> {
+    fn number(&mut self, value: &'a Cel, meter: &mut Meter) -> Result<usize, Fault> {
+        let number = match value {
+            Cel::Text(text) => *self.texts.entry(text).or_insert(self.count),
+            _ => {
+                let alike = self.others.entry(fingerprint(value, meter)?).or_default();
+                let mut steps = 0;
+                let known = alike.iter().find(|(other, _)| other.equals(value, &mut steps));
+                let known = known.map(|(_, number)| *number);
+                meter.steps(steps)?;
+                alike.extend(known.is_none().then_some((value, self.count)));
+                known.unwrap_or(self.count)
+            }
+        };
+        self.count = self.count.max(number + 1);
+        Ok(number)
+    }
 }
 
 /// A hash that equal values share. It is the same on every machine, so the steps of `distinct` are too.

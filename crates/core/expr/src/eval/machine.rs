@@ -1,5 +1,6 @@
 //! The evaluator: a walk over the syntax tree that meters every node and every byte.
 
+mod reuse;
 mod spellings;
 mod versions;
 
@@ -12,11 +13,14 @@ use cel::common::ast::{CallExpr, ComprehensionExpr, EntryExpr, Expr, IdedExpr, L
 use super::functions::{self, MAP_ITERATED};
 use super::here::PREFIX;
 use super::meter::{Fault, Meter};
-use super::program::{Parsed, path_of};
+use super::named::without_definitions;
+use super::program::Parsed;
 use super::shape::Shape;
 use super::typed::Lookups;
 use super::value::Cel;
 use super::{STEPS_MAX, STEPS_TAKEN, Scope, Shared};
+
+pub(super) use reuse::KeptValues;
 
 /// Ends the message about a missing field. A search recognises that error by it.
 pub(super) const MISSING_FIELD_HINT: &str = "check with `has(...)` first";
@@ -44,6 +48,8 @@ pub(super) fn run_noting(
         program,
         scope,
         sought,
+        values: BTreeMap::new(),
+        frames: 0,
         lookups: Lookups::default(),
         meter: Meter::new(steps_max),
     };
@@ -58,24 +64,28 @@ pub(super) fn run_noting(
     })
 }
 
-/// The character offset of a node in the author's source.
+/// The character offset of a node in the author's source. None: it is in the definition of a named value.
 fn place(program: &Parsed, id: u64) -> Option<u32> {
     let info = program.program.source_info();
     let (start, _) = info.offset_for(id)?;
-    let characters = info.source.get(..start as usize)?.chars().count();
+    let before = info.source.get(..start as usize)?;
+    let written = without_definitions(before)?;
+    let first = before.len() - written.len();
     // `steps.NAME.here` is longer than the variable that it was compiled to.
     let longer = "steps..here".len() - PREFIX.len();
-    let before = program
+    let variables = program
         .places
         .iter()
-        .filter(|(at, path)| (*at as u32) < start && path[0].starts_with(PREFIX));
-    Some((characters + before.count() * longer) as u32)
+        .filter(|(at, path)| (first..before.len()).contains(at) && path[0].starts_with(PREFIX));
+    Some((written.chars().count() + variables.count() * longer) as u32)
 }
 
 /// A variable of a comprehension, and those around it.
 struct Frame<'a> {
     name: &'a str,
     value: Cel,
+    /// Counts the frames of one evaluation from 1.
+    number: u64,
     outer: Option<&'a Frame<'a>>,
 }
 
@@ -85,18 +95,30 @@ struct Machine<'p, 's> {
     meter: Meter,
     lookups: Lookups,
     sought: Option<&'s mut Vec<Arc<str>>>,
+    /// The last value of each reused subtree, with the number of the innermost frame that it read.
+    values: BTreeMap<u64, (u64, Cel)>,
+    /// How many frames there have been.
+    frames: u64,
 }
 
 impl<'p> Machine<'p, '_> {
     fn eval(&mut self, node: &'p IdedExpr, frame: Option<&Frame<'_>>) -> Result<Cel, Fault> {
         self.meter.steps(1)?;
+        match self.program.reused.get(&node.id) {
+            Some(reads) => self.reuse(node, reads, frame),
+            None => self.compute(node, frame),
+        }
+    }
+
+    fn compute(&mut self, node: &'p IdedExpr, frame: Option<&Frame<'_>>) -> Result<Cel, Fault> {
         match &node.expr {
             Expr::Literal(literal) => literal_value(literal).map_err(|f| f.at(node.id)),
             Expr::Ident(name) => self.variable(name, frame).map_err(|f| f.at(node.id)),
             Expr::Select(select) if select.test => self.has(&select.operand, &select.field, frame),
             Expr::Select(select) => {
                 let operand = self.eval(&select.operand, frame)?;
-                named(&select.operand, &operand, &select.field).map_err(|f| f.at(node.id))
+                self.named(&select.operand, &operand, &select.field)
+                    .map_err(|f| f.at(node.id))
             }
             Expr::List(list) => {
                 let mut items = Vec::with_capacity(list.elements.len());
@@ -141,6 +163,26 @@ impl<'p> Machine<'p, '_> {
             None => Err(Fault::error(
                 super::type_as_value(name).unwrap_or_else(|| format!("unknown name `{name}`")),
             )),
+        }
+    }
+
+    /// Reads a field. A missing label is null, because one condition covers hosts with different labels.
+    fn named(&self, node: &IdedExpr, value: &Cel, name: &str) -> Result<Cel, Fault> {
+        let is_absent = match value {
+            Cel::Map(entries) => !entries.contains_key(name),
+            value => matches!(value, Cel::Null),
+        };
+        let are_labels = || match &node.expr {
+            Expr::Select(select) if select.field == "labels" => {
+                self.scope.has_labelled_results
+                    || matches!(&select.operand.expr, Expr::Ident(host) if host == "target" || host == "agent")
+            }
+            _ => false,
+        };
+        if is_absent && are_labels() {
+            Ok(Cel::Null)
+        } else {
+            field(value, name)
         }
     }
 
@@ -297,7 +339,7 @@ impl<'p> Machine<'p, '_> {
                     return Ok(found);
                 }
                 match (&value, &index) {
-                    (Cel::Map(_) | Cel::Null, Cel::Text(key)) => named(operand, &value, key),
+                    (Cel::Map(_) | Cel::Null, Cel::Text(key)) => self.named(operand, &value, key),
                     _ => item(&value, &index),
                 }
             }
@@ -452,8 +494,10 @@ impl<'p> Machine<'p, '_> {
         part: &'p IdedExpr,
         outer: Option<&Frame<'_>>,
     ) -> Result<Cel, Fault> {
+        self.frames += 1;
         let frame = Frame {
             name: &loop_.iter_var,
+            number: self.frames,
             value: item.clone(),
             outer,
         };
@@ -534,19 +578,6 @@ fn is_unsigned(node: &IdedExpr) -> bool {
         Expr::Call(call) => call.args.len() == 2 && call.args.iter().all(is_unsigned),
         _ => false,
     }
-}
-
-/// Reads a field. A missing label is null, because one condition covers hosts with different labels.
-fn named(node: &IdedExpr, value: &Cel, name: &str) -> Result<Cel, Fault> {
-    let is_absent = match value {
-        Cel::Map(entries) => !entries.contains_key(name),
-        value => matches!(value, Cel::Null),
-    };
-    let are_labels = |path: &[String]| matches!(path, [host, labels] if labels == "labels" && (host == "target" || host == "agent"));
-    if is_absent && path_of(node).is_some_and(|(_, path)| are_labels(&path)) {
-        return Ok(Cel::Null);
-    }
-    field(value, name)
 }
 
 fn field(operand: &Cel, name: &str) -> Result<Cel, Fault> {

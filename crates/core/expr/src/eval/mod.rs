@@ -18,6 +18,7 @@
 mod aliases;
 mod condition;
 mod convert;
+mod entries;
 mod facts;
 mod fields;
 mod form;
@@ -26,7 +27,9 @@ mod here;
 mod keys;
 mod lists;
 mod machine;
+mod macros;
 mod meter;
+mod named;
 mod operands;
 mod pattern;
 mod preview;
@@ -56,12 +59,15 @@ use aliases::Host;
 pub use aliases::{HostAliases, collect_device_names, compares_devices};
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
+pub use entries::EntryParameter;
 pub use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
 pub use fields::{FieldsRead, reads_whole_names};
 pub use form::{Read, Schema, TypeError, fits, follow, form_of, in_words, list_of, missing, name_of, types};
 pub use functions::argument_error;
 pub use here::PREFIX as HERE_PREFIX;
 pub use here::{as_written, here_variables};
+use meter::{Fault, Meter};
+pub use named::{ADDED, with_definitions};
 pub use pattern::from_re2;
 pub use program::{ParseError, Parsed, Program, parse};
 pub use required::{compared_values, required_values};
@@ -140,6 +146,18 @@ impl Shared {
         self
     }
 
+    /// The items of the list in a field of this map, each as a map. An item that is no map becomes `{value}`.
+    pub fn entries(&self, field: &str) -> impl Iterator<Item = Shared> {
+        let items = match &self.0 {
+            Cel::Map(fields) if let Some(Cel::List(items)) = fields.get(field) => items.as_slice(),
+            _ => &[],
+        };
+        items.iter().map(|item| match item {
+            Cel::Map(_) => Shared(item.clone()),
+            _ => Shared::map([("value", Shared(item.clone()))]),
+        })
+    }
+
     /// This map with a short form, which replaces the map where a result contains all of it.
     #[must_use]
     pub fn with_short_form(self, short: Shared) -> Shared {
@@ -157,6 +175,8 @@ pub struct Scope<'a> {
     withheld: Vec<(String, String)>,
     aliases: Vec<Arc<HostAliases>>,
     extra_steps: u64,
+    has_labelled_results: bool,
+    kept: machine::KeptValues,
 }
 
 impl<'a> Scope<'a> {
@@ -173,6 +193,7 @@ impl<'a> Scope<'a> {
     /// Adds a name, or replaces it.
     pub fn bind_shared(&mut self, name: &str, value: &Shared) {
         self.names.insert(name.to_owned(), value.clone());
+        self.kept = machine::KeptValues::default();
     }
 
     /// Leaves a name unbound for a reason. An expression that names it and fails gives this reason.
@@ -184,6 +205,7 @@ impl<'a> Scope<'a> {
     pub fn add_aliases(&mut self, aliases: &Arc<HostAliases>) {
         self.aliases
             .extend((!aliases.is_empty()).then(|| aliases.clone()));
+        self.kept = machine::KeptValues::default();
     }
 
     /// Each `device.hostname` in the values that this scope has bound itself.
@@ -200,6 +222,11 @@ impl<'a> Scope<'a> {
         self.extra_steps = steps;
     }
 
+    /// Declares that results carry the `labels` of their hosts. A missing one is then null, as in `target.labels`.
+    pub fn label_results(&mut self) {
+        self.has_labelled_results = true;
+    }
+
     /// A scope in which everything of this one is visible and more can be bound, without copying.
     pub fn child<'b>(&'b self) -> Scope<'b> {
         Scope {
@@ -208,6 +235,8 @@ impl<'a> Scope<'a> {
             withheld: self.withheld.clone(),
             aliases: Vec::new(),
             extra_steps: self.extra_steps,
+            has_labelled_results: self.has_labelled_results,
+            kept: machine::KeptValues::default(),
         }
     }
 
@@ -241,6 +270,45 @@ impl<'a> Scope<'a> {
     /// Renders a template. A value in a text that is JSON stays a value.
     pub fn render(&self, template: &Template) -> Result<Value, EvalError> {
         render_with(template, &|expression| self.eval(expression))
+    }
+
+    /// Renders a parameter that takes the entries of results. They are reduced before the limit on a result applies,
+    /// so that a process cannot hide behind a huge command line.
+    pub fn render_entries(
+        &self,
+        template: &Template,
+        parameter: EntryParameter<'_>,
+    ) -> Result<Value, EvalError> {
+        let host = match self.find("target") {
+            Some(Shared(Cel::Map(target))) => target.get("id"),
+            _ => None,
+        };
+        let reduce = |value, meter: &mut Meter| parameter.reduce(value, host, meter);
+        render_with(template, &|expression| self.eval_then(expression, &reduce))
+    }
+
+    /// Renders a list of hosts' ids, tasks or entries as the ids of their hosts.
+    pub fn render_hosts(&self, template: &Template) -> Result<Value, EvalError> {
+        let hosts = |value, meter: &mut Meter| match value {
+            Cel::List(items) => entries::hosts(&items, meter),
+            other => Ok(other),
+        };
+        render_with(template, &|expression| self.eval_then(expression, &hosts))
+    }
+
+    /// Evaluates an expression, and converts its value under limits of its own.
+    fn eval_then(
+        &self,
+        expression: &Expression,
+        convert: &dyn Fn(Cel, &mut Meter) -> Result<Cel, Fault>,
+    ) -> Result<Value, EvalError> {
+        let converted = convert(
+            self.run(expression)?,
+            &mut Meter::new(STEPS_MAX + self.extra_steps),
+        );
+        let converted = converted.map_err(|(Fault::Error { message, .. } | Fault::Limit(message))| message);
+        let json = converted.and_then(|value| value.to_json());
+        json.map_err(|reason| failed(expression, reason))
     }
 
     /// Renders the condition of a search, in which each value stays a value.

@@ -10,7 +10,7 @@ use regex::{Regex, RegexBuilder};
 use super::aliases::ValueSource;
 use super::signatures::{self, Arity};
 use super::{BRANCHES_MAX, DEPTH_MAX, NODES_MAX, SOURCE_BYTES_MAX};
-use super::{syntax_hints, typed};
+use super::{macros, syntax_hints, typed};
 
 /// The memory that one compiled regular expression may take.
 const PATTERN_BYTES_MAX: usize = 256 * 1024;
@@ -24,6 +24,10 @@ pub struct Parsed {
     pub typed: BTreeMap<u64, typed::Operands>,
     /// The calls that may compare the host name of a device, by id.
     pub(crate) device_comparisons: BTreeMap<u64, [ValueSource; 2]>,
+    /// The subtrees that are evaluated once, however often they are used.
+    pub(crate) reused: macros::Reused,
+    /// It uses `cel.bind`, or a function that programs below feature level 4 lack.
+    pub needs_level_4: bool,
     /// Free names, without the dots.
     pub names: BTreeSet<String>,
     /// Every chain of fields on a free name, the name first.
@@ -84,7 +88,7 @@ pub fn parse(source: &str) -> Result<Parsed, ParseError> {
         ));
     }
     let parsed = std::panic::catch_unwind(|| cel::parser::Parser::default().parse_with_source_info(source));
-    let program = match parsed {
+    let mut program = match parsed {
         Ok(Ok((expression, source_info))) => Program::new(expression, source_info),
         Ok(Err(_)) if let Some((at, message)) = syntax_hints::first(source) => {
             return Err(ParseError {
@@ -111,6 +115,10 @@ pub fn parse(source: &str) -> Result<Parsed, ParseError> {
             });
         }
         Err(_) => return refused("the parser failed".to_owned()),
+    };
+    let (reused, has_bind) = match macros::expand(&mut program.expression) {
+        Ok(expanded) => expanded,
+        Err(message) => return refused(message),
     };
     let mut walk = Walk::default();
     walk.expr(program.expression(), &[]);
@@ -141,6 +149,8 @@ pub fn parse(source: &str) -> Result<Parsed, ParseError> {
         })
         .collect();
     Ok(Parsed {
+        reused,
+        needs_level_4: has_bind || walk.needs_level_4,
         patterns: walk.patterns,
         typed: walk.typed,
         device_comparisons: walk.device_comparisons,
@@ -158,38 +168,19 @@ fn name_fields(node: &mut IdedExpr, level: usize) {
     if level > DEPTH_MAX * 4 {
         return;
     }
-    let inner = |node: &mut IdedExpr| name_fields(node, level + 1);
-    match &mut node.expr {
-        Expr::Call(call) => {
-            call.target.iter_mut().for_each(|target| inner(target));
-            call.args.iter_mut().for_each(inner);
-            if let (operators::INDEX, [_, index]) = (call.func_name.as_str(), call.args.as_slice())
-                && let Expr::Literal(LiteralValue::String(name)) = &index.expr
-            {
-                let field = name.inner().to_owned();
-                node.expr = Expr::Select(SelectExpr {
-                    operand: Box::new(call.args.swap_remove(0)),
-                    field,
-                    test: false,
-                });
-            }
-        }
-        Expr::Comprehension(each) => {
-            inner(&mut each.iter_range);
-            inner(&mut each.accu_init);
-            inner(&mut each.loop_cond);
-            inner(&mut each.loop_step);
-            inner(&mut each.result);
-        }
-        Expr::List(list) => list.elements.iter_mut().for_each(inner),
-        Expr::Map(map) => map.entries.iter_mut().for_each(|entry| {
-            if let EntryExpr::MapEntry(entry) = &mut entry.expr {
-                inner(&mut entry.key);
-                inner(&mut entry.value);
-            }
-        }),
-        Expr::Select(select) => inner(&mut select.operand),
-        Expr::Struct(_) | Expr::Unspecified | Expr::Ident(_) | Expr::Literal(_) => {}
+    for child in macros::children(node) {
+        name_fields(child, level + 1);
+    }
+    if let Expr::Call(call) = &mut node.expr
+        && let (operators::INDEX, [_, index]) = (call.func_name.as_str(), call.args.as_slice())
+        && let Expr::Literal(LiteralValue::String(name)) = &index.expr
+    {
+        let field = name.inner().to_owned();
+        node.expr = Expr::Select(SelectExpr {
+            operand: Box::new(call.args.swap_remove(0)),
+            field,
+            test: false,
+        });
     }
 }
 
@@ -259,6 +250,7 @@ struct Walk {
     depth: usize,
     level: usize,
     refusal: Option<String>,
+    needs_level_4: bool,
     typed: BTreeMap<u64, typed::Operands>,
     device_comparisons: BTreeMap<u64, [ValueSource; 2]>,
     variables: Vec<(String, Vec<String>)>,
@@ -344,6 +336,7 @@ impl Walk {
                 .unwrap_or_default();
             return self.refuse(format!("there is no function `{name}`{hint}"));
         };
+        self.needs_level_4 |= signatures::LEVEL_4.contains(&name);
         let given = call.args.len() + usize::from(call.target.is_some());
         if name == "split" && given == 3 {
             return self.refuse("`split` with a limit is not supported; write `text.split(\",\")`");

@@ -62,6 +62,7 @@ const FUNCTIONS: &[Function] = &[
         &[&["duration", "string"]],
     ),
     ("endsWith", 2, 2, true, "text.endsWith(text)", &[TEXT, TEXT]),
+    ("except", 2, 2, true, "list.except(list)", &[LIST, LIST]),
     ("extract", 2, 2, true, "text.extract(\"pattern\")", &[TEXT, TEXT]),
     ("flatten", 1, 1, true, "list.flatten()", &[LIST]),
     ("fromJson", 1, 1, false, "fromJson(text)", &[TEXT]),
@@ -83,6 +84,8 @@ const FUNCTIONS: &[Function] = &[
     ("getMinutes", 1, 2, true, "timestamp.getMinutes(zone)", CLOCK),
     ("getMonth", 1, 2, true, "timestamp.getMonth(zone)", DATE),
     ("getSeconds", 1, 2, true, "timestamp.getSeconds(zone)", CLOCK),
+    ("groupBy", 2, 2, true, "list.groupBy(x, key)", &[LIST]),
+    ("hosts", 1, 1, true, "list.hosts()", &[LIST]),
     (
         "int",
         1,
@@ -97,6 +100,23 @@ const FUNCTIONS: &[Function] = &[
     ("max", 1, 1, true, "list.max()", &[LIST]),
     ("merge", 2, 2, true, "map.merge(map)", &[MAP, MAP]),
     ("min", 1, 1, true, "list.min()", &[LIST]),
+    (
+        "missed",
+        1,
+        2,
+        true,
+        "[steps.a, steps.b].missed(accepted codes)",
+        &[LIST, LIST],
+    ),
+    ("paths", 1, 1, true, "list.paths()", &[LIST]),
+    (
+        "pick",
+        2,
+        2,
+        true,
+        "list.pick([\"host\", \"path\"])",
+        &[LIST, LIST],
+    ),
     (
         "replace",
         3,
@@ -150,6 +170,7 @@ const FUNCTIONS: &[Function] = &[
         &[&["integer", "string", "timestamp"]],
     ),
     ("toJson", 1, 1, false, "toJson(value)", &[]),
+    ("toText", 1, 1, false, "toText(value)", &[]),
     ("trim", 1, 1, true, "text.trim()", &[TEXT]),
     ("truncate", 2, 2, true, "text.truncate(length)", &[TEXT, INT]),
     (
@@ -163,6 +184,9 @@ const FUNCTIONS: &[Function] = &[
     ("upperAscii", 1, 1, true, "text.upperAscii()", &[TEXT]),
     ("urlEncode", 1, 1, false, "urlEncode(text)", &[TEXT]),
 ];
+
+/// The functions that programs below feature level 4 lack.
+pub(crate) const LEVEL_4: [&str; 7] = ["except", "groupBy", "hosts", "missed", "paths", "pick", "toText"];
 
 pub(crate) fn arity(name: &str) -> Option<Arity> {
     let (_, least, most, member, ..) = FUNCTIONS.iter().find(|f| f.0 == name)?;

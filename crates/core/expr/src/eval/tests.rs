@@ -423,3 +423,86 @@ fn versions_of_packages_compare_as_their_manager_compares_them() {
         assert_eq!(scope.test(&expression(test)).ok(), expected, "{version}: {test}");
     }
 }
+
+#[test]
+fn bind_names_a_value_and_evaluates_it_only_if_needed() {
+    let scope = scope();
+    for (source, expected) in [
+        ("cel.bind(n, inputs.n + 1, n * n)", json!(16)),
+        ("cel.bind(a, 1, cel.bind(a, a + 1, a))", json!(2)),
+        ("cel.bind(x, 1 / 0, false && x > 0)", json!(false)),
+        ("cel.bind(x, 5, [1, 2].map(x, x))", json!([1, 2])),
+        (
+            "[1, 2].map(i, cel.bind(d, i * 2, [0, 1].map(j, d + j)))",
+            json!([[2, 3], [4, 5]]),
+        ),
+    ] {
+        assert_eq!(scope.eval(&expression(source)), Ok(expected), "{source}");
+    }
+    let doubling = (0..20).fold("v".to_owned(), |body, _| format!("cel.bind(v, v + v, {body})"));
+    for (source, reason) in [
+        ("[1].map(i, cel.bind(d, i, [2].map(i, d)))", "rename that item"),
+        ("cel.bind(s, steps.scan, s.here)", "whole step"),
+        ("cel.bind(1, 2, 3)", "cel.bind(name, value, expression)"),
+        (&format!("cel.bind(v, 1, {doubling})"), "exceeds"),
+    ] {
+        let error = scope.eval(&expression(source)).expect_err(source);
+        assert!(error.reason.contains(reason), "{source}: {error}");
+    }
+}
+
+#[test]
+fn bind_computes_a_value_once_for_all_items_and_all_tasks() {
+    let mut scope = Scope::new();
+    scope.bind("all", &numbers(1_000));
+    let costly = expression("cel.bind(top, all.map(n, n).max(), all.filter(n, n == top - task))");
+    let cost_of_task = |task: i64| {
+        let (mut scope, before) = (scope.child(), super::steps_taken());
+        scope.bind("task", &json!(task));
+        assert_eq!(scope.eval(&costly), Ok(json!([999 - task])));
+        super::steps_taken() - before
+    };
+    let (first, second) = (cost_of_task(0), cost_of_task(1));
+    assert!(first < 50_000 && second < first / 2, "{first}, then {second}");
+    scope.bind("all", &numbers(3));
+    let mut task = scope.child();
+    task.bind("task", &json!(0));
+    assert_eq!(
+        task.eval(&costly),
+        Ok(json!([2])),
+        "a kept value ends with what it read"
+    );
+}
+
+#[test]
+fn functions_on_entries_group_subtract_and_project() {
+    let mut scope = Scope::new();
+    let entries = json!([
+        {"host": "b", "path": "/x", "rule": "one"},
+        {"host": "a", "path": "/\\xff", "path_base64": "L/8=", "rule": "two"},
+        {"host": "b", "path": "/x", "rule": "two"},
+    ]);
+    scope.bind("found", &entries);
+    for (source, expected) in [
+        (
+            "(found + [{'target': {'id': 'c'}}, 'a']).hosts()",
+            json!(["a", "b", "c"]),
+        ),
+        (
+            "found.paths()",
+            json!(["/x", {"path": "/\\xff", "path_base64": "L/8="}]),
+        ),
+        ("found.pick(['rule', 'absent'])[0]", json!({"rule": "one"})),
+        (
+            "found.groupBy(f, f.host).map(g, [g.key, size(g.items)])",
+            json!([["b", 2], ["a", 1]]),
+        ),
+        (
+            "[1, 2, 3].groupBy(n, n % 2 == 0 ? null : [1])[1]",
+            json!({"key": null, "items": [2]}),
+        ),
+        ("[3, 1, 3, 2].except([1.0, 7])", json!([3, 3, 2])),
+    ] {
+        assert_eq!(scope.eval(&expression(source)), Ok(expected), "{source}");
+    }
+}

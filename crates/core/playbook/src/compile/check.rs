@@ -18,7 +18,7 @@ use crate::manifest::{FanOut, Kind, Manifest, NeedState, Step, TargetSource, imp
 
 /// The fields of `steps.NAME`.
 const STEP_FIELDS: &[&str] = &[
-    "status", "output", "items", "ok", "failed", "unknown", "here", "coverage",
+    "status", "output", "items", "ok", "failed", "unknown", "here", "coverage", "all", "gaps",
 ];
 
 /// Whether this is the placeholder of a step that did not compile: a `decide` without rules.
@@ -70,6 +70,7 @@ impl Compiler {
             self.repeated = false;
         }
         self.check_flow(manifest, &steps, &uses);
+        self.blame_definitions(&uses);
     }
 
     /// Reports plain text that looks like a reference, which indicates a forgotten `${...}`.
@@ -105,7 +106,8 @@ impl Compiler {
             && !manifest.targets.contains_key(name)
             && !self.is_unreadable("targets")
         {
-            let hint = nearest::hint(name, manifest.targets.keys().map(String::as_str));
+            let sets = manifest.targets.keys().chain(self.narrowed.keys());
+            let hint = nearest::hint(name, sets.map(String::as_str));
             self.problem("E0302", place, format!("there is no target set `{name}`"), hint);
         }
         let Kind::Do { action, with } = &placed.step.kind else {
@@ -274,7 +276,8 @@ impl Compiler {
     fn check_use(&mut self, manifest: &Manifest, steps: &Steps<'_>, uses: &[Use], number: usize) {
         let used = &uses[number];
         let name = match &used.at {
-            Context::From
+            Context::Definition
+            | Context::From
             | Context::Trigger
             | Context::Limits
             | Context::Targets
@@ -373,19 +376,24 @@ impl Compiler {
                 format!("`{name}` is not in scope here")
             } else if let Some(message) = expr::eval::type_as_value(name) {
                 message
+            } else if !used.named.is_empty() {
+                // The name may stand in a named value, and not in this expression.
+                format!("there is no `{name}`")
             } else {
                 format!(
                     "there is no `{name}` in `{}`",
                     shorten(&used.source, QUOTED_CHARS_MAX)
                 )
             };
-            let hint = nearest::hint(name, known.iter().copied());
-            self.problem(
-                "E0306",
-                used.place,
-                message,
-                super::habits::instead_of_name(name).unwrap_or(hint),
-            );
+            let named = self.named.iter().map(|value| value.name.as_str());
+            let hint = match used.at {
+                Context::Targets if name == "steps" => {
+                    "a set that a result narrows needs `within`, the frozen set that contains it".to_owned()
+                }
+                _ => super::habits::instead_of_name(name)
+                    .unwrap_or_else(|| nearest::hint(name, named.chain(known.iter().copied()))),
+            };
+            self.problem("E0306", used.place, message, hint);
         }
         known
     }
@@ -472,13 +480,36 @@ impl Compiler {
             let hint = "read it from the tasks of an action: `steps.NAME.items.all(i, i.coverage.complete)`";
             self.problem("E0312", used.place, message, hint);
         }
+        self.needs_level_4 |= field == "all" || field == "gaps";
+        if field == "gaps" && set_of(&other.step.over).is_none() && !is_unknown(&other.step) {
+            let message = format!("`{name}` does not run on hosts, so it cannot miss any");
+            self.problem(
+                "E0312",
+                used.place,
+                message,
+                format!("read `steps.{name}.status`"),
+            );
+        }
+        if field == "all" && other.step.over == FanOut::Once && !is_unknown(&other.step) {
+            let message = format!("`{name}` has one output, so there are no lists to join");
+            self.problem(
+                "E0312",
+                used.place,
+                message,
+                format!("read `steps.{name}.output`"),
+            );
+        } else if field == "all" && path.len() == 3 {
+            let message = format!("`steps.{name}.all` must be followed by the name of a list in the output");
+            let hint = format!("for example `steps.{name}.all.matches`; the tasks are `steps.{name}.items`");
+            self.problem("E0312", used.place, message, hint);
+        }
         if field == "output" && other.step.over != FanOut::Once {
             self.problem(
                 "E0312",
                 used.place,
                 format!("`{name}` has one output for each host or item, and none of its own"),
                 format!(
-                    "read the outputs of its tasks: `steps.{name}.ok.map(i, i.output)`, or \
+                    "read `steps.{name}.all.LIST` for the entries of all its tasks, `steps.{name}.ok` for the tasks, or \
                      `steps.{name}.here.output` in a step over the same `targets`"
                 ),
             );

@@ -1,7 +1,7 @@
 //! The fields of each construct of the language: their names for the compiler, and their schemas for editors.
 
 pub(super) use expr::document::FieldNodes as Fields;
-use serde_json::json;
+use serde_json::{Value, json};
 
 use super::schema::{
     self, IDENTIFIER, PLAYBOOK_NAME, SIZE_PATTERN, count, flag, list, named, pattern, refer, text,
@@ -25,6 +25,10 @@ pub(super) const KINDS: FieldNames = &[
 ];
 pub(super) const LOOP_STEP: FieldNames = &["loop", "needs", "when"];
 
+fn failure_reaction() -> Value {
+    json!({"anyOf": [{"enum": ["fail", "continue"]}, on_failure()]})
+}
+
 expr::constructs! {
     TOP, top, required ["playbook", "version", "steps"] {
         "playbook": "The playbook's name." => pattern(PLAYBOOK_NAME),
@@ -37,8 +41,11 @@ expr::constructs! {
         }),
         "inputs": "The inputs of a run." => named(input()),
         "limits": "Limits for the whole run." => limits(),
-        "targets": "Named sets of hosts, frozen when the run is planned."
-            => named(with_one_of(targets(), &["hosts", "select"])),
+        "targets": "Named sets of hosts. They are frozen when the run is planned, or narrowed by a result."
+            => named(json!({"if": {"required": ["within"]}, "then": narrowed(), "else": with_one_of(targets(), &["hosts", "select"])})),
+        "let": "Named values. Each is an expression, or a value with `${...}` in it, and may read those above it."
+            => named(refer("value")),
+        "defaults": "The fields that steps get unless they have their own." => defaults(),
         "steps": "The steps. Steps without `needs` start at once." => schema::steps(),
         "finally": "Steps that always run, one at a time, after all other steps. They cannot fail the run."
             => named(json!({"allOf": [refer("step"), {"properties": {"needs": false}}]})),
@@ -116,6 +123,27 @@ expr::constructs! {
         "max": "The maximum number of hosts. A plan with more is refused." => count(u32::MAX),
         "allow_empty": "Allow the set to be empty." => flag(),
     }
+    NARROWED, narrowed, required ["within", "hosts"] {
+        "within": "The frozen set that contains this one." => pattern(IDENTIFIER),
+        "hosts": "The ids of hosts, or tasks or entries of earlier steps, which stand for their hosts." => refer("value"),
+        "max": "The maximum number of hosts. A step with more fails." => count(u32::MAX),
+    }
+    DEFAULTS, defaults, required [] {
+        "on_hosts": "For steps with `do` and `targets`." => action_defaults(),
+        "on_coordinator": "For steps with `do` and without `targets`." => action_defaults(),
+        "notify": "For steps with `notify`." => message_defaults(),
+    }
+    ACTION_DEFAULTS, action_defaults, required [] {
+        "strategy": "Controls the rollout of a step's tasks." => strategy(),
+        "retry": "The retry policy for failed tasks." => retry(),
+        "timeout": "Time limits for each task." => timeout(),
+        "on_failure": "How the run reacts if a step fails." => failure_reaction(),
+    }
+    MESSAGE_DEFAULTS, message_defaults, required [] {
+        "retry": "The retry policy for failed messages." => retry(),
+        "timeout": "Time limits for each message." => timeout(),
+        "on_failure": "How the run reacts if a step fails." => failure_reaction(),
+    }
     STEP, step, required [] {
         "do": "An action of the catalogue." => schema::action_name(),
         "decide": "A list of rules. The first match sets the output. The last rule must be `else`." => schema::rules(),
@@ -138,8 +166,7 @@ expr::constructs! {
         "timeout": "Time limits for each task." => timeout(),
         "delay": "How long to wait before the first task." => refer("duration"),
         "expect": "A condition on `output`; false fails the task." => refer("condition"),
-        "on_failure": "How the run reacts if this step fails. Default: `fail`."
-            => json!({"anyOf": [{"enum": ["fail", "continue"]}, on_failure()]}),
+        "on_failure": "How the run reacts if this step fails. Default: `fail`." => failure_reaction(),
         "compensate": "The action that undoes this one. Optional if the catalogue declares an inverse."
             => refer("compensate"),
         "probe": "A read-only action and a condition on its output, which check whether an unknown task took effect."

@@ -4,6 +4,8 @@
 //! has a delay, or sets `barrier: true`. It still runs on the same hosts as it would without waiting.
 
 use super::Compiler;
+use super::bits::Bits;
+use super::cycles::needs_first;
 use super::step::{Placed, set_of};
 use super::template::{Context, Use};
 use crate::manifest::{FanOut, Kind, Step};
@@ -18,22 +20,36 @@ impl Compiler {
                 (set, has_one_task_per_host(&placed.step))
             })
             .collect();
-        for placed in steps {
-            let step = &mut placed.step;
-            let set = set_of(&step.over).map(str::to_owned);
-            let among = |name: &str| self.positions.get(name).is_some_and(|&at| sets[at].0 == set);
-            if !has_one_task_per_host(step) {
-                continue;
-            }
-            let together = needs_all_hosts(step)
-                || self.uses[placed.uses.clone()]
-                    .iter()
-                    .any(|used| reads_all(used, &step.name, among));
+        // For each step: the steps before it, and those of them that have ended on all hosts when it begins.
+        let mut earlier = vec![(Bits::default(), Bits::default()); steps.len()];
+        for at in needs_first(steps) {
+            let uses = &self.uses[steps[at].uses.clone()];
+            let step = &mut steps[at].step;
+            let (set, can_follow) = &sets[at];
+            let (mut before, mut ended) = (Bits::default(), Bits::default());
             for need in &mut step.needs {
-                let (over, per_host) = &sets[usize::from(need.step)];
-                need.by_host = *per_host && *over == set;
+                let other = usize::from(need.step);
+                need.by_host = *can_follow && sets[other] == sets[at];
+                let mut up_to_other = earlier[other].0.clone();
+                up_to_other.insert(other);
+                before.add(&up_to_other);
+                ended.add(if need.by_host {
+                    &earlier[other].1
+                } else {
+                    &up_to_other
+                });
             }
+            let waits = |used: &Use| {
+                // Other expressions keep their barriers, so that older playbooks keep their hashes.
+                let may_skip = !used.named.is_empty() || step.narrowing.is_some();
+                let is_open = |other: usize| sets[other].0 == *set && !(may_skip && ended.contains(other));
+                reads_all(used, &step.name, |name| {
+                    self.positions.get(name).copied().is_some_and(is_open)
+                })
+            };
+            let together = needs_all_hosts(step) || uses.iter().any(waits);
             step.strategy.barrier |= together && step.follows();
+            earlier[at] = (before.clone(), if step.strategy.barrier { before } else { ended });
         }
     }
 }

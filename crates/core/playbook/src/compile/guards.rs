@@ -245,7 +245,9 @@ impl<'a> Reader<'a> {
         status.push("status".to_owned());
         let is_ruled_out = |other: &'static str| is_known(&Fact::Not(status.clone(), other));
         // Which hosts were chosen, and how other steps ended there, is up to the step that named them.
-        if (is_here && is_known(&Fact::HostsChosen)) || (!is_here && self.has_succeeded(number, known)) {
+        let are_chosen =
+            is_known(&Fact::HostsChosen) || self.own.is_some_and(|own| own.step.narrowing.is_some());
+        if (is_here && are_chosen) || (!is_here && self.has_succeeded(number, known)) {
             return None;
         }
         let where_ = if is_here { " on a host" } else { "" };
@@ -351,6 +353,7 @@ impl<'a> Reader<'a> {
         }
         let has_condition = placed.step.when.is_some() && !placed.step.when_per_task;
         (has_condition && !self.are_implied(&placed.asked, known))
+            || placed.step.narrowing.is_some()
             || placed.step.needs.iter().any(|need| {
                 let other = usize::from(need.step);
                 match need.state {
@@ -359,7 +362,7 @@ impl<'a> Reader<'a> {
                         // A step counts as skipped if all its tasks were skipped.
                         !self.has_succeeded(other, known)
                             && (goes_on(needed)
-                                || needed.when_per_task
+                                || needed.picks_tasks()
                                 || self.may_be_skipped(other, known, seen))
                     }
                     NeedState::Failed => true,

@@ -27,6 +27,8 @@ pub(super) struct Steps<'a> {
     pub broken_conditions: Bits,
     /// Cache: the schema of each step's list of tasks.
     pub task_lists: Vec<OnceCell<Value>>,
+    /// Cache: the schema of each step's `all`.
+    pub joined_lists: Vec<OnceCell<Option<Value>>>,
     /// Cache: whether a condition rules out an end of a step.
     pub contradicted: RefCell<BTreeMap<Question, bool>>,
     /// Cache: the facts that a condition implies, by its use and its result.
@@ -63,6 +65,7 @@ impl<'a> Steps<'a> {
             broken_conditions: (0..steps.len()).filter(is_broken).collect(),
 
             task_lists: vec![OnceCell::new(); steps.len()],
+            joined_lists: vec![OnceCell::new(); steps.len()],
             contradicted: RefCell::default(),
             implied: RefCell::default(),
             read: RefCell::default(),

@@ -4,6 +4,7 @@ mod action;
 mod bits;
 mod check;
 mod cycles;
+mod defaults;
 mod embedded;
 mod excused;
 mod fields;
@@ -14,6 +15,8 @@ mod habits;
 mod index;
 mod kinds;
 mod looping;
+mod named;
+mod narrowed;
 mod order;
 mod policy;
 mod reach;
@@ -32,7 +35,7 @@ mod view;
 use std::collections::BTreeMap;
 
 use expr::document::{Habit, ReadFields, Source};
-use expr::yaml::Node;
+use expr::yaml::{Key, Node};
 use expr::{Place, Problem, Problems};
 
 use crate::compat;
@@ -89,6 +92,7 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
         compiler.warn_braced_names(&root);
         compiler.check(&manifest, &steps, &finally);
         compiler.secrets(&root);
+        compiler.warn_unread();
         manifest
     });
     let can_run = |found: &[Problem]| {
@@ -107,8 +111,10 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
             .found
             .extend(second.found.into_iter().filter(|problem| !problem.is_warning()));
     }
-    if let Some(manifest) = manifest.as_mut().filter(|_| compiler.reads_coverage) {
-        manifest.format = FORMAT;
+    match &mut manifest {
+        Some(manifest) if compiler.needs_level_4 => manifest.format = FORMAT,
+        Some(manifest) if compiler.reads_coverage => manifest.format = compat::FORMAT_COVERED,
+        _ => {}
     }
     compiler.found.sort_by_key(|p| (p.place, p.code));
     compiler.found.dedup();
@@ -154,6 +160,14 @@ struct Compiler {
     finally: Vec<String>,
     /// An expression reads the `coverage` of a task.
     reads_coverage: bool,
+    /// The playbook uses a part of the language that coordinators below feature level 4 lack.
+    needs_level_4: bool,
+    /// The entries of `let`, in order.
+    named: Vec<named::NamedValue>,
+    /// The target sets with `within`, by name.
+    narrowed: BTreeMap<String, narrowed::NarrowedSet>,
+    /// The fields in `defaults`, by the kind of step.
+    defaults: BTreeMap<String, Vec<(Key, Node)>>,
 }
 
 impl ReadFields for Compiler {
@@ -210,6 +224,12 @@ impl Compiler {
         let info = fields
             .get("info")
             .map_or_else(|| serde_json::json!({}), |node| self.info(node));
+        if let Some(node) = fields.get("let") {
+            self.named_values(node);
+        }
+        if let Some(node) = fields.get("defaults") {
+            self.read_defaults(node);
+        }
         let inputs = fields
             .get("inputs")
             .map(|node| self.inputs(node))
@@ -244,6 +264,7 @@ impl Compiler {
             inputs,
             limits,
             targets,
+            named: self.definitions(),
             steps: steps.iter().map(|s| s.step.clone()).collect(),
             finally: finally.iter().map(|s| s.step.clone()).collect(),
             outputs,

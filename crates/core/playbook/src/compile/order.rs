@@ -3,7 +3,7 @@
 use super::bits::Bits;
 use super::cycles::needs_first;
 use super::step::Placed;
-use crate::manifest::{Need, NeedState, OnFailure};
+use crate::manifest::{Need, NeedState, OnFailure, Step};
 
 /// The guarantees, by the position of the step.
 pub(super) struct Order {
@@ -30,8 +30,10 @@ impl Order {
             before: none(),
             sure: none(),
             here: none(),
-            partly: all().map(|step| step.when_per_task).collect(),
-            skippable: all().map(|step| step.when.is_some()).collect(),
+            partly: all().map(Step::picks_tasks).collect(),
+            skippable: all()
+                .map(|step| step.when.is_some() || step.narrowing.is_some())
+                .collect(),
         };
         loop {
             let mut changed = false;

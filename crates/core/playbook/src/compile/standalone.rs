@@ -44,6 +44,7 @@ pub fn compile_standalone(manifest: &Manifest, source: &str, for_host: bool) -> 
         source: Source::of(source),
         ..Compiler::default()
     };
+    compiler.adopt_definitions(&manifest.named, node.place);
     if compiler.expression(&node, &context, None).is_none() {
         return Err(Problems::new(compiler.found, source));
     }

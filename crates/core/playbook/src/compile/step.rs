@@ -166,16 +166,18 @@ impl Compiler {
         finally: bool,
         names: &[String],
     ) -> Option<Placed> {
-        let fields = self.fields(node, "a step", fields::STEP)?;
+        let with_defaults = self.with_defaults(node);
+        let fields = self.fields(with_defaults.as_ref().unwrap_or(node), "a step", fields::STEP)?;
         let step_place = Context::Step(name.to_owned());
         let task_place = Context::Task(name.to_owned());
-        let (over, targets, item, parallel) = self.over(&fields, &step_place, &task_place);
+        let (mut over, targets, item, parallel) = self.over(&fields, &step_place, &task_place);
         if (fields.contains_key("foreach") && item.is_none())
             || (fields.contains_key("targets") && targets.is_none())
         {
             // The error is reported. Without its items or hosts, the rest of the step cannot be judged.
             return None;
         }
+        let narrowing = self.narrow(&mut over, targets.unwrap_or(place), &step_place);
         self.item.clone_from(&item);
         let kind = self.kind(name, place, &fields, &task_place);
         if let Some(kind) = &kind {
@@ -212,7 +214,13 @@ impl Compiler {
             .get("strategy")
             .map(|n| self.strategy(n, name))
             .unwrap_or_default();
-        strategy.max_parallel = strategy.max_parallel.or(parallel);
+        let is_own = node
+            .get("strategy")
+            .is_some_and(|own| own.get("max_parallel").is_some());
+        if !is_own {
+            // That of `foreach` is the step's own too, and so goes before a default.
+            strategy.max_parallel = parallel.or(strategy.max_parallel);
+        }
         let step = Step {
             name: name.to_owned(),
             kind: kind?,
@@ -220,6 +228,7 @@ impl Compiler {
             when,
             when_per_task,
             over,
+            narrowing: narrowing.ok()?,
             strategy,
             retry: fields.get("retry").and_then(|n| self.retry(n, name)),
             timeout: fields.get("timeout").map(|n| self.timeout(n)).unwrap_or_default(),
@@ -353,12 +362,11 @@ impl Compiler {
         };
         self.identifier(&name, as_place, "an item");
         if SCOPE.contains(&name.as_str()) {
-            self.problem(
-                "E0128",
-                as_place,
-                format!("the name `{name}` is reserved"),
-                "choose another name",
-            );
+            let message = format!("the name `{name}` is reserved");
+            self.problem("E0128", as_place, message, "choose another name");
+        } else if self.named.iter().any(|value| value.name == name) {
+            let message = format!("`{name}` is already the name of a value in `let`");
+            self.problem("E0128", as_place, message, "choose another name");
         }
         let place = set.as_ref().map(|(place, _)| *place);
         let host = match (host, set) {

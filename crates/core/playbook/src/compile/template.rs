@@ -1,5 +1,7 @@
 //! Records each expression with its context, and gives it the names that the planner binds.
 
+use std::collections::BTreeSet;
+
 use expr::Place;
 use expr::document::{ExpectedType, QUOTED_CHARS_MAX, ReadFields, ReadTemplates, Source, is_spelt_as_path};
 use expr::eval::{self, HERE_PREFIX, Parsed};
@@ -12,6 +14,8 @@ use crate::manifest::{Expression, Template};
 /// The context of an expression, which decides the names in scope.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(super) enum Context {
+    /// A value of `let`. It is checked in the context of each expression that reads it.
+    Definition,
     /// `inputs.*.from`: the event or group that started the run.
     From,
     /// A trigger: the event or the group.
@@ -73,6 +77,8 @@ pub(super) struct Use {
     pub parsed: Parsed,
     /// The expression as the manifest has it.
     pub compiled: Expression,
+    /// The positions of the named values that it reads.
+    pub named: BTreeSet<usize>,
     /// Steps whose `here` it reads.
     pub here: Vec<String>,
     /// An earlier round of the loop has already reported its problems.
@@ -104,6 +110,11 @@ impl ReadTemplates for Compiler {
         at: &Context,
         wanted: Option<ExpectedType>,
     ) -> Option<Expression> {
+        if *at == Context::Definition {
+            return self
+                .parse_source(source, place)
+                .map(|_| Expression(source.to_owned()));
+        }
         self.refuse_unrolled(source, place);
         self.parse(source, place, at, wanted)
     }
@@ -159,28 +170,19 @@ impl Compiler {
         at: &Context,
         wanted: Option<ExpectedType>,
     ) -> Option<Expression> {
-        let parsed = self.parse_source(source, place)?;
+        let mut parsed = self.parse_source(source, place)?;
         let written = source.to_owned();
+        let (mut source, named) = self.with_definitions(source, &parsed)?;
+        if !named.is_empty() {
+            self.refuse_unrolled(&source, place);
+            parsed = self.parse_again(&source, &written, place, "with the named values that it reads")?;
+        }
         let respelled = self.respelled.remove(&self.uses.len());
-        let (source, parsed) = match respelled.or_else(|| self.round.rewrite(source, &parsed)) {
-            None => (source.to_owned(), parsed),
-            Some(source) => match eval::parse(&source) {
-                Ok(parsed) => (source, parsed),
-                Err(error) => {
-                    self.problem(
-                        "E0204",
-                        place,
-                        format!(
-                            "`{}`, in a round of a loop: {}",
-                            shorten(&source, QUOTED_CHARS_MAX),
-                            error.message
-                        ),
-                        "shorten the expression",
-                    );
-                    return None;
-                }
-            },
-        };
+        if let Some(rewritten) = respelled.or_else(|| self.round.rewrite(&source, &parsed)) {
+            parsed = self.parse_again(&rewritten, &written, place, "in a round of a loop")?;
+            source = rewritten;
+        }
+        self.needs_level_4 |= parsed.needs_level_4;
         let here = here_of(&parsed);
         let compiled = Expression(rewrite(&source, &parsed));
         self.uses.push(Use {
@@ -189,12 +191,31 @@ impl Compiler {
             source: written,
             parsed,
             compiled: compiled.clone(),
+            named,
             here,
             repeated: self.repeated,
             wanted,
             assumed: self.assumed.clone(),
         });
         Some(compiled)
+    }
+
+    /// Parses an expression that the compiler has changed, which can make it exceed a limit. `how` names the change.
+    fn parse_again(&mut self, source: &str, written: &str, place: Place, how: &str) -> Option<Parsed> {
+        let parsed = eval::parse(source).map_err(|error| {
+            let message = format!(
+                "`{}`, {how}: {}",
+                shorten(written, QUOTED_CHARS_MAX),
+                error.message
+            );
+            self.problem(
+                "E0204",
+                place,
+                message,
+                "shorten it, or compute a part of it in a `decide` step",
+            );
+        });
+        parsed.ok()
     }
 }
 
@@ -233,6 +254,8 @@ pub(super) fn replace(
         }
     }
     cuts.sort();
+    // A named value stands once in the text, however often it is read.
+    cuts.dedup();
     let mut text = String::new();
     let mut done = 0;
     for (start, end, name) in cuts {

@@ -220,7 +220,9 @@ impl Compiler {
 
     pub(super) fn targets(&mut self, node: &Node) -> BTreeMap<String, TargetSet> {
         let mut sets = BTreeMap::new();
-        for (key, value) in self.entries(node, "`targets`") {
+        let entries = self.entries(node, "`targets`").iter();
+        let (narrowed, frozen): (Vec<_>, Vec<_>) = entries.partition(|(_, set)| set.get("within").is_some());
+        for (key, value) in frozen {
             self.identifier(&key.name, key.place, "a target set");
             let set = self.target_set(&key.name, value).unwrap_or_else(|| TargetSet {
                 source: TargetSource::Hosts(Template::List(Vec::new())),
@@ -228,6 +230,10 @@ impl Compiler {
                 allow_empty: false,
             });
             sets.insert(key.name.clone(), set);
+        }
+        for (key, value) in narrowed {
+            self.identifier(&key.name, key.place, "a target set");
+            self.narrowed_set(&key.name, key.place, value, &sets);
         }
         sets
     }

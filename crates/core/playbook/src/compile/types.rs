@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use expr::document::{QUOTED_CHARS_MAX, ReadFields, ReadTemplates};
-use expr::eval::{self, Read, fits, in_words, missing, types};
+use expr::eval::{self, EntryParameter, Read, fits, in_words, missing, types};
 use serde_json::Value;
 use values::shorten;
 
@@ -106,7 +106,6 @@ impl Compiler {
         let Some(declared) = catalogue::find(action) else {
             return;
         };
-        let source = &used.parsed.program.source_info().source;
         let mut given = Vec::new();
         if let Some(schemas) = declared.parameters_schema().get("properties") {
             for (parameter, template) in with {
@@ -114,11 +113,15 @@ impl Compiler {
             }
         }
         for (parameter, expression, wanted) in given {
-            if let Some((is, wanted)) = type_mismatch(found, wanted)
-                && eval::as_written(expression) == *source
+            if let Some((is, should)) = type_mismatch(found, wanted)
+                && *expression == used.compiled
             {
+                if takes_entries(wanted, found) {
+                    self.needs_level_4 = true;
+                    continue;
+                }
                 let message = format!(
-                    "`{action}`: `{parameter}` must be {wanted}, but `{}` is {is}",
+                    "`{action}`: `{parameter}` must be {should}, but `{}` is {is}",
                     shorten(&used.source, QUOTED_CHARS_MAX)
                 );
                 // The same expression may stand in a longer text too.
@@ -129,6 +132,14 @@ impl Compiler {
             }
         }
     }
+}
+
+/// Whether a parameter for paths or processes gets entries of a result that name such things.
+fn takes_entries(parameter: &Value, found: &Value) -> bool {
+    let entry = found.get("items").unwrap_or(found);
+    let names_one = |taken: EntryParameter<'_>| entry["properties"].get(taken.required_field()).is_some();
+    parameter.get("items").is_some() == found.get("items").is_some()
+        && EntryParameter::of(parameter).is_some_and(names_one)
 }
 
 /// The found and the wanted type in words, if they never match.

@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::check::{has_coverage, is_unknown};
 use super::index::Steps;
-use super::step::Placed;
+use super::step::{Placed, set_of};
 use super::template::{Context, Use};
 use crate::manifest::{Expression, FanOut, Kind, Manifest, Rule, Step, Template, Type};
 
@@ -180,6 +180,13 @@ impl<'a> View<'a> {
                     Some("items" | "ok" | "failed" | "unknown") => {
                         follow(Some(Cow::Borrowed(tasks())), path, 3)
                     }
+                    // E0312 reports this read.
+                    Some("all") if step.over == FanOut::Once => Read::Known(None),
+                    Some("all") => {
+                        let lists = steps.joined_lists[at].get_or_init(|| joined_lists_of(step));
+                        follow(lists.as_ref().map(Cow::Borrowed), path, 3)
+                    }
+                    Some("gaps") => from_here(list_of(closed([("host", text()), ("code", text())])), 3),
                     Some("coverage") => from_here(Coverage::schema(), 3),
                     Some("status") => from_here(json!({"type": "string", "enum": STEP_STATUSES}), 3),
                     Some(_) => Read::Known(None),
@@ -227,7 +234,10 @@ fn error_schema() -> Value {
 fn item_of(step: &Step) -> Value {
     let time = || moment(["string", "null"]);
     let mut task = closed([
-        ("target", closed([("id", json!({"type": "string"}))])),
+        (
+            "target",
+            closed([("id", json!({"type": "string"})), ("labels", labels())]),
+        ),
         ("item", json!({})),
         ("status", json!({"type": "string", "enum": TASK_STATUSES})),
         (
@@ -243,6 +253,29 @@ fn item_of(step: &Step) -> Value {
         task["properties"]["coverage"] = Coverage::schema();
     }
     task
+}
+
+/// The schema of `steps.NAME.all`: the lists of the output, with entries that say which task they are from.
+fn joined_lists_of(step: &Step) -> Option<Value> {
+    let output = output_of(step, None)?;
+    let mut lists = closed([]);
+    let fields = output.get("properties")?.as_object()?;
+    for (name, list) in fields.iter().filter(|(_, field)| field["type"] == "array") {
+        let mut entry = match types(&list["items"]) {
+            Some(types) if !types.contains("object") => closed([("value", list["items"].clone())]),
+            Some(_) => list["items"].clone(),
+            None => map(),
+        };
+        if set_of(&step.over).is_some() {
+            entry["properties"]["host"] = json!({"type": "string"});
+            entry["properties"]["labels"] = labels();
+        }
+        if matches!(step.over, FanOut::ForEach { .. }) {
+            entry["properties"]["item"] = json!({});
+        }
+        lists["properties"][name] = list_of(entry);
+    }
+    Some(lists)
 }
 
 /// The schema of a step's or task's output. With `field`, the other fields of a `decide` get no type.

@@ -441,6 +441,30 @@ pub(super) const ALL: &[Explanation] = &[
         "Integrations, mappings and sources have rules beyond those of YAML and of expressions. The message names the rule.",
     ),
     with_example(
+        "E0160",
+        "A named value reads one that is defined later",
+        "Each value of `let` may read only the values above it. So no value can depend on itself, and the section \
+         reads from top to bottom.",
+        Whole,
+        "playbook: p\nversion: 1\nlet: {all: some + 1, some: 2}\nsteps:\n  a: {decide: [{else: {n: '${all}'}}]}\n",
+        "playbook: p\nversion: 1\nlet: {some: 2, all: some + 1}\nsteps:\n  a: {decide: [{else: {n: '${all}'}}]}\n",
+    ),
+    plain(
+        "E0161",
+        "A named value pastes values into JSON text",
+        "A value from a host could end the string that it is pasted into. Write the value as a map, and pass it to \
+         `toJson` or to a parameter that takes JSON.",
+    ),
+    with_example(
+        "E0162",
+        "A narrowed target set is not valid",
+        "A set with `within` needs `hosts`, and `within` must name a set that the plan freezes. So a result can \
+         choose among the hosts of the plan, and never add one. A step with `foreach` names the frozen set itself.",
+        Whole,
+        "playbook: p\nversion: 1\ntargets: {all: {select: 'true'}, some: {within: al, hosts: [a]}}\nsteps:\n  a: {do: host.info, targets: some}\n",
+        "playbook: p\nversion: 1\ntargets: {all: {select: 'true'}, some: {within: all, hosts: [a]}}\nsteps:\n  a: {do: host.info, targets: some}\n",
+    ),
+    with_example(
         "E0201",
         "An expression must be text",
         "A condition is a text in the expression language, or true or false.",
@@ -888,5 +912,10 @@ pub(super) const ALL: &[Explanation] = &[
         "There are more hosts than allowed",
         "`max` of a set and `limits.max_targets` bound what one run may touch. Narrow the set, or raise the limit in a new \
          version, which is reviewed.",
+    ),
+    plain(
+        "W0413",
+        "A named value or a narrowed target set is not used",
+        "Both are checked where they are used, so nothing has checked this one. Often a step was meant to use it.",
     ),
 ];

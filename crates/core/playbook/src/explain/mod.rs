@@ -137,6 +137,8 @@ mod tests {
             include_str!("../compile/habits.rs"),
             include_str!("../compile/kinds.rs"),
             include_str!("../compile/looping.rs"),
+            include_str!("../compile/named.rs"),
+            include_str!("../compile/narrowed.rs"),
             include_str!("../compile/cycles.rs"),
             include_str!("../compile/reach.rs"),
             include_str!("../compile/source_map.rs"),

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Expression, Gate, Kind, Retry, Strategy, Template, Timeout};
+use super::{Expression, Gate, Kind, Narrowing, Retry, Strategy, Template, Timeout};
 
 /// One step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -25,6 +25,9 @@ pub struct Step {
     pub when_per_task: bool,
     /// The hosts or items that get a task each.
     pub over: FanOut,
+    /// Chooses the hosts that get a task, among those of [`FanOut::Targets`].
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub narrowing: Option<Narrowing>,
     /// How its tasks are scheduled.
     pub strategy: Strategy,
     /// The retry policy of each task.
@@ -62,6 +65,11 @@ impl Step {
         self.strategy.barrier && self.follows()
     }
 
+    /// Whether the step may leave out some of its hosts or items, by a condition or by a narrowed set.
+    pub fn picks_tasks(&self) -> bool {
+        self.when_per_task || self.narrowing.is_some()
+    }
+
     /// A step that runs once, starts at once, and fails the run if it fails.
     pub fn plain(name: String, kind: Kind) -> Step {
         Step {
@@ -71,6 +79,7 @@ impl Step {
             when: None,
             when_per_task: false,
             over: FanOut::Once,
+            narrowing: None,
             strategy: Strategy::default(),
             retry: None,
             timeout: Timeout::default(),

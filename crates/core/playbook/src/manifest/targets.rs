@@ -26,3 +26,15 @@ pub enum TargetSource {
     /// Every agent for which this holds; `agent` is in scope.
     Select(Expression),
 }
+
+/// A target set that the run chooses, within the frozen set of a step.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Narrowing {
+    /// The name of the narrowed set, for people.
+    pub name: String,
+    /// Gives a list of hosts' ids, or of tasks or entries, which stand for their hosts.
+    pub hosts: Template,
+    /// The step fails if the list has more hosts.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub max: Option<u32>,
+}

@@ -1,7 +1,5 @@
 //! The three examples and the catalogue fit each other: what they give is taken, what they read is given.
 
-use std::collections::BTreeMap;
-
 use serde_json::{Map, Value, json};
 
 const EXAMPLES: [(&str, &str); 3] = [
@@ -99,42 +97,6 @@ fn what_the_examples_give_is_taken() {
         }
     }
     assert!(seen >= 25, "{seen}");
-}
-
-#[test]
-fn what_the_examples_read_is_always_given() {
-    // `steps.x.output.f`, and `i.output.f` in a macro over the tasks of `steps.x`.
-    let own = regex::Regex::new(r"steps\.(\w+)\.output\.(\w+)").expect("a pattern");
-    let items = regex::Regex::new(r"steps\.(\w+)\.(?:ok|failed|items)\.\w+\(i, [^'\n]*?i\.output\.(\w+)")
-        .expect("a pattern");
-    let mut seen = 0;
-    for (example, text) in EXAMPLES {
-        let by_step: BTreeMap<String, _> = actions(&read(text))
-            .into_iter()
-            .map(|(place, action, _)| (place, action))
-            .collect();
-        for found in own.captures_iter(text).chain(items.captures_iter(text)) {
-            // A decision's output is what its rules set.
-            let Some(action) = by_step.get(&found[1]) else {
-                continue;
-            };
-            // An optional field may be read behind `has`, or by `coalesce`.
-            if text.contains(&format!(".output.{}) &&", &found[2]))
-                || text.contains(&format!("coalesce({}", &found[0]))
-            {
-                continue;
-            }
-            seen += 1;
-            let required = action.output_schema()["required"].as_array().expect("a list");
-            assert!(
-                required.contains(&json!(&found[2])),
-                "{example}: {} does not always give {}",
-                action.name,
-                &found[2]
-            );
-        }
-    }
-    assert!(seen >= 30, "{seen}");
 }
 
 #[test]

@@ -1,6 +1,33 @@
 //! People see what they wrote, and not what it was compiled to: loops that are unrolled, and `steps.NAME.here`.
 
 #[test]
+fn named_values_are_shown_by_name_and_follow_the_rounds_of_a_loop() {
+    let text = "
+playbook: p
+version: 1
+let: {more: round.index == 0 || size(steps.look.missed()) > 0, unread: 1}
+targets: {all: {select: 'true'}}
+steps:
+  poll: {loop: {while: more, max: 2, body: {look: {do: host.info, targets: all}}}}
+";
+    let compiled = playbook::compile(text).unwrap_or_else(|problems| panic!("{problems}"));
+    let second = compiled.manifest.steps[2]
+        .when
+        .as_ref()
+        .expect("the second round's condition");
+    assert_eq!(second.to_string(), "more");
+    assert!(
+        second.0.contains("1 == 0 || size(steps.poll_1_look.missed())"),
+        "{}",
+        second.0
+    );
+    assert_eq!(
+        Vec::from_iter(compiled.warnings.iter().map(|warning| warning.code)),
+        ["W0413"]
+    );
+}
+
+#[test]
 fn a_loop_is_drawn_once() {
     let text = "
 playbook: p

@@ -87,7 +87,7 @@ fn maps(value: &Value, at: String) -> Vec<String> {
 /// Values of the author's, and maps of names in which `"all"` is a value.
 fn is_open(pointer: &str) -> bool {
     let last = pointer.rsplit('/').next().unwrap_or_default();
-    pointer == "/outputs"
+    ["/outputs", "/let"].contains(&pointer)
         || ["set", "else", "json"].contains(&last)
         || pointer.contains("/json/")
         // A sub-playbook's inputs.
@@ -99,9 +99,11 @@ fn slips_are_refused() {
     let validator = validator();
     for (text, good, bad) in [
         (RANSOMWARE, "do: host.isolate", "do: host.isolat"),
-        (RANSOMWARE, "mode: network", "mode: net"),
+        (RANSOMWARE, "ttl: 24h", "ttl: 24h\n      mode: net"),
+        (RANSOMWARE, "within: infected", "within: infected, select: 'true'"),
+        (RANSOMWARE, "  notify: {retry:", "  notify: {gate:"),
         (RANSOMWARE, "      ttl: 24h\n", ""),
-        (RANSOMWARE, "mode: network", "connection: edr"),
+        (RANSOMWARE, "ttl: 24h", "connection: edr"),
         (RANSOMWARE, "ttl: 24h", "ttl: a day"),
         (RANSOMWARE, "max_cpu: 30%", "max_cpu: 300%"),
         (RANSOMWARE, "max_parallel: 50", "canary: 0"),
@@ -131,19 +133,15 @@ fn slips_are_refused() {
         (FAILED_LOGINS, "at_least: 10, ", ""),
         (
             FAILED_LOGINS,
-            "when: steps.triage.output.action == \"block\"",
-            "when: ${steps.triage.output.action == \"block\"}",
+            "when: action == \"block\"",
+            "when: ${action == \"block\"}",
         ),
         (
             FAILED_LOGINS,
-            "      - {else: {action: escalate, why: reputation unknown}}\n",
+            "      - else: {action: escalate, why: reputation unknown}\n",
             "",
         ),
-        (
-            FAILED_LOGINS,
-            "retry: {max: 3, initial: 1s}",
-            "retry: {initial: 1s}",
-        ),
+        (FAILED_LOGINS, "retry: {max: 3}", "retry: {initial: 1s}"),
     ] {
         assert!(text.contains(good), "{good}");
         let broken = read(&text.replacen(good, bad, 1));

@@ -1,5 +1,6 @@
 //! The tests from outside the crate. They share one program, because each program takes time to build.
 
+mod across_hosts;
 mod findings;
 mod imported;
 mod library;

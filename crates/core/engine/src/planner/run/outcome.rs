@@ -7,7 +7,7 @@ use serde_json::Value;
 use values::shorten;
 
 use super::RunPlanner;
-use crate::planner::ALL_RULED_OUT;
+use crate::planner::{ALL_RULED_OUT, NO_HOSTS};
 use crate::sources::Sources;
 use crate::state::runs::running::OUT_OF_TIME;
 use crate::state::runs::tasks::{TaskCounts, TaskStatus};
@@ -90,6 +90,15 @@ impl RunPlanner<'_> {
         }
         if state.stopped && counts.failed + counts.expired == 0 {
             return (StepStatus::Failed, state.reason.clone());
+        }
+        if counts.total() == 0 && state.chosen().is_some() {
+            return match state.is_complete() {
+                true => (StepStatus::Skipped, NO_HOSTS.into()),
+                false => (
+                    StepStatus::Skipped,
+                    "no host of its target set has met its needs".into(),
+                ),
+            };
         }
         let rule = |counts: &TaskCounts| self.has_failed(step, counts, self.total(step, counts));
         if let Some(why) = self.failure_by_rule_or_canary(step, counts, rule(counts)) {

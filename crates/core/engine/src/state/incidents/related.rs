@@ -22,7 +22,7 @@ impl Run {
                 (0..manifest.step_count()).filter(|step| set_of(self.declared(*step)) == Some(name.as_str()));
             let picks = |step| {
                 let step = self.declared(step);
-                step.when_per_task || matches!(step.over, FanOut::ForEach { .. })
+                step.picks_tasks() || matches!(step.over, FanOut::ForEach { .. })
             };
             let is_selected = manifest
                 .targets

@@ -220,6 +220,7 @@ mod tests {
             manifest_hash: Digest::default(),
             note: String::new(),
             reads_coverage: false,
+            needs_level_4: false,
             triggers: Vec::new(),
         };
         assert!(state.versions_that_make_room(&publish).is_err());

@@ -211,11 +211,17 @@ impl Run {
                         return false;
                     }
                     own.total = shared.total;
+                    own.chosen.clone_from(&shared.chosen);
                 }
             }
             _ => return false,
         }
         (state.due_at, state.due) = (None, false);
+        if shared.is_some_and(|shared| shared.chosen.is_some()) {
+            self.update_free_hosts(step);
+            // The hosts that were not chosen need not wait for this step.
+            self.step_has_moved(step);
+        }
         let groups = self.groups_of(step);
         let shared = self.steps[usize::from(step)]
             .shared

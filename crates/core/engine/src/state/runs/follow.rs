@@ -206,7 +206,9 @@ impl Run {
 
     /// Whether the step has no task on this host yet, and the host meets its per-host needs.
     fn host_may_advance(&self, step: u16, host: u32) -> bool {
-        self.item_on(step, host).is_none() && self.followed(step).all(|need| self.need_is_met_on(need, host))
+        self.item_on(step, host).is_none()
+            && !self.steps[usize::from(step)].excludes(host)
+            && self.followed(step).all(|need| self.need_is_met_on(need, host))
     }
 
     /// After a task is settled, marks the tasks skipped downstream on its host to be recreated by the next retry.
@@ -222,6 +224,9 @@ impl Run {
                 let skipped = tasks.filter(|(_, task)| task.status == TaskStatus::Skipped);
                 state.anew = skipped.map(|(item, _)| item).collect();
                 state.may_grow();
+            }
+            if self.declared(other).narrowing.is_some() && self.is_behind(other, step) {
+                self.steps[usize::from(other)].may_grow();
             }
             let is_skipped = |item: &u32| self.task(other, *item).status == TaskStatus::Skipped;
             if matches!(self.declared(other).over, FanOut::Targets(_))
@@ -248,6 +253,7 @@ impl Run {
             return !self.before(step).is_empty();
         }
         let set = match &self.declared(step).over {
+            FanOut::Targets(_) if state.must_choose_again() => return ended_well(state),
             FanOut::Targets(set) => set,
             FanOut::ForEach { .. } => {
                 return match state.tasks.is_empty() {
@@ -268,6 +274,9 @@ impl Run {
     fn need_is_met_on(&self, need: &Need, host: u32) -> bool {
         let other = &self.steps[usize::from(need.step)];
         let Some(item) = self.item_on(need.step, host) else {
+            if other.excludes(host) {
+                return need.state == NeedState::Done;
+            }
             return other.status.is_end()
                 && match need.state {
                     NeedState::Done => true,
@@ -324,13 +333,11 @@ impl Run {
         steps.for_each(|step| self.update_free_hosts(step));
     }
 
-    /// Whether the list of a `foreach` step may grow, because a predecessor was reopened.
+    /// Whether the list of a `foreach` step, or a step's narrowed set, may grow because a predecessor was reopened.
     fn may_have_more_items(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
-        matches!(self.declared(step).over, FanOut::ForEach { .. })
-            && !state.tasks.is_empty()
-            && !state.stopped
-            && !self.predecessors_ended(step)
+        let has_items = matches!(self.declared(step).over, FanOut::ForEach { .. }) && !state.tasks.is_empty();
+        (has_items || state.chosen().is_some()) && !state.stopped && !self.predecessors_ended(step)
     }
 
     /// Replaces a skipped task with a new one.

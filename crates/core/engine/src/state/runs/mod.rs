@@ -4,6 +4,7 @@ mod active;
 pub mod assignments;
 pub mod call_retries;
 pub mod children;
+pub(crate) mod chosen;
 pub mod claims;
 mod deadlines;
 mod decisions;
@@ -193,6 +194,7 @@ static NO_MANIFEST: LazyLock<Arc<Manifest>> = LazyLock::new(|| {
         inputs: BTreeMap::new(),
         limits: Default::default(),
         targets: BTreeMap::new(),
+        named: Vec::new(),
         steps: Vec::new(),
         finally: Vec::new(),
         outputs: BTreeMap::new(),

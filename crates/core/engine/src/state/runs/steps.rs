@@ -6,6 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::call_retries::CallRetry;
+use super::chosen::ChosenHosts;
 use super::probes::Probes;
 use super::tasks::{Task, TaskCounts, TaskStatus};
 use crate::state::people::access::TwoPersonState;
@@ -72,6 +73,9 @@ pub struct Shared {
     /// The positions in `set` of the hosts whose tasks are calls to their EDR: see [`crate::route`].
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub routed: BTreeSet<u32>,
+    /// Over a narrowed target set: the hosts of `set` that get a task.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub chosen: Option<ChosenHosts>,
 }
 
 impl Shared {
@@ -204,6 +208,22 @@ impl StepState {
                 .is_some_and(|shared| !shared.routed.is_empty())
     }
 
+    /// The hosts of its narrowed target set, once it is opened.
+    pub fn chosen(&self) -> Option<&ChosenHosts> {
+        self.shared.as_ref()?.chosen.as_ref()
+    }
+
+    /// Whether it is certain that its narrowed target set lacks this host.
+    pub(crate) fn excludes(&self, host: u32) -> bool {
+        self.chosen()
+            .is_some_and(|chosen| !chosen.is_stale && !chosen.contains(host))
+    }
+
+    /// Whether the leader must choose the hosts of its narrowed target set again.
+    pub(crate) fn must_choose_again(&self) -> bool {
+        self.chosen().is_some_and(|chosen| chosen.is_stale)
+    }
+
     /// Whether all of its tasks have been created.
     pub fn is_complete(&self) -> bool {
         let all = |shared: &Shared| self.counts.total() - self.anew.len() as u32 >= shared.total;
@@ -232,8 +252,11 @@ impl StepState {
         };
     }
 
-    /// Marks the step as incomplete, so that its list is evaluated again to give the real number of tasks.
+    /// Marks the step as incomplete, so that its list or its narrowed set is evaluated again to give the real number of tasks.
     pub(crate) fn may_grow(&mut self) {
+        if let Some(chosen) = self.shared.as_mut().and_then(|shared| shared.chosen.as_mut()) {
+            chosen.is_stale = true;
+        }
         if self.is_complete()
             && let Some(shared) = &mut self.shared
         {

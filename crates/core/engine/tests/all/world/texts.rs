@@ -43,6 +43,7 @@ impl World {
                             },
                         )]
                         .into(),
+                        named: vec![],
                         steps: vec![],
                         finally: vec![],
                         outputs: BTreeMap::new(),
@@ -65,6 +66,7 @@ impl World {
                     manifest_hash: manifest.sha256().parse().expect("a hash"),
                     note: rest.into(),
                     reads_coverage: manifest.reads_coverage(),
+                    needs_level_4: manifest.needs_level_4(),
                     triggers: manifest.triggers,
                 };
                 self.ask(self.actor.clone(), Command::Publish(Box::new(publish)));

@@ -45,6 +45,8 @@ struct Flow<'a> {
     checked: BTreeMap<(*const String, values::Kind), Rc<[String]>>,
     /// An expression reads the `coverage` of a task.
     reads_coverage: bool,
+    /// An expression reads the `labels` of an earlier task's host.
+    reads_labels_of_task: bool,
 }
 
 impl Compiler {
@@ -59,6 +61,7 @@ impl Compiler {
             optional: BTreeMap::new(),
             checked: BTreeMap::new(),
             reads_coverage: false,
+            reads_labels_of_task: false,
         };
         // The optional fields that are present once each step has succeeded.
         let mut present = vec![Bits::default(); steps.steps.len()];
@@ -90,6 +93,7 @@ impl Compiler {
             self.trace(&mut flow, number, None, None, &expected);
         }
         self.reads_coverage = flow.reads_coverage;
+        self.needs_level_4 |= flow.reads_labels_of_task;
     }
 
     /// Traces the expressions of a step. Returns `present` with the fields that its conditions ask for.

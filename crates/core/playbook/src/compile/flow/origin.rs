@@ -23,6 +23,8 @@ pub(super) enum Leaf<'a> {
     Declared(&'a Type),
     /// `target` or `agent`.
     Host,
+    /// The `target` of a task of an earlier step.
+    HostOfTask,
     Group,
     /// The event, or a field of it by its last name.
     Event(&'a str),

@@ -27,6 +27,7 @@ impl<'a> Flow<'a> {
                 continue;
             }
             self.reads_coverage |= name == "coverage" && matches!(origin.leaf, Leaf::Step(_) | Leaf::Task(_));
+            self.reads_labels_of_task |= name == "labels" && matches!(origin.leaf, Leaf::HostOfTask);
             if let Leaf::Action { step, action, schema } = origin.leaf
                 && let Some(field) = schema["properties"].get(name)
                 && is_optional(schema, name)
@@ -53,7 +54,7 @@ impl<'a> Flow<'a> {
         let field = match (leaf, name) {
             (Leaf::Inputs, _) => Leaf::Declared(&self.manifest.inputs.get(name)?.kind),
             (Leaf::Declared(Type::Map(value)), _) => Leaf::Declared(value),
-            (Leaf::Host, "id") => Leaf::Declared(&Type::Host),
+            (Leaf::Host | Leaf::HostOfTask, "id") => Leaf::Declared(&Type::Host),
             (Leaf::Group, "key") if groups_by_host_name(self.manifest) => Leaf::Declared(&Type::Host),
             (Leaf::Group, "events") | (Leaf::Event(_), _) => Leaf::Event(name),
             (Leaf::Steps, _) => Leaf::Step(&self.steps.find(name)?.step),
@@ -62,7 +63,8 @@ impl<'a> Flow<'a> {
                 return Some(Origins::from(Leaf::Task(step)).within(Part::Item));
             }
             (Leaf::Step(step) | Leaf::Task(step), "output") => output_of(step),
-            (Leaf::Task(_), "target") => Leaf::Host,
+            (Leaf::Step(step), "all") => output_of(step),
+            (Leaf::Task(_), "target") => Leaf::HostOfTask,
             (Leaf::Output(step), _) => match &step.kind {
                 Kind::Ask { form, .. } => Leaf::Declared(&form.get(name)?.input.kind),
                 _ => return self.decided.get(step.name.as_str())?.get(name).cloned(),

@@ -11,7 +11,7 @@ use super::origin::{Leaf, Origins, Part};
 use super::select::{action_output, output_of};
 use crate::compile::bits::Bits;
 use crate::compile::template::{Context, Use};
-use crate::manifest::Step;
+use crate::manifest::{Step, Type};
 
 /// A read of an optional field.
 pub(super) struct OptionalRead<'a> {
@@ -199,7 +199,17 @@ impl<'a> Walk<'_, 'a> {
                 }
             }
             (operators::INDEX | "min" | "max", [list, ..]) => traced.origins = list.origins.items(),
-            ("distinct" | "sort" | "string", [value, ..]) => traced.origins = value.origins.clone(),
+            ("distinct" | "except" | "sort" | "string", [value, ..]) => {
+                traced.origins = value.origins.clone()
+            }
+            ("hosts" | "missed", _) => {
+                traced.origins = Origins::from(Leaf::Declared(&Type::Host)).within(Part::Item)
+            }
+            ("groupBy", [list, keys]) => {
+                let key = keys.origins.items().within(Part::Field("key"));
+                let items = list.origins.clone().within(Part::Field("items"));
+                traced.origins = Origins::from_iter([key, items]).within(Part::Item);
+            }
             ("trim", [text]) if is_typed(&text.origins) => traced.origins = text.origins.clone(),
             ("take", [list, ..]) => traced.origins = list.origins.items().within(Part::Item),
             ("coalesce", arguments) => {

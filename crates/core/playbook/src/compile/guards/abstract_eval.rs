@@ -287,6 +287,16 @@ impl<'a> Walk<'a> {
                     _ => either(self.of(yes), self.of(no)),
                 };
             }
+            ("coalesce", arguments) => {
+                let failed = self.fails;
+                // A missing field is no error here. It only passes the choice on to the next argument.
+                let first = arguments.iter().find_map(|node| {
+                    self.fails = false;
+                    Some(self.of(node)).filter(|value| !self.fails && *value != Null)
+                });
+                self.fails = failed;
+                return first.unwrap_or(Any);
+            }
             (operators::IN, [item, container]) if let Expr::List(list) = &container.expr => {
                 let item = self.of(item);
                 let found = list.elements.iter().map(|one| equal(&item, &self.of(one)));
@@ -511,6 +521,7 @@ mod tests {
         for source in [
             "steps.a.items.map(i, i.target.id)",
             "steps.a.items.map(i, i.output)",
+            "steps.a.items.map(i, coalesce(i.output.x, []))",
             "steps.a.ok.map(i, i.output.x)",
             "steps.a.items.filter(i, i.status == 'succeeded').map(i, i.output.x)",
             "steps.a.items.filter(i, i.output != null).map(i, i.output.x)",

@@ -109,7 +109,7 @@ impl Reader<'_> {
                 let needed = &self.steps.steps[other].step;
                 self.has_succeeded(other, known)
                     || !(goes_on(needed)
-                        || needed.when_per_task
+                        || needed.picks_tasks()
                         || self.may_be_skipped(other, known, &mut BTreeSet::new()))
             }
             NeedState::Failed => false,
@@ -120,7 +120,7 @@ impl Reader<'_> {
                 if only_by_itself
                     && self.at.is_some()
                     && !goes_on(&placed.step)
-                    && !placed.step.when_per_task =>
+                    && !placed.step.picks_tasks() =>
             {
                 let condition = self.uses.get(*condition);
                 condition.map_or_else(Facts::new, |condition| eval::implied(&condition.parsed, false))

@@ -363,7 +363,7 @@ impl Run {
         let (mut seen, mut next) = (BTreeSet::new(), vec![step]);
         while let Some(number) = next.pop() {
             let declared = self.declared(number);
-            let is_picked = declared.when_per_task || self.undoes(number).is_some();
+            let is_picked = declared.picks_tasks() || self.undoes(number).is_some();
             if is_picked || !matches!(declared.over, FanOut::Targets(_)) {
                 return false;
             }
