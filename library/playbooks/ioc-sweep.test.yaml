@@ -107,7 +107,10 @@ cases:
       run: succeeded
       steps: {hashes: failed, yara: failed, page: failed}
       asked: [{step: hashes, times: 11}, {step: yara, times: 11}]
-      outputs: {verdict: incomplete, not_asked: 38, not_searched: [h1, h10, h11, h12, h13, h14, h15, h16, h17, h18, h19]}
+      outputs:
+        verdict: incomplete
+        not_asked: 38
+        not_searched: [h1, h10, h11, h12, h13, h14, h15, h16, h17, h18, h19, h2, h20, h21, h22, h23, h24, h25, h26, h27, h28, h29, h3, h30, h4, h5, h6, h7, h8, h9]
 
   evidence that cannot be copied stops nothing:
     inputs: {sha256: [*bad], collect: true}

@@ -1,33 +1,35 @@
-# Cuts hosts off the network, all at once; people are asked about critical ones. The run fails unless every host is cut off, and the
-# isolation outlives it: `un-isolate` ends it.
+# Cuts hosts off the network, all at once. People are asked about critical hosts. The run fails unless every host is cut
+# off. The isolation outlives the run: `un-isolate` ends it.
 playbook: isolate
-version: 2
+version: 3
 info: {category: containment, impact: 60, owner: soc, description: Cut hosts off the network}
 inputs:
-  hosts:   {type: list<host>, min: 1, max: 1000, distinct: true}
-  reason:  {type: string, min: 8, max: 900}                                # for the audit, and for those who are told
-  ttl:     {type: duration, default: 24h}                                  # how long an isolation lasts at most
-  allow:   {type: list<string>, default: [], max: 30}                      # what stays reachable besides the coordinators: a jump host, `dns`
-  webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
+  hosts: {type: list<host>, min: 1, max: 1000, distinct: true}
+  reason: {type: string, min: 8, max: 900}
+  ttl: {type: duration, default: 24h}
+  allow: {type: list<string>, default: [], max: 30}   # what stays reachable besides the coordinators: a jump host, `dns`
+  webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}   # a connection that gets the result
 limits: {timeout: 12h}
 targets:
   all: {hosts: "${inputs.hosts}"}
+let:
+  isolated: steps.isolate.ok.hosts()
+  summary: "isolate ${run.id}: ${size(isolated)} of ${size(inputs.hosts)} host(s) isolated: ${inputs.reason}"
 steps:
-  isolate:                                  # a host that is away or fails holds up no other
+  isolate:
     targets: all
     do: host.isolate
     with: {allow: "${['coordinator'] + inputs.allow}", ttl: "${inputs.ttl}"}
     gate:
-      when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical"
-      approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}
-    retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
-    strategy: {fail_when: ok + failed + unknown == total && ok < total}
+      when: coalesce(target.labels.criticality, "").lowerAscii() == "critical"
+      approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, not: requester}
+    retry: {max: 3, initial: 2s, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
+    strategy: {fail_when: ok + failed + unknown == total && ok < total}   # only after every host was tried
     timeout: {queue: 1h, attempt: 60s, total: 2h}
 finally:
-  summary: {decide: [{else: {text: "isolate ${run.id}: ${size(steps.isolate.ok)} of ${size(inputs.hosts)} host(s) isolated: ${inputs.reason}"}}]}
-  log_summary: {notify: {to: ["log:soc"], severity: high, text: "${steps.summary.output.text}"}}
-  page: {when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: high, text: "${steps.summary.output.text}"}, on_failure: continue}
-  processes:                                # what runs there, before anybody cleans up; it comes last, so nothing waits for it
+  log_summary: {notify: {to: ["log:soc"], severity: high, text: "${summary}"}}
+  page: {when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: high, text: "${summary}"}, on_failure: continue}
+  processes:                  # records what runs there, before anybody cleans up
     targets: all
     when: steps.isolate.here.status == "succeeded"
     do: host.query
@@ -36,5 +38,5 @@ finally:
     timeout: {total: 30s}
     on_failure: continue
 outputs:
-  isolated: "${steps.isolate.ok.map(i, i.target.id)}"
-  not_isolated: "${steps.isolate.items.filter(i, i.status != 'succeeded').map(i, i.target.id)}"
+  isolated: ${isolated}
+  not_isolated: ${inputs.hosts.except(isolated)}

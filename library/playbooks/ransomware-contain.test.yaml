@@ -19,7 +19,7 @@ fakes:
   kill: {output: {killed: [{pid: 4242, name: evilcrypt, exe: /tmp/evilcrypt}]}}
   kill_with_approval: {output: {killed: [{pid: 4242, name: evilcrypt, exe: /tmp/evilcrypt}]}}
   programs: {output: {files: [{path: /tmp/evilcrypt, sha256: *dropper, copies: 2}]}}
-  sweep: {output: {matches: []}}
+  sweep: {output: {matches: [], visited: 9}}
   keep_ransom_notes: {output: {files: [{path: /srv/data/README_RESTORE.txt, sha256: *note, copies: 2}]}}
   release: {output: {released: true, was_isolated: true}}
 
@@ -101,7 +101,7 @@ cases:
     expect:
       run: succeeded
       order: [isolate, hold_for_review, release]
-      steps: {kill: skipped, hold_for_review: succeeded, program_hashes: {output: {sha256: []}}, sweep: skipped}
+      steps: {kill: skipped, hold_for_review: succeeded, sweep: skipped}
 
   a busy host is asked again:
     fakes:
@@ -188,7 +188,11 @@ cases:
 
   a search that fails, or is cut short, is no search:
     fakes: {sweep: [{host: b2, output: {matches: [], visited: 9, truncated: true}}, {error: broken}]}
-    expect: {run: succeeded, steps: {sweep: failed}, outputs: {killed: [a1], also_present: [], not_swept: [b2, c3]}}
+    expect: {run: succeeded, outputs: {killed: [a1], also_present: [], not_swept: [b2, c3]}}
+
+  a search that fails on all hosts stops no other step:
+    fakes: {sweep: {error: broken}}
+    expect: {run: succeeded, steps: {sweep: failed}, outputs: {killed: [a1], not_swept: [b2, c3]}}
 
   clean is not said of hosts that did not answer:
     fakes: {scan: {error: broken}}
@@ -225,7 +229,7 @@ cases:
         - {to: "webhook:pager", times: 1, text: *result}
         - {to: "webhook:pager", times: 1, text: 2 hosts are infected}
       asked: [{step: isolate, host: c3, times: 1}, {step: isolate, host: a1, times: 0}]
-      outputs: {isolated: [c3, a1], killed: [c3, a1], not_isolated: []}
+      outputs: {isolated: [a1, c3], killed: [a1, c3], not_isolated: []}
 
   an alert that cannot be sent stops nothing:
     inputs: {webhook: pager}
@@ -265,7 +269,12 @@ cases:
     inputs: {hosts: [a1]}
     fleet: *critical
     fakes: {scan_critical: {output: {matches: [], scanned: 9, truncated: true}}}
-    expect: {run: succeeded, steps: {scan_critical: failed}, outputs: {verdict: incomplete, not_scanned: [a1]}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, not_scanned: [a1]}}
+
+  a scan of critical hosts that fails stops no other step:
+    fleet: *critical
+    fakes: {scan_critical: {error: broken}}
+    expect: {run: succeeded, steps: {scan_critical: failed}, outputs: {not_scanned: [a1]}}
 
   one text is too little to cut a host off without people:
     inputs: {release: true}

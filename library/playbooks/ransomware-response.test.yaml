@@ -214,7 +214,7 @@ cases:
     expect:
       run: succeeded
       steps: {scan: {hosts: {n2: succeeded}}}
-      notified: [{to: "webhook:slack", text: n1 is not fully scanned; new is not fully scanned; gone is not, times: 1}]
+      notified: [{to: "webhook:slack", text: gone is not fully scanned; n1 is not fully scanned; new is not, times: 1}]
 
   the only host is away, and all other containment goes on:
     inputs: {hosts: [a1]}

@@ -107,7 +107,7 @@ cases:
         - {host: a1, output: {matches: [], visited: 9, errors: [{path: /home, code: io}]}}
         - {host: b2, output: {matches: [], errors: [{path: /home, code: not_found}, {path: /srv, code: denied}]}}
         - {host: c3, output: {matches: [], visited: 2, errors: [{path: /srv/disk, code: other_mount}, {path: /srv/hr, code: denied}]}}
-    expect: {run: succeeded, steps: {check: failed, release: skipped}, outputs: {not_released: [a1, b2, c3]}}
+    expect: {run: succeeded, steps: {release: skipped}, outputs: {not_released: [a1, b2, c3]}}
 
   a typo lets nobody go:
     inputs: {sha256: [*bad], roots: [/home, /otp/]}
@@ -145,6 +145,10 @@ cases:
       run: succeeded
       steps: {warn: succeeded, page_warning: succeeded}
       outputs: {released: [a1, b2, c3], not_checked: [c3], findings: [{host: b2, severity: high, check: starts-from-temp, place: "/etc/crontab:9", detail: "@reboot root /tmp/x"}]}
+
+  without a webhook the warning is only logged:
+    fakes: {inspect: *unclean}
+    expect: {run: succeeded, steps: {warn: succeeded, page_warning: skipped}}
 
   with require_clean a finding or a gap keeps a host isolated:
     inputs: {require_clean: true, webhook: soc}

@@ -137,6 +137,12 @@ cases:
       notified: [{to: "log:soc", text: "looked at nowhere: /opt/shpo"}]
       outputs: {verdict: incomplete, not_looked_at: [], nowhere: [/opt/shpo]}
 
+  a glob that is not valid scans nothing, and calls no host clean:
+    inputs: {globs: ["*.php", "[a"]}
+    people: {isolate: [], kill: []}
+    fakes: {processes: {output: {processes: []}}}
+    expect: {run: succeeded, steps: {scan: failed}, outputs: {verdict: incomplete, not_looked_at: [a1, b2, c3]}}
+
   a gap counts:
     people: {isolate: [], kill: []}
     fakes: &gap {scan: {output: {matches: [], scanned: 9, skipped: [{path: /srv/big, code: too_large}]}}, processes: {output: {processes: []}}}

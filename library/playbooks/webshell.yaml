@@ -1,19 +1,23 @@
-# Finds web shells in the folders of web servers, and shells that a web server started; keeps both as evidence, ends the shells when
-# people agree, and isolates where so asked. Isolation outlives the run: somebody else still knows the way in.
+# Finds web shells in the folders of web servers, and shells that a web server started. Keeps them as evidence, ends the
+# shells when people agree, and isolates hosts if asked to. An isolation outlives the run.
 playbook: webshell
-version: 7
+version: 8
 info: {attack: [T1505.003, T1190, T1059], category: persistence, impact: 70, owner: soc, description: Find web shells and what they started}
 inputs:
-  hosts:   {type: list<host>, min: 1, max: 250, distinct: true}
-  roots:   {type: list<path>, default: &usual [/var/www, /srv/www, /srv/http, /usr/share/nginx/html, /opt/tomcat/webapps, /var/lib/tomcat9/webapps, /var/lib/tomcat10/webapps], min: 1, max: 64}
-  globs:   {type: list<string>, default: ["*.php*", "*.*htm*", "*.phar", "*.inc", "*.jsp*", "*.asp*", "*.cgi", "*.pl", "*.py", "*.sh", ".htaccess", "*.gif", "*.jpg", "*.png"], min: 1, max: 64}
-  servers: {type: list<string>, default: [nginx, apache2, httpd, php-fpm, php-cgi, lighttpd, caddy, java], min: 1, max: 64}   # how their names begin
-  shells:  {type: list<string>, default: [sh, bash, dash, ash, zsh, ksh, nc, ncat, socat, python, python3, perl], min: 1, max: 64}
-  kill:    {type: bool, default: true}                                     # people are asked in any case
-  isolate: {type: bool, default: false}                                    # hosts on which one was found
-  ttl:     {type: duration, default: 24h}                                  # how long an isolation lasts at most
-  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps that you accept, such as too_large
-  webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}         # a named connection that is told too; empty: only the log
+  hosts: {type: list<host>, min: 1, max: 250, distinct: true}
+  roots:
+    {type: list<path>, min: 1, max: 64, default: &usual [/var/www, /srv/www, /srv/http, /usr/share/nginx/html,
+    /opt/tomcat/webapps, /var/lib/tomcat9/webapps, /var/lib/tomcat10/webapps]}
+  globs:
+    {type: list<string>, min: 1, max: 64, default: ["*.php*", "*.*htm*", "*.phar", "*.inc", "*.jsp*", "*.asp*", "*.cgi",
+    "*.pl", "*.py", "*.sh", ".htaccess", "*.gif", "*.jpg", "*.png"]}
+  servers: {type: list<string>, min: 1, max: 64, default: [nginx, apache2, httpd, php-fpm, php-cgi, lighttpd, caddy, java]}
+  shells: {type: list<string>, min: 1, max: 64, default: [sh, bash, dash, ash, zsh, ksh, nc, ncat, socat, python, python3, perl]}
+  kill: {type: bool, default: true}
+  isolate: {type: bool, default: false}   # isolate the hosts with a finding
+  ttl: {type: duration, default: 24h}
+  accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps, such as too_large
+  webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}   # a connection that gets the result
   rules:
     type: string
     default: |
@@ -104,147 +108,119 @@ inputs:
 limits: {timeout: 12h}
 targets:
   all: {hosts: "${inputs.hosts}"}
+  found: {within: all, hosts: "${found_on}"}
+  with_files: {within: all, hosts: "${files}"}
+  with_shells: {within: all, hosts: "${shells}"}
+let:
+  files: steps.scan.all.matches
+  # A shell counts if a web server started it, directly or through one or two other shells.
+  by_host: >-
+    steps.processes.all.processes.groupBy(p, p.host).map(h, {"shells": h.items.filter(p, p.name in inputs.shells),
+    "parents": h.items.filter(p, inputs.servers.exists(s, p.name.startsWith(s))).map(p, p.pid)})
+  one_deeper: 'by_host.map(h, h.merge({"parents": h.parents + h.shells.map(p, p.ppid in h.parents, p.pid)}))'
+  two_deeper: 'one_deeper.map(h, h.merge({"parents": h.parents + h.shells.map(p, p.ppid in h.parents, p.pid)}))'
+  shells: two_deeper.map(h, h.shells.filter(p, p.ppid in h.parents).take(256)).flatten()
+  found_on: (files + shells).hosts()
+  came_back: >-
+    steps.recheck.ok.filter(i, cel.bind(servers, i.output.processes.map(p, inputs.servers.exists(s, p.name.startsWith(s)), p.pid),
+    i.output.processes.exists(p, p.name in inputs.shells && p.ppid in servers))).hosts()
+  usual_roots: *usual
+  named_roots: inputs.roots.except(usual_roots).map(r, "/" + r.split("/").except(["", "."]).join("/"))
+  nowhere: >-                 # folders that a person named, and that were searched on no host
+    named_roots.filter(r, size(steps.scan.ok) > 0 && steps.scan.ok.all(i,
+    i.output.skipped.exists(s, s.path == r && !(s.code in ["other_mount", "partly_outside_policy"]))))
+  about_nowhere: 'size(nowhere) > 0 ? ", looked at nowhere: " + nowhere.join(" ") : ""'
+  summary: >-
+    webshell ${run.id}: ${steps.verdict.output.verdict} on ${size(found_on)} of ${size(inputs.hosts)} host(s),
+    isolated ${size(steps.isolate.ok)}, shells ended on ${size(steps.kill.ok)}, back on ${size(came_back)}${about_nowhere}
+defaults:
+  on_hosts: {strategy: {fail_when: failed + unknown == total}, timeout: {queue: 10m, attempt: 15m}, on_failure: continue}
 steps:
-  default_paths: {decide: [{else: {roots: *usual}}]}   # a host may lack some of these
   scan:
     targets: all
     do: scan.yara
     with: {rules: "${inputs.rules}", roots: "${inputs.roots}", globs: "${inputs.globs}", max_file_bytes: 16MiB, max_matches: 500, missing: allow}
-    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
-    timeout: {queue: 10m, attempt: 30m}
-    on_failure: continue
+    strategy: {max_parallel: 200}
+    timeout: {attempt: 30m}
   processes:
     targets: all
     do: process.list
-    with: {name: "{${(inputs.shells + inputs.servers.map(s, s + '*')).join(',')}}"}
-    strategy: {max_parallel: 200, fail_when: failed + unknown == total}
-    timeout: {queue: 10m, attempt: 2m}
-    on_failure: continue
-  shells:                                   # an interpreter that a web server started, and those that it started in turn, three levels in all
-    needs: [processes.done]
-    decide:
-      - else:
-          processes: >-
-            ${steps.processes.ok.map(i, {'host': i.target.id, 'all': i.output.processes.filter(p, p.name in inputs.shells),
-            'from': i.output.processes.filter(p, inputs.servers.exists(s, p.name.startsWith(s))).map(p, p.pid)})
-            .map(h, {'host': h.host, 'all': h.all, 'from': h.from + h.all.filter(p, p.ppid in h.from).map(p, p.pid)})
-            .map(h, {'host': h.host, 'all': h.all, 'from': h.from + h.all.filter(p, p.ppid in h.from).map(p, p.pid)})
-            .map(h, h.all.filter(p, p.ppid in h.from).map(p,
-            {'host': h.host, 'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe}).take(256, 50000)).flatten()}
-  coverage:                                 # hosts that were not wholly looked at, and folders that a person named and that were looked at on no host
-    needs: [scan.done, processes.done, default_paths]
-    decide:
-      - else:
-          not: >-
-            ${(steps.processes.items.filter(i, i.status != "succeeded" || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))
-            + steps.scan.items.filter(i, i.status != "succeeded" || i.output.scanned == 0
-            || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id).distinct()}
-          nowhere: >-
-            ${size(steps.scan.ok) == 0 ? [] : inputs.roots.filter(r, !(r in steps.default_paths.output.roots)).map(r,
-            "/" + r.split("/").filter(p, !(p in ["", "."])).join("/")).filter(r,
-            steps.scan.ok.all(i, i.output.skipped.exists(s, s.path == r && !(s.code in ["other_mount", "partly_outside_policy"]))))}
+    with: &shells_and_servers {name: "{${(inputs.shells + inputs.servers.map(s, s + '*')).join(',')}}"}
+    strategy: {max_parallel: 200}
+    timeout: {attempt: 2m}
   verdict:
-    needs: [scan.done, coverage, shells]
+    needs: [scan.done, processes.done]
     decide:
-      - when: steps.scan.ok.exists(i, size(i.output.matches) > 0) || size(steps.shells.output.processes) > 0
-        set:
-          verdict: found
-          severity: critical
-          hosts: "${(steps.scan.ok.filter(i, size(i.output.matches) > 0).map(i, i.target.id) + steps.shells.output.processes.map(p, p.host)).distinct()}"
-      - when: size(steps.coverage.output.not + steps.coverage.output.nowhere) > 0
-        set: {verdict: incomplete, severity: medium, hosts: []}
-      - else: {verdict: not_found, severity: low, hosts: []}
-  isolate:                                  # before anything warns who is in there
+      - {when: size(found_on) > 0, set: {verdict: found, severity: critical}}
+      - when: size([steps.scan, steps.processes].missed(inputs.accept_gaps) + nowhere) > 0
+        set: {verdict: incomplete, severity: medium}
+      - else: {verdict: not_found, severity: low}
+  isolate:
     needs: [verdict]
-    targets: all
-    when: inputs.isolate && target.id in steps.verdict.output.hosts
+    targets: found
+    when: inputs.isolate
     do: host.isolate
-    with: {mode: network, allow: [coordinator], ttl: "${inputs.ttl}"}
-    gate: {when: has(target.labels.criticality) && target.labels.criticality.lowerAscii() == "critical", approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
-    strategy: {fail_when: failed + unknown == total}
-    retry: {max: 3, initial: 2s, factor: 2, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
-    timeout: {queue: 10m, attempt: 90s, total: 15m}
-    on_failure: continue
+    with: {allow: [coordinator], ttl: "${inputs.ttl}"}
+    gate:
+      when: coalesce(target.labels.criticality, "").lowerAscii() == "critical"
+      approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, not: requester}
+    retry: {max: 3, initial: 2s, max_delay: 30s, when: 'error.code in ["unreachable", "busy", "not_confirmed"]'}
+    timeout: {attempt: 90s, total: 15m}
   evidence:
-    needs: [verdict, scan.done]
-    targets: all
-    when: steps.scan.here.status == "succeeded" && size(steps.scan.here.output.matches) > 0
-    do: file.collect
-    with: {paths: "${steps.scan.here.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct().take(1000, 250000)}", max_bytes: 256MiB, max_files: 500}
-    strategy: {fail_when: failed + unknown == total}
-    timeout: {queue: 10m, attempt: 15m}
-    on_failure: continue
-  logs:                                     # who came in, and since when
     needs: [verdict]
-    targets: all
-    when: target.id in steps.verdict.output.hosts
+    targets: with_files
+    do: file.collect
+    with: {paths: "${steps.scan.here.output.matches.paths().take(1000, 250000)}", max_bytes: 256MiB, max_files: 500}
+  logs:                       # they show who came in, and since when
+    needs: [verdict]
+    targets: found
     do: file.collect
     with: {roots: [/var/log], globs: ["nginx/**", "apache2/**", "httpd/**", "tomcat*/**", "php*"], max_bytes: 512MiB, max_files: 200}
-    strategy: {max_parallel: 20, fail_when: failed + unknown == total}
-    timeout: {queue: 10m, attempt: 30m}
-    on_failure: continue
-  kill:                                     # only the shells: the web server goes on
-    needs: [shells, evidence.done]
-    targets: all
-    when: inputs.kill && steps.shells.output.processes.exists(p, p.host == target.id)
+    strategy: {max_parallel: 20}
+    timeout: {attempt: 30m}
+  kill:                       # only the shells and what they started: the web server keeps running
+    needs: [evidence.done]
+    targets: with_shells
+    when: inputs.kill
     do: process.kill
-    with:
-      processes: "${steps.shells.output.processes.filter(p, p.host == target.id).map(p, {'pid': p.pid, 'start_ticks': p.start_ticks, 'exe': p.exe})}"
-      signal: KILL
-      with_children: true                   # whatever they started, by any name
-    gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, on_expiry: reject, not: requester}}
-    strategy: {fail_when: failed + unknown == total}
+    with: {processes: "${shells.filter(p, p.host == target.id)}", signal: KILL, with_children: true}
+    gate: {approve: {roles: [incident-commander, approver], quorum: 2, expires: 30m, not: requester}}
     timeout: {queue: 5m, attempt: 1m}
-    on_failure: continue
-  recheck:                                  # who knows the way in may have started others
+  recheck:                    # the intruder may have started new shells
     needs: [kill.done]
-    targets: all
+    targets: with_shells
     when: steps.kill.here.status in ["succeeded", "unknown"]
     delay: 1m
     do: process.list
-    with: {name: "{${(inputs.shells + inputs.servers.map(s, s + '*')).join(',')}}"}
-    strategy: {fail_when: failed + unknown == total}
+    with: *shells_and_servers
     timeout: {queue: 5m, attempt: 2m}
-    on_failure: continue
-  respawned_hosts:
-    needs: [recheck.done]
-    decide:
-      - else:
-          hosts: >-
-            ${steps.recheck.ok.map(i, {'host': i.target.id, 'shells': i.output.processes.filter(p, p.name in inputs.shells),
-            'servers': i.output.processes.filter(p, inputs.servers.exists(s, p.name.startsWith(s))).map(p, p.pid)})
-            .filter(h, h.shells.exists(p, p.ppid in h.servers)).map(h, h.host)}
-          unseen: "${steps.recheck.items.filter(i, i.status != 'skipped' && (i.status != 'succeeded' || !i.coverage.gaps.all(g, g.code in inputs.accept_gaps))).map(i, i.target.id)}"
-  check:                                    # what lets the intruder come back; no containment waits for it
+  check:                      # finds what lets the intruder come back
     needs: [verdict]
-    targets: all
-    when: target.id in steps.verdict.output.hosts
+    targets: found
     do: host.check
     with: {tables: [accounts, ssh_keys, startup], inventory: false}
-    strategy: {max_parallel: 100, fail_when: failed + unknown == total}
-    timeout: {queue: 10m, attempt: 15m}
+    strategy: {max_parallel: 100}
+  log_summary:
+    needs: [verdict, isolate.done, logs.done, recheck.done]
+    notify: &message {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${summary}"}
+  page:
+    needs: [log_summary]
+    when: inputs.webhook != ""
+    notify: {<<: *message, to: ["webhook:${inputs.webhook}"]}
     on_failure: continue
-  summary:
-    needs: [verdict, coverage, isolate.done, kill.done, logs.done, respawned_hosts]
-    decide:
-      - else: {text: "webshell ${run.id}: ${steps.verdict.output.verdict} on ${size(steps.verdict.output.hosts)} of ${size(inputs.hosts)} host(s), isolated ${size(steps.isolate.ok)}, shells ended on ${size(steps.kill.ok)}, back on ${size(steps.respawned_hosts.output.hosts)}${size(steps.coverage.output.nowhere) > 0 ? ', looked at nowhere: ' + steps.coverage.output.nowhere.join(' ') : ''}"}
-  log_summary: {needs: [summary, verdict], notify: {to: ["log:soc"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}}
-  page: {needs: [summary, verdict], when: inputs.webhook != "", notify: {to: ["webhook:${inputs.webhook}"], severity: "${steps.verdict.output.severity}", text: "${steps.summary.output.text}"}, on_failure: continue}
 outputs:
-  verdict: "${steps.verdict.output.verdict}"
-  found_on: "${steps.verdict.output.hosts}"
-  files: "${steps.scan.ok.map(i, i.output.matches.map(m, {'host': i.target.id, 'path': m.path, 'rule': m.rule, 'sha256': m.sha256})).flatten().take(10000, 750000)}"
-  files_total: "${size(steps.scan.ok.map(i, i.output.matches).flatten())}"
-  shells_on: "${steps.shells.output.processes.map(p, p.host).distinct()}"
-  isolated: "${steps.isolate.ok.map(i, i.target.id)}"
-  killed: "${steps.kill.ok.filter(i, size(i.output.killed) > 0).map(i, i.target.id)}"
-  came_back: "${steps.respawned_hosts.output.hosts}"
-  not_looked_at: "${(steps.coverage.output.not + steps.respawned_hosts.output.unseen).distinct()}"
-  nowhere: "${steps.coverage.output.nowhere}"
+  verdict: ${steps.verdict.output.verdict}
+  found_on: ${found_on}
+  files: ${files.pick(["host", "path", "rule", "sha256"]).take(10000, 750000)}
+  files_total: ${size(files)}
+  shells_on: ${shells.hosts()}
+  isolated: ${steps.isolate.ok.hosts()}
+  killed: ${steps.kill.all.killed.hosts()}
+  came_back: ${came_back}
+  not_looked_at: ${[steps.scan, steps.processes, steps.recheck].missed(inputs.accept_gaps)}
+  nowhere: ${nowhere}
   collected_in_part: >-
-    ${(steps.scan.ok.filter(i, [i.output.matches.map(m, has(m.path_base64) ? {'path': m.path, 'path_base64': m.path_base64} : m.path).distinct()]
-    .exists(paths, size(paths.take(1000, 250000)) < size(paths)))
-    + steps.evidence.ok.filter(i, i.output.truncated)).map(i, i.target.id).distinct()}
-  findings: >-
-    ${steps.check.ok.map(i, i.output.findings.map(f, {'host': i.target.id, 'severity': f.severity, 'check': f.check, 'place': f.place})).flatten().take(1000, 30000)}
-  not_checked: "${steps.check.items.filter(i, i.status != 'skipped' && !i.coverage.complete).map(i, i.target.id)}"
+    ${(steps.scan.ok.filter(i, i.output.matches.paths().take(1000, 250000) != i.output.matches.paths())
+    + steps.evidence.ok.filter(i, i.output.truncated)).hosts()}
+  findings: ${steps.check.all.findings.pick(["host", "severity", "check", "place"]).take(1000, 30000)}
+  not_checked: ${steps.check.missed()}

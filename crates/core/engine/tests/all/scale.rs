@@ -188,6 +188,7 @@ fn engine_manifest() -> playbook::manifest::Manifest {
         inputs: BTreeMap::new(),
         limits: Default::default(),
         targets: BTreeMap::from([("all".to_owned(), set)]),
+        named: Vec::new(),
         steps: vec![],
         finally: vec![],
         outputs: BTreeMap::new(),

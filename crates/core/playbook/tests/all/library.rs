@@ -4,12 +4,18 @@ use expr::eval::Shared;
 use serde_json::json;
 
 #[test]
-fn every_playbook_of_the_library_compiles() {
+fn every_playbook_of_the_library_compiles_and_guards_its_reads() {
     for (name, text) in playbook::library::all() {
-        match playbook::compile(text) {
-            Ok(compiled) => assert_eq!(compiled.manifest.playbook, *name),
-            Err(problems) => panic!("{name}:\n{problems}"),
-        }
+        let compiled = playbook::compile(text).unwrap_or_else(|problems| panic!("{name}:\n{problems}"));
+        assert_eq!(compiled.manifest.playbook, *name);
+        // W0401: an action cannot be undone. W0405: `finally` reads a step that a failed run may not have reached.
+        let mut warnings = compiled.warnings;
+        warnings.retain(|warning| !["W0401", "W0405"].contains(&warning.code));
+        assert!(
+            warnings.is_empty(),
+            "{name}:\n{}",
+            playbook::Problems::new(warnings, text)
+        );
     }
 }
 
