@@ -17,12 +17,14 @@ const PLAYBOOK: &str = r#"playbook: find
 version: 1
 inputs: {root: {type: path}, address: {type: ip, default: "2001:db8::1"}}
 targets: {one: {hosts: [web-2]}, both: {hosts: [web-1, web-2]}}
+let: {files: steps.find.all.matches}
 steps:
   info: {targets: both, do: host.info}
   find: {targets: one, do: file.find, with: {roots: ["${inputs.root}"], max_matches: 10000}}
   never: {when: inputs.root == "/", decide: [{else: {seen: true}}]}
 outputs:
   found: ${steps.find.ok.map(task, size(task.output.matches))}
+  hosts: ${files.hosts()}
 "#;
 
 #[test]
@@ -58,6 +60,7 @@ fn eval_sees_what_the_run_sees_within_the_callers_rights() {
             json!([true, true])
         );
         assert_eq!(value("config.site"), "berlin");
+        assert_eq!(value("[size(files),steps.find.missed()]"), json!([FILES, []]));
         // The host has another position in each target set.
         assert_eq!(
             value("--host WEB-2 [target.id,steps.info.here.target.id]"),

@@ -11,6 +11,10 @@ inputs:
 targets:
   all: {hosts: "${inputs.hosts}"}
 
+let:
+  # The hosts on which the process runs.
+  found: steps.look.all.processes.hosts()
+
 steps:
   # `cordon action list` shows what a step can do.
   look:
@@ -19,16 +23,14 @@ steps:
     with:
       name: ${inputs.process}
     # A host that did not check all of its processes fails the run, and does not pass for clean.
-    expect: output.truncated == false
+    expect: coverage.complete
 
-  # One message for each host on which the process runs.
   report:
     needs: [look]
-    foreach: {in: steps.look.ok, as: task}
-    when: size(task.output.processes) > 0
+    when: size(found) > 0
     notify:
       to: ["log:soc"]
-      text: ${inputs.process} runs on ${task.target.id}
+      text: ${inputs.process} runs on ${found.join(", ")}
 
 outputs:
-  found: ${steps.look.ok.filter(task, size(task.output.processes) > 0).map(task, task.target.id)}
+  found: ${found}
