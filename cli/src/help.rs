@@ -75,7 +75,7 @@ pub fn with_first_page(root: Command) -> Command {
         .collect();
     root.help_template(format!(
         "{{about-with-newline}}\n{{usage-heading}} {{usage}}\n\n{sections}\
-         `cordon commands` lists all commands, also those for people, connections and the cluster.\n\
+         `cordon commands` lists all, also those for people, connections and the cluster.\n\
          `cordon COMMAND --help` says more. Ids can be short, or `last`.\n\n\
          {heading}Options:{heading:#}\n{{options}}{{after-help}}"
     ))
