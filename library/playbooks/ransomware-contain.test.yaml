@@ -272,6 +272,7 @@ cases:
     expect: {run: succeeded, outputs: {verdict: incomplete, not_scanned: [a1]}}
 
   a scan of critical hosts that fails stops no other step:
+    inputs: {hosts: [a1]}
     fleet: *critical
     fakes: {scan_critical: {error: broken}}
     expect: {run: succeeded, steps: {scan_critical: failed}, outputs: {not_scanned: [a1]}}

@@ -59,6 +59,9 @@ pub struct StartRun {
     /// Those hosts are excluded, and readers of the run's results must know that.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+    /// The same hosts by target set, for `steps.NAME.missed`. Empty for a playbook below feature level 4.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub undecided: BTreeMap<String, Vec<AgentId>>,
     /// Who published its playbook, or one that its steps start. They approve nothing in the run's tree.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub publishers: BTreeSet<String>,

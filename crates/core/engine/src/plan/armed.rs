@@ -126,7 +126,7 @@ impl Armed {
                 candidates,
                 &named,
             ) {
-                Ok((mut found, left_out)) => {
+                Ok((mut found, left_out, _)) => {
                     problems.extend(left_out);
                     match named.without_unconfirmed(&one, &mut found) {
                         Ok(left_out) => problems.extend(left_out),

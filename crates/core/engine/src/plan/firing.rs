@@ -169,6 +169,7 @@ impl BoundFiringRequest {
             config: frozen.config,
             claims: frozen.claims,
             left_out: frozen.left_out,
+            undecided: frozen.undecided,
             event: cluster_view.event.clone(),
             group: cluster_view.group.clone(),
             publishers: cluster_view.publishers.clone(),

@@ -33,6 +33,7 @@ pub(super) struct Frozen {
     pub claims: Claims,
     pub inputs_hash: Option<Digest>,
     pub left_out: Vec<String>,
+    pub undecided: Sets,
     /// Warnings about hosts that chose their ids.
     pub unconfirmed: Vec<String>,
     /// The values that were dropped, each with the run that has locked it.
@@ -81,7 +82,8 @@ impl HostPool {
         let names = playbook::named_hosts(&manifest, &inputs, &config);
         let Loaded { view, candidates, .. } = self.load(&manifest, view, names.as_deref());
         let named = NamedHosts::of(view).with_reported(reported);
-        let (mut targets, mut left_out) = resolve(&manifest, &inputs, &config, view, candidates, &named)?;
+        let (mut targets, mut left_out, undecided) =
+            resolve(&manifest, &inputs, &config, view, candidates, &named)?;
         let mut unconfirmed = Vec::new();
         match cluster_view.unattended {
             true => left_out.extend(named.without_unconfirmed(&manifest, &mut targets)?),
@@ -102,6 +104,7 @@ impl HostPool {
             claims,
             inputs_hash,
             left_out,
+            undecided,
             unconfirmed,
             held,
         };
@@ -192,7 +195,7 @@ pub(super) fn resolve(
     cluster_view: &ClusterView,
     candidates: &mut Candidates,
     named: &NamedHosts<'_>,
-) -> Result<(Sets, Vec<String>), Problems> {
+) -> Result<(Sets, Vec<String>, Sets), Problems> {
     let find = |host: &Value| named.find(host).map_err(|why| why.to_string());
     let resolved = playbook::resolve_targets(manifest, inputs, config, candidates, &find)?;
     let ids = |hosts: Vec<usize>| {
@@ -203,6 +206,14 @@ pub(super) fn resolve(
     };
     let sets = resolved.sets.into_iter();
     let untold = resolved.untold.iter();
+    // Older coordinators would drop them, and only `missed` reads them.
+    let undecided = untold
+        .clone()
+        .filter(|_| manifest.needs_level_4())
+        .map(|(name, untold)| {
+            let hosts = untold.hosts.iter().filter_map(|id| id.parse().ok());
+            (name.clone(), hosts.collect())
+        });
     Ok((
         sets.map(|(name, hosts)| (name, ids(hosts))).collect(),
         untold
@@ -210,5 +221,6 @@ pub(super) fn resolve(
                 format!("target set {name}: {untold}. They are left out, but may still be affected")
             })
             .collect(),
+        undecided.collect(),
     ))
 }

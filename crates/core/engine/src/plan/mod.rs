@@ -80,6 +80,8 @@ pub struct Plan {
     pub warnings: Vec<String>,
     /// The warnings that the run keeps: see [`StartRun::left_out`].
     left_out: Vec<String>,
+    /// See [`StartRun::undecided`].
+    undecided: Sets,
     /// What the run would claim while it is active.
     pub claims: Claims,
     /// The hash of the requested inputs: see [`StartRun::inputs_hash`].
@@ -202,6 +204,7 @@ fn make_plan(
         claims,
         inputs_hash,
         left_out,
+        undecided,
         unconfirmed,
         held,
     } = frozen;
@@ -279,6 +282,7 @@ fn make_plan(
         steps,
         warnings,
         left_out,
+        undecided,
         manifest,
         inputs,
         config,
@@ -329,6 +333,7 @@ impl Plan {
             claims: self.claims,
             inputs_hash: self.inputs_hash,
             left_out: self.left_out,
+            undecided: self.undecided,
             guards_reach: true,
             publishers: self.publishers,
             break_glass: self.break_glass,

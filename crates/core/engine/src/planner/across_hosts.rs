@@ -13,7 +13,7 @@ use crate::plan_hash::set_of;
 use crate::sources::{Sources, parsed};
 use crate::state::{StepStatus, TaskStatus};
 
-/// The code for a host that a narrowed set names, and that its frozen set lacks.
+/// The code for a host that the frozen set lacks, although a narrowed set names it or `select` could not judge it.
 const OUTSIDE_PLAN: &str = "outside_plan";
 
 impl RunPlanner<'_> {
@@ -82,8 +82,13 @@ impl RunPlanner<'_> {
             && (self.status(step) == StepStatus::Succeeded || (state.is_complete() && !state.stopped));
         if !has_all_items {
             let without_task = self.run.hosts_without_item(step, hosts.len());
-            let missed = without_task.filter(|&host| !self.is_left_out_on_purpose(step, host));
+            let missed = without_task.filter(|&host| !self.is_left_out_on_purpose(step, Some(host)));
             gaps.extend(missed.map(|host| (&hosts[host as usize], NO_ANSWER)));
+        }
+        // A narrowed set names its hosts. One that the frozen set lacks is outside of the plan, whatever the reason.
+        if state.chosen().is_none() && !self.is_left_out_on_purpose(step, None) {
+            let undecided = set_of(declared).and_then(|set| self.run.undecided.get(set));
+            gaps.extend(undecided.into_iter().flatten().map(|host| (host, OUTSIDE_PLAN)));
         }
         let outside = state.chosen().into_iter().flat_map(|chosen| &chosen.outside);
         gaps.extend(outside.map(|host| (host, OUTSIDE_PLAN)));
@@ -96,10 +101,9 @@ impl RunPlanner<'_> {
     }
 
     /// Whether a condition or a narrowed set kept the step from a host, in this step or in one that it needs. Any other
-    /// reason, such as a failure, leaves the host unexamined.
-    fn is_left_out_on_purpose(&self, step: u16, host: u32) -> bool {
-        // No host: the step counts as a whole.
-        let (mut seen, mut next) = (BTreeSet::new(), vec![(step, Some(host))]);
+    /// reason, such as a failure, leaves the host unexamined. Without a host, the step counts as a whole.
+    fn is_left_out_on_purpose(&self, step: u16, host: Option<u32>) -> bool {
+        let (mut seen, mut next) = (BTreeSet::new(), vec![(step, host)]);
         while let Some((step, host)) = next.pop() {
             let state = &self.run.steps[usize::from(step)];
             let is_skipped = self.status(step) == StepStatus::Skipped;

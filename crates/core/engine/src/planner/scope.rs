@@ -183,7 +183,8 @@ impl RunPlanner<'_> {
 
     /// Binds a task's per-host names: `target`, and other steps' tasks on the same host.
     pub(super) fn bind_host(&self, scope: &mut Scope<'_>, sources: &Sources<'_>, agent: &AgentId, host: u32) {
-        if sources.has("target") {
+        // A parameter that takes entries compares their hosts with the target, even if no expression names it.
+        if sources.has("target") || self.run.manifest().needs_level_4() {
             scope.bind("target", &self.target_value(agent, sources));
         }
         for name in sources.here() {

@@ -95,6 +95,7 @@ fn a_fan_out_takes_few_entries_and_ends() {
         inputs_hash: None,
         fired: None,
         left_out: Vec::new(),
+        undecided: Default::default(),
         label_rule: Default::default(),
         fleet_sets: None,
         guards_reach: true,

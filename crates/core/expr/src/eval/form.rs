@@ -342,7 +342,13 @@ impl<'s> Form<'_, 's> {
                 Some(Cow::Owned(list_of(group)))
             }
             ("merge", _) => of_type("object"),
-            ("distinct" | "except" | "sort" | "take", _) => first().or_else(|| of_type("array")),
+            ("except", [_, _]) => {
+                let (items, others) = (items_of(&given[0]), items_of(&given[1]));
+                self.report(texts_among_maps(items.as_deref(), others.as_deref()));
+                self.report(texts_among_maps(others.as_deref(), items.as_deref()));
+                first().or_else(|| of_type("array"))
+            }
+            ("distinct" | "sort" | "take", _) => first().or_else(|| of_type("array")),
             ("flatten", _) => {
                 let items = given.first().and_then(items_of);
                 match items.as_deref().and_then(types) {
@@ -472,6 +478,14 @@ impl<'s> Form<'_, 's> {
             }
             return;
         }
+        // Only the entries of all hosts are checked, because published playbooks may search other lists in vain.
+        let entries = container.1.map(|list| &list["items"]);
+        let is_entry = |entry: &&Value| {
+            ["host", "labels"]
+                .iter()
+                .all(|field| entry["properties"].get(field).is_some())
+        };
+        self.report(texts_among_maps(item.1, entries.filter(is_entry)));
         let Some(types) = container.1.and_then(types) else {
             return;
         };
@@ -508,6 +522,19 @@ impl<'s> Form<'_, 's> {
 
 /// An operand and its schema.
 pub(super) type TypedOperand<'a> = (&'a IdedExpr, Option<&'a Value>);
+
+/// The mistake of seeking a text in a list of maps.
+fn texts_among_maps(text: Option<&Value>, map: Option<&Value>) -> Option<TypeError> {
+    let is = |schema: Option<&Value>, name: &str| {
+        schema
+            .and_then(types)
+            .is_some_and(|types| types.iter().eq([name]))
+    };
+    (is(text, "string") && is(map, "object")).then(|| TypeError::Comparison {
+        message: "a text and a map are never equal".to_owned(),
+        hint: super::lists::ENTRIES_HINT.to_owned(),
+    })
+}
 
 /// Counts of tasks, or their sum.
 fn is_count(node: &IdedExpr) -> bool {

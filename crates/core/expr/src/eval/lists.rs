@@ -118,9 +118,24 @@ pub(super) fn distinct(items: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
     meter.list(kept)
 }
 
+/// What to do about entries or tasks that are compared with texts.
+pub(super) const ENTRIES_HINT: &str =
+    "turn entries or tasks into texts first, with `.hosts()` or `.map(e, e.FIELD)`";
+
 /// The items that are not among `others`, in linear time.
 pub(super) fn except(items: &[Cel], others: &[Cel], meter: &mut Meter) -> Result<Cel, Fault> {
     meter.steps((items.len() + others.len()) as u64)?;
+    // Removing nothing in silence would let a forgotten `.hosts()` act on the very hosts that were meant to be left out.
+    let has_maps = |list: &[Cel]| list.iter().any(|item| matches!(item, Cel::Map(_)));
+    let has_texts = |list: &[Cel]| list.iter().any(|item| matches!(item, Cel::Text(_)));
+    let differs = |maps: &[Cel], texts: &[Cel]| {
+        has_maps(maps) && !has_texts(maps) && has_texts(texts) && !has_maps(texts)
+    };
+    if differs(items, others) || differs(others, items) {
+        return Err(Fault::error(format!(
+            "`except` cannot compare maps with texts; {ENTRIES_HINT}"
+        )));
+    }
     let (mut seen, mut kept) = (Numbering::default(), Vec::new());
     for other in others {
         seen.number(other, meter)?;

@@ -32,7 +32,8 @@ pub struct Resolved {
 /// Hosts for which the condition of a target set cannot be evaluated. Its display names the first of them.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct UnevaluatedHosts {
-    hosts: Vec<String>,
+    /// Their ids.
+    pub hosts: Vec<String>,
     /// The evaluation error of the first host.
     why: String,
 }

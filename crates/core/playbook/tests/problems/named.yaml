@@ -21,4 +21,5 @@ steps:
   one: {needs: [scan], decide: [{else: {a: "${size(typo)}", b: "${early}", c: "${file}"}}]}
   two: {needs: [one], decide: [{else: {a: "${typo}", b: "${files.pick(['pth'])}", c: "${steps.scan.all}"}}]}
   three: {needs: [one], decide: [{else: {a: "${steps.one.missed()}", b: "${files.groupBy(f, f.host).map(g, g.item)}"}}]}
+  mixed: {needs: [scan], decide: [{else: {a: "${files.hosts().except(files)}", b: "${'a1' in files}"}}]}
   items: {needs: [scan], targets: found, foreach: {in: files, as: later, host: later.host}, do: host.info}

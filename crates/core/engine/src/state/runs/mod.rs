@@ -168,6 +168,9 @@ pub struct Run {
     /// For display: the hosts whose membership in its targets could not be determined. The run does not cover them.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub left_out: Vec<String>,
+    /// See [`crate::command::StartRun::undecided`].
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(crate) undecided: BTreeMap<String, Vec<AgentId>>,
 }
 
 /// The trigger firing that started a run.

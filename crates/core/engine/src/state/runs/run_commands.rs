@@ -475,6 +475,7 @@ impl Run {
                 // The step's list may have changed since the step stopped.
                 self.steps[usize::from(*step)].may_grow();
             }
+            let items = &self.items_still_chosen(*step, items, again);
             let asked = self.items_needing_approval(*step, items, ctx);
             for &item in items {
                 self.try_again(*step, item, ctx);

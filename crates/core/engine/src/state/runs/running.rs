@@ -215,6 +215,7 @@ impl State {
             begins: begins(start, manifest),
             claims: start.claims.clone(),
             left_out: start.left_out.clone(),
+            undecided: start.undecided.clone(),
             scope: start.guards_reach.then_some(scope),
             label_rule: start.label_rule,
             trigger,

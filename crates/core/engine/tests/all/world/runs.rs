@@ -52,6 +52,7 @@ impl World {
                     inputs_hash: None,
                     fired: None,
                     left_out: Vec::new(),
+                    undecided: Default::default(),
                     label_rule: Default::default(),
                     fleet_sets: None,
                     guards_reach: false,

@@ -91,6 +91,9 @@ impl<'a> Walk<'_, 'a> {
                 };
                 self.compare_both(id, nodes, &item.origins, &items);
             }
+            ("except", [items, others]) => {
+                self.compare_both(id, nodes, &items.origins.items(), &others.origins.items())
+            }
             (operators::ADD, [left, right]) => {
                 self.respell_items(&left.origins, nodes[1]);
                 self.respell_items(&right.origins, nodes[0]);
