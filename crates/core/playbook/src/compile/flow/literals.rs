@@ -92,7 +92,7 @@ impl<'a> Walk<'_, 'a> {
                 self.compare_both(id, nodes, &item.origins, &items);
             }
             ("except", [items, others]) => {
-                self.compare_both(id, nodes, &items.origins.items(), &others.origins.items())
+                self.compare_both(id, nodes, &items.origins.items(), &others.origins.items());
             }
             (operators::ADD, [left, right]) => {
                 self.respell_items(&left.origins, nodes[1]);

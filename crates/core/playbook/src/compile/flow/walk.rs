@@ -200,10 +200,10 @@ impl<'a> Walk<'_, 'a> {
             }
             (operators::INDEX | "min" | "max", [list, ..]) => traced.origins = list.origins.items(),
             ("distinct" | "except" | "sort" | "string", [value, ..]) => {
-                traced.origins = value.origins.clone()
+                traced.origins = value.origins.clone();
             }
             ("hosts" | "missed", _) => {
-                traced.origins = Origins::from(Leaf::Declared(&Type::Host)).within(Part::Item)
+                traced.origins = Origins::from(Leaf::Declared(&Type::Host)).within(Part::Item);
             }
             ("groupBy", [list, keys]) => {
                 let key = keys.origins.items().within(Part::Field("key"));
