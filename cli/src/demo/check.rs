@@ -193,9 +193,8 @@ pub fn evidence(evidence: &[Evidence], hosts: &[PlantedHost]) -> Result<(), Stri
     }
 }
 
-/// Checks that no task ended unknown, failed or expired. Hosts that share one computer (not `apart`) may search only
-/// their own disk, so an incomplete search of all disks (`expectation`) is accepted.
-pub(crate) fn clean_ends(tasks: &[v1::Task], apart: bool) -> Result<(), String> {
+/// Checks that no task ended unknown, failed or expired.
+pub(crate) fn clean_ends(tasks: &[v1::Task]) -> Result<(), String> {
     let bad: Vec<String> = tasks
         .iter()
         .filter(|task| {
@@ -204,7 +203,6 @@ pub(crate) fn clean_ends(tasks: &[v1::Task], apart: bool) -> Result<(), String> 
                 TaskStatus::Succeeded | TaskStatus::Skipped
             )
         })
-        .filter(|task| apart || task.error_code != "expectation")
         .map(|task| {
             format!(
                 "{}[{}] on {}: {} {} {}",

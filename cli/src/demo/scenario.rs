@@ -161,7 +161,7 @@ async fn act(
                 _ => Err(testbed::run_summary_line(&watched.run)),
             },
         ),
-        Check::new("no task failed or is unknown", check::clean_ends(&tasks, real)),
+        Check::new("no task failed or is unknown", check::clean_ends(&tasks)),
         Check::new(
             match real {
                 true => "isolated exactly where found",

@@ -89,7 +89,8 @@ fn demo_without_isolation_says_not_applied_and_fits_a_screen() {
         .output()
         .expect("it starts");
     let text = String::from_utf8_lossy(&output.stdout);
-    assert_eq!(output.status.code(), Some(0), "{text}");
+    let problems = String::from_utf8_lossy(&output.stderr);
+    assert_eq!(output.status.code(), Some(0), "{text}{problems}");
     let row = text.lines().find(|line| line.starts_with("host-1")).expect(&text);
     assert_eq!(row.matches("not applied").count(), 2, "{text}");
     assert!(text.contains("no host was isolated"), "{text}");
