@@ -84,7 +84,7 @@ fn route(planned: &PlannedRoute) -> v1::PlannedRoute {
     };
     match &planned.call {
         Ok((route, with)) => {
-            (wire.connection, wire.parameters_json) = (route.connection.clone(), with.to_string())
+            (wire.connection, wire.parameters_json) = (route.connection.clone(), with.to_string());
         }
         Err(problem) => wire.problem.clone_from(problem),
     }

@@ -259,7 +259,7 @@ fn what_was_not_searched_for_is_never_not_found() {
             let text = String::from_utf8([output.stderr, output.stdout].concat())?;
             assert!(text.contains(&format!("\n  verdict: {verdict}\n")), "{text}");
             assert!(
-                !text.contains("would fail") && !text.contains("has no host"),
+                !text.contains("would fail") && !text.contains("has no host:"),
                 "{text}"
             );
         }

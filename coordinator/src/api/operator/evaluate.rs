@@ -59,7 +59,7 @@ impl Operators {
         match result {
             Ok(value) => reply.value_json = value.to_string(),
             Err(error @ (EvaluateError::Invalid(_) | EvaluateError::Failed(_))) => {
-                reply.problem = error.to_string()
+                reply.problem = error.to_string();
             }
             Err(error @ EvaluateError::NotATarget(_)) => return Err(invalid("host", error)),
             Err(error @ EvaluateError::TasksDropped) => {

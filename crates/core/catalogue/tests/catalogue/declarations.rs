@@ -30,7 +30,7 @@ fn declarations_name_parameters_and_fields_that_exist() {
         match action.agent.map(|agent| agent.sensitive) {
             Some(Sensitive::If(condition)) => parameters.push(condition.parameter()),
             Some(Sensitive::IfReadsSecretFile(name) | Sensitive::IfRemovesSystemFile(name)) => {
-                parameters.push(name)
+                parameters.push(name);
             }
             Some(Sensitive::No | Sensitive::Always) | None => {}
         }
