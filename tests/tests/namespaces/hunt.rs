@@ -258,8 +258,10 @@ fn what_was_not_searched_for_is_never_not_found() {
             let output = shell.command(&line).output()?;
             let text = String::from_utf8([output.stderr, output.stdout].concat())?;
             assert!(text.contains(&format!("\n  verdict: {verdict}\n")), "{text}");
+            // Nothing is found, so the steps over the narrowed set are rightly skipped.
+            let text = text.replace("skipped  its target set has no hosts", "skipped");
             assert!(
-                !text.contains("would fail") && !text.contains("has no host:"),
+                !text.contains("would fail") && !text.contains("has no host"),
                 "{text}"
             );
         }
