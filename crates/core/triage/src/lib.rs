@@ -30,7 +30,7 @@ mod tests;
 pub use alert::{Alert, CLASSES, Entity, Inventory, NoInventory, PRODUCT, incident_of_event, is_internal};
 pub use group::{Group, GroupId, Row, Rule};
 pub use habits::MEMORY_MS;
-pub use queue::{Change, Placement, THRESHOLD_DEFAULT, Triage};
+pub use queue::{Change, Placement, Suspect, THRESHOLD_DEFAULT, Triage};
 pub use score::{Assessment, Reason};
 pub use selector::Selector;
 pub use story::{Story, StoryRow};

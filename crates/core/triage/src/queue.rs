@@ -1,6 +1,7 @@
 //! Puts each alert into a group.
 
 mod scopes;
+mod suspects;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -13,6 +14,8 @@ use crate::group::Rarity;
 use crate::habits::{Habits, SUBJECTS_MAX};
 use crate::score::FREQUENT_HOURS;
 use crate::{Alert, Assessment, CRITICAL, Entity, Group, GroupId, HIGH, HOUR_MS, Row, key_of};
+
+pub use suspects::Suspect;
 
 /// The score from which a group is an incident.
 pub const THRESHOLD_DEFAULT: u32 = 60;
@@ -45,6 +48,8 @@ pub struct Triage {
     fingerprints: [OrdSet<u64>; 2],
     groups: OrdMap<GroupId, Arc<Group>>,
     incidents: OrdSet<GroupId>,
+    /// The groups whose hosts are [suspects](Triage::suspects).
+    near_threshold: OrdSet<GroupId>,
     /// Has each tie of each row.
     by_tie: OrdSet<(u64, GroupId)>,
     /// Of all rows so far. With only one, no scope keeps groups apart.
@@ -290,11 +295,13 @@ impl Triage {
                 may_open = true;
             }
         }
-        if may_open
-            && !self.incidents.contains(&id)
-            && (alert.severity >= CRITICAL || self.groups[&id].assess().score >= self.threshold)
-        {
-            self.combine(&[id], true);
+        if may_open && !self.incidents.contains(&id) {
+            let score = self.groups[&id].assess().score;
+            if alert.severity >= CRITICAL || score >= self.threshold {
+                self.combine(&[id], true);
+            } else {
+                self.note_lower_score(id, score);
+            }
         }
         if (may_open || has_new_ties) && self.audiences.len() > 1 {
             self.score_across_scopes(id, alert);
@@ -380,6 +387,7 @@ impl Triage {
         for tie in group.rows.iter().flat_map(|row| &row.ties) {
             self.by_tie.remove(&(*tie, id));
         }
+        self.near_threshold.remove(&id);
         if self.incidents.remove(&id).is_none() {
             self.lower_rows -= group.rows.len();
         }

@@ -337,3 +337,20 @@ fn answer_of_a_run_raises_its_incident_at_any_time() {
     );
     assert_eq!(assessment.score, 142);
 }
+
+#[test]
+fn suspects_are_the_hosts_of_groups_just_below_the_threshold() {
+    let mut site = Site::settled();
+    let agents = |site: &Site, minute: u64| {
+        let suspects = site.triage.suspects(minute * 60_000);
+        Vec::from_iter(suspects.into_iter().map(|suspect| suspect.agent))
+    };
+    site.send(2 * DAY, "shell", 4, "b-1", json!({}));
+    assert!(agents(&site, 0).is_empty());
+    site.send(2 * DAY + 1, "dump", 4, "b-1", json!({}));
+    assert_eq!(agents(&site, 0), ["b-1"]);
+    assert!(agents(&site, 2 * DAY + 2).is_empty());
+    let finding = json!({"metadata": {"product": {"name": PRODUCT}}});
+    site.send(2 * DAY + 5, "implant", 4, "b-1", finding);
+    assert_eq!((agents(&site, 0).len(), site.incidents().len()), (0, 1));
+}
