@@ -1,5 +1,6 @@
 //! `host.check`: tests the rows of [`host::table`] with [`checks`].
 
+mod content;
 mod own;
 mod tester;
 

@@ -2,23 +2,20 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use catalogue::findings::Match;
 use checks::{Check, INSTALLERS, Installer, Inventory, Search, Source};
-use host::confined::code_of_io;
-use host::table::{Gaps, Query, Sink, Tracer, exact_path, hash_of};
+use host::table::{Gaps, Query, Sink, Tracer};
 use host::{ActionError, Refusal};
 use serde::Serialize;
 use serde_json::{Value, json};
 
+use super::content;
 use super::own::Own;
 
 /// The most matches of one check.
 const MATCHES_MAX: usize = 10_000;
-/// How much of a file's start `contains` searches. The rest is a gap.
-const SEARCHED_BYTES_MAX: u64 = 16 << 20;
 
 /// What the checks saw.
 #[derive(Default)]
@@ -101,6 +98,9 @@ pub fn test(
     }
     tester.tested.inventory = Inventory {
         checks: checks.iter().map(|check| check.name().to_owned()).collect(),
+        inventory_checks: (checks.iter().filter(|check| check.lists_inventory()))
+            .map(|check| check.name().to_owned())
+            .collect(),
         packages: tracer.packages().iter().cloned().collect(),
         matches: tester
             .matches
@@ -169,7 +169,7 @@ impl<'a> Tester<'a> {
         {
             return Err("too_many");
         }
-        if check.table.name == "files" && !self.examine_file(check, row) {
+        if check.table.name == "files" && !content::examine(self.query, check, row, &mut self.tested.gaps) {
             return Ok(());
         }
         let (found, matches) = (
@@ -183,46 +183,4 @@ impl<'a> Tester<'a> {
         }
         Ok(())
     }
-
-    /// Tests `contains`, and adds the hash to a file that matches.
-    fn examine_file(&mut self, check: &Check, row: &mut Value) -> bool {
-        if row["type"] != "regular" {
-            return check.contains().is_none();
-        }
-        let path = exact_path(
-            row["path"].as_str().unwrap_or_default(),
-            row["path_base64"].as_str(),
-        );
-        let mut note = |code: Refusal| {
-            if code != "not_found" {
-                self.tested.gaps.add(&path, code);
-            }
-        };
-        if let Some(pattern) = check.contains()
-            && !read_start(self.query, &path)
-                .map_err(&mut note)
-                .is_ok_and(|start| pattern.is_match(&start))
-        {
-            if row["size"].as_u64() > Some(SEARCHED_BYTES_MAX) {
-                note("too_large");
-            }
-            return false;
-        }
-        if row["sha256"].is_null() {
-            let (sha256, is_secret) = hash_of(self.query, &path).map_err(note).ok().unzip();
-            row["sha256"] = sha256.into();
-            row["secret"] = is_secret.into();
-        }
-        true
-    }
-}
-
-fn read_start(query: &Query<'_>, path: &Path) -> Result<Vec<u8>, Refusal> {
-    let mut start = Vec::new();
-    let read = query
-        .open(path)?
-        .file
-        .take(SEARCHED_BYTES_MAX)
-        .read_to_end(&mut start);
-    read.map(|_| start).map_err(|error| code_of_io(&error))
 }

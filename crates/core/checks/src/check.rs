@@ -1,17 +1,19 @@
 //! One check: its document, and its test of a row.
 
+mod describe;
+
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::findings::{Match, Severity, Signal, TEXT_CHARS_MAX};
+use catalogue::findings::{Severity, Signal, TEXT_CHARS_MAX};
 use catalogue::removal::Trait;
-use catalogue::table::{self, TEXT_BYTES_MAX, Table};
+use catalogue::table::{self, Table};
 use expr::eval::{self, Scope};
 use expr::{Expression, nearest};
 use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
-use serde_json::{Map, Value, json};
+use serde_json::{Map, Value};
 
-use crate::{Installer, digest, on_host, remedy, short, subject};
+use crate::{on_host, subject};
 
 /// The key of an example that stands for the content of its file.
 const CONTENT: &str = "content";
@@ -53,6 +55,8 @@ struct Document {
     r#where: Expression,
     contains: Option<String>,
     only_if: Option<Vec<Signal>>,
+    #[serde(default)]
+    inventory: bool,
     #[serde(default)]
     identity: Vec<String>,
     remove: Option<Remove>,
@@ -140,6 +144,11 @@ impl Check {
         self.document.only_if.is_some()
     }
 
+    /// Whether its matches are a team's own software and settings, and by themselves no sign of an intruder.
+    pub fn lists_inventory(&self) -> bool {
+        self.document.inventory
+    }
+
     /// Whether its matches may get an action that removes them.
     pub fn removes(&self) -> bool {
         !matches!(self.document.remove, None | Some(Remove::Always(false)))
@@ -186,94 +195,6 @@ impl Check {
     /// The pattern that the row's file must contain too.
     pub fn contains(&self) -> Option<&Regex> {
         self.contains.as_ref()
-    }
-
-    /// Describes a row for which the check holds.
-    pub fn describe(&self, row: &Value, installer: Option<&Installer>) -> Match {
-        let (document, table) = (&self.document, self.table);
-        // A link has not changed when the packaged file behind it has. That file is a finding of its own.
-        let is_link = row["target"].is_string() && row["copy_of"].is_string();
-        let identity: BTreeMap<_, _> = document
-            .identity
-            .iter()
-            .filter(|column| !is_link || *column != "sha256")
-            .map(
-                |column| match self.platform() == "windows" && self.needs_comparison() {
-                    true => (column, subject::without_host_parts(column, &row[column])),
-                    false => (column, row[column].clone()),
-                },
-            )
-            .collect();
-        let mut scope = Scope::new();
-        for column in &self.removal_columns {
-            scope.bind(column, &row[column]);
-        }
-        let is_removed = match &document.remove {
-            Some(Remove::When(condition)) => scope.test(condition).unwrap_or(false),
-            _ => self.removes(),
-        };
-        let mut found = Match {
-            severity: document.severity,
-            check: document.check.clone(),
-            title: document.title.clone(),
-            place: short(&subject::place(table, row, &document.identity)),
-            detail: short(&subject::detail(table, row, &document.identity)),
-            why: document.why.clone(),
-            technique: document.technique.clone(),
-            table: table.name.to_owned(),
-            digest: digest(&json!([table.name, identity]).to_string()),
-            provenance: row["provenance"].as_str().map(short),
-            package: subject::package(table, row, &document.identity),
-            only_if: document.only_if.clone(),
-            links: subject::links(table, row, &document.identity, is_removed),
-            remedies: Vec::new(),
-            on_host: None,
-            reinstall: None,
-            advice: document.advice.clone(),
-        };
-        let mut row = row.clone();
-        // The line of a match about a whole file may be an innocent one.
-        if table.name == "startup" && !subject::is_line(&document.identity) && row["added"] != true {
-            row["text"].take();
-        }
-        if is_removed {
-            found.remedies = remedy::of_row(table.name, &row);
-        }
-        if found.remedies.is_empty() {
-            found.remedies = remedy::of_traits(&row, &document.remove_traits);
-        }
-        if found.remedies.is_empty() {
-            self.add_command(&mut found, &row, &scope, installer, is_removed);
-        }
-        found
-    }
-
-    /// Adds the first that fits: one of the check's own commands, a new installation, or a deletion.
-    fn add_command(
-        &self,
-        found: &mut Match,
-        row: &Value,
-        scope: &Scope<'_>,
-        installer: Option<&Installer>,
-        is_removed: bool,
-    ) {
-        let table = self.table.name;
-        // A command that is cut could do something else.
-        let fits = |command: &String| command.len() <= TEXT_BYTES_MAX;
-        let mut command = self.document.on_host.iter().find_map(|one| one.fill(scope, row));
-        if command.is_none() {
-            found.reinstall = installer.and_then(|one| one.restore(table, row)).filter(fits);
-            command = on_host::delete(table, row).filter(|_| is_removed && found.reinstall.is_none());
-        }
-        let command = command.map(|command| on_host::unless_redirected(command, table, row));
-        found.on_host = command.filter(fits).map(|command| vec![command]);
-        let advice = match (&found.on_host, &found.reinstall) {
-            (None, None) => on_host::GENERAL,
-            (_, Some(_)) if row["provenance"] == "packaged" => on_host::PACKAGED,
-            (_, Some(_)) if row["config"] == true => on_host::CONFIGURATION,
-            _ => return,
-        };
-        found.advice.get_or_insert_with(|| advice.to_owned());
     }
 
     fn validate_columns(&self) -> Result<(), String> {
@@ -398,6 +319,8 @@ impl Document {
 
 #[cfg(test)]
 mod tests {
+    use serde_json::json;
+
     use super::*;
 
     const TEXT: &str = "check: a\ntitle: A\nseverity: low\ntechnique: T1036\nwhy: B\ntable: processes\n\

@@ -31,6 +31,15 @@ pub struct Inventory {
     /// See [`crate::Search::not_searched`].
     #[serde(default)]
     pub not_searched: BTreeSet<String>,
+    /// Those of `checks` whose matches are no signs of an intruder. See [`crate::Check::lists_inventory`].
+    #[serde(default)]
+    pub inventory_checks: BTreeSet<String>,
+    /// The top folder of each application that the host runs or serves.
+    #[serde(default)]
+    pub applications: BTreeSet<String>,
+    /// The code and settings that something on the host loads, and that no check has read.
+    #[serde(default)]
+    pub not_watched: BTreeSet<String>,
 }
 
 impl Inventory {

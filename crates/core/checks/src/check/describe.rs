@@ -1,0 +1,101 @@
+//! Turns a row for which a check holds into a match, with the actions or commands that remove it.
+
+use std::collections::BTreeMap;
+
+use catalogue::findings::Match;
+use catalogue::table::TEXT_BYTES_MAX;
+use expr::eval::Scope;
+use serde_json::{Value, json};
+
+use super::{Check, Remove};
+use crate::{Installer, digest, on_host, remedy, short, subject};
+
+impl Check {
+    /// Describes a row for which the check holds.
+    pub fn describe(&self, row: &Value, installer: Option<&Installer>) -> Match {
+        let (document, table) = (&self.document, self.table);
+        // A link has not changed when the packaged file behind it has. That file is a finding of its own.
+        let is_link = row["target"].is_string() && row["copy_of"].is_string();
+        let identity: BTreeMap<_, _> = document
+            .identity
+            .iter()
+            .filter(|column| !is_link || *column != "sha256")
+            .map(
+                |column| match self.platform() == "windows" && self.needs_comparison() {
+                    true => (column, subject::without_host_parts(column, &row[column])),
+                    false => (column, row[column].clone()),
+                },
+            )
+            .collect();
+        let mut scope = Scope::new();
+        for column in &self.removal_columns {
+            scope.bind(column, &row[column]);
+        }
+        let is_removed = match &document.remove {
+            Some(Remove::When(condition)) => scope.test(condition).unwrap_or(false),
+            _ => self.removes(),
+        };
+        let mut found = Match {
+            severity: document.severity,
+            check: document.check.clone(),
+            title: document.title.clone(),
+            place: short(&subject::place(table, row, &document.identity)),
+            detail: short(&subject::detail(table, row, &document.identity)),
+            why: document.why.clone(),
+            technique: document.technique.clone(),
+            table: table.name.to_owned(),
+            digest: digest(&json!([table.name, identity]).to_string()),
+            provenance: row["provenance"].as_str().map(short),
+            package: subject::package(table, row, &document.identity),
+            only_if: document.only_if.clone(),
+            links: subject::links(table, row, &document.identity, is_removed),
+            remedies: Vec::new(),
+            on_host: None,
+            reinstall: None,
+            advice: document.advice.clone(),
+        };
+        let mut row = row.clone();
+        // The line of a match about a whole file may be an innocent one.
+        if table.name == "startup" && !subject::is_line(&document.identity) && row["added"] != true {
+            row["text"].take();
+        }
+        if is_removed {
+            found.remedies = remedy::of_row(table.name, &row);
+        }
+        if found.remedies.is_empty() {
+            found.remedies = remedy::of_traits(&row, &document.remove_traits);
+        }
+        if found.remedies.is_empty() {
+            self.add_command(&mut found, &row, &scope, installer, is_removed);
+        }
+        found
+    }
+
+    /// Adds the first that fits: one of the check's own commands, a new installation, or a deletion.
+    fn add_command(
+        &self,
+        found: &mut Match,
+        row: &Value,
+        scope: &Scope<'_>,
+        installer: Option<&Installer>,
+        is_removed: bool,
+    ) {
+        let table = self.table.name;
+        // A command that is cut could do something else.
+        let fits = |command: &String| command.len() <= TEXT_BYTES_MAX;
+        let mut command = self.document.on_host.iter().find_map(|one| one.fill(scope, row));
+        if command.is_none() {
+            found.reinstall = installer.and_then(|one| one.restore(table, row)).filter(fits);
+            command = on_host::delete(table, row).filter(|_| is_removed && found.reinstall.is_none());
+        }
+        let command = command.map(|command| on_host::unless_redirected(command, table, row));
+        found.on_host = command.filter(fits).map(|command| vec![command]);
+        let advice = match (&found.on_host, &found.reinstall) {
+            (None, None) => on_host::GENERAL,
+            (_, Some(_)) if row["provenance"] == "packaged" => on_host::PACKAGED,
+            (_, Some(_)) if row["config"] == true => on_host::CONFIGURATION,
+            _ => return,
+        };
+        found.advice.get_or_insert_with(|| advice.to_owned());
+    }
+}
