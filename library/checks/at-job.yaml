@@ -1,6 +1,6 @@
 check: at-job
 title: A job waits in the queue of at
-severity: medium
+severity: low
 technique: T1053.002
 why: Few people use at, and a job can queue itself again.
 table: startup
@@ -8,6 +8,7 @@ where: >-
   kind == "at"
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && !path.endsWith("/.SEQ")
-remove: true
+remove: false
+advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
 fires: {kind: at, path: /var/spool/at/a01, provenance: unowned}
 passes: {kind: at, path: /var/spool/at/a01, provenance: packaged}

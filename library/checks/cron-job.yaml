@@ -7,6 +7,7 @@ table: startup
 where: >-
   provenance != "packaged" && copy_of == null && added != false
   && kind in ["cron", "anacron"] && command != null && !command.matches(r'run-parts (--report )?/etc/cron\.\w+[ ;)}]*$')
+inventory: true
 identity: [path, text]
 remove: true
 fires: {kind: cron, command: sleep 1, provenance: unowned}

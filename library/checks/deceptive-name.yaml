@@ -7,6 +7,7 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   type != "directory" && path.matches(r'/[. ]+(/|$)|/\.\. | (/|$)|[\x00-\x1f\x{200b}-\x{200f}\x{202a}-\x{202e}]')
+  && (role == "code" || !path.matches("^/(home|srv|mnt|media|var/(www|lib))/"))
 remove: true
 fires: {provenance: unowned, path: "/tmp/.. /a"}
 passes: {provenance: unowned, path: /root/.profile}

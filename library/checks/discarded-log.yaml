@@ -7,6 +7,7 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   target == "/dev/null" && path.matches("history$|^/var/log/")
+  && !path.matches(r'/\.(mysql|psql|rediscli)_history$|^/var/log/(nginx|apache2|httpd)/')
 remove: true
 fires: {provenance: unowned, target: /dev/null, path: /root/.bash_history}
 passes: {provenance: unowned, target: /dev/null, path: /etc/udev/rules.d/a}

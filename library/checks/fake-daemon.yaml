@@ -7,6 +7,7 @@ table: processes
 where: >-
   container == "" && cmdline.matches(r'^(\S*/)?(sshd|crond?|atd|r?syslogd|auditd|dbus-daemon|agetty|nginx|apache2|httpd|systemd[\w-]*)(:| |$)')
   && (provenance == "unowned" && !exe.matches('/(nginx|httpd)$') || !exe.matches('ssh|cron|atd|syslog|audit|dbus|getty|nginx|apache|httpd|systemd|udev|busybox'))
-remove: true
+remove: >-
+  !exe.matches('/(sshd|crond?|rsyslogd|apache2)[^/]*$')
 fires: {container: "", cmdline: /usr/sbin/sshd -D, exe: /usr/bin/sleep}
 passes: {container: "", cmdline: /usr/sbin/sshd -D, exe: /usr/sbin/sshd}

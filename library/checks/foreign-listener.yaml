@@ -7,6 +7,7 @@ table: sockets
 where: >-
   state == "listen" && (protocol == "tcp" || protocol == "udp" && port < 32768) && container == ""
   && (provenance in ["unowned", "modified", "missing"] || exe.matches(r'/(python|perl|ruby|php)[\d.]*$'))
+inventory: true
 remove: true
 fires: {state: listen, protocol: tcp, container: "", provenance: unowned}
 passes: {state: listen, protocol: tcp, container: "", provenance: packaged, exe: /usr/sbin/sshd}

@@ -6,6 +6,7 @@ why: A new account in such a group is the plainest way to stay.
 table: accounts
 where: >-
   kind == "user" && expire != 1 && uid > 1000 && groups.exists(g, g in ["sudo", "wheel", "admin", "docker", "lxd"])
+inventory: true
 identity: [username, groups]
 remove: true
 fires: {kind: user, uid: 1001, groups: [sudo]}

@@ -6,9 +6,13 @@ why: Its name or its folder is one that `ls` leaves out.
 table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
-  ("executable" in traits || filename.endsWith(".so")) && size > 0 && path.contains("/.")
-  && (path.matches(r'/\.[^/]*$|/\.(ssh|cache|config)/([^/]+/)?[^/]+$|/\..*/\.') || !path.matches('^/(home|root)/'))
-  && !path.matches(r'/(\.(git|github|venv|cargo|rbenv|pyenv|nvm)|node_modules)/')
-remove: true
-fires: {provenance: unowned, traits: [executable], size: 9, path: /opt/.x/x}
-passes: {provenance: unowned, traits: [executable], size: 9, filename: x, path: /home/ann/.local/bin/x}
+  role == "code" && path.contains("/.") && ("executable" in traits || filename.endsWith(".so"))
+  && (filename.startsWith(".") || dependency == null
+  && path.matches(r'^/(root|home/[^/]+)/\.(ssh|cache|config)(/[^/]+){1,2}$|^/(usr|etc|opt|srv|boot|run|dev|tmp|var)(/[^./][^/]*){0,2}/\.[^/]+(/[^/]+)?/[^/]+$'))
+  && !path.matches(r'/\.(git\w*|v?env|bin|local|cargo|rbenv|pyenv|nvm|husky|(circle)?ci|devcontainer|docker|platform|acme\.sh|libs|mount_\w+)/')
+  && !filename.matches(r'^\.(\w*rc|\w*profile|xsession|php[\w.-]*|[\w-]*rc\.\w+)$')
+remove: >-
+  application == null && !path.matches(r'/\.(cache|config)/[^.]')
+advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+fires: {provenance: unowned, role: code, traits: [executable], filename: x, path: /opt/.x/x}
+passes: {provenance: unowned, role: code, traits: [executable], filename: x, path: /home/ann/.local/bin/x}

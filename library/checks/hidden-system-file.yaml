@@ -9,6 +9,9 @@ where: >-
   path.contains("/.") && type == "regular" && size > 0 && provenance == "unowned"
   && path.matches(r'^/((usr/(local/)?(s?bin|lib\w*|share|include)(/[^/]+)?|etc|boot|opt|dev|dev/shm|tmp|var/(tmp|lib|log|spool))/)?\.[^/]+(/[^/]+)?$')
   && !path.matches(r'/\.(updated|git\w*|etckeeper|java|X\d+-lock|s\.PGSQL.*|.*\.(hmac|bak)|uuid|package-lock\.json)(/|$)')
-remove: true
-fires: {provenance: unowned, type: regular, size: 9, path: /usr/lib/.x/log}
+  && !filename.matches(r'^\.(npmignore|keep|placeholder|dockerenv|autorelabel|.*\.(swp|lock|pid))$')
+remove: >-
+  path.matches(r'^/(usr/(s?bin|lib\w*|share|include)|boot|dev|dev/shm|var/tmp)/\.')
+advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+fires: {provenance: unowned, type: regular, size: 9, path: /usr/lib/.x/log, filename: log}
 passes: {provenance: unowned, type: regular, size: 9, path: /etc/.updated}

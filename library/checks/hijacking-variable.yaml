@@ -2,12 +2,13 @@ check: hijacking-variable
 title: A variable makes programs load foreign code
 severity: medium
 technique: T1574.007
-why: It names code for interpreters to run, or searches a folder that others can write to.
+why: It names code that an interpreter or the loader runs before each program.
 table: startup
 where: >-
-  provenance != "packaged" && copy_of == null && added != false
-  && text.matches(r'\b(BASH_ENV|PYTHONSTARTUP|PERL5OPT|RUBYOPT)=|NODE_OPTIONS=.*-r|PATH=(.*:|\W)?(/tmp|/var/tmp|/dev/shm|\.:)')
+  "injects_code" in behaviour && !(kind in ["server_setting", "server_module"])
 identity: [path, text]
-remove: true
-fires: {text: "PATH=/tmp/bin:$PATH"}
-passes: {text: "PATH=$HOME/bin:$PATH"}
+remove: >-
+  !text.matches("NODE_OPTIONS|LD_PRELOAD|DOTNET_")
+advice: Vendors' tracers are loaded this way too. If this one is yours, accept the finding.
+fires: {kind: shell, behaviour: [injects_code]}
+passes: {kind: shell, behaviour: [detaches]}

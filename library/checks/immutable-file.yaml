@@ -6,7 +6,7 @@ why: Implants protect their files this way.
 table: files
 with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
 where: >-
-  "immutable" in traits || "append_only" in traits && !path.startsWith("/var/log/")
+  ("immutable" in traits || "append_only" in traits && !path.matches("^/var/log/|history$")) && path != "/etc/resolv.conf"
 identity: [path, traits]
 remove_traits: [immutable, append_only]
 on_host:

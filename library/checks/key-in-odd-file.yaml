@@ -6,6 +6,9 @@ why: People who review keys look only at authorized_keys.
 table: ssh_keys
 where: >-
   !path.endsWith("/.ssh/authorized_keys") || options.contains("cert-authority")
-remove: true
-fires: {path: /root/.ssh/authorized_keys2}
+identity: [path, options]
+remove: >-
+  path.matches(r'^/(tmp|var/tmp|dev)/|/\.[^/]*$')
+advice: Review each key of this file. If all are yours, accept the finding.
+fires: {path: /var/tmp/keys}
 passes: {path: /root/.ssh/authorized_keys, options: ""}

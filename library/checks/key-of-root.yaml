@@ -1,5 +1,5 @@
 check: key-of-root
-title: An SSH key opens the account of root
+title: SSH keys open the account of root
 severity: low
 technique: T1098.004
 why: Its holder is root without a password, and under no name.
@@ -7,6 +7,8 @@ table: ssh_keys
 where: >-
   uid == 0 && !options.contains("command=")
   && (user == "root" || !coalesce(path, "").startsWith("/root/"))
-remove: true
+identity: [user, path]
+remove: false
+advice: Review each key of this file. If all are yours, accept the finding.
 fires: {uid: 0, options: ""}
 passes: {uid: 1000, options: ""}

@@ -5,7 +5,9 @@ technique: T1572
 why: A tunnel opens the network to the outside, and a miner spends the host.
 table: processes
 where: >-
-  cmdline.matches(r'stratum\+(tcp|ssl)://|--donate-level|^(\S*/)?((auto)?ssh( .*)? -[a-zA-Z]*[RD] ?\S|(xmrig|chisel|ngrok|frpc|gs-netcat)\b)')
-remove: true
-fires: {cmdline: "ssh -fNR 9:localhost:22 192.0.2.1"}
-passes: {cmdline: ssh 192.0.2.1}
+  behaviour.exists(one, one in ["miner", "tunnel"])
+remove: >-
+  "miner" in behaviour
+advice: If the tunnel is yours, accept the finding.
+fires: {behaviour: [miner]}
+passes: {behaviour: [detaches]}

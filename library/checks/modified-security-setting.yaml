@@ -6,5 +6,6 @@ why: A change here can blind the host, or weaken its logins.
 table: package_changes
 where: >-
   config && path.matches(r'^/etc/(audit/|rsyslog|systemd/journald|apparmor|selinux/config|security/|login\.defs|sudo\.conf|pam\.d/)')
+inventory: true
 fires: {config: true, path: /etc/audit/auditd.conf}
 passes: {config: true, path: /etc/nginx/nginx.conf}

@@ -7,6 +7,7 @@ table: startup
 where: >-
   provenance != "packaged" && copy_of == null && added != false
   && kind == "modprobe" && !command.matches(r'^(/usr)?/bin/(true|false)$')
+  && !command.matches(r'^(/usr)?/sbin/modprobe [^;&|]*$')
 identity: [path, text]
 remove: true
 fires: {kind: modprobe, command: sleep 1}

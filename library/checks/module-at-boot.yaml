@@ -7,6 +7,7 @@ table: startup
 where: >-
   provenance != "packaged" && copy_of == null && added != false
   && kind == "kernel_module" && !command.matches('^(overlay|br_netfilter|loop|bonding|8021q|ip_vs.*|nf_conntrack)$')
+inventory: true
 identity: [path, text]
 remove: true
 fires: {kind: kernel_module, command: x}

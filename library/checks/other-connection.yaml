@@ -7,6 +7,7 @@ table: sockets
 where: >-
   state in ["established", "syn_sent"] && protocol == "tcp" && port >= 32768 && provenance in ["unowned", "missing"]
 only_if: [related]
+inventory: true
 identity: [exe, remote_port]
 remove: true
 fires: {state: established, protocol: tcp, port: 40000, provenance: unowned}

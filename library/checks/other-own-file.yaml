@@ -9,6 +9,7 @@ where: >-
   path.matches('^/(home|root|tmp|var/tmp)(/[^/]+){1,4}$') && size < 67108864
   && type == "regular" && ("executable" in traits || filename.matches(r'\.(so|sh|py|pl)$'))
 only_if: [related]
+inventory: true
 remove: true
 fires: {provenance: unowned, type: regular, traits: [executable], size: 9, path: /home/ann/x}
 passes: {provenance: unowned, type: regular, traits: [executable], size: 9, path: /opt/x}

@@ -7,6 +7,7 @@ table: processes
 where: >-
   provenance in ["unowned", "modified"] || foreign_program != null
 only_if: [rare, new, related]
+inventory: true
 identity: [exe, foreign_program]
 remove: true
 fires: {provenance: unowned}

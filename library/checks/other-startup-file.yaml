@@ -5,7 +5,8 @@ technique: T1546
 why: Few hosts of this kind have it, or the baseline lacks it.
 table: startup
 where: >-
-  entry == 1 && !(kind in ["cron", "ssh_key", "bootloader", "container_restart"]) && !path.matches(r'^/etc/(passwd|group|sudoers\.d/.*)$|/\.SEQ$')
+  entry == 1 && !(kind in ["cron", "ssh_key", "bootloader", "container_restart", "sourced", "service_variable", "server_setting"])
+  && !path.matches(r'^/etc/(passwd|group|sudoers\.d/.*)$|/\.SEQ$')
   && !path.matches(r'^/run/(user/\d+/systemd/generator|tmpfiles\.d/static-nodes)|\.(scope|slice|mount)(\.d/.*)?$|^/var/lib/dpkg/info/linux-')
   && !(target == "/dev/null" && path.startsWith("/etc/systemd/system.control/"))
   && (!path.startsWith("/run/systemd/generator") || command != null && copy_of == null)

@@ -6,7 +6,7 @@ why: Few hosts of this kind have it, or the baseline lacks it.
 table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
-  provenance == "unowned" && type in ["regular", "symlink"] && path.matches('^/(etc|usr)/')
+  (provenance == "unowned" || path.startsWith("/etc/")) && type in ["regular", "symlink"] && path.matches('^/(etc|usr)/')
   && !path.matches(r'/(__pycache__|node_modules)/|[.-](cache|lock|bak|old|dpkg-\w+|ucf-\w+|rpmnew|rpmsave)$|-$|/hwdb\.bin$|/\.ssh/authorized_keys2?$')
   && !path.matches(r'^/usr/(lib/(modules|locale|sysimage)|share/(mime|info|man)|src|local/(go|include|share))/')
   && !path.matches(r'^/etc/(ssl/certs|pki/ca-trust/extracted|lvm|cron\.d|sudoers\.d|systemd/(system|user)[^/]*|rc.\.d)/')

@@ -7,6 +7,7 @@ table: startup
 where: >-
   kind == "systemd_link" && provenance == "unowned" && copy_of == null && !path.startsWith("/run/")
 only_if: [related]
+inventory: true
 remove: true
 fires: {kind: systemd_link, path: /etc/x, provenance: unowned}
 passes: {kind: systemd_link, path: /etc/x, provenance: packaged}

@@ -7,6 +7,7 @@ table: startup
 where: >-
   provenance != "packaged" && copy_of == null && added != false
   && kind == "pam" && text.matches(r'^\s*-?auth\s+(sufficient|\[.*success=(done|\d).*\])\s+\S*pam_permit|^\s*auth\s+sufficient\s+pam_succeed_if')
+  && !text.contains("ingroup")
 identity: [path, text]
 remove: true
 on_host:

@@ -8,7 +8,8 @@ where: >-
   provenance != "packaged" && copy_of == null && added != false
   && kind == "pam" && command.matches(r'^(pam_(exec|script|python)\.so|/)')
 identity: [path, text]
-remove: true
+remove: >-
+  text.matches(r'^\s*-?auth\s.*expose_authtok')
 advice: Keep a session of root open until a new login has worked.
-fires: {kind: pam, command: pam_exec.so /opt/x}
+fires: {kind: pam, command: pam_exec.so /opt/x, text: auth optional pam_exec.so expose_authtok /opt/x}
 passes: {kind: pam, command: pam_unix.so}

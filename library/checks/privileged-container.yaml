@@ -9,6 +9,7 @@ where: >-
   filename == "hostconfig.json"
 contains: >-
   "Privileged":true|"/:/|docker\.sock:
+inventory: true
 on_host:
   - run: for id in ${path.split("/").filter(name, name.matches("^[0-9a-f]+$") && size(name) == 64)};
       do docker commit "$id" "cordon-kept:$id" && docker rm -f "$id"; done

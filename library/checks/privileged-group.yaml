@@ -7,11 +7,13 @@ table: accounts
 # A disabled account keeps its groups, and its services still run.
 where: >-
   kind == "user" && uid != 0 && (expire != 1 || uid < 1000 || uid == 65534)
-  && groups.exists(g, g in ["root", "shadow", "disk", "kmem"] || g in ["sudo", "wheel", "admin", "docker", "lxd"] && (uid < 1000 || uid == 65534))
+  && groups.exists(g, g in ["root", "shadow", "disk", "kmem"] || (uid < 1000 || uid == 65534)
+  && (g in ["sudo", "wheel", "admin"] || g in ["docker", "lxd"] && username in ["www-data", "apache", "nginx", "nobody"]))
 identity: [username, groups]
 on_host:
-  - run: for group in ${groups.filter(g, g in ["root", "shadow", "disk", "kmem"]
+  - when: username in ["www-data", "apache", "nginx", "nobody", "daemon", "bin", "sys", "sync", "games", "man", "lp", "mail", "news", "uucp", "proxy", "list", "irc", "sshd", "_apt", "messagebus"]
+    run: for group in ${groups.filter(g, g in ["root", "shadow", "disk", "kmem"]
       || g in ["sudo", "wheel", "admin", "docker", "lxd"] && (uid < 1000 || uid == 65534))}; do gpasswd --delete=${username} "$group"; done
 advice: The account's processes keep these groups until they end.
-fires: {kind: user, uid: 33, expire: 1, groups: [sudo]}
+fires: {kind: user, username: www-data, uid: 33, expire: 1, groups: [sudo]}
 passes: {kind: user, uid: 1000, groups: [sudo]}

@@ -6,7 +6,7 @@ why: With it, any user can run commands or write files as another.
 table: files
 with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
 where: >-
-  traits.exists(one, one in ["setuid", "setgid", "capabilities"])
+  ("setuid" in traits || "setgid" in traits || "capabilities" in traits && "grants_access" in behaviour)
   && filename.matches(r'^((ba|da|z|k)?sh|busybox|(python|perl|ruby|php|lua)[\d.]*|node|find|env|[gm]?awk|sed|vim?(\..*)?|nano|less|more|cp|mv|dd|tee|cat|tar|chmod|chown|gdb|xargs)$')
 identity: [path, traits]
 remove: true

@@ -5,7 +5,7 @@ technique: T1620
 why: It was never on a disk, so no scan of files finds it.
 table: processes
 where: >-
-  in_memory && !exe.startsWith("/memfd:runc_cloned:")
+  in_memory && !exe.matches("^/memfd:((runc|crun)_cloned:|lxc-|liblxc)")
 remove: true
 fires: {in_memory: true, exe: "/memfd:x"}
 passes: {in_memory: false, exe: /usr/bin/sleep}

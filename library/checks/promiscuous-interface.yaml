@@ -6,8 +6,6 @@ why: Sniffers need that, and otherwise only bridges do.
 table: network
 where: >-
   promiscuous == true && !interface.matches("^(veth|tap|vnet|br|docker|cni|ovs)")
-on_host:
-  - run: ip link set dev ${interface} promisc off
-advice: It stays so while a sniffer runs.
+advice: Bridges and virtual interfaces need this. Otherwise look for the sniffer, with which it ends.
 fires: {promiscuous: true, interface: eth0}
 passes: {promiscuous: true, interface: veth1}

@@ -4,8 +4,12 @@ severity: high
 technique: T1036
 why: Anybody can write there, and no software is installed there.
 table: processes
+# A build or an installer runs there too, but in a folder of its own, and its parent waits for it.
 where: >-
-  exe.matches('^/(tmp|var/tmp|dev|run/lock)/') || foreign_program.matches('^/(tmp|var/tmp|dev|run/lock)/')
+  container == "" && [exe, coalesce(foreign_program, "")].exists(path, path.matches('^/(tmp|var/tmp|dev|run/lock)/')
+  && !path.matches(r'^/tmp/(\.mount_|ansible)')
+  && (path.matches(r'^/(dev|run)/|/\.[^/]*(/[^/]+)?$') || path == exe && path.matches('^/(tmp|var/tmp)/[^/]+$')
+  || size(ancestors) < 2 || ancestors[0] == "systemd" || user in ["www-data", "apache", "nginx"]))
 remove: true
-fires: {exe: /dev/shm/x}
-passes: {exe: /usr/bin/sleep}
+fires: {container: "", exe: /dev/shm/x}
+passes: {container: "", user: ci, exe: /tmp/go-build1/b001/a.test, ancestors: [bash, runner, systemd]}

@@ -1,14 +1,14 @@
 check: server-loads-code
 title: A server loads code from no package
-severity: medium
+severity: low
 technique: T1505
 why: A module sees every request, and can answer secret ones.
 table: startup
 where: >-
   provenance != "packaged" && copy_of == null && added != false
-  && kind == "server_module" && (foreign_program != null || text.matches(r'auto_(pre|ap)pend_file\s*=\s*\S'))
+  && kind == "server_module" && foreign_program != null
 identity: [path, text]
-remove: true
-advice: The server keeps the code until it restarts.
+remove: false
+advice: If nobody on your team built this module, delete the line and restart the server. Otherwise accept the finding.
 fires: {kind: server_module, foreign_program: /opt/x.so}
 passes: {kind: server_module, text: extension=curl}

@@ -8,6 +8,8 @@ where: >-
   kind == "user" && expire != 1 && uid > 0 && (uid < 1000 || uid == 65534)
   && (password_status == "active" || !shell.matches('^(/usr)?/s?bin/(nologin|false|true|sync|halt|shutdown|git-shell)$')
   && !(username in ["postgres", "git", "jenkins", "gitlab-runner", "nagios"]))
-remove: true
+remove: >-
+  username in ["www-data", "apache", "nginx", "nobody", "daemon", "bin", "sys", "sync", "games", "man", "lp", "mail", "news", "uucp", "proxy", "list", "irc", "sshd", "_apt", "messagebus"]
+advice: If your team logs in as this account, accept the finding.
 fires: {kind: user, uid: 33, username: www-data, shell: /bin/sh}
 passes: {kind: user, uid: 33, username: www-data, shell: /usr/sbin/nologin}

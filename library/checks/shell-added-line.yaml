@@ -6,6 +6,7 @@ why: It runs whenever a shell starts or ends.
 table: startup
 where: >-
   kind == "shell" && added == true
+inventory: true
 identity: [path, text]
 remove: true
 fires: {kind: shell, added: true}

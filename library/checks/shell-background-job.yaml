@@ -5,9 +5,11 @@ technique: T1546.004
 why: The line runs in the background, or around each command.
 table: startup
 where: >-
-  provenance != "packaged" && copy_of == null && added != false
-  && kind == "shell" && text.matches(r'\b(nohup|setsid|disown)\b|[^&]&\s*\)?\s*$|\btrap .* DEBUG')
+  kind in ["shell", "sourced"] && "detaches" in behaviour
+  || kind == "shell" && text.matches(r'\btrap .* DEBUG') && provenance != "packaged" && copy_of == null && added != false
 identity: [path, text]
-remove: true
-fires: {kind: shell, text: "sleep 9 &"}
-passes: {kind: shell, text: "true &&"}
+remove: >-
+  text.matches(r'\b(nohup|setsid|disown)\b')
+advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
+fires: {kind: shell, text: "nohup x &", behaviour: [detaches]}
+passes: {kind: rc, behaviour: [detaches]}

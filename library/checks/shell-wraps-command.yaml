@@ -6,9 +6,9 @@ why: A wrapper can record the password, or hide a part of the list.
 table: startup
 where: >-
   provenance != "packaged" && copy_of == null && added != false
-  && kind == "shell"
+  && kind in ["shell", "sourced"] && !text.matches(r'^\s*alias +(sudo|su|ssh)=.((\w+=\S+|env) +)*(sudo|su|ssh)( +-[\w-]+)* *.\s*$')
   && text.matches(r'\b(alias|function) +(sudo|su|ssh|passwd)[= (]|^\s*(sudo|su|ssh|passwd|ps|ss|netstat) *\(\)|alias +(ls|ps|ss|netstat|w|who)=.*grep -v')
 identity: [path, text]
 remove: true
 fires: {kind: shell, text: alias sudo=/opt/x}
-passes: {kind: shell, text: alias ll=ls}
+passes: {kind: shell, text: "alias sudo='sudo '"}

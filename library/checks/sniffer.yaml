@@ -5,8 +5,11 @@ technique: T1205.002
 why: It can record traffic, or wait for a secret packet without an open port.
 table: sockets
 where: >-
-  protocol in ["packet", "raw"] && exe != "" && !(provenance in ["packaged", "unknown"]
-  && exe.matches('/(systemd-networkd|NetworkManager|dhclient|dhcpcd|dhcpd|wickedd.*|dnsmasq|wpa_supplicant|lldpd|keepalived|radvd|ping|suricata)$'))
-remove: true
-fires: {protocol: packet, exe: /usr/bin/perl, provenance: packaged}
-passes: {protocol: packet, exe: /usr/sbin/dhclient, provenance: packaged}
+  protocol in ["packet", "raw"] && exe != "" && container == ""
+  && (exe.matches(r'/(tcpdump|dumpcap|ngrep|nc[\w.]*|socat1?|(python|perl|ruby|php)[\d.]*)$')
+  || !(provenance in ["packaged", "unknown"]) && !exe.matches('^/(opt|snap|usr/local)/[^.]'))
+remove: >-
+  provenance != "packaged"
+advice: If nobody on your team started it, end the process.
+fires: {protocol: packet, container: "", exe: /usr/sbin/x, provenance: unowned}
+passes: {protocol: packet, container: "", exe: /usr/sbin/dhclient, provenance: packaged}

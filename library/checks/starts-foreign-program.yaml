@@ -5,8 +5,9 @@ technique: T1543
 why: No package vouches for what this line runs.
 table: startup
 where: >-
-  foreign_program != null && foreign_program != path && text != null && per_user == null && kind != "ssh_key"
+  foreign_program != null && foreign_program != path && text != null && per_user == null && !(kind in ["ssh_key", "service_variable", "server_setting"])
   && provenance != "packaged" && copy_of == null && added != false
+inventory: true
 identity: [path, text]
 remove: >-
   !text.contains("init=/")

@@ -5,10 +5,8 @@ technique: T1036
 why: Anybody can write there, and no software is installed there.
 table: startup
 where: >-
-  provenance != "packaged" && copy_of == null && added != false
-  && (foreign_program.matches('^/(tmp|var/tmp|dev|run/lock)/')
-  || command.matches(r'(^[-@+!]*|[;&|]\s*|\b(nohup|setsid|exec|source|(ba|da)?sh( -c)?) +.?)/(tmp|var/tmp|dev/shm|run/shm)/'))
+  "runs_temporary" in behaviour
 identity: [path, text]
 remove: true
-fires: {command: /dev/shm/.x}
-passes: {command: "find /tmp/cache -delete > /tmp/log"}
+fires: {behaviour: [runs_temporary]}
+passes: {behaviour: [hidden_file]}

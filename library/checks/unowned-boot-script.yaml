@@ -1,6 +1,6 @@
 check: unowned-boot-script
 title: A script from no package runs at boot
-severity: medium
+severity: low
 technique: T1037.004
 why: It runs as root when the host starts, or when its boot files are built.
 table: startup
@@ -8,6 +8,8 @@ where: >-
   kind in ["rc", "init", "boot"]
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && command != null && command != "exit 0"
-remove: true
+  && target == null && !path.startsWith("/var/lib/cloud/")
+remove: false
+advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
 fires: {kind: rc, path: /etc/rc.local, command: sleep 1, provenance: unowned}
 passes: {kind: rc, path: /etc/rc.local, command: sleep 1, provenance: packaged}

@@ -7,6 +7,7 @@ table: startup
 where: >-
   kind in ["cron_script", "incron"]
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
+inventory: true
 remove: true
 fires: {kind: cron_script, path: /etc/cron.daily/x, provenance: unowned}
 passes: {kind: cron_script, path: /etc/cron.daily/x, provenance: packaged}

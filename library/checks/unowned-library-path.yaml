@@ -7,6 +7,7 @@ table: startup
 where: >-
   kind == "library_path"
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
+inventory: true
 remove: true
 fires: {kind: library_path, path: /etc/ld.so.conf.d/x.conf, provenance: unowned}
 passes: {kind: library_path, path: /etc/ld.so.conf.d/x.conf, provenance: packaged}

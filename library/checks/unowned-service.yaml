@@ -9,6 +9,7 @@ where: >-
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && (command != null || text != null)
   && !path.matches(r'^/run/(user/\d+/)?systemd/generator|\.(scope|slice|mount)(\.d/.*)?$') && !coalesce(command, "").startsWith("/usr/bin/snap run ")
+inventory: true
 remove: true
 fires: {kind: systemd_unit, path: /etc/systemd/system/x.service, command: sleep 9, provenance: unowned}
 passes: {kind: systemd_unit, path: /etc/systemd/system/x.service, command: sleep 9, provenance: packaged}

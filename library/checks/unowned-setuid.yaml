@@ -7,6 +7,7 @@ table: files
 with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
 where: >-
   provenance == "unowned" && ("setuid" in traits || "setgid" in traits) && "executable" in traits
+  && !path.matches(r'^/(opt/[^./][^/]*|usr/local/[^./][^/]*/[^./][^/]*|u0\d)(/[^./][^/]*)+$|/chrome[-_]sandbox$')
 remove: true
-fires: {provenance: unowned, traits: [executable, setuid]}
+fires: {provenance: unowned, traits: [executable, setuid], path: /usr/bin/x}
 passes: {provenance: packaged, traits: [executable, setuid]}

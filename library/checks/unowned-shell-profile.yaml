@@ -8,6 +8,7 @@ where: >-
   kind == "shell"
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && added == null && command != null
+inventory: true
 remove: true
 fires: {kind: shell, path: /etc/profile.d/x.sh, command: sleep 1, provenance: unowned}
 passes: {kind: shell, path: /etc/profile.d/x.sh, command: sleep 1, provenance: packaged}

@@ -9,6 +9,7 @@ where: >-
   && (kind in ["container", "editor", "systemd_config", "tool_config", "pam"]
   || kind == "environment" && !text.matches(r'^(PATH=.?(/(usr|s?bin|snap)[\w/]*:?)+.?|(LANG|LC_\w+)=\S*)$'))
   && !path.matches(r'^/etc/pam\.d/(common-.*|.*-auth|postlogin)$|^/run/tmpfiles\.d/(static-nodes|kmod)\.conf$|^/etc/(docker|containerd)/')
+inventory: true
 remove: true
 fires: {kind: editor, path: /root/.vim/plugin/x.vim, provenance: unowned}
 passes: {kind: pam, path: /etc/pam.d/common-auth, provenance: unowned}

@@ -6,9 +6,12 @@ why: Implants hide among the files that people trust.
 table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
-  provenance == "unowned" && type == "regular" && path.matches('^/(usr/)?(s?bin|lib|share|include|games)')
+  role == "code" && provenance == "unowned" && replaces == null && dependency == null
+  && path.matches(r'^/(usr/)?(s?bin|lib\w*|share|include|games)(/[^/]+){1,2}$')
   && ("executable" in traits || path.matches(r'\.(so|ko)(\.|$)|^/(usr/)?s?bin/'))
-  && !path.matches(r'/(node_modules|updates/dkms)/|^/usr/sbin/policy-rc\.d$')
-remove: true
-fires: {provenance: unowned, type: regular, traits: [executable], path: /usr/bin/x}
-passes: {provenance: unowned, type: regular, traits: [executable], path: /opt/app/x}
+  && !path.matches(r'^/usr/sbin/policy-rc\.d$|^/usr/bin/(docker-compose|kube\w+|helm|composer|pip[\d.]*|terraform|vault|consul|yq|jq|rclone|caddy|wp)$')
+remove: >-
+  filename.matches(r'^(\.|\[|systemd|kworker|kthread|kswap|dbus|udev)')
+advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
+fires: {provenance: unowned, role: code, traits: [executable], path: /usr/bin/systemd-x, filename: systemd-x}
+passes: {provenance: unowned, role: code, traits: [executable], path: /opt/app/x}

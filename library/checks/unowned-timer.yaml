@@ -7,6 +7,7 @@ table: startup
 where: >-
   kind == "systemd_timer"
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
+inventory: true
 remove: true
 fires: {kind: systemd_timer, path: /etc/systemd/system/x.timer, provenance: unowned}
 passes: {kind: systemd_timer, path: /etc/systemd/system/x.timer, provenance: packaged}

@@ -1,6 +1,6 @@
 check: unowned-udev-rule
 title: A udev rule from no package runs a program
-severity: medium
+severity: low
 technique: T1546.017
 why: It runs as root when a device appears, and some appear at each boot.
 table: startup
@@ -8,6 +8,7 @@ where: >-
   kind == "udev"
   && provenance == "unowned" && target != "/dev/null" && (copy_of == null || copy_of.matches(r'/s?bin/|\.so\b'))
   && command != null
-remove: true
+remove: false
+advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
 fires: {kind: udev, path: /etc/udev/rules.d/9x.rules, command: /bin/true, provenance: unowned}
 passes: {kind: udev, path: /etc/udev/rules.d/9x.rules, command: /bin/true, provenance: packaged}

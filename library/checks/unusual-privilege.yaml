@@ -2,12 +2,13 @@ check: unusual-privilege
 title: A program has privileges that distributions do not give it
 severity: medium
 technique: T1548.001
-why: It is setuid or setgid, or has capabilities. dpkg does not record these.
+why: It is setuid or setgid, or has capabilities that are as good as root. dpkg does not record these.
 table: files
 with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
 where: >-
-  traits.exists(one, one in ["setuid", "setgid", "capabilities"]) && (provenance == "unowned"
-  || !filename.matches(r'^(su|sudo(-rs|\.ws)?|doas|g?passwd|ch(fn|sh|age)|expiry|new(grp|[ug]idmap)|u?mount(\.\w+)?|fusermount3?|ntfs-3g|pkexec|at|crontab|wall|(bsd-)?write(\.ul)?)$')
+  ("setuid" in traits || "setgid" in traits || "capabilities" in traits && "grants_access" in behaviour)
+  && (provenance == "unowned" ? !("setuid" in traits || "setgid" in traits) : !path.startsWith("/opt/")
+  && !filename.matches(r'^(su|sudo(-rs|\.ws)?|doas|g?passwd|ch(fn|sh|age)|expiry|new(grp|[ug]idmap)|u?mount(\.\w+)?|fusermount3?|ntfs-3g|pkexec|at|crontab|wall|(bsd-)?write(\.ul)?)$')
   && !filename.matches(r'^(ssh-(agent|keysign)|\w+_chkpwd|pam_timestamp_check|.*helper(-1)?|ping6?|[af]r?ping|clockdiff|mtr-packet|dumpcap|utempter|[mp]?locate)$')
   && !filename.matches(r'^(exim4?|post(drop|queue|log)|procmail|(dot)?lockfile|.*dotlock.*|snap-confine|chrome-sandbox|Xorg\.wrap|pppd|suexec|\w+_child|grub2-set-bootflag)$'))
 identity: [path, traits]
@@ -18,5 +19,5 @@ on_host:
       "capabilities" in traits
     run: chmod ug-s ${path} && setcap -r ${path}
   - run: chmod ug-s ${path}
-fires: {traits: [capabilities], filename: sleep}
-passes: {traits: [capabilities], filename: ping}
+fires: {traits: [capabilities], behaviour: [grants_access], path: /usr/bin/sleep, filename: sleep}
+passes: {provenance: unowned, traits: [capabilities], behaviour: [], path: /usr/local/bin/proxy, filename: proxy}

@@ -1,6 +1,6 @@
 check: weakened-defence
 title: A setting switches a defence off
-severity: medium
+severity: low
 technique: T1562.001
 why: It discards logs, or installs packages without a signature.
 table: files
@@ -10,9 +10,9 @@ where: >-
 contains: >-
   ^(-e 0|Storage=none|SELINUX=disabled|gpgcheck=0|Trusted: yes|deb .*trusted=yes|\S*AllowUnauthenticated "(true|1)|(\*|auth\S*)\.\*\s+(stop|~|/dev/null))
 on_host:
-  - run: >-
-      sed -i -E 's/^SELINUX=disabled/SELINUX=permissive/; s/^gpgcheck=0/gpgcheck=1/;
-      s,^(-e 0|Storage=none|Trusted: yes|deb .*trusted=yes|\S*AllowUnauthenticated "(true|1)|(\*|auth\S*)\.\*\s+(stop|~|/dev/null)),# &,' ${path}
-advice: A service keeps the setting until it restarts. Let SELinux enforce only after the files have their labels again.
+  - when: path.matches("^/etc/(audit|rsyslog|systemd)")
+    run: >-
+      sed -i -E 's,^(-e 0|Storage=none|(\*|auth\S*)\.\*\s+(stop|~|/dev/null)),# &,' ${path}
+advice: A service keeps the setting until it restarts. If your team chose it, accept the finding.
 fires: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 0"}
 passes: {provenance: unowned, path: /etc/audit/rules.d/x.rules, content: "-e 2"}

@@ -2,6 +2,7 @@
 
 mod content;
 mod own;
+mod secrets;
 mod tester;
 
 use std::cell::LazyCell;

@@ -5,14 +5,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use catalogue::findings::Match;
-use checks::{Check, INSTALLERS, Installer, Inventory, Search, Source};
+use checks::{Check, INSTALLERS, Installer, Inventory, Search, Source, Trees};
 use host::table::{Gaps, Query, Sink, Tracer};
 use host::{ActionError, Refusal};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::content;
 use super::own::Own;
+use super::{content, secrets};
 
 /// The most matches of one check.
 const MATCHES_MAX: usize = 10_000;
@@ -35,6 +35,8 @@ struct Tester<'a> {
     checks: Vec<&'a Check>,
     /// By check and digest.
     matches: BTreeMap<&'a str, BTreeMap<String, Match>>,
+    /// By check: the matches among the files of applications.
+    trees: BTreeMap<&'a str, Trees>,
     tested: Tested,
 }
 
@@ -55,6 +57,7 @@ pub fn test(
             .find(|one| base.fence.resolve(one.path.as_ref()).is_ok()),
         checks: Vec::new(),
         matches: BTreeMap::new(),
+        trees: BTreeMap::new(),
         tested: Tested::default(),
     };
     let runtimes = host::layout::container_stores(&base.fence);
@@ -66,7 +69,10 @@ pub fn test(
     for (table, source, checks) in reads(checks) {
         let include = BTreeSet::from_iter(checks.iter().flat_map(|check| check.include()));
         let search = RefCell::new(Search::new(runtimes.clone()));
-        let enters = |folder: &Path, entries| search.borrow_mut().enters(folder, entries);
+        let enters = |folder: &Path, entries| {
+            let is_system_root = || host::layout::is_system_root(&base.fence, folder);
+            search.borrow_mut().enters(folder, entries, is_system_root)
+        };
         let mut query = Query {
             include: include.into_iter().map(str::to_owned).collect(),
             paths: source.paths.iter().map(PathBuf::from).collect(),
@@ -96,7 +102,24 @@ pub fn test(
             tester.tested.gaps.add(folder, code);
         }
     }
+    for check in checks {
+        let mut combined = tester
+            .trees
+            .remove(check.name())
+            .unwrap_or_default()
+            .finish(check);
+        if combined.len() > MATCHES_MAX {
+            combined.truncate(MATCHES_MAX);
+            tester
+                .tested
+                .gaps
+                .add(format!("check {}", check.name()), "too_many");
+        }
+        let matches = tester.matches.entry(check.name()).or_default();
+        matches.extend(combined.into_iter().map(|found| (found.digest.clone(), found)));
+    }
     tester.tested.inventory = Inventory {
+        not_watched: tracer.not_watched(),
         checks: checks.iter().map(|check| check.name().to_owned()).collect(),
         inventory_checks: (checks.iter().filter(|check| check.lists_inventory()))
             .map(|check| check.name().to_owned())
@@ -141,6 +164,13 @@ impl Sink for Tester<'_> {
     fn take(&mut self, row: &impl Serialize) -> bool {
         let mut row = json!(row);
         self.tested.rows += 1;
+        if let Some(folder) = row["application"].as_str()
+            && row["role"] == "code"
+            && row["path"] != folder
+            && !self.tested.inventory.applications.contains(folder)
+        {
+            self.tested.inventory.applications.insert(folder.to_owned());
+        }
         if !self.own.has(&row) {
             for at in 0..self.checks.len() {
                 let check = self.checks[at];
@@ -172,10 +202,16 @@ impl<'a> Tester<'a> {
         if check.table.name == "files" && !content::examine(self.query, check, row, &mut self.tested.gaps) {
             return Ok(());
         }
-        let (found, matches) = (
-            check.describe(row, self.installer),
-            self.matches.entry(check.name()).or_default(),
-        );
+        let describe = || {
+            let mut found = check.describe(row, self.installer);
+            secrets::hide(check, &mut found);
+            found
+        };
+        if Trees::takes(check, row) {
+            self.trees.entry(check.name()).or_default().add(row, describe);
+            return Ok(());
+        }
+        let (found, matches) = (describe(), self.matches.entry(check.name()).or_default());
         if let Some(same) = matches.get_mut(&found.digest) {
             checks::merge(same, found);
         } else {

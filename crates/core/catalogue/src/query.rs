@@ -25,6 +25,7 @@ pub const INCLUDE: &[&str] = &[
     "libraries",
     "provenance",
     "traits",
+    "code",
 ];
 
 /// The parameter that asks for packed rows.

@@ -7,7 +7,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::findings::{Severity, Signal, TEXT_CHARS_MAX};
 use catalogue::removal::Trait;
 use catalogue::table::{self, Table};
-use expr::eval::{self, Scope};
+use expr::eval::{self, Guard, Scope};
 use expr::{Expression, nearest};
 use regex::bytes::{Regex, RegexBuilder};
 use serde::Deserialize;
@@ -28,6 +28,8 @@ pub struct Check {
     /// The columns that `remove` and `on_host` read.
     removal_columns: BTreeSet<String>,
     contains: Option<Regex>,
+    /// Most rows fail one of these, and need no evaluation.
+    guards: Vec<Guard>,
 }
 
 /// Which rows of a table a check sees, as in `host.query`. Checks with the same source share one read.
@@ -119,6 +121,7 @@ impl Check {
         let contains = document.contains.as_deref().map(compile).transpose();
         let check = Check {
             table,
+            guards: Guard::all(&condition),
             columns: condition.names,
             removal_columns: document.removal_columns()?,
             contains: contains.map_err(|error| format!("`contains`: {error}"))?,
@@ -179,6 +182,9 @@ impl Check {
     /// # Errors
     /// The condition could not be evaluated.
     pub fn holds(&self, row: &Value) -> Result<bool, String> {
+        if self.guards.iter().any(|guard| guard.rules_out(row)) {
+            return Ok(false);
+        }
         let mut scope = Scope::new();
         // It says how `version` is compared.
         scope.bind("kind", &row["kind"]);
@@ -380,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn library_checks_have_a_command_for_their_example() {
+    fn library_checks_have_a_command_or_advice_for_their_example() {
         let lacks_command = |check: &&Check| {
             let mut row = json!({
                 "path": "/etc/x", "sha256": "a".repeat(64), "text": "x", "name": "x", "username": "x", "user": "x",
@@ -399,10 +405,12 @@ mod tests {
         let mut all = crate::library::all();
         // These commands are for a shell of Linux.
         all.retain(|check| check.platform() == "linux");
-        // Only a reboot helps there, and nobody should paste one with other commands.
+        // A check that innocent hosts can fire says what to do instead.
+        all.retain(|check| check.document.advice.is_none() || check.document.severity == Severity::High);
+        // Only a new installation helps there.
         assert_eq!(
             Vec::from_iter(all.iter().filter(lacks_command).map(Check::name)),
-            ["hidden-module", "tainted-kernel"]
+            ["hidden-module"]
         );
     }
 

@@ -7,6 +7,7 @@
 //! | [`remedy`] | the actions that remove what a row is about, and their commands | hosts, clients |
 //! | [`on_host`] | the commands that a person runs on the host instead | hosts, clients |
 //! | `places` | the folders that a [`Search`] for files reads | hosts |
+//! | `trees` | the files of large applications, combined into few matches: [`Trees`] | hosts |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
 //! | `baseline` | the inventories that a person accepted: a [`Baseline`] | clients, the leader |
 //! | [`judge`] | rarity, change, groups and rank | the leader |
@@ -26,6 +27,7 @@ pub mod on_host;
 mod places;
 pub mod remedy;
 mod subject;
+mod trees;
 
 use catalogue::findings::TEXT_CHARS_MAX;
 use sha2::{Digest as _, Sha256};
@@ -35,6 +37,7 @@ pub use self::check::{Check, Source};
 pub use self::inventory::{Inventory, merge};
 pub use self::on_host::{INSTALLERS, Installer};
 pub use self::places::Search;
+pub use self::trees::Trees;
 
 /// 128 bits of a SHA-256, in hex.
 fn digest(text: &str) -> String {

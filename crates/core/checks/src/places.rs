@@ -30,7 +30,7 @@ const PLACES: [(&str, usize); 17] = [
     ("/", 2),
 ];
 
-/// The files of containers, and snapshots. They are other systems, of which the host's packages say nothing.
+/// The usual stores of containers and snapshots. Their layers and volumes do not look like the root folder of a system.
 const OTHER_SYSTEMS: &[&str] = &[
     "/.snapshots/*/snapshot",
     "/run/containerd/io.containerd.*",
@@ -90,8 +90,8 @@ impl Search {
         PLACES.iter().map(|(place, _)| place.into()).collect()
     }
 
-    /// Whether to read a folder. `entries` were read since the last call.
-    pub fn enters(&mut self, folder: &Path, entries: u64) -> bool {
+    /// Whether to read a folder. `entries` were read since the last call. `is_system_root` looks into the folder.
+    pub fn enters(&mut self, folder: &Path, entries: u64, is_system_root: impl FnOnce() -> bool) -> bool {
         self.entries += entries;
         let path = folder.as_os_str().as_encoded_bytes();
         let is_of_runtime = self
@@ -114,7 +114,7 @@ impl Search {
                 .find(|pattern| depth >= levels && covers(pattern, path))
                 .map(|pattern| (*pattern).to_owned()),
         };
-        if let Some(place) = other_system {
+        if let Some(place) = other_system.or_else(|| is_system_root().then(|| folder.display().to_string())) {
             self.not_searched.insert(place);
             return false;
         }
@@ -159,7 +159,11 @@ mod tests {
             ),
         ] {
             let mut search = Search::new(vec!["/data/docker".into()]);
-            assert_eq!(search.enters(folder.as_ref(), entries), enters, "{folder}");
+            assert_eq!(
+                search.enters(folder.as_ref(), entries, || false),
+                enters,
+                "{folder}"
+            );
             let gaps = search
                 .gaps
                 .iter()
@@ -172,11 +176,12 @@ mod tests {
     fn search_names_the_other_systems_that_it_meets() {
         let mut search = Search::new(vec!["/data/docker".into()]);
         for folder in ["/data/docker/volumes", "/snap/core/1", "/snap/lxd/2", "/var/www"] {
-            assert!(!search.enters(folder.as_ref(), 9), "{folder}");
+            assert!(!search.enters(folder.as_ref(), 9, || false), "{folder}");
         }
+        assert!(!search.enters("/pool/guest".as_ref(), 9, || true));
         assert_eq!(
             Vec::from_iter(search.not_searched),
-            ["/data/docker/volumes", "/snap/*/*"]
+            ["/data/docker/volumes", "/pool/guest", "/snap/*/*"]
         );
     }
 }

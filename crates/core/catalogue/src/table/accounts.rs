@@ -2,7 +2,7 @@
 
 super::table! {
     /// Local users, groups and sudo rules. It never has the hash of a password.
-    pub struct Account in "accounts" takes ["container", "provenance"] {
+    pub struct Account in "accounts" takes ["container", "provenance", "code"] {
         /// `user`, `group` or `sudo`.
         kind: &'static str = shown => ["user", "group", "sudo"],
         /// The user, also the one that a sudo rule names.
@@ -43,5 +43,7 @@ super::table! {
         provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
+        /// With `code`, of a sudo rule: `grants_access` if it lets everybody, or an account that cannot log in, run any command.
+        behaviour: Option<Vec<String>> => ["grants_access"],
     }
 }

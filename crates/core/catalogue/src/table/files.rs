@@ -2,7 +2,7 @@
 
 super::table! {
     /// What the folders of `paths` hold, or the file that a path names. With `changed_since` it is a timeline, and `depth` has no limit by default.
-    pub struct File in "files" takes ["paths", "depth", "changed_since", "container", "hash", "provenance", "traits"] {
+    pub struct File in "files" takes ["paths", "depth", "changed_since", "container", "hash", "provenance", "traits", "code"] {
         /// The permissions in octal, such as `4755`.
         mode: String = shown,
         /// The owner's name, if it is a local account.
@@ -51,5 +51,20 @@ super::table! {
         package: Option<String>,
         /// With `traits`: `executable`, `setuid`, `setgid`, `capabilities`, `world_writable`, `immutable`, `append_only`.
         traits: Option<Vec<String>>,
+        /// With `code`: the packaged program or library whose name now leads to this entry, through a link, an alternative or a diversion.
+        replaces: Option<String>,
+        /// With `code`: the top folder of its application. A script that starts by itself, outside of any, is its own.
+        application: Option<String>,
+        /// With `code`, if no package vouches for it: `code`, `settings`, or `system_root` for the root folder of another system.
+        role: Option<&'static str> => ["code", "settings", "system_root"],
+        /// With `code`: the folder of the library that it belongs to, such as a package of npm, pip or Composer.
+        dependency: Option<String>,
+        /// With `code`, of a library's file: whether it is `intact`, `changed` or `added` since the library was installed.
+        integrity: Option<&'static str> => ["intact", "changed", "added"],
+        /// With `code`, of code and settings from no package: what the file does, such as `runs_request`. The gravest comes first.
+        /// With `traits` too, capabilities that are as good as root are `grants_access`.
+        behaviour: Option<Vec<String>> => super::BEHAVIOURS,
+        /// With `code`: the number of the line that shows the first behaviour, from 1.
+        line: Option<u32>,
     }
 }

@@ -40,6 +40,15 @@ static ALL: &[&Table] = &[
     startup::Startup::TABLE,
 ];
 
+/// The values of the column `behaviour`. docs/reference/table-sources.md explains them.
+#[rustfmt::skip]
+const BEHAVIOURS: [&str; 22] = [
+    "alters_pages", "calls_address", "covers_tracks", "detaches", "exposes_files", "grants_access",
+    "hidden_file", "injects_code", "installs_startup", "miner", "obfuscated", "remote_shell", "runs_data",
+    "runs_download", "runs_encoded", "runs_hidden", "runs_impostor", "runs_request", "runs_temporary",
+    "steals_secrets", "tunnel", "weakens_defence",
+];
+
 /// A table of a host.
 #[derive(Debug)]
 pub struct Table {
@@ -99,6 +108,10 @@ impl Table {
             "sha256" | "secret" => &["hash"],
             "package" | "copy_of" | "added" | "added_block" | "foreign_program" => &["provenance"],
             "foreign_libraries" => &["provenance", "libraries"],
+            "behaviour" | "application" | "role" | "dependency" | "integrity" | "replaces" => {
+                &["provenance", "code"]
+            }
+            "line" if self.name == "files" => &["provenance", "code"],
             other => &[other],
         };
         let offered = crate::query::INCLUDE.iter().copied();
@@ -177,7 +190,7 @@ macro_rules! table {
     (
         $(#[doc = $summary:literal])+
         pub struct $row:ident in $name:literal takes [$($takes:literal),*] {
-            $($(#[doc = $about:literal])+ $field:ident: $type:ty $(= $shown:ident)? $(=> [$($value:literal),+ $(,)?])?,)+
+            $($(#[doc = $about:literal])+ $field:ident: $type:ty $(= $shown:ident)? $(=> $values:expr)?,)+
         }
     ) => {
         $(#[doc = $summary])+
@@ -200,7 +213,7 @@ macro_rules! table {
                     kind: <$type as $crate::table::Cell>::KIND,
                     about: concat!($($about),+).trim_ascii(),
                     is_default: matches!(stringify!($($shown)?).as_bytes(), b"shown"),
-                    values: &[$($($value),+)?],
+                    values: *[&[] as &[&str] $(, &$values)?].last().unwrap(),
                     is_optional: <$type as $crate::table::Cell>::IS_OPTIONAL,
                 }),+],
             };

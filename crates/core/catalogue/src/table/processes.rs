@@ -2,7 +2,7 @@
 
 super::table! {
     /// The processes, also those of containers and the kernel's threads.
-    pub struct Process in "processes" takes ["container", "hash", "environment", "open_files", "libraries", "provenance"] {
+    pub struct Process in "processes" takes ["container", "hash", "environment", "open_files", "libraries", "provenance", "code"] {
         /// Its id on the host.
         pid: i32 = shown,
         /// The id of its parent.
@@ -73,5 +73,7 @@ super::table! {
         foreign_program: Option<String>,
         /// With `provenance` and `libraries`: the libraries that are not as a package ships them.
         foreign_libraries: Option<Vec<String>>,
+        /// With `code`: what its command line does, such as `remote_shell`.
+        behaviour: Option<Vec<String>> => super::BEHAVIOURS,
     }
 }

@@ -2,7 +2,7 @@
 
 super::table! {
     /// The keys that let people log in over SSH, of every account.
-    pub struct SshKey in "ssh_keys" takes ["changed_since", "container"] {
+    pub struct SshKey in "ssh_keys" takes ["changed_since", "container", "code"] {
         /// `key` for an authorised key, `authority` for one of sshd's `TrustedUserCAKeys`.
         kind: &'static str => ["key", "authority"],
         /// The account that it opens. An authority has none.
@@ -23,5 +23,7 @@ super::table! {
         line: u32,
         /// The later of the file's mtime and ctime.
         changed_ms: i64,
+        /// With `code`: what its `command` and `environment` do, such as `runs_hidden`.
+        behaviour: Option<Vec<String>> => super::BEHAVIOURS,
     }
 }

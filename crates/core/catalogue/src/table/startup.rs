@@ -2,14 +2,15 @@
 
 super::table! {
     /// All that starts programs or lets people in: a row for each command, and one for a file that has none.
-    pub struct Startup in "startup" takes ["changed_since", "container", "provenance"] {
+    pub struct Startup in "startup" takes ["changed_since", "container", "provenance", "code"] {
         /// What starts it, such as `cron`, `systemd_unit` or `shell`.
         kind: &'static str = shown => [
             "account", "anacron", "at", "autostart", "boot", "bootloader", "container", "container_restart",
             "cron", "cron_script", "dbus", "desktop", "device_hook", "editor", "environment", "git", "incron",
             "inetd", "init", "kernel_helper", "kernel_module", "library_path", "log_hook", "mail", "modprobe",
             "motd", "network_hook", "nss", "package_hook", "package_script", "pam", "pam_module", "polkit",
-            "preload", "python", "rc", "server_module", "shell", "ssh_client", "ssh_key", "sshd", "sshrc",
+            "preload", "python", "rc", "server_module", "server_setting", "service_variable", "shell", "sourced",
+            "ssh_client", "ssh_key", "sshd", "sshrc",
             "sudo", "systemd_config", "systemd_dropin", "systemd_generator", "systemd_hook", "systemd_link",
             "systemd_timer", "systemd_unit", "tool_config", "udev",
             "debugger", "driver", "logon_hook", "run_key", "scheduled_task", "startup_folder", "windows_service",
@@ -60,5 +61,7 @@ super::table! {
         added_block: Option<String>,
         /// With `provenance`: the first program, script or library in the command that is not as a package ships it.
         foreign_program: Option<String>,
+        /// With `code`, unless a package ships the line: what it does, such as `runs_download`.
+        behaviour: Option<Vec<String>> => super::BEHAVIOURS,
     }
 }

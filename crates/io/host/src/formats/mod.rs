@@ -9,6 +9,8 @@ pub(crate) mod lines;
 pub mod packed;
 pub mod rpm;
 #[cfg(target_os = "linux")]
+pub(crate) mod settings;
+#[cfg(target_os = "linux")]
 pub(crate) mod shell;
 pub mod sqlite;
 #[cfg(target_os = "linux")]

@@ -237,7 +237,7 @@ fn has_odd_break(line: &str) -> bool {
     line.contains(['\r', '\0'])
 }
 
-fn unit_lines(text: &str) -> impl Iterator<Item = Line<'_>> {
+pub(super) fn unit_lines(text: &str) -> impl Iterator<Item = Line<'_>> {
     lines::joined(text.strip_prefix('\u{feff}').unwrap_or(text), SYSTEMD)
 }
 

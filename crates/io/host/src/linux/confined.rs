@@ -82,6 +82,11 @@ impl Fence {
         })
     }
 
+    /// Whether these are the files of the system on which the agent runs.
+    pub fn is_of_host(&self) -> bool {
+        self.top.is_none()
+    }
+
     fn open_top(folder: &Path) -> Result<Arc<OwnedFd>, Refusal> {
         let flags = OFlags::PATH | OFlags::DIRECTORY | OFlags::CLOEXEC;
         rustix::fs::open(folder, flags, Mode::empty())

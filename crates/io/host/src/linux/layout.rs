@@ -1,7 +1,7 @@
 //! Where Linux keeps things.
 
 use std::collections::BTreeSet;
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 
 use super::confined::Fence;
 use crate::table::Gaps;
@@ -72,4 +72,27 @@ pub fn user_profiles(_: &Fence, _: &mut Gaps) -> BTreeSet<PathBuf> {
 /// The folders of container runtimes.
 pub fn container_stores(fence: &Fence) -> Vec<PathBuf> {
     super::containers::StateFiles::new(fence).into_folders()
+}
+
+/// Whether a folder has the files of another system: it has an `os-release` and programs, or is a store of containerd.
+///
+/// An account cannot make such a folder under its own number, and none counts among the system's or a site's files.
+pub fn is_system_root(fence: &Fence, folder: &Path) -> bool {
+    let owner = |path: &Path| Some(rustix::fs::fstat(fence.open_folder(path).ok()?).ok()?.st_uid);
+    // Containers without privileges have owners beyond the range of accounts.
+    let is_of_root = |path: &Path| owner(path).is_some_and(|uid| uid == 0 || uid >= 100_000);
+    let has = |name: &str| fence.open_file(&folder.join(name)).is_ok();
+    let name = folder.file_name().unwrap_or_default().as_encoded_bytes();
+    let is_root = match name.starts_with(b"io.containerd.") {
+        true => is_of_root(folder),
+        false => {
+            is_of_root(&folder.join("etc"))
+                && (has("etc/os-release") || has("usr/lib/os-release"))
+                && ["usr/bin", "bin"]
+                    .iter()
+                    .any(|name| is_of_root(&folder.join(name)))
+        }
+    };
+    let own = ["/boot", "/dev", "/etc", "/tmp", "/usr", "/var/tmp", "/var/www"];
+    is_root && folder.parent().is_some() && !own.iter().any(|place| folder.starts_with(place))
 }

@@ -158,3 +158,8 @@ pub(crate) fn expand(text: &str, home: Option<&Path>) -> String {
     }
     expanded + rest
 }
+
+/// False: checks of files on Windows name their folders.
+pub fn is_system_root(_: &Fence, _: &Path) -> bool {
+    false
+}

@@ -1,6 +1,7 @@
 //! The tables that are made from a system's files, on small systems in folders.
 
 mod accounts;
+mod code;
 mod files;
 mod logins;
 mod packages;

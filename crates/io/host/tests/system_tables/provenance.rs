@@ -9,7 +9,7 @@ use crate::system::System;
 
 const STOCK: &str = "# A profile as its package ships it, long enough to be known as a copy.\none\ntwo\n";
 
-struct All(Vec<Value>);
+pub struct All(pub Vec<Value>);
 
 impl Sink for All {
     fn take(&mut self, row: &impl serde::Serialize) -> bool {
@@ -19,7 +19,7 @@ impl Sink for All {
 }
 
 /// A system whose package `p` has these files, each with the content [`STOCK`].
-fn with_package(paths: &[&str]) -> System {
+pub fn with_package(paths: &[&str]) -> System {
     let (system, digest) = (System::new(), hex::encode(Md5::digest(STOCK)));
     system.write(
         "/var/lib/dpkg/status",

@@ -79,7 +79,8 @@ impl<'a> Header<'a> {
         self.number(DIGEST_ALGORITHM).unwrap_or(1)
     }
 
-    /// The files that were installed. Ghosts, and files that were left out or replaced, are not among them.
+    /// The files that were installed. Those that were left out or replaced are not among them. A ghost is a file that
+    /// its package owns and does not ship, so it has only a path.
     pub fn files(&self) -> Result<Vec<File<'a>>, Refusal> {
         let (folders, indexes) = (self.texts(FOLDER_NAMES), self.numbers(FOLDER_INDEXES, 4));
         let (digests, links) = (self.texts(FILE_DIGESTS), self.texts(FILE_LINKS));
@@ -92,11 +93,12 @@ impl<'a> Header<'a> {
         }
         let mut files = Vec::new();
         for (at, name) in names.into_iter().enumerate() {
-            if flags[at] & IS_GHOST != 0 || states.get(at).is_some_and(|state| *state != 0) {
+            if states.get(at).is_some_and(|state| *state != 0) {
                 continue;
             }
             let folder = *folders.get(indexes[at] as usize).ok_or(MALFORMED)?;
-            let is_wanted = |bit: u32| verify.get(at).is_none_or(|bits| bits & bit != 0);
+            let is_ghost = flags[at] & IS_GHOST != 0;
+            let is_wanted = |bit: u32| !is_ghost && verify.get(at).is_none_or(|bits| bits & bit != 0);
             let wanted = |texts: &[&'a [u8]], bit| {
                 texts
                     .get(at)
@@ -106,7 +108,7 @@ impl<'a> Header<'a> {
             files.push(File {
                 path: [folder, name].concat(),
                 is_config: flags[at] & IS_CONFIG != 0,
-                may_be_missing: flags[at] & MAY_BE_MISSING != 0,
+                may_be_missing: is_ghost || flags[at] & MAY_BE_MISSING != 0,
                 digest: wanted(&digests, VERIFY_DIGEST),
                 link: wanted(&links, VERIFY_LINK),
                 mode: is_wanted(VERIFY_MODE).then_some(modes[at]),

@@ -51,6 +51,14 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, SshKey>) -> Result<(), Stop> 
     Ok(())
 }
 
+/// What a key's forced command and its variables do.
+fn behaviour_of(options: &str) -> Option<Vec<String>> {
+    let command = authorized_keys::forced_command(options).unwrap_or_default();
+    let of_command = behaviour::shell::behaviour(&command.replace("\\\"", "\""));
+    let of_variables = behaviour::of(behaviour::Language::Settings, options.as_bytes());
+    super::provenance::behaviour_cell(of_command.into_keys().chain(of_variables.into_keys()))
+}
+
 /// The paths at which sshd looks for an account's keys, for an action that changes them. They need not exist. Their
 /// links are not resolved, because the account may have made those.
 pub fn paths_of(user: &str, uid: u32, folder: &Path) -> (BTreeSet<PathBuf>, Gaps) {
@@ -126,6 +134,7 @@ fn push_keys(
             algorithm: key.algorithm.to_owned(),
             fingerprint: key.fingerprint,
             comment: key.comment.to_owned(),
+            behaviour: behaviour_of(key.options).filter(|_| query.includes("code")),
             options: key.options.to_owned(),
             path: shown(&real),
             line: line.number,

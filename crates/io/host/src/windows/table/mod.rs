@@ -27,6 +27,11 @@ impl Tracer {
         self.packages.as_deref().unwrap_or_default()
     }
 
+    /// None: no check for Windows follows what a program loads.
+    pub fn not_watched(&self) -> std::collections::BTreeSet<String> {
+        std::collections::BTreeSet::new()
+    }
+
     /// Reads the table of this name into `sink`.
     ///
     /// # Errors

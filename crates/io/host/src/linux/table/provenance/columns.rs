@@ -10,10 +10,11 @@ use catalogue::table::sockets::Socket;
 use catalogue::table::startup::Startup;
 use catalogue::table::{Row, TEXT_BYTES_MAX};
 
+use super::code;
 use super::origins::{MISSING, MODIFIED, Origin, Origins, PACKAGED, UNKNOWN, UNOWNED};
 use crate::formats::shell::command_at;
-use crate::table::exact_path;
-use crate::table::system::disk::shown;
+use crate::table::system::disk::{self, shown};
+use crate::table::{Gaps, exact_path};
 
 /// Programs that run the file after them, whatever its mode. Their names may end in a version.
 const INTERPRETERS: [&str; 10] = [
@@ -31,6 +32,9 @@ impl Traced for Account {
     fn trace(&mut self, origins: &mut Origins<'_>) {
         if self.kind == "sudo" {
             (self.provenance, self.package) = cells(origins.of_file(self.path.as_ref()));
+            if origins.query.includes("code") {
+                self.behaviour = code::of_rule(origins.query, self);
+            }
         }
     }
 }
@@ -42,6 +46,20 @@ impl Traced for File {
         let wants = |provenance| origins.query.wants("provenance", provenance);
         if wants(PACKAGED) || wants(MODIFIED) || !origins.database.owns(&path) {
             (self.provenance, self.package) = cells(origins.of_entry(&path, self.r#type == "regular"));
+        }
+        let (query, owners) = (origins.query, &origins.database.owners);
+        let is_repointed = self.provenance == Some(PACKAGED)
+            && (self.target.as_ref()).is_some_and(|target| code::is_repointed(query, owners, &path, target));
+        if is_repointed {
+            self.provenance = Some(MODIFIED);
+        }
+        if query.includes("code") {
+            self.replaces = match self.provenance {
+                Some(UNOWNED) => code::replaced_by(query, owners, &path),
+                _ => is_repointed.then(|| self.path.clone()),
+            };
+            let is_foreign = matches!(self.provenance, Some(UNOWNED | UNKNOWN | MODIFIED));
+            code::describe(self, &path, is_foreign, origins);
         }
     }
 }
@@ -61,29 +79,36 @@ impl Traced for Process {
         }
         let exe = exact_path(&self.exe, self.exe_base64.as_deref());
         (self.provenance, self.package) = cells(of_running(origins, &exe, &self.container));
-        if !self.container.is_empty() {
-            return;
+        if self.container.is_empty() {
+            trace_on_host(self, &exe, origins);
         }
-        if self.provenance != Some(PACKAGED) {
-            let original = origins
-                .original_of(&exe)
-                .filter(|original| original.added.is_empty());
-            self.copy_of = original.map(|original| original.path);
+        if origins.query.includes("code") {
+            self.behaviour = code::of_process(self);
         }
-        if is_interpreter(&self.exe) {
-            let mut words = self.cmdline.split(' ').skip(1).take_while(|word| *word != "-c");
-            let script = words.find(|word| !word.starts_with('-'));
-            let script = script.map(|script| Path::new(&self.cwd).join(script));
-            self.foreign_program = script.and_then(|script| foreign(origins, &script, true));
-        }
-        self.foreign_libraries = self.libraries.clone().map(|mut libraries| {
-            libraries.retain(|library| {
-                let path = Path::new(library.strip_suffix(" (deleted)").unwrap_or(library));
-                matches!(origins.of_file(path).provenance, UNOWNED | MODIFIED | MISSING)
-            });
-            libraries
-        });
     }
+}
+
+/// Fills `copy_of`, `foreign_program` and `foreign_libraries`.
+fn trace_on_host(row: &mut Process, exe: &Path, origins: &mut Origins<'_>) {
+    if row.provenance != Some(PACKAGED) {
+        let original = origins
+            .original_of(exe)
+            .filter(|original| original.added.is_empty());
+        row.copy_of = original.map(|original| original.path);
+    }
+    if is_interpreter(&row.exe) {
+        let mut words = row.cmdline.split(' ').skip(1).take_while(|word| *word != "-c");
+        let script = words.find(|word| !word.starts_with('-'));
+        let script = script.map(|script| Path::new(&row.cwd).join(script));
+        row.foreign_program = script.and_then(|script| foreign(origins, &script, true));
+    }
+    row.foreign_libraries = row.libraries.clone().map(|mut libraries| {
+        libraries.retain(|library| {
+            let path = Path::new(library.strip_suffix(" (deleted)").unwrap_or(library));
+            matches!(origins.of_file(path).provenance, UNOWNED | MODIFIED | MISSING)
+        });
+        libraries
+    });
 }
 
 impl Traced for Socket {
@@ -98,38 +123,57 @@ impl Traced for Startup {
     fn trace(&mut self, origins: &mut Origins<'_>) {
         let path = exact_path(&self.path, self.path_base64.as_deref());
         (self.provenance, self.package) = cells(origins.of_entry(&path, self.target.is_none()));
-        self.foreign_program =
-            (self.command.as_ref().or(self.text.as_ref())).and_then(|line| foreign_in(origins, line));
-        // Without a hash the file was not read, and may be secret.
-        if self.sha256.is_none() {
-            return;
-        }
-        if let Some(real) = &self.real_path {
-            let origin = origins.of_entry(real.as_ref(), true);
-            if matches!(origin.provenance, PACKAGED | MODIFIED) {
-                (self.copy_of, self.package) = (Some(real.clone()), origin.package);
-            }
-        } else if matches!(self.provenance, Some(UNOWNED | MODIFIED))
-            && let Some(original) = origins.original_of(&path)
-        {
-            if original.added.is_empty() {
-                self.copy_of = Some(original.path);
-                self.package.get_or_insert(original.package);
+        let is_loaded = matches!(self.kind, "server_module" | "preload");
+        self.foreign_program = (self.command.as_ref().or(self.text.as_ref())).and_then(|line| {
+            foreign_in(origins, line, is_loaded).or_else(|| foreign_module(origins, self.kind, line))
+        });
+        compare_with_original(self, &path, origins);
+        if origins.query.includes("code") {
+            let is_shipped =
+                self.provenance == Some(PACKAGED) || self.copy_of.is_some() || self.added == Some(false);
+            self.behaviour = if is_shipped {
+                Some(Vec::new())
             } else {
-                self.added = self.line.map(|line| original.added.contains(&line));
-                self.added_block = (self.line)
-                    .filter(|_| self.added == Some(true) && matches!(self.kind, "shell" | "rc" | "sshrc"))
-                    .map(|line| command_at(&original.added_text, (line - original.added.start) as usize))
-                    .filter(|block| block.len() <= TEXT_BYTES_MAX)
-                    .map(str::to_owned);
-                // A removal goes by the text, so it would also take the package's own line.
-                let is_one_line = self
-                    .added_block
-                    .as_ref()
-                    .is_none_or(|block| !block.trim().contains('\n'));
-                if is_one_line && self.line.is_some_and(|line| original.repeated.contains(&line)) {
-                    (self.added, self.added_block) = (None, None);
-                }
+                code::of_startup(self)
+            };
+        }
+    }
+}
+
+/// Fills `copy_of`, `added` and `added_block`.
+fn compare_with_original(row: &mut Startup, path: &Path, origins: &mut Origins<'_>) {
+    // Without a hash the file was not read, and may be secret.
+    if row.sha256.is_none() {
+        return;
+    }
+    if let Some(real) = &row.real_path {
+        let origin = origins.of_entry(real.as_ref(), true);
+        // A changed file has rows of its own, except one that a server reads only through this link.
+        if origin.provenance == PACKAGED || origin.provenance == MODIFIED && row.kind != "server_setting" {
+            (row.copy_of, row.package) = (Some(real.clone()), origin.package);
+        }
+    } else if matches!(row.provenance, Some(UNOWNED | MODIFIED))
+        && let Some(original) = origins.original_of(path)
+    {
+        if original.added.is_empty() {
+            row.copy_of = Some(original.path);
+            row.package.get_or_insert(original.package);
+        } else {
+            row.added = row.line.map(|line| original.added.contains(&line));
+            row.added_block = (row.line)
+                .filter(|_| {
+                    row.added == Some(true) && matches!(row.kind, "shell" | "sourced" | "rc" | "sshrc")
+                })
+                .map(|line| command_at(&original.added_text, (line - original.added.start) as usize))
+                .filter(|block| block.len() <= TEXT_BYTES_MAX)
+                .map(str::to_owned);
+            // A removal goes by the text, so it would also take the package's own line.
+            let is_one_line = row
+                .added_block
+                .as_ref()
+                .is_none_or(|block| !block.trim().contains('\n'));
+            if is_one_line && row.line.is_some_and(|line| original.repeated.contains(&line)) {
+                (row.added, row.added_block) = (None, None);
             }
         }
     }
@@ -148,7 +192,9 @@ fn of_running(origins: &mut Origins<'_>, exe: &Path, container: &str) -> Origin 
 }
 
 /// The first program, script or library in a command that is not as a package ships it.
-fn foreign_in(origins: &mut Origins<'_>, command: &str) -> Option<String> {
+///
+/// `is_loaded`: each file that the line names is code.
+fn foreign_in(origins: &mut Origins<'_>, command: &str, is_loaded: bool) -> Option<String> {
     let words = command.split(|letter: char| letter.is_whitespace() || "\"'`;&|()=,:".contains(letter));
     // systemd puts these marks before a program. Other words with a dash are options.
     let words = words.filter_map(|word| match word.trim_start_matches(['-', '@', '+', '!']) {
@@ -160,10 +206,35 @@ fn foreign_in(origins: &mut Origins<'_>, command: &str) -> Option<String> {
         .filter(|(word, _)| word.starts_with('/'))
         .take(PATHS_MAX);
     paths.find_map(|(word, previous)| {
-        let is_code =
-            is_interpreter(previous) || word.split('.').any(|part| matches!(part, "so" | "ko" | "sh"));
+        let is_code = is_loaded
+            || is_interpreter(previous)
+            || word.split('.').any(|part| matches!(part, "so" | "ko" | "sh"));
         foreign(origins, word.as_ref(), is_code)
     })
+}
+
+/// The module that a line of PAM, nginx or PHP names without its folder, if it is not as a package ships it.
+fn foreign_module(origins: &mut Origins<'_>, kind: &str, command: &str) -> Option<String> {
+    let folders: &[&str] = match kind {
+        "pam" => &["usr/lib/*/security", "usr/lib*/security", "lib*/security"],
+        "server_module" => &["usr/lib*/php/*", "usr/share/nginx", "etc/httpd"],
+        _ => return None,
+    };
+    let name = command
+        .split_whitespace()
+        .find(|word| kind == "pam" || !word.ends_with("_module"))?;
+    let name = format!("{}.so", name.trim_matches(['"', ';']).trim_end_matches(".so"));
+    let key = (kind == "pam", name);
+    if let Some(known) = origins.database.loaded_modules.get(&key) {
+        return known.clone();
+    }
+    let (query, unnamed) = (origins.query, &mut Gaps::default());
+    let pattern = |folder| format!("{folder}/{}", key.1);
+    let mut nodes =
+        (folders.iter()).flat_map(|folder| disk::find(query, Path::new("/"), &pattern(folder), unnamed));
+    let found = nodes.find_map(|node| foreign(origins, &node.path, true));
+    origins.database.loaded_modules.insert(key, found.clone());
+    found
 }
 
 /// The file that a path leads to, if it is code and is not as a package ships it.

@@ -2,11 +2,15 @@
 //!
 //! No reader of a table knows of it. A [`Tracer`] fills these columns on a row's way out, if the query includes them.
 
+mod code;
 mod columns;
 mod origins;
 
+use std::collections::BTreeSet;
+
 use catalogue::table::packages::Package;
 
+pub(super) use self::code::cell as behaviour_cell;
 use self::columns::Traced;
 use self::origins::{Database, Origins};
 use super::system::installed;
@@ -28,6 +32,11 @@ impl Tracer {
         self.database.as_ref().map_or(&[], |database| &database.packages)
     }
 
+    /// What the host loads, and no query of `files` with `code` has covered so far.
+    pub fn not_watched(&self) -> BTreeSet<String> {
+        (self.database.as_ref()).map_or_else(BTreeSet::new, |database| database.code.not_watched())
+    }
+
     /// As [`super::each`], with the columns of provenance.
     pub(super) fn each<R: Traced>(
         &mut self,
@@ -45,7 +54,7 @@ impl Tracer {
         query: &Query<'_>,
         sink: &mut impl Sink,
     ) -> Result<Gaps, ActionError> {
-        if !query.includes("provenance") {
+        if !query.includes("provenance") && !query.includes("code") {
             return super::each(
                 |query, rows| reader(query, rows, None),
                 query,

@@ -6,6 +6,7 @@ use std::ops::Range;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
+use super::code::Code;
 use crate::Refusal;
 use crate::confined::code_of_io;
 use crate::table::system::disk::{self, HASHED_BYTES_MAX, path_of, present, shown};
@@ -53,6 +54,9 @@ pub struct Database {
     /// `NAME=VERSION`, in the order of [`Owners::packages`].
     pub packages: Vec<String>,
     pub owners: Arc<Owners>,
+    pub code: Code,
+    /// The foreign file of each module that a setting names, by whether it is of PAM and by its name.
+    pub loaded_modules: HashMap<(bool, String), Option<String>>,
     algorithms: Vec<Algorithm>,
     by_digest: HashMap<Box<[u8]>, PathBuf>,
     /// The package of each kernel module, by the name that the kernel gives it.
@@ -101,6 +105,8 @@ impl Database {
                 .map(|package| format!("{}={}", package.name, package.version))
                 .collect(),
             owners: Arc::new(owners),
+            code: Code::default(),
+            loaded_modules: HashMap::new(),
             algorithms,
             by_digest,
             modules,

@@ -4,6 +4,7 @@
 //! Every file gets a row, also one that cannot be read.
 
 mod includes;
+mod loads;
 mod places;
 mod units;
 
@@ -15,7 +16,10 @@ use catalogue::table::startup::Startup;
 use rustix::fs::{FileType, readlinkat};
 use sha2::{Digest, Sha256};
 
-use self::places::{OF_A_HOME, OF_A_SESSION, OF_THE_SYSTEM, Place, SSHD, USER_UNITS, alternatives};
+use self::places::{
+    OF_A_HOME, OF_A_SESSION, OF_THE_SYSTEM, Place, SERVER_SETTING, SERVICE_VARIABLE, SOURCED, SSHD,
+    USER_UNITS, alternatives,
+};
 use self::units::{Units, classify};
 use super::system::disk::{
     self, DATABASE_BYTES_MAX, Folder, Node, TEXT_BYTES_MAX, is_recent, required, shown,
@@ -24,12 +28,14 @@ use super::system::owners::Owners;
 use super::system::sshd::Settings;
 use super::system::users::{self, Home};
 use super::{Gaps, Query, Rows, Stop, text};
-use crate::formats::MALFORMED;
-use crate::formats::startup::{Entry, Format, unit_setting};
+use crate::formats::startup::{Entries, Entry, Format, unit_setting};
+use crate::formats::{MALFORMED, settings};
 use crate::{ActionError, ExactPath};
 
 /// The most rows of one file, and the most files of one home, so that neither crowds out the others.
 const ENTRIES_MAX: usize = 1_000;
+
+type SettingsReader = fn(&str) -> Entries<'_>;
 
 /// A file or link in one of the places.
 struct Found<'a> {
@@ -69,8 +75,12 @@ pub(super) fn read_with_owners(
 ) -> Result<(), Stop> {
     let homes = users::homes(query, rows.gaps());
     let all = find_all(query, &homes, rows.gaps())?;
-    let is_wanted =
-        |found: &&Found<'_>| query.wants("kind", classify(found).map_or(found.kind, |(kind, _)| kind));
+    let is_wanted = |found: &&Found<'_>| {
+        query.wants("kind", classify(found).map_or(found.kind, |(kind, _)| kind))
+            || found
+                .settings()
+                .is_some_and(|(kind, _)| query.wants("kind", kind))
+    };
     let wanted: Vec<_> = all.iter().filter(is_wanted).collect();
     let paths = wanted
         .iter()
@@ -102,6 +112,7 @@ fn find_all<'a>(query: &Query<'_>, homes: &'a [Home], gaps: &mut Gaps) -> Result
             }
         }
         includes::add(query, &mut all, gaps);
+        loads::add(query, &mut all, gaps);
         all
     };
     let sshd = Settings::read(query, gaps);
@@ -156,6 +167,9 @@ fn find_all<'a>(query: &Query<'_>, homes: &'a [Home], gaps: &mut Gaps) -> Result
         }
     }
     // Each account counts by itself, so that one cannot claim the files of another with a link.
+    let placed = all.iter().filter(|found| !found.is_loaded());
+    let placed = BTreeSet::from_iter(placed.map(|found| found.node.path.clone()));
+    all.retain(|found| !found.is_loaded() || !placed.contains(&found.node.path));
     let mut seen = BTreeSet::new();
     all.retain(|found| seen.insert((found.node.path.clone(), found.home.map(|home| &home.user))));
     Ok(all)
@@ -189,6 +203,23 @@ impl<'a> Found<'a> {
         }
     }
 
+    /// Whether it has rows only because a shell or a service reads it.
+    fn is_loaded(&self) -> bool {
+        matches!(self.kind, SOURCED | SERVICE_VARIABLE)
+    }
+
+    /// The kind and the reader of its lines that start nothing, and still decide which code runs.
+    fn settings(&self) -> Option<(&'static str, SettingsReader)> {
+        match (self.kind, self.format) {
+            (_, Format::Unit) => Some((SERVICE_VARIABLE, settings::unit_variables)),
+            (SERVICE_VARIABLE, _) | ("init", Format::Containing("LD_PRELOAD")) => {
+                Some((SERVICE_VARIABLE, settings::variables))
+            }
+            ("server_module" | SERVER_SETTING, _) => Some((SERVER_SETTING, settings::directives)),
+            _ => None,
+        }
+    }
+
     /// A link to `/dev/null` switches a unit or a rule off.
     fn is_masked(&self) -> bool {
         self.target.as_deref() == Some("/dev/null")
@@ -206,6 +237,8 @@ impl<'a> Reader<'a> {
         let is_folder = |path| Folder::open(self.query, path).is_ok();
         let opened = match opened {
             Some(Err("not_regular")) if found.real_path.as_deref().is_some_and(is_folder) => None,
+            // The table `files` watches such a file, and shows nothing of it.
+            Some(Err("secret" | "foreign_link" | "outside_policy")) if found.is_loaded() => None,
             Some(opened) => disk::present(opened, &node.path, rows.gaps()),
             None => None,
         };
@@ -247,7 +280,8 @@ impl<'a> Reader<'a> {
                     .extend(row.package_name.as_ref().map(|_| sha256.clone()));
                 self.stock.contains(sha256)
             });
-        let content = content.filter(|_| format.is_parsed() && !is_stock && row.kind != "systemd_link");
+        let is_parsed = format.is_parsed() || found.settings().is_some();
+        let content = content.filter(|_| is_parsed && !is_stock && row.kind != "systemd_link");
         let content = content.and_then(|content| {
             let fits = (content.len() as u64 <= TEXT_BYTES_MAX).then(|| text(&content));
             required(fits.ok_or("too_large"), &node.path, rows.gaps())
@@ -294,36 +328,39 @@ impl<'a> Reader<'a> {
             .then(|| self.started_by(found, &file, content))
             .flatten();
         let mut entries = found.format.parse(content).peekable();
-        if entries.peek().is_none() {
-            file.command = file.command.or(started);
-            return rows.push(file);
-        }
-        for (
-            Entry {
-                line,
-                text,
+        let has_commands = entries.peek().is_some();
+        if !has_commands {
+            let command = file.command.take().or(started.clone());
+            rows.push(Startup {
                 command,
-                schedule,
-                user,
-                is_malformed,
-            },
-            entry,
-        ) in entries.zip(1..)
-        {
+                ..file.clone()
+            })?;
+        }
+        let commands = Vec::from_iter(entries.take(ENTRIES_MAX + 1));
+        let lines = BTreeSet::from_iter(commands.iter().map(|one| one.line));
+        let further = (found.settings().into_iter())
+            .flat_map(|(kind, read)| read(content).map(move |one| (kind, one)))
+            .filter(|(_, one)| !lines.contains(&one.line));
+        let all = commands.into_iter().map(|one| (file.kind, one)).chain(further);
+        for ((kind, mut one), entry) in all.zip(1 + u32::from(!has_commands)..) {
             if entry as usize > ENTRIES_MAX {
                 rows.gap(&found.node.path, "too_many");
                 break;
             }
-            if is_malformed {
+            if one.is_malformed {
                 rows.gap(&found.node.path, MALFORMED);
             }
+            if kind == SOURCED {
+                hide_values(&mut one);
+            }
             rows.push(Startup {
+                kind,
                 entry,
-                line: Some(line),
-                text: Some(text),
-                command: command.or(schedule.as_ref().and(started.clone())),
-                schedule,
-                user: user.or(file.user.clone()),
+                line: Some(one.line),
+                text: Some(one.text),
+                command: one.command.or(one.schedule.as_ref().and(started.clone())),
+                schedule: one.schedule,
+                user: one.user.or(file.user.clone()),
                 ..file.clone()
             })?;
         }
@@ -349,5 +386,18 @@ impl<'a> Reader<'a> {
             .open(self.query, service.home.map(|home| home.uid))
             .ok()?;
         unit_setting(&text(&disk::content(&opened, TEXT_BYTES_MAX).ok()?), "ExecStart")
+    }
+}
+
+/// People keep their passwords in files that a profile sources.
+fn hide_values(entry: &mut Entry) {
+    let is_only_data = behaviour::shell::only_assigns(&entry.text);
+    let shown = match is_only_data {
+        true => behaviour::redact_variable(&entry.text),
+        false => behaviour::redact(&entry.text),
+    };
+    if shown != entry.text {
+        entry.text = shown.into_owned();
+        entry.command = Some(entry.text.clone());
     }
 }

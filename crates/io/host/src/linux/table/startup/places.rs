@@ -12,6 +12,13 @@ pub(super) const SYSTEM_UNITS: &str = "systemd";
 /// The kind of the units of users' sessions.
 pub(super) const USER_UNITS: &str = "systemd_user";
 
+/// The kind of a script that a shell's file reads.
+pub(super) const SOURCED: &str = "sourced";
+/// The kind of a service's file of variables, and of the lines that set them.
+pub(super) const SERVICE_VARIABLE: &str = "service_variable";
+/// The kind of a server's directives, besides those that load modules.
+pub(super) const SERVER_SETTING: &str = "server_setting";
+
 pub(super) const SSHD: Format = SshSettings(&[
     "ForceCommand",
     "AuthorizedKeysCommand",
@@ -142,6 +149,10 @@ pub(super) const OF_THE_SYSTEM: &[Place] = &[
     ("server_module", Settings(&["load_module"]), "{etc/nginx/{nginx.conf,modules-enabled/*},usr/share/nginx/modules/*.conf}"),
     ("server_module", PHP, "etc/{php.ini,php.d/*,php/*/*/{php.ini,conf.d/*}}"),
     ("server_module", POSTGRES, "{{etc,var/lib}/postgresql/*/*,var/lib/pgsql/{,*/}data}/postgresql{,.auto}.conf"),
+    (SERVER_SETTING, Listed, "{etc/nginx/{conf.d/*.conf,sites-enabled/*},{usr/local,opt}/{,openresty/}nginx/conf/nginx.conf}"),
+    (SERVER_SETTING, Listed, "etc/{apache2/{sites-enabled/*,mods-enabled/*.conf,vhosts.d/*},caddy/Caddyfile}"),
+    (SERVER_SETTING, Listed, "etc/{php/*/fpm/{php-fpm.conf,pool.d/*},php-fpm.{conf,d/*}}"),
+    (SERVER_SETTING, Listed, "etc/{{,redis/}redis.conf,my.cnf{,.d/*},mysql/{*.cnf,*conf.d/*}}"),
     ("python", Containing("import"), "usr/{local/,}lib{,64}/python*/{site,dist}-packages/*.pth"),
     ("python", Program, "{etc/python*,usr/{local/,}lib{,64}/python*{,/site-packages,/dist-packages}}/{site,user}customize.py"),
     ("git", GIT, "etc/gitconfig"),

@@ -133,7 +133,7 @@ pub fn each<R: Row>(
                 if let Some((to, by)) = diversions.get(&*file.path)
                     && *by != package.name.as_bytes()
                 {
-                    file.path = (*to).into();
+                    file.diverted_from = Some(std::mem::replace(&mut file.path, (*to).into()));
                 }
             }
             visit(rows, package, shipped)?;

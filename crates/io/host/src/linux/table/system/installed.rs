@@ -13,6 +13,8 @@ use crate::table::{Query, Rows, Stop};
 #[derive(Default)]
 pub struct Shipped<'a> {
     pub path: Cow<'a, [u8]>,
+    /// Where the package would have put it, if a diversion has moved it.
+    pub diverted_from: Option<Cow<'a, [u8]>>,
     pub is_config: bool,
     pub may_be_missing: bool,
     /// Whether the database is meant to have a digest, if this is a regular file.

@@ -1,5 +1,6 @@
 //! Which package installed a file.
 
+use std::borrow::Cow;
 use std::collections::{BTreeSet, HashMap};
 use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
@@ -7,14 +8,24 @@ use std::path::Path;
 use catalogue::table::Row;
 use catalogue::table::packages::Package;
 
+use super::disk::{Folder, path_of};
 use super::installed::{self, Algorithm, Files};
 use crate::table::{Query, Rows, Stop};
 
-/// The packages of paths.
+/// The packages of paths, which have no links among their folders.
 #[derive(Default)]
 pub struct Owners {
     pub packages: Vec<Package>,
     files: HashMap<Box<[u8]>, Owned>,
+    /// Where a diversion has moved each file to.
+    diverted: HashMap<Box<[u8]>, Box<[u8]>>,
+}
+
+/// Resolves the links among the folders of packaged files, such as an `/opt` that leads to another disk.
+#[derive(Default)]
+struct Folders {
+    /// None: the folder has no link in its path, or does not exist.
+    real: HashMap<Box<[u8]>, Option<Vec<u8>>>,
 }
 
 /// What a package says about one of its files.
@@ -49,15 +60,21 @@ impl Owners {
         is_wanted: &dyn Fn(&[u8]) -> bool,
     ) -> Result<Owners, Stop> {
         let mut owners = Owners::default();
+        let mut folders = Folders::default();
         installed::each(query, rows, Files::With, &mut |_, package, files| {
             for file in &files {
-                let key = key(&file.path);
+                let path = folders.resolve(query, &file.path);
+                if let Some(from) = &file.diverted_from {
+                    let from = folders.resolve(query, from);
+                    owners.diverted.insert(key(&from).into(), (*path).into());
+                }
+                let key = key(&path);
                 if is_wanted(key) {
                     let owned = Owned {
                         package: owners.packages.len(),
                         digest: file.digest.map(|(algorithm, digest)| (algorithm, digest.into())),
                         needs_digest: file.needs_digest,
-                        is_in_usr: key.len() < file.path.len(),
+                        is_in_usr: key.len() < path.len(),
                     };
                     owners.files.insert(key.into(), owned);
                 }
@@ -72,7 +89,13 @@ impl Owners {
         self.files.get(key(path.as_os_str().as_bytes()))
     }
 
-    /// Each file, by the path that its package gives it.
+    /// Where a diversion has moved the packaged file that belongs at this path.
+    pub fn diverted_from(&self, path: &Path) -> Option<&Path> {
+        let moved = self.diverted.get(key(path.as_os_str().as_bytes()));
+        moved.map(|moved| path_of(moved))
+    }
+
+    /// Each file, with its path.
     pub fn files(&self) -> impl Iterator<Item = (Vec<u8>, &Owned)> {
         self.files.iter().map(|(key, owned)| {
             let top: &[u8] = if owned.is_in_usr { b"/usr" } else { b"" };
@@ -98,6 +121,22 @@ impl Owners {
             .digest
             .is_none()
             .then_some(&self.packages[owned.package].name)
+    }
+}
+
+impl Folders {
+    fn resolve<'a>(&mut self, query: &Query<'_>, path: &'a [u8]) -> Cow<'a, [u8]> {
+        let (folder, name) = path.split_at(path.iter().rposition(|byte| *byte == b'/').unwrap_or(0));
+        let real = match self.real.get(folder) {
+            Some(known) => known,
+            None => {
+                let opened = Folder::open(query, path_of(folder)).ok();
+                let real = opened.map(|opened| opened.path.into_os_string().into_encoded_bytes());
+                (self.real.entry(folder.into())).or_insert(real.filter(|real| real != folder))
+            }
+        };
+        real.as_ref()
+            .map_or(path.into(), |real| [real, name].concat().into())
     }
 }
 

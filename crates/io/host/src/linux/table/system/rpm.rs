@@ -97,6 +97,7 @@ fn parse<'a>(bytes: &'a [u8], path: &Path, files: Files) -> Result<(Package, Vec
     };
     let shipped = header.files()?.into_iter().map(|file| Shipped {
         path: file.path.into(),
+        diverted_from: None,
         is_config: file.is_config,
         may_be_missing: file.may_be_missing,
         needs_digest: false,
