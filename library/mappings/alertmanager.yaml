@@ -16,6 +16,10 @@ rules:
       levels: "{'critical': 5, 'page': 5, 'error': 4, 'high': 4, 'warning': 3, 'medium': 3, 'low': 2, 'info': 1, 'none': 1}"
       severity: coalesce(item.labels.severity, '')
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
+      # Only the usual names of faults count. An alert with another name may be about an attack.
+      is_fault: >-
+        string(coalesce(item.labels.alertname, '')).matches(
+        'Down$|^Watchdog$|Unreachable|NotReady|CrashLoop|OutOf(Disk|Memory|Space|Files|Inodes)|FillingUp|Disk(Space|Full|Pressure)|Memory(Usage|Pressure)|HighMemory|Latency|Cert[A-Za-z]*Expir|ReplicasMismatch|ClockSkew|Degraded')
     class: detection_finding
     techniques: coalesce(item.labels.technique, '').split(',') + coalesce(item.labels.tactic, '').split(',')
     evidences:
@@ -35,12 +39,14 @@ rules:
       finding_info:
         uid: "${coalesce(item.fingerprint, sha256(toJson(item.labels)))}/${item.startsAt}"
         title: ${item.labels.alertname}
+        types: "${is_fault || coalesce(item.labels.type) == 'health' ? ['health'] : null}"
         analytic: {type_id: 1, name: "${item.labels.alertname}"}
         desc: ${item.annotations.description}
         src_url: "${canonical('url', coalesce(item.generatorURL))}"
       device: {ip: "${ip}", hostname: "${ip == null ? address : null}"}
       metadata: {product: {name: Alertmanager}}
-      unmapped: {labels: "${item.labels}", annotations: "${item.annotations}"}
+      unmapped: >-
+        ${record.merge({'alerts': null, 'commonLabels': null, 'commonAnnotations': null}).merge(item)}
 
 examples:
   - name: a group with a resolved and a firing alert
@@ -58,3 +64,7 @@ examples:
     origin: model-written
     input: {truncatedAlerts: 2, alerts: [{labels: {job: pushgateway, instance: "gateway:9091", src_ip: 203.0.113.9}, startsAt: "2026-03-02T09:00:00Z"}]}
     events: [{device: null, evidences: [{src_endpoint: {ip: 203.0.113.9}}], metadata: {debug: ["Alertmanager left alerts of this group out: raise `max_alerts` of its receiver"]}}]
+  - name: fields that the mapping does not know are kept, and a fault gets a type that triage knows
+    origin: model-written
+    input: {receiver: soc, alerts: [{labels: {alertname: InstanceDown}, startsAt: "2026-03-02T09:00:00Z", values: {A: 0}}]}
+    events: [{finding_info: {types: [health]}, unmapped: {receiver: soc, values: {A: 0}, labels: {alertname: InstanceDown}, alerts: null}}]

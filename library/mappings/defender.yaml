@@ -48,16 +48,14 @@ rules:
         desc: ${item.description}
         types: ["${item.category}"]
         analytic: {type_id: 1, uid: "${item.detectorId}", name: "${item.title}"}
+        modified_time: "${coalesce(item.lastUpdateDateTime, item.lastUpdateTime, item.lastUpdatedTime)}"
         src_url: ${item.alertWebUrl}
       # Of several devices, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
       metadata: {product: {name: Microsoft Defender}}
-      unmapped:
-        evidence: ${found}
-        incidentId: ${item.incidentId}
-        serviceSource: ${item.serviceSource}
-        threatFamilyName: ${item.threatFamilyName}
-        machineIds: "${has(item.machineId) ? [item.machineId] : found.map(e, coalesce(e.mdeDeviceId, e.mdatpDeviceId)).filter(id, id != null).distinct()}"
+      unmapped: >-
+        ${item.merge({'title': null, 'description': null, 'devices': null, 'entities': null, 'evidence': found,
+        'machineIds': has(item.machineId) ? [item.machineId] : found.map(e, coalesce(e.mdeDeviceId, e.mdatpDeviceId)).filter(id, id != null).distinct()})}
 
 examples:
   - name: an alert from Graph
@@ -118,3 +116,8 @@ examples:
     origin: model-written
     input: {title: Dump, severity: low, category: CredentialAccess, detectorId: d1, createdDateTime: "2026-03-02T09:30:00Z", firstActivityDateTime: "2026-03-02T09:00:00Z"}
     events: [{start_time: 1772442000000, finding_info: {analytic: {uid: d1}, attacks: [{tactic: {uid: TA0006}}]}}]
+  - name: fields that the mapping does not know are kept, and an update has its time
+    origin: model-written
+    input: {title: Dump, severity: low, createdDateTime: "2026-03-02T08:00:00Z", lastUpdateDateTime: "2026-03-02T09:00:00Z", actorDisplayName: Storm}
+    events: [{finding_info: {modified_time: 1772442000000}, unmapped: {actorDisplayName: Storm}}]
+  - {name: a refusal names the missing fields, origin: model-written, input: {title: Dump}, refused: "it lacks `severity` and one of `createdDateTime`, `alertCreationTime`, `creationTime`"}

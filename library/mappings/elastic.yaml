@@ -30,7 +30,7 @@ rules:
     evidences:
       - src_endpoint: {ip: "${coalesce(item.source.ip, item.client.ip, canonical('ip', coalesce(item.source.address)))}", port: "${item.source.port}"}
         dst_endpoint: {ip: "${coalesce(item.destination.ip, item.server.ip, canonical('ip', coalesce(item.destination.address)))}", port: "${item.destination.port}"}
-        user: {name: "${item.user.name}"}
+        user: {name: "${item.user.name}", domain: "${item.user.domain}", uid: "${item.user.id}"}
         process:
           name: ${item.process.name}
           pid: ${item.process.pid}
@@ -60,11 +60,16 @@ rules:
         title: ${alert.rule.name}
         desc: ${alert.rule.description}
         src_url: ${alert.url}
+        types: "${'vulnerability' in [coalesce(item.event.category, alert.original_event.category)].flatten() ? ['vulnerability'] : null}"
         analytic: "${coalesce(inner_rule, rule)}"
         related_analytics: "${inner_rule == null ? null : [rule]}"
       device: {hostname: "${size(hosts) == 1 && !is_relayed ? hosts[0] : null}"}
       metadata: {product: {name: Elastic Security}}
-      unmapped: {host: "${item.host}", event: "${item.event}", tags: "${alert.rule.tags}", threshold_result: "${alert.threshold_result}"}
+      # `parameters` repeats the other fields of the rule.
+      unmapped: >-
+        ${item.merge({'tags': coalesce(alert.rule.tags), 'event_tags': coalesce(item.tags), 'threshold_result': coalesce(alert.threshold_result),
+        'kibana': item.kibana.merge({'alert': alert.merge({'reason': null, 'threshold_result': null,
+        'rule': alert.rule.merge({'name': null, 'description': null, 'tags': null, 'parameters': null})})})})}
 
 examples:
   - name: a search hit with dotted and nested names
@@ -126,3 +131,7 @@ examples:
     events:
       - start_time: 1772442000000
         finding_info: {analytic: {uid: "7"}, related_analytics: [{uid: external}], attacks: [{technique: {uid: T1071}, tactic: {uid: TA0011}}]}
+  - name: fields that the mapping does not know are kept
+    origin: model-written
+    input: {kibana.alert.rule.name: Upload, kibana.alert.workflow_status: open, network.bytes: 1403752}
+    events: [{unmapped: {network: {bytes: 1403752}, kibana: {alert: {workflow_status: open, rule: null}}}}]

@@ -42,12 +42,13 @@ rules:
       finding_info:
         uid: "${coalesce(record.uuid, sha256(toJson(record)))}"
         title: ${record.rule}
-        types: ${record.tags}
+        types: "${coalesce(record.source) == 'internal' ? [coalesce(record.tags), 'health'].flatten() : coalesce(record.tags)}"
         analytic: {type_id: 1, name: "${record.rule}"}
       # Other sources, such as audit logs of a cloud, are not about the host on which Falco runs.
       device: {hostname: "${coalesce(record.source, 'syscall') == 'syscall' ? coalesce(record.hostname) : null}"}
       metadata: {product: {name: Falco}}
-      unmapped: {source: "${record.source}", output_fields: "${fields}"}
+      unmapped: >-
+        ${record.merge({'time': null, 'rule': null, 'priority': null, 'output': null, 'tags': null, 'uuid': null})}
 
 examples:
   - name: a sensitive file is read outside a container
@@ -78,3 +79,7 @@ examples:
     events:
       - evidences: [{src_endpoint: {ip: 10.0.4.17}, dst_endpoint: {ip: 203.0.113.9, port: 4444}, user: null, file: null}]
       - {device: null, evidences: [{user: {name: zoe}}]}
+  - name: fields that the mapping does not know are kept, and Falco's own faults get a type that triage knows
+    origin: model-written
+    input: {rule: Dropped events, priority: Critical, source: internal, hostname: node-3, cluster: east}
+    events: [{finding_info: {types: [health]}, unmapped: {source: internal, hostname: node-3, cluster: east, rule: null}}]

@@ -42,7 +42,8 @@ rules:
         hostname: "${coalesce(record.decorations.hostname, record.hostname, uuid == null && identifier != '' ? identifier : null)}"
         uid: ${uuid}
       metadata: {product: {name: osquery}}
-      unmapped: {action: "${item.action}", columns: "${item.columns}", counter: "${record.counter}", decorations: "${record.decorations}"}
+      unmapped: >-
+        ${record.merge({'name': null, 'snapshot': null, 'diffResults': null, 'action': coalesce(item.action), 'columns': item.columns})}
 
 examples:
   - name: an event, a snapshot and a batch
@@ -72,3 +73,7 @@ examples:
     events:
       - evidences: [{process: {pid: 4242, file: {path: /tmp/x}}, dst_endpoint: {ip: 203.0.113.9}, src_endpoint: null, file: null}]
       - evidences: [{file: {path: /etc/passwd, hashes: [{algorithm_id: 1}]}, process: null}]
+  - name: fields that the mapping does not know are kept
+    origin: model-written
+    input: {name: q, epoch: 7, snapshot: [{a: b}]}
+    events: [{unmapped: {epoch: 7, action: snapshot, columns: {a: b}, snapshot: null}}]

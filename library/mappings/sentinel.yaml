@@ -56,13 +56,17 @@ rules:
         title: "${coalesce(about.title, about.Title, about.alertDisplayName, about.AlertDisplayName, about.DisplayName, about.AlertName)}"
         desc: "${coalesce(about.description, about.Description)}"
         analytic: "${rule == null ? null : {'type_id': 1, 'uid': rule}}"
+        # Sentinel sends an incident or an alert again with each change.
+        modified_time: "${coalesce(about.lastModifiedTimeUtc, about.LastModifiedTime, about.timeGenerated, about.TimeGenerated, about.createdTimeUtc)}"
         src_url: "${coalesce(about.incidentUrl, about.IncidentUrl, about.alertLink, about.AlertLink)}"
       # Of several hosts, one may be the target and another the source. They are all in `evidences`.
       device: {hostname: "${size(hosts) == 1 ? hosts[0] : null}"}
       metadata:
         product: {name: Microsoft Sentinel}
         debug: "${is_unread ? ['the entities are not a list, so they are only in `unmapped`'] : null}"
-      unmapped: {incidentNumber: "${coalesce(about.incidentNumber, about.IncidentNumber)}", entities: "${is_unread ? given : lists[0]}"}
+      unmapped: >-
+        ${item.merge({'properties': null}).merge(about).merge({'relatedEntities': null, 'Entities': null, 'description': null, 'Description': null,
+        'incidentNumber': coalesce(about.incidentNumber, about.IncidentNumber), 'entities': is_unread ? given : lists[0]})}
 
 examples:
   - name: the body of a Logic App's incident trigger
@@ -112,3 +116,7 @@ examples:
     origin: model-written
     input: {SystemAlertId: b3, AlertType: r1, Tactics: "Discovery, LateralMovement"}
     events: [{finding_info: {analytic: {uid: r1}, attacks: [{tactic: {uid: TA0007}}, {tactic: {uid: TA0008}}]}}]
+  - name: fields that the mapping does not know are kept, and an update has its time
+    origin: model-written
+    input: {name: 5f2c, etag: e2, properties: {incidentNumber: 31, lastModifiedTimeUtc: "2026-03-02T09:00:00Z", owner: {name: zoe}}}
+    events: [{finding_info: {uid: 5f2c, modified_time: 1772442000000}, unmapped: {incidentNumber: 31, etag: e2, owner: {name: zoe}}}]

@@ -40,7 +40,9 @@ rules:
         analytic: {type_id: 1, uid: "${string(record.alert.signature_id)}"}
       metadata: {product: {name: Suricata}}
       # The sensor is not the affected host, so the event has no `device`.
-      unmapped: {sensor: "${record.host}", direction: "${record.direction}", alert: "${record.alert}", http: "${record.http}", dns: "${record.dns}", files: "${record.files}"}
+      unmapped: >-
+        ${record.merge({'timestamp': null, 'event_type': null, 'src_ip': null, 'src_port': null, 'dest_ip': null, 'dest_port': null,
+        'proto': null, 'host': null, 'sensor': coalesce(record.host)})}
 
 examples:
   - name: a scan, and a download that is seen in the server's reply
@@ -67,3 +69,7 @@ examples:
     origin: model-written
     input: {timestamp: "2026-03-02T09:00:00.250000", event_type: alert, alert: {signature_id: 7}, files: [{md5: 0cc175b9c0f1b6a831c399e269772661}]}
     events: [{time: 1772442000250, evidences: [{file: {hashes: [{algorithm_id: 1}]}}]}]
+  - name: fields that the mapping does not know are kept
+    origin: model-written
+    input: {event_type: alert, host: gate, alert: {signature_id: 7}, flow: {bytes_toserver: 1403752}, src_ip: 192.0.2.1}
+    events: [{unmapped: {sensor: gate, flow: {bytes_toserver: 1403752}, src_ip: null}}]

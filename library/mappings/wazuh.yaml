@@ -32,6 +32,11 @@ rules:
         || coalesce(record.data.integration) in ['aws', 'gcp', 'github', 'ms-graph', 'office365']
         || has(record.data.alert.signature_id) || coalesce(record.rule.groups, []).exists(g, g in ['ids', 'suricata', 'snort', 'zeek',
         'cisco', 'cisco_ios', 'fortigate', 'paloalto', 'sonicwall'])
+      # These rules describe the state of a host, and no attack on it.
+      state: >-
+        coalesce(record.rule.groups, []).exists(g, g == 'vulnerability-detector') ? 'vulnerability'
+        : coalesce(record.rule.groups, []).exists(g, g in ['sca', 'oscap', 'ciscat']) ? 'compliance'
+        : coalesce(record.rule.groups, []).exists(g, g in ['agent_flooding', 'low_diskspace', 'service_availability']) ? 'health' : null
       # Wazuh doubles the backslashes of Windows.
       win: |-
         has(record.data.win.eventdata) ? fromJson(toJson(record.data.win.eventdata).replace('\\\\\\\\', '\\\\')) : null
@@ -52,6 +57,7 @@ rules:
             ${coalesce(record.data.srcuser, record.data.dstuser, win.targetUserName, win.user, win.subjectUserName, record.data.audit.acct,
             record.syscheck.audit.login_user.name, record.data.aws.userIdentity.userName, record.data.office365.UserId, record.data.github.actor,
             record.data.gcp.protoPayload.authenticationInfo.principalEmail, record.data.osquery.columns.username)}
+          domain: "${has(win.targetUserName) ? coalesce(win.targetDomainName) : has(win.user) ? null : coalesce(win.subjectDomainName)}"
           uid: "${coalesce(record.data.audit.auid) == '4294967295' ? coalesce(record.data.audit.uid) : coalesce(record.data.audit.auid)}"
         process:
           pid: "${coalesce(record.data.audit.pid, win.newProcessId, win.processId, record.syscheck.audit.process.id, record.data.osquery.columns.pid)}"
@@ -75,7 +81,9 @@ rules:
             - "${coalesce(record.syscheck.md5_after, record.data.virustotal.source.md5)}"
             - "${has(win.imageLoaded) || has(win.hash) ? coalesce(win.hashes, win.hash, '').split(',').map(h, h.extract('^(?:SHA256|SHA1|MD5)=(.*)')) : null}"
         url: {path: "${coalesce(record.data.url, record.data.http.url)}", hostname: "${coalesce(record.data.http.hostname, win.queryName)}"}
-      - user: {name: "${has(record.data.srcuser) ? coalesce(record.data.dstuser) : has(win.targetUserName) ? coalesce(win.subjectUserName) : null}"}
+      - user:
+          name: "${has(record.data.srcuser) ? coalesce(record.data.dstuser) : has(win.targetUserName) ? coalesce(win.subjectUserName) : null}"
+          domain: "${has(win.targetUserName) && has(win.subjectUserName) ? coalesce(win.subjectDomainName) : null}"
       - device: {hostname: "${relayed ? coalesce(writer, record.agentless.host) : null}"}
     event:
       activity_id: 1
@@ -86,12 +94,14 @@ rules:
       finding_info:
         uid: "${coalesce(record.id, record._id)}"
         title: "${is_wrapper ? coalesce(inner.finding_info.title, record.rule.description) : coalesce(record.rule.description)}"
-        types: ${record.rule.groups}
+        types: "${state == null ? coalesce(record.rule.groups) : record.rule.groups + [state]}"
         analytic: "${is_wrapper ? coalesce(inner.finding_info.analytic, rule) : rule}"
         related_analytics: "${inner == null ? null : [is_wrapper ? rule : coalesce(inner.finding_info.analytic)]}"
       device: {hostname: "${relayed ? null : coalesce(record.agent.name)}"}
       metadata: {product: {name: "${coalesce(inner.metadata.product.name, 'Wazuh')}"}}
-      unmapped: {agent: "${record.agent}", level: "${level}", location: "${record.location}", data: "${record.data}", syscheck: "${record.syscheck}"}
+      unmapped: >-
+        ${record.merge({'timestamp': null, 'id': null, 'full_log': null, 'level': level,
+        'rule': record.rule.merge({'level': null, 'id': null, 'groups': null})})}
   # A finding of Wazuh 5 is an event in the Elastic Common Schema, with the rule that it matched.
   - when: has(record.wazuh.rule)
     inner:
@@ -120,7 +130,9 @@ rules:
         analytic: {type_id: 1, uid: "${has(rule.id) ? string(rule.id) : null}"}
       device: "${coalesce(record.wazuh.integration.category) == 'cloud-services' ? null : coalesce(inner.device)}"
       metadata: {product: {name: Wazuh}}
-      unmapped: {agent: "${record.wazuh.agent}", level: "${rule.level}", location: "${record.wazuh.protocol.location}", event: "${record.event}"}
+      unmapped: >-
+        ${record.merge({'@timestamp': null, '_id': null, 'agent': coalesce(record.wazuh.agent), 'level': coalesce(rule.level),
+        'location': coalesce(record.wazuh.protocol.location)})}
 
 examples:
   - name: a ransom note
@@ -146,7 +158,7 @@ examples:
         device: null
         finding_info: {attacks: [{technique: {uid: T1110}, sub_technique: {uid: T1110.001}}]}
         evidences: [{src_endpoint: {ip: 203.0.113.9}, user: {name: admin}}]
-  - {name: other JSON is refused, origin: model-written, input: {text: hello}, refused: no rule}
+  - {name: other JSON is refused, origin: model-written, input: {text: hello}, refused: "it lacks `rule.level`; for another rule, it lacks `wazuh.rule`"}
   - name: a cloud's alert is not about the agent that fetched it
     origin: *origin
     input: {rule: {level: 12, description: Files encrypted}, agent: {id: "001", name: collector}, data: {integration: office365}}
@@ -236,3 +248,17 @@ examples:
         device: {hostname: web-1}
         evidences: [{src_endpoint: {ip: 203.0.113.9}}]
         finding_info: {uid: e1/r1, analytic: {uid: r1}, types: [attack.t1110, authentication_failed], attacks: [{technique: {uid: T1110}, tactic: {uid: TA0006}}]}
+  - name: fields that the mapping does not know are kept
+    origin: model-written
+    input: {rule: {level: 5, firedtimes: 3}, decoder: {name: sshd}, previous_output: earlier, full_log: line}
+    events: [{message: line, unmapped: {level: 5, rule: {firedtimes: 3}, decoder: {name: sshd}, previous_output: earlier, full_log: null}}]
+  - name: vulnerabilities, compliance and faults get a type that triage knows
+    origin: model-written
+    input: |
+      {"rule":{"level":13,"groups":["vulnerability-detector"]}}
+      {"rule":{"level":7,"groups":["sca"]}}
+      {"rule":{"level":12,"groups":["wazuh","agent_flooding"]}}
+    events:
+      - finding_info: {types: [vulnerability-detector, vulnerability]}
+      - finding_info: {types: [sca, compliance]}
+      - finding_info: {types: [wazuh, agent_flooding, health]}

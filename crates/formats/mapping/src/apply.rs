@@ -7,7 +7,7 @@ use serde_json::{Map, Value, json};
 
 use crate::{
     Bindings, Format, Mapping, Output, Received, Recent, Rule, attack, event, evidence, indexer, library,
-    repair, syslog,
+    refusal, repair, syslog,
 };
 
 /// The most events that one line of a log becomes.
@@ -35,8 +35,15 @@ pub enum MapError {
     #[error("its lines end in CR alone: save the log with LF or CRLF")]
     CarriageReturns,
     /// The record is JSON of another product.
-    #[error("no rule of the mapping matches it: `cordon mapping show {0}` has examples of what it reads")]
-    NoRule(String),
+    #[error(
+        "no rule of the mapping matches it: {why}. `cordon mapping show {mapping}` has examples of what it reads"
+    )]
+    NoRule {
+        /// The mapping's name.
+        mapping: String,
+        /// What the record lacks for each rule.
+        why: String,
+    },
     /// An expression failed.
     #[error("the mapping cannot read it: {0}")]
     Expression(#[from] EvalError),
@@ -210,7 +217,10 @@ impl Mapping {
         }
         // Most lines of a log are of no interest. JSON that fits no rule was sent to the wrong mapping.
         match self.format {
-            Format::Json => Err(MapError::NoRule(self.name.clone())),
+            Format::Json => Err(MapError::NoRule {
+                mapping: self.name.clone(),
+                why: refusal::explain(&self.rules, &scope),
+            }),
             Format::Syslog | Format::Text => Ok(None),
         }
     }
@@ -273,6 +283,12 @@ impl Output {
             return Ok(None);
         }
         let mut event = scope.render(&self.event)?;
+        // An intruder chooses much of what is in there, so it must not cost the alert.
+        match self.unmapped.as_ref().map(|fields| scope.render(fields)) {
+            Some(Ok(fields)) => event["unmapped"] = fields,
+            Some(Err(error)) => unread.push(format!("`unmapped` is left out: {error}")),
+            None => {}
+        }
         let techniques = self.techniques.as_ref().map(|ids| {
             scope.eval(ids).unwrap_or_else(|error| {
                 unread.push(format!("the techniques cannot be read: {error}"));

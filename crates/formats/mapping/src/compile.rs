@@ -187,6 +187,10 @@ fn output(reader: &mut Reader, fields: &Fields<'_>, mut variables: Variables) ->
     reader.entries(node, "`event`");
     let mut event = reader.template(node, &variables)?;
     make_fields_optional(&mut event);
+    let unmapped = match &mut event {
+        Template::Map(fields) => fields.remove("unmapped"),
+        _ => None,
+    };
     Some(Output {
         inner,
         bindings,
@@ -196,6 +200,7 @@ fn output(reader: &mut Reader, fields: &Fields<'_>, mut variables: Variables) ->
         remember,
         unless_remembered,
         event,
+        unmapped,
     })
 }
 

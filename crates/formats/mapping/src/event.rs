@@ -42,12 +42,17 @@ pub(crate) fn complete(
         );
         event["time"] = time.into();
     }
-    for name in ["start_time", "end_time"] {
-        if event[name].is_string()
-            && let Some(given) = event.as_object_mut().and_then(|fields| fields.shift_remove(name))
+    for (object, name) in [
+        ("", "start_time"),
+        ("", "end_time"),
+        ("/finding_info", "modified_time"),
+    ] {
+        if let Some(Value::Object(fields)) = event.pointer_mut(object)
+            && fields.get(name).is_some_and(Value::is_string)
+            && let Some(given) = fields.shift_remove(name)
         {
             match time_ms(&given, received) {
-                Some(time) => event[name] = time.into(),
+                Some(time) => drop(fields.insert(name.to_owned(), time.into())),
                 None => unread.push(format!("{given} is not a valid `{name}`")),
             }
         }

@@ -6,6 +6,7 @@
 //! | `repair` | mends the strings of JSON that a strict parser refuses |
 //! | `compile` | reads a mapping's text |
 //! | `apply` | applies the rules to a record |
+//! | `refusal` | says what a record lacks to fit a rule |
 //! | `indexer` | takes the documents out of an export of an indexer |
 //! | `attack` | finds techniques and tactics among tags |
 //! | `syslog` | reads the headers of log lines |
@@ -27,6 +28,7 @@ mod indexer;
 pub mod library;
 mod recent;
 pub mod records;
+mod refusal;
 mod repair;
 mod syslog;
 
@@ -103,7 +105,9 @@ struct Output {
     remember: Option<Expression>,
     /// There is no event if this key is remembered.
     unless_remembered: Option<Expression>,
+    /// Without `unmapped`.
     event: Template,
+    unmapped: Option<Template>,
 }
 
 impl Mapping {

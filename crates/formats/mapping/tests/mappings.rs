@@ -212,3 +212,42 @@ fn a_unix_time_is_read_in_any_unit_or_named() {
         assert_eq!(event["metadata"]["debug"].is_array(), expected == 0, "{at}");
     }
 }
+
+#[test]
+fn a_refusal_names_the_unmet_conditions() {
+    for (when, expected) in [
+        ("has(record.a) && has(record.b.c)", "it: it lacks `b.c`. `cordon"),
+        ("has(record.b) && record.b > 1", "it: it lacks `b`. `cordon"),
+        (
+            "(has(record.b) || has(record.c)) && record.a == 'x && y'",
+            "it lacks one of `b`, `c`, and `record.a == 'x && y'` is false",
+        ),
+        (
+            "has(record.a) && has(record.b) || has(record.c)",
+            "`has(record.a) && has(record.b) || has(record.c)` is false",
+        ),
+    ] {
+        let text = format!("{{mapping: m, rules: [{{when: {when:?}, class: 2004, event: {{}}}}]}}");
+        let refusal = Mapping::compile(&text)
+            .unwrap()
+            .apply(r#"{"a": "z"}"#, Received::default())
+            .unwrap_err();
+        assert!(refusal.to_string().contains(expected), "{refusal}");
+    }
+}
+
+#[test]
+fn unmapped_that_cannot_be_rendered_costs_no_alert() {
+    let text = "{mapping: m, rules: [{class: 2004, event: {count: 1, unmapped: '${int(record.a)}'}}]}";
+    let events = Mapping::compile(text)
+        .unwrap()
+        .apply(r#"{"a": "z"}"#, Received::default())
+        .unwrap();
+    assert_eq!(events[0]["count"], 1);
+    assert!(
+        events[0]["metadata"]["debug"][0]
+            .as_str()
+            .unwrap()
+            .contains("`unmapped` is left out")
+    );
+}
