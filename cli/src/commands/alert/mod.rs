@@ -3,6 +3,7 @@
 pub(super) mod figures;
 pub(super) mod mute;
 mod offline;
+mod sorting;
 pub(super) mod story;
 
 use client::{Api, Client, request_id, view, view::SEARCH_TIMEOUT};

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use std::fs::File;
 use std::ops::ControlFlow;
 use std::path::Path;
-use std::sync::mpsc::{Receiver, SyncSender, sync_channel};
+use std::sync::mpsc::{SyncSender, sync_channel};
 
 use mapping::Mapping;
 use serde_json::json;
 use triage::{Alert, NoInventory, Placement, Story, Triage};
 
-use super::story;
+use super::{sorting, story};
 use crate::{
     args::TriageFiles,
     commands::{
@@ -19,13 +19,11 @@ use crate::{
         mapping::{compile, local_text},
         warn,
     },
-    error::Result,
+    error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, print_stderr},
 };
 
-/// Alerts that wait to be put in the order of their times. Exports often have the newest first.
-const SORTED_MAX: usize = 200_000;
 const READ_AHEAD: usize = 256;
 /// Of each file.
 const PROBLEMS_SHOWN: u64 = 20;
@@ -37,8 +35,7 @@ struct Tally {
     alerts: u64,
     routine: u64,
     repeated: u64,
-    /// Alerts that came too late to be sorted.
-    unsorted: u64,
+    no_attack: u64,
     undated: u64,
     /// Records that are no alerts.
     ignored: u64,
@@ -60,25 +57,14 @@ pub(super) fn run(out: Output, args: &TriageFiles) -> Result<u8> {
     // Each alert's id, with that of its row.
     let mut members = Vec::<(Option<String>, u64)>::new();
     let began_ms = program::now_ms();
-    std::thread::scope(|scope| {
-        let (readers, streams): (Vec<_>, Vec<_>) = (files.into_iter().zip(&args.files))
-            .map(|(file, path)| {
-                let ((found, stream), mapping) = (sync_channel(READ_AHEAD), mapping.as_ref());
-                (scope.spawn(move || read(file, path, mapping, &found)), stream)
-            })
-            .unzip();
-        let mut newest_ms = 0;
-        for mut alert in by_time(streams) {
-            tally.alerts += 1;
-            tally.undated += u64::from(alert.time_ms >= began_ms);
-            tally.unsorted += u64::from(alert.time_ms < newest_ms);
-            (alert.position, newest_ms) = (tally.alerts, newest_ms.max(alert.time_ms));
-            match triage.add(&alert) {
-                Placement::Row(row) => members.extend(args.members.then_some((alert.uid, row))),
-                Placement::Routine => tally.routine += 1,
-                Placement::Repeated => tally.repeated += 1,
-            }
-        }
+    let sorted = std::thread::scope(|scope| {
+        let (found, stream) = sync_channel(READ_AHEAD);
+        let readers = Vec::from_iter(files.into_iter().zip(&args.files).map(|(file, path)| {
+            let (found, mapping) = (found.clone(), mapping.as_ref());
+            scope.spawn(move || read(file, path, mapping, began_ms, &found))
+        }));
+        drop(found);
+        let sorted = sorting::by_time(stream.into_iter(), sorting::IN_MEMORY_MAX);
         for reader in readers {
             let (ignored, refused) = reader
                 .join()
@@ -86,7 +72,20 @@ pub(super) fn run(out: Output, args: &TriageFiles) -> Result<u8> {
             tally.ignored += ignored;
             tally.refused += refused;
         }
+        sorted
     });
+    for alert in sorted.map_err(sorting_failed)? {
+        let mut alert = alert.map_err(sorting_failed)?;
+        tally.alerts += 1;
+        tally.undated += u64::from(alert.time_ms == began_ms);
+        alert.position = tally.alerts;
+        match triage.add(&alert) {
+            Placement::Row(row) => members.extend(args.members.then_some((alert.uid, row))),
+            Placement::Routine => tally.routine += 1,
+            Placement::Repeated => tally.repeated += 1,
+            Placement::NoAttack => tally.no_attack += 1,
+        }
+    }
     let shown = triage
         .groups()
         .filter(|(_, is_incident)| args.all || *is_incident);
@@ -121,8 +120,14 @@ pub(super) fn run(out: Output, args: &TriageFiles) -> Result<u8> {
 }
 
 /// Sends a file's alerts. Returns the numbers of ignored and of refused records.
-fn read(file: File, path: &Path, mapping: Option<&Mapping>, found: &SyncSender<Box<Alert>>) -> (u64, u64) {
-    let (now_ms, mut others, mut refused) = (program::now_ms(), 0, 0);
+fn read(
+    file: File,
+    path: &Path,
+    mapping: Option<&Mapping>,
+    now_ms: u64,
+    found: &SyncSender<Box<Alert>>,
+) -> (u64, u64) {
+    let (mut others, mut refused) = (0, 0);
     let ignored = input::read(file, mapping, &mut |(line, record)| {
         match record.and_then(|text| engine::events::read(&text, None).map_err(|problem| problem.to_string()))
         {
@@ -151,25 +156,9 @@ fn read(file: File, path: &Path, mapping: Option<&Mapping>, found: &SyncSender<B
     (ignored + others, refused)
 }
 
-/// Merges the files by time. It reads on in the file with the fewest waiting alerts, so a wrong date holds up none.
-fn by_time(streams: Vec<Receiver<Box<Alert>>>) -> impl Iterator<Item = Box<Alert>> {
-    let (mut waiting, mut read) = (BTreeMap::new(), 0_u64);
-    let mut counts = BTreeMap::from_iter((0..streams.len()).map(|file| (file, 0_usize)));
-    std::iter::from_fn(move || {
-        while waiting.len() < SORTED_MAX
-            && let Some((&file, count)) = counts.iter_mut().min_by_key(|(_, count)| **count)
-        {
-            if let Ok(alert) = streams[file].recv() {
-                (*count, read) = (*count + 1, read + 1);
-                waiting.insert((alert.time_ms, file, read), alert);
-            } else {
-                counts.remove(&file);
-            }
-        }
-        let ((_, file, _), alert) = waiting.pop_first()?;
-        counts.entry(file).and_modify(|count| *count -= 1);
-        Some(alert)
-    })
+fn sorting_failed(error: std::io::Error) -> CliError {
+    CliError::file("sort the alerts in", &std::env::temp_dir(), &error)
+        .with_hint("set TMPDIR to a folder with room for a copy of the alerts")
 }
 
 fn print(out: Output, stories: &[Story]) -> Result<()> {
@@ -189,7 +178,7 @@ impl Tally {
             alerts,
             routine,
             repeated,
-            unsorted,
+            no_attack,
             undated,
             ignored,
             refused,
@@ -203,12 +192,12 @@ impl Tally {
             (refused, "records that could not be read"),
             (ignored, "records that are no alerts"),
             (
-                undated,
-                "alerts whose time is missing, unreadable or in the future, and so judged as if they came now",
+                no_attack,
+                "alerts about vulnerabilities, compliance or health, which join no group",
             ),
             (
-                unsorted,
-                "alerts too far out of order to be sorted, and so judged as late ones",
+                undated,
+                "alerts whose time is missing, unreadable or in the future, and so judged as if they came now",
             ),
             (
                 triage.forgotten(),

@@ -7,7 +7,8 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use values::first_bytes;
 
-use crate::{GroupId, Rule, attack, extend_distinct, key_of};
+use crate::attack::{self, Technique};
+use crate::{CRITICAL, GroupId, Rule, common, extend_distinct, key_of};
 
 /// The OCSF classes of alerts: security, detection, incident and data security findings.
 pub const CLASSES: [u64; 4] = [2001, 2004, 2005, 2006];
@@ -18,21 +19,8 @@ pub const PRODUCT: &str = "Cordon";
 pub(crate) const LIST_MAX: usize = 8;
 const TITLE_BYTES_MAX: usize = 200;
 const NAME_BYTES_MAX: usize = 80;
-/// DNS, Kerberos, NTP, LDAP and Squid. Every host talks to their servers.
-const SHARED_PORTS: [u64; 5] = [53, 88, 123, 389, 3128];
-/// Each host has an account of its own under these names.
-#[rustfmt::skip]
-const LOCAL_ACCOUNTS: [&str; 14] = [
-    "root", "admin", "administrator", "system", "local service", "network service", "nobody", "daemon", "www-data",
-    "apache", "nginx", "ubuntu", "ec2-user", "unknown",
-];
-
-/// MD5, SHA-1 and SHA-256.
-const HASHES_OF_EMPTY_FILE: [&str; 3] = [
-    "d41d8cd98f00b204e9800998ecf8427e",
-    "da39a3ee5e6b4b0d3255bfef95601890afd80709",
-    "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855",
-];
+/// The `finding_info.types` of findings that describe the state of a host, and no attack on it.
+const NO_ATTACK_TYPES: [&str; 3] = ["vulnerability", "compliance", "health"];
 /// What products write for a value that they lack.
 const PLACEHOLDERS: [&str; 9] = [
     "",
@@ -83,8 +71,8 @@ pub struct NoInventory;
 
 impl Inventory for NoInventory {}
 
-/// One alert.
-#[derive(Clone, Debug)]
+/// One alert. Its order is arbitrary, but depends only on its content.
+#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct Alert {
     /// Its place in the order of arrival. The caller sets it.
     pub position: u64,
@@ -105,19 +93,33 @@ pub struct Alert {
     /// The agents of the hosts that it is about.
     pub agents: Vec<String>,
     pub(crate) tactics: Vec<String>,
-    pub(crate) category: Option<&'static str>,
+    pub(crate) category: Option<String>,
+    /// It reports a vulnerability, a breach of compliance or a fault.
+    pub(crate) is_no_attack: bool,
+    /// It shows that somebody knocked, and not that they got in: a scan, a guessed password, an attempt to exploit.
+    pub(crate) is_probe: bool,
+    /// The address or host that the activity came from.
+    pub(crate) source: Option<Entity>,
+    /// The victim, if the subject is the source.
+    pub(crate) target: Option<Entity>,
     /// A value that threat intelligence calls malicious.
     pub(crate) indicator: Option<String>,
     pub(crate) is_on_critical_host: bool,
     pub(crate) audience: u64,
     /// The subject's address, as the alert gives it.
     pub(crate) own_address: Option<Entity>,
+    /// Its subject has no agent, but another host with the same short name has one.
+    pub(crate) has_namesake: bool,
     /// The entities that the alert itself shows to be shared by all hosts.
     pub(crate) shared: Vec<Entity>,
     /// The incident whose run has found this.
     pub(crate) answers: Option<GroupId>,
-    /// The same for each delivery of the alert. None: it has no id.
+    /// The key of its id. None: it has no id.
     pub(crate) fingerprint: Option<u64>,
+    /// Tells apart the alerts to which a product gives one id.
+    pub(crate) occurrence: u64,
+    /// Its product updates it, so its id alone identifies it.
+    pub(crate) is_updatable: bool,
 }
 
 impl Entity {
@@ -150,6 +152,11 @@ impl Entity {
     pub(crate) fn key(&self) -> u64 {
         key_of(&[self.kind(), &self.short_name().to_lowercase()])
     }
+
+    /// Whether it is a host or an address of the organisation.
+    pub(crate) fn is_ours(&self) -> bool {
+        matches!(self, Entity::Host(_)) || is_internal(self)
+    }
 }
 
 impl Alert {
@@ -179,7 +186,18 @@ impl Alert {
             id: first_text([&analytic["uid"], &analytic["name"]], TITLE_BYTES_MAX)
                 .unwrap_or_else(|| title.clone()),
         };
-        let (tactics, category) = attack::read(items(&info["attacks"]).chain(items(&event["attacks"])));
+        let severity = crate::severity_of(event).unwrap_or(0);
+        let attacks = items(&info["attacks"]).chain(items(&event["attacks"]));
+        let technique = Technique::read(attacks, &title, severity);
+        let has_type = |name: &str| {
+            items(&info["types"]).any(|one| one.as_str().is_some_and(|one| one.eq_ignore_ascii_case(name)))
+        };
+        // OCSF had one class for all findings at first.
+        let is_about_state = NO_ATTACK_TYPES.into_iter().any(has_type)
+            || (event["class_uid"] == 2001
+                && (event["compliance"].is_object() || items(&event["vulnerabilities"]).next().is_some()));
+        // A tactic overrules the type, except the impact that products attribute to any outage.
+        let is_no_attack = is_about_state && technique.category.as_ref().is_none_or(|name| name == "impact");
         let run = event["unmapped"]["run"]
             .as_str()
             .filter(|_| rule.product == PRODUCT);
@@ -190,28 +208,35 @@ impl Alert {
             time_ms,
             rule,
             title,
-            severity: crate::severity_of(event).unwrap_or(0),
+            severity,
             subject: None,
             entities: Vec::new(),
             agents: Vec::new(),
-            tactics,
-            category,
+            tactics: technique.tactics,
+            category: technique.category,
+            is_no_attack,
+            is_probe: technique.is_probe,
+            source: None,
+            target: None,
             indicator: indicator(event),
             is_on_critical_host: false,
             audience: 0,
             own_address: address(&event["device"]["ip"]),
+            has_namesake: false,
             shared: Vec::new(),
             answers: run.and_then(|run| inventory.group_of_run(run)),
             fingerprint: None,
+            occurrence: 0,
+            is_updatable: event["class_uid"] == 2005
+                || matches!(event["activity_id"].as_u64(), Some(2 | 3))
+                || !info["modified_time"].is_null(),
         };
         alert.read_entities(event, inventory);
         alert.is_on_critical_host = alert.agents.iter().any(|agent| inventory.is_critical(agent));
         alert.audience = key_of(&[&inventory.audience(&alert.agents)]);
-        // Some products give one id to several alerts, or send an alert again with a higher severity.
-        alert.fingerprint = alert.uid.as_ref().map(|uid| {
-            let time = event["time"].as_u64().unwrap_or(time_ms);
-            key_of(&[uid, &format!("{time} {} {}", alert.severity, alert.row_key())])
-        });
+        alert.fingerprint = alert.uid.as_ref().map(|uid| key_of(&[&alert.rule.product, uid]));
+        let time = event["time"].as_u64().unwrap_or(time_ms);
+        alert.occurrence = key_of(&[&format!("{time} {}", alert.row_key())]);
         Some(alert)
     }
 
@@ -224,22 +249,37 @@ impl Alert {
         ])
     }
 
+    /// Cordon itself has found it. Cordon raises a finding only if it is new or has returned.
+    pub(crate) fn is_finding(&self) -> bool {
+        self.rule.product == PRODUCT
+    }
+
+    pub(crate) fn victim(&self) -> Option<&Entity> {
+        self.target.as_ref().or(self.subject.as_ref())
+    }
+
+    /// Who acted: the source, or else an account that is not built in.
+    pub(crate) fn actor(&self) -> Option<&Entity> {
+        let is_account = |one: &&Entity| matches!(one, Entity::Account(_)) && !self.shared.contains(one);
+        self.source
+            .as_ref()
+            .or_else(|| self.entities.iter().find(is_account))
+    }
+
     fn read_entities(&mut self, event: &Value, inventory: &dyn Inventory) {
-        let parts = || std::iter::once(event).chain(items(&event["evidences"]));
         let (mut devices, mut others) = (Vec::new(), Vec::new());
-        for part in parts() {
+        let (mut source, mut destination, mut sees_inside_host) = (None, None, false);
+        for part in std::iter::once(event).chain(items(&event["evidences"])) {
             devices.extend(host(&part["device"], inventory).or_else(|| address(&part["device"]["ip"])));
-            for side in ["src_endpoint", "dst_endpoint"] {
+            for (side, first) in [("src_endpoint", &mut source), ("dst_endpoint", &mut destination)] {
                 let endpoint = &part[side];
                 // An endpoint may be any site, such as `www.example.org`, whose short name says nothing.
                 let own = host(endpoint, inventory).filter(|host| !host.name().contains('.'));
-                let named = own.into_iter().chain(address(&endpoint["ip"]));
-                if endpoint["port"]
-                    .as_u64()
-                    .is_some_and(|port| SHARED_PORTS.contains(&port))
-                {
+                let named = Vec::from_iter(own.into_iter().chain(address(&endpoint["ip"])));
+                if common::is_server(endpoint) {
                     self.shared.extend(named.clone());
                 }
+                *first = first.take().or(named.first().cloned());
                 others.extend(named);
             }
             for user in [&part["user"], &part["actor"]["user"], &part["process"]["user"]] {
@@ -247,34 +287,31 @@ impl Alert {
                 let Some(account) = name.map(Entity::Account) else {
                     continue;
                 };
-                if LOCAL_ACCOUNTS
-                    .iter()
-                    .any(|local| local.eq_ignore_ascii_case(account.short_name()))
-                {
+                if common::is_account(&account, user, devices.first()) {
                     self.shared.push(account.clone());
                 }
                 others.push(account);
             }
-            for file in [
-                &part["file"],
-                &part["process"]["file"],
-                &part["actor"]["process"]["file"],
+            // Some products give a process its program as the `file` beside it.
+            let is_image = part["process"].is_object() && part["process"]["file"].is_null();
+            for (file, is_running) in [
+                (&part["file"], is_image),
+                (&part["process"]["file"], true),
+                (&part["actor"]["process"]["file"], true),
             ] {
-                let hashes =
-                    items(&file["hashes"]).filter_map(|hash| first_text([&hash["value"]], NAME_BYTES_MAX));
-                let hashes = hashes.map(|hash| hash.to_ascii_lowercase());
-                others.extend(
-                    hashes
-                        .filter(|hash| !HASHES_OF_EMPTY_FILE.contains(&hash.as_str()))
-                        .map(Entity::Hash),
-                );
+                let hashes = hashes(file);
+                if !hashes.is_empty() && common::is_program(file, is_running) {
+                    self.shared.extend(hashes.clone());
+                }
+                others.extend(hashes);
             }
+            sees_inside_host |= part["process"].is_object() || part["file"].is_object();
         }
-        if devices.is_empty() {
-            let is_ours = |entity: &Entity| matches!(entity, Entity::Host(_)) || is_internal(entity);
+        let is_from_sensor = devices.is_empty();
+        if is_from_sensor {
             let best = others
                 .iter()
-                .min_by_key(|entity| (self.shared.contains(entity), !is_ours(entity)));
+                .min_by_key(|entity| (self.shared.contains(entity), !entity.is_ours()));
             devices.extend(best.cloned());
         }
         let hosts = devices.iter().filter(|device| matches!(device, Entity::Host(_)));
@@ -284,6 +321,29 @@ impl Alert {
         devices.extend(others);
         devices.retain(|entity| Some(entity) != self.subject.as_ref());
         extend_distinct(&mut self.entities, &devices, LIST_MAX);
+        self.has_namesake = self.agents.is_empty()
+            && matches!(&self.subject, Some(host @ Entity::Host(_)) if inventory.agent(host.short_name()).is_some());
+        self.read_direction(source, destination);
+        // A rule without a tactic that has seen only traffic to its victim cannot know of a success.
+        if self.tactics.is_empty() && self.source.is_some() && !sees_inside_host && self.severity < CRITICAL {
+            self.is_probe = true;
+            if is_from_sensor && self.source.as_ref().is_some_and(|source| !source.is_ours()) {
+                self.category = Some(attack::INITIAL_ACCESS.to_owned());
+            }
+        }
+    }
+
+    fn read_direction(&mut self, source: Option<Entity>, destination: Option<Entity>) {
+        let source = source.filter(|one| !self.shared.contains(one));
+        if source.is_some() && (source == self.subject || source == self.own_address) {
+            // A host that calls out to the internet is itself the victim.
+            self.target = destination
+                .filter(|one| self.entities.contains(one) && !self.shared.contains(one))
+                .filter(|one| one.is_ours() || self.is_probe);
+            self.source = self.subject.clone().filter(|_| self.target.is_some());
+        } else {
+            self.source = source;
+        }
     }
 }
 
@@ -318,6 +378,15 @@ fn host(device: &Value, inventory: &dyn Inventory) -> Option<Entity> {
 fn address(value: &Value) -> Option<Entity> {
     let ip = value.as_str()?.parse::<IpAddr>().ok()?.to_canonical();
     (!ip.is_loopback() && !ip.is_unspecified() && !ip.is_multicast()).then(|| Entity::Address(ip.to_string()))
+}
+
+fn hashes(file: &Value) -> Vec<Entity> {
+    items(&file["hashes"])
+        .filter_map(|hash| first_text([&hash["value"]], NAME_BYTES_MAX))
+        .map(|hash| hash.to_ascii_lowercase())
+        .filter(|hash| !common::HASHES_OF_EMPTY_FILE.contains(&hash.as_str()))
+        .map(Entity::Hash)
+        .collect()
 }
 
 /// OCSF's reputations 8 to 10 are "possibly malicious" to "malicious".

@@ -3,7 +3,7 @@
 use serde_json::Value;
 
 use crate::alert::LIST_MAX;
-use crate::extend_distinct;
+use crate::{CRITICAL, extend_distinct};
 
 /// In the order of an attack: the id, the name, and common techniques that mainly serve the tactic.
 #[rustfmt::skip]
@@ -24,46 +24,116 @@ const TACTICS: [(&str, &str, &[u16]); 14] = [
     ("TA0040", "impact", &[1485, 1486, 1489, 1490, 1491, 1496, 1498, 1499, 1529, 1531, 1561, 1565]),
 ];
 
-/// Techniques that people know under a name of their own.
-const CATEGORIES: [(u16, &str); 3] = [(1486, "ransomware"), (1496, "cryptomining"), (1566, "phishing")];
+/// The tactics by how much harm they show, the least first.
+#[rustfmt::skip]
+const BY_HARM: [&str; 14] = [
+    "resource_development", RECONNAISSANCE, "discovery", INITIAL_ACCESS, "defense_evasion", "collection", "execution",
+    "persistence", "command_and_control", "lateral_movement", "credential_access", "privilege_escalation", "exfiltration",
+    "impact",
+];
 
-/// The tactics and the category of OCSF's `attacks`. A technique counts for one tactic, though a product may list all
-/// that it can serve: a single login must not look like four stages of an attack.
-pub(crate) fn read<'a>(attacks: impl Iterator<Item = &'a Value>) -> (Vec<String>, Option<&'static str>) {
-    let (mut known, mut given, mut category) = (Vec::new(), Vec::new(), None);
-    for attack in attacks {
-        let uid = attack["technique"]["uid"]
-            .as_str()
-            .or(attack["sub_technique"]["uid"].as_str());
-        let technique = uid.and_then(|uid| uid.get(1..5)?.parse().ok()).unwrap_or(0);
-        category = category.or(CATEGORIES.iter().find(|one| one.0 == technique).map(|one| one.1));
-        known.extend(
-            TACTICS
-                .iter()
-                .find(|one| one.2.contains(&technique))
-                .map(|one| one.1),
+pub(crate) const RECONNAISSANCE: &str = "reconnaissance";
+pub(crate) const INITIAL_ACCESS: &str = "initial_access";
+pub(crate) const BRUTE_FORCE: &str = "brute_force";
+/// Techniques that people know under a name of their own.
+const CATEGORIES: [(u16, &str); 4] = [
+    (1110, BRUTE_FORCE),
+    (1486, "ransomware"),
+    (1496, "cryptomining"),
+    (1566, "phishing"),
+];
+/// Besides reconnaissance: scans of services, guessed passwords, and exploits. Their rules fire on failures too.
+const PROBES: [u16; 4] = [1046, 1110, 1190, 1210];
+const SCAN_WORDS: [&str; 5] = ["scan", "scans", "scanner", "scanning", "portscan"];
+/// A title with one of these is about a scan of files.
+#[rustfmt::skip]
+const MALWARE_WORDS: [&str; 12] = [
+    "virus", "malware", "trojan", "ransom", "rootkit", "backdoor", "threat", "infect", "yara", "found", "file", "memory",
+];
+
+/// What an alert says about the attacker's method.
+pub(crate) struct Technique {
+    pub tactics: Vec<String>,
+    pub category: Option<String>,
+    pub is_probe: bool,
+}
+
+impl Technique {
+    /// Reads OCSF's `attacks`. A technique counts for one tactic, though a product may list all that it can serve: a
+    /// single login must not look like four stages of an attack.
+    pub fn read<'a>(attacks: impl Iterator<Item = &'a Value>, title: &str, severity: u8) -> Technique {
+        let (mut known, mut given, mut category, mut is_probe) = (Vec::new(), Vec::new(), None, false);
+        for attack in attacks {
+            let uid = attack["technique"]["uid"]
+                .as_str()
+                .or(attack["sub_technique"]["uid"].as_str());
+            let technique = uid.and_then(|uid| uid.get(1..5)?.parse().ok()).unwrap_or(0);
+            category = category.or(CATEGORIES.iter().find(|one| one.0 == technique).map(|one| one.1));
+            is_probe |= PROBES.contains(&technique);
+            known.extend(
+                TACTICS
+                    .iter()
+                    .find(|one| one.2.contains(&technique))
+                    .map(|one| one.1),
+            );
+            given.extend(given_tactic(attack));
+        }
+        let mut tactics = Vec::new();
+        extend_distinct(
+            &mut tactics,
+            if known.is_empty() { &given } else { &known },
+            LIST_MAX,
         );
-        let tactic = attack.get("tactic").unwrap_or(&attack["tactics"][0]);
-        let name = tactic["name"]
-            .as_str()
-            .unwrap_or_default()
-            .to_lowercase()
-            .replace([' ', '-'], "_");
-        given.extend(
-            TACTICS
-                .iter()
-                .find(|one| tactic["uid"] == one.0 || name == one.1)
-                .map(|one| one.1),
-        );
+        // Products tag a scan with the service that it touched, or not at all.
+        let is_untagged = category.is_none() && tactics.iter().all(|tactic| *tactic == "lateral_movement");
+        if is_untagged && severity < CRITICAL && names_network_scan(title) {
+            tactics = vec![RECONNAISSANCE];
+        }
+        let least = tactics.iter().copied().min_by_key(|tactic| harm(tactic));
+        Technique {
+            category: category.or(least).map(str::to_owned),
+            is_probe: is_probe || least == Some(RECONNAISSANCE),
+            tactics: tactics.into_iter().map(str::to_owned).collect(),
+        }
     }
-    let mut tactics = Vec::new();
-    extend_distinct(
-        &mut tactics,
-        if known.is_empty() { &given } else { &known },
-        LIST_MAX,
-    );
-    let category = category.or(tactics.first().copied());
-    (tactics.into_iter().map(str::to_owned).collect(), category)
+}
+
+fn given_tactic(attack: &Value) -> Option<&'static str> {
+    let tactic = attack.get("tactic").unwrap_or(&attack["tactics"][0]);
+    let name = tactic["name"]
+        .as_str()
+        .unwrap_or_default()
+        .to_lowercase()
+        .replace([' ', '-'], "_");
+    let found = TACTICS.iter().find(|one| tactic["uid"] == one.0 || name == one.1);
+    found.map(|one| one.1)
+}
+
+fn names_network_scan(title: &str) -> bool {
+    let title = title.to_ascii_lowercase();
+    title
+        .split(|c: char| !c.is_ascii_alphanumeric())
+        .any(|word| SCAN_WORDS.contains(&word))
+        && !MALWARE_WORDS.iter().any(|word| title.contains(word))
+}
+
+/// Whether alerts of this category fire also when the attacker fails.
+pub(crate) fn is_attempt(category: &str) -> bool {
+    [
+        "resource_development",
+        RECONNAISSANCE,
+        INITIAL_ACCESS,
+        BRUTE_FORCE,
+    ]
+    .contains(&category)
+}
+
+/// How much harm a tactic shows, from 1.
+pub(crate) fn harm(tactic: &str) -> usize {
+    BY_HARM
+        .iter()
+        .position(|one| *one == tactic)
+        .map_or(0, |at| at + 1)
 }
 
 /// How far into an attack a tactic is, from 0.

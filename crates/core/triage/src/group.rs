@@ -1,4 +1,4 @@
-//! A group of alerts. Incidents store these types, so fields are only added.
+//! A group of alerts. Incidents store these types, so a new field needs a feature level.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -6,9 +6,11 @@ use std::fmt;
 use serde::{Deserialize, Serialize};
 
 use crate::alert::LIST_MAX;
-use crate::{Alert, Entity, extend_distinct};
+use crate::{Alert, CRITICAL, Entity, attack, extend_distinct, key_of};
 
 const TIES_MAX: usize = 3 * LIST_MAX;
+/// The value of [`Rarity::subjects`] in the rows of a sweep.
+const SWEEP: u32 = u32::MAX;
 
 /// The position of a group's first alert.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -65,7 +67,7 @@ pub struct Row {
     /// The score of its group together with related groups of other audiences.
     #[serde(default)]
     pub(crate) joint_score: u32,
-    /// The keys by which other alerts find it.
+    /// The keys by which other alerts find it. The second is that of its subject, under whichever name.
     pub(crate) ties: Vec<u64>,
 }
 
@@ -76,13 +78,19 @@ pub(crate) struct Rarity {
     pub hours: u32,
     /// The hours in which any rule fired.
     pub of_hours: u32,
-    /// The subjects that it had fired on in that hour.
+    /// The subjects that it had fired on in that hour, or [`SWEEP`].
     pub subjects: u32,
 }
 
 impl fmt::Display for GroupId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "G-{}", self.0)
+    }
+}
+
+impl Rule {
+    pub(crate) fn key(&self) -> u64 {
+        key_of(&[&self.product, &self.id])
     }
 }
 
@@ -146,15 +154,15 @@ impl Row {
             subject: alert.subject.clone(),
             first_ms: alert.time_ms,
             is_answer: alert.answers.is_some(),
-            category: alert.category.map(str::to_owned),
+            category: alert.category.clone(),
             rarity,
             audience: alert.audience,
             ..Row::default()
         }
     }
 
-    /// Returns whether the group's score may have changed.
-    pub(crate) fn add(&mut self, alert: &Alert, ties: &[u64]) -> bool {
+    /// Returns whether the group's score may have changed. An update of an alert is not counted again.
+    pub(crate) fn add(&mut self, alert: &Alert, ties: &[u64], is_update: bool) -> bool {
         let scored = |row: &Row| {
             (
                 row.severity,
@@ -163,8 +171,8 @@ impl Row {
                 row.is_on_critical_host,
             )
         };
-        let before = scored(self);
-        self.count += 1;
+        let (before, is_new) = (scored(self), self.count == 0);
+        self.count += u64::from(is_new || !is_update);
         self.last_position = alert.position;
         self.first_ms = self.first_ms.min(alert.time_ms);
         self.last_ms = self.last_ms.max(alert.time_ms);
@@ -179,7 +187,7 @@ impl Row {
         extend_distinct(&mut self.agents, &alert.agents, LIST_MAX);
         extend_distinct(&mut self.tactics, &alert.tactics, LIST_MAX);
         extend_distinct(&mut self.ties, ties, TIES_MAX);
-        self.count == 1 || before != scored(self)
+        is_new || before != scored(self)
     }
 
     /// Whether the alert has this row's rule and subject, and is at most `margin_ms` away from its period.
@@ -200,7 +208,48 @@ impl Row {
         format!("{}{others}", self.subject.as_ref().map_or("", Entity::name))
     }
 
+    /// Whether it is part of a [sweep](crate::sweeps).
+    pub(crate) fn is_sweep(&self) -> bool {
+        self.rarity.subjects == SWEEP
+    }
+
+    /// A probe of many hosts is a scan, whichever exploits it tries.
+    pub(crate) fn mark_as_sweep(&mut self, is_probe: bool) {
+        self.rarity.subjects = SWEEP;
+        if is_probe && self.category.as_deref() != Some(attack::BRUTE_FORCE) {
+            self.category = Some(attack::RECONNAISSANCE.to_owned());
+        }
+    }
+
+    /// It is as bad as ransomware. Even in a sweep it stays tied to its host, because nothing there is unrelated.
+    pub(crate) fn is_destructive(&self) -> bool {
+        self.severity >= CRITICAL && self.tactics.iter().any(|tactic| tactic == "impact")
+    }
+
+    pub(crate) fn is_attempt(&self) -> bool {
+        self.category.as_deref().is_some_and(attack::is_attempt)
+    }
+
+    /// The same for all names of its subject.
+    pub(crate) fn subject_key(&self) -> Option<u64> {
+        let subject = self.subject.as_ref()?;
+        let resolved = self.ties.get(1).filter(|_| !self.is_sweep());
+        Some(resolved.copied().unwrap_or_else(|| subject.key()))
+    }
+
+    /// The victims of its subject, if the subject is the source of the activity.
+    pub(crate) fn targets(&self) -> impl Iterator<Item = &Entity> {
+        self.entities
+            .iter()
+            .filter(|one| self.ties.contains(&target_key(one)))
+    }
+
     pub(crate) fn is_near(&self, time_ms: u64, margin_ms: u64) -> bool {
         (self.first_ms.saturating_sub(margin_ms)..=self.last_ms.saturating_add(margin_ms)).contains(&time_ms)
     }
+}
+
+/// The tie that records an entity as the target of a row's subject.
+pub(crate) fn target_key(entity: &Entity) -> u64 {
+    key_of(&["target", entity.name()])
 }

@@ -12,6 +12,8 @@ pub const MEMORY_MS: u64 = DAYS * 24 * HOUR_MS;
 const DAYS: u64 = 7;
 /// Twice the memory, so that alerts with a wrong date displace no day that counts.
 const DAYS_KEPT: usize = 2 * DAYS as usize;
+/// A rule that fired in more hours than this is frequent.
+pub(crate) const FREQUENT_HOURS: u32 = 3;
 pub(crate) const SUBJECTS_MAX: usize = 16;
 const HABITS_MAX: usize = if cfg!(test) { 1_000 } else { 200_000 };
 
@@ -42,34 +44,23 @@ impl Habits {
         if self.0.len() >= HABITS_MAX {
             self.forget_half();
         }
-        let (day, hour) = ((time_ms / HOUR_MS / 24) as u32, (time_ms / HOUR_MS % 24) as u32);
+        let (day, hour) = day_and_hour(time_ms);
         let habit = self.0.entry(key).or_default();
         match habit.days.binary_search_by_key(&day, |(day, _)| *day) {
             Ok(at) => habit.days[at].1 |= 1 << hour,
             Err(at) => habit.days.insert(at, (day, 1 << hour)),
         }
         extend_distinct(&mut habit.subjects, &[subject as u32], SUBJECTS_MAX);
-        let mut usage = Usage {
-            hours: 0,
-            age_hours: 0,
-            subjects: habit.subjects.len(),
-        };
-        for &(then, hours) in &habit.days {
-            let Some(age) = day.checked_sub(then).filter(|age| u64::from(*age) < DAYS) else {
-                continue;
-            };
-            let past = if age == 0 {
-                hours & ((2 << hour) - 1)
-            } else {
-                hours
-            };
-            usage.hours += past.count_ones();
-            usage.age_hours = usage.age_hours.max(age * 24 + hour - past.trailing_zeros());
-        }
+        let usage = habit.usage(time_ms);
         if habit.days.len() > DAYS_KEPT {
             habit.days.remove(0);
         }
         usage
+    }
+
+    /// In how many hours something was seen, without recording a sighting.
+    pub fn hours(&self, key: u64, time_ms: u64) -> u32 {
+        self.0.get(&key).map_or(0, |habit| habit.usage(time_ms).hours)
     }
 
     pub fn len(&self) -> usize {
@@ -90,4 +81,34 @@ impl Habits {
             self.0.remove(key);
         }
     }
+}
+
+impl Habit {
+    fn usage(&self, time_ms: u64) -> Usage {
+        let (day, hour) = day_and_hour(time_ms);
+        let mut usage = Usage {
+            hours: 0,
+            age_hours: 0,
+            subjects: self.subjects.len(),
+        };
+        for &(then, hours) in &self.days {
+            let Some(age) = day.checked_sub(then).filter(|age| u64::from(*age) < DAYS) else {
+                continue;
+            };
+            let past = if age == 0 {
+                hours & ((2 << hour) - 1)
+            } else {
+                hours
+            };
+            if past != 0 {
+                usage.hours += past.count_ones();
+                usage.age_hours = usage.age_hours.max(age * 24 + hour - past.trailing_zeros());
+            }
+        }
+        usage
+    }
+}
+
+fn day_and_hour(time_ms: u64) -> (u32, u32) {
+    ((time_ms / HOUR_MS / 24) as u32, (time_ms / HOUR_MS % 24) as u32)
 }

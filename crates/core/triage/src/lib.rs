@@ -3,10 +3,17 @@
 //! | module | job |
 //! |---|---|
 //! | `alert` | reads an OCSF finding, and resolves its hosts |
+//! | `common` | the accounts, programs and servers that unrelated hosts have in common |
+//! | `memory` | judges an alert by the earlier ones, and gives it the ties by which it finds its group |
+//! | `deliveries` | recognises repetitions and updates of an alert |
 //! | `habits` | counts in which hours each rule fired, and what many hosts touch |
+//! | `hosts` | learns which names and addresses belong to one host |
+//! | `sweeps` | recognises one cause that goes over many hosts |
+//! | `recent` | a bounded map that forgets its oldest entries |
 //! | `group` | a group, with one row for each rule on each host |
 //! | `queue` | [`Triage`]: puts each alert into a group, and says which incidents changed |
-//! | `score` | the points of a group in words, and its title, category and priority |
+//! | `score` | the points of a group in words, and its priority |
+//! | `title` | the worst step of a group, which gives it its title and category |
 //! | `story` | a group as people and programs see it |
 //! | `attack` | the tactics of ATT&CK |
 //! | `selector` | chooses alerts for mutes, splits and lists |
@@ -18,14 +25,21 @@
 
 mod alert;
 mod attack;
+mod common;
+mod deliveries;
 mod group;
 mod habits;
+mod hosts;
+mod memory;
 mod queue;
+mod recent;
 mod score;
 mod selector;
 mod story;
+mod sweeps;
 #[cfg(test)]
 mod tests;
+mod title;
 
 pub use alert::{Alert, CLASSES, Entity, Inventory, NoInventory, PRODUCT, incident_of_event, is_internal};
 pub use group::{Group, GroupId, Row, Rule};
@@ -39,6 +53,7 @@ pub use story::{Story, StoryRow};
 pub const CRITICAL: u8 = 5;
 const HIGH: u8 = 4;
 const MEDIUM: u8 = 3;
+const INFORMATIONAL: u8 = 1;
 const HOUR_MS: u64 = 3_600_000;
 
 /// An event's `severity_id`, if it is on OCSF's scale. Some products only write the word.

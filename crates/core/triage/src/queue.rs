@@ -2,6 +2,7 @@
 
 mod scopes;
 mod suspects;
+mod sweeps;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -10,10 +11,8 @@ use std::sync::Arc;
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
 
-use crate::group::Rarity;
-use crate::habits::{Habits, SUBJECTS_MAX};
-use crate::score::FREQUENT_HOURS;
-use crate::{Alert, Assessment, CRITICAL, Entity, Group, GroupId, HIGH, HOUR_MS, Row, key_of};
+use crate::memory::{Memory, Sighting, Strength, Tie};
+use crate::{Alert, Assessment, CRITICAL, Group, GroupId, HIGH, HOUR_MS, MEMORY_MS, Row};
 
 pub use suspects::Suspect;
 
@@ -23,29 +22,21 @@ pub const THRESHOLD_DEFAULT: u32 = 60;
 const REACH_MS: u64 = HOUR_MS;
 /// An intruder may pause, so an incident stays open to later alerts for longer.
 const INCIDENT_REACH_MS: u64 = 4 * HOUR_MS;
-/// What was seen in so many hours and with so many subjects is a hub, and ties nothing together.
-const HUB_HOURS: u32 = 6;
-const HUB_SUBJECTS: usize = 3;
 /// The rows of one group. A change of all of them must fit into one entry of the log.
 const ROWS_MAX: usize = 300;
 /// From this many rows on, only a new rule gets a row.
 const ROWS_CROWDED: usize = 250;
+/// The same for the lesser alerts of a sweep. A scan has many rules, and a list of its hosts is of little use.
+const ROWS_CROWDED_BY_SWEEP: usize = 50;
 /// The rows of all groups below the threshold.
 const LOWER_ROWS_MAX: usize = if cfg!(test) { 400 } else { 40_000 };
-/// A repetition is recognised among at least this many alerts.
-const FINGERPRINTS_MAX: usize = if cfg!(test) { 1_000 } else { 250_000 };
 
 /// The groups, and what is usual. A clone is cheap, so a caller can go back if the cluster refuses a change.
 #[derive(Clone, Debug, Default)]
 pub struct Triage {
     /// A new value applies to a group when it next changes.
     pub threshold: u32,
-    /// Of rules and hosts.
-    habits: Habits,
-    /// Of all else. Outsiders choose these names, so they get room of their own.
-    foreign_habits: Habits,
-    /// The newer half first.
-    fingerprints: [OrdSet<u64>; 2],
+    memory: Memory,
     groups: OrdMap<GroupId, Arc<Group>>,
     incidents: OrdSet<GroupId>,
     /// The groups whose hosts are [suspects](Triage::suspects).
@@ -68,8 +59,10 @@ pub enum Placement {
     Row(u64),
     /// Its rule fires on its subject all the time.
     Routine,
-    /// It was delivered before.
+    /// It was delivered before, or is an update that adds nothing.
     Repeated,
+    /// It reports a vulnerability, a breach of compliance or a fault.
+    NoAttack,
 }
 
 /// An incident that is new or has changed.
@@ -82,11 +75,12 @@ pub struct Change {
     pub assessment: Assessment,
 }
 
-/// What the habits say about an alert.
-struct Sighting {
-    rarity: Rarity,
-    /// The strongest first.
-    ties: Vec<u64>,
+/// A group that an alert belongs with.
+#[derive(Clone, Copy)]
+struct Near {
+    id: GroupId,
+    /// They share nothing but an account.
+    is_by_account: bool,
 }
 
 impl Triage {
@@ -99,7 +93,7 @@ impl Triage {
 
     /// Takes the next alert. Positions must rise.
     pub fn add(&mut self, alert: &Alert) -> Placement {
-        match self.sight(alert) {
+        match self.memory.sight(alert) {
             Ok(sighting) => Placement::Row(self.place(alert, &sighting)),
             Err(placement) => placement,
         }
@@ -107,7 +101,7 @@ impl Triage {
 
     /// Learns from an alert that must join no group: it is muted, or an incident has it already.
     pub fn learn(&mut self, alert: &Alert) {
-        self.sight(alert).ok();
+        self.memory.sight(alert).ok();
     }
 
     /// Replaces the incidents by those of the cluster, where people close, merge and split them. An incident whose
@@ -175,123 +169,36 @@ impl Triage {
 
     /// The number of things that it remembers.
     pub fn entries(&self) -> usize {
-        let fingerprints: usize = self.fingerprints.iter().map(OrdSet::len).sum();
-        self.habits.len() + self.foreign_habits.len() + fingerprints + self.by_tie.len() + self.lower_rows
-    }
-
-    /// Updates the habits. The error says why the alert joins no group.
-    fn sight(&mut self, alert: &Alert) -> Result<Sighting, Placement> {
-        if alert
-            .fingerprint
-            .is_some_and(|fingerprint| self.is_repeated(fingerprint))
-        {
-            return Err(Placement::Repeated);
-        }
-        let (time_ms, subject) = (alert.time_ms, alert.subject.as_ref().map_or(0, Entity::key));
-        let (rule, row) = (key_of(&[&alert.rule.product, &alert.rule.id]), alert.row_key());
-        let rarity = Rarity {
-            hours: self.habits.see(rule, time_ms, 0).hours,
-            of_hours: self.habits.see(0, time_ms, 0).hours,
-            subjects: self
-                .foreign_habits
-                .see(rule ^ (time_ms / HOUR_MS), time_ms, subject)
-                .subjects as u32,
-        };
-        let here = match alert.subject {
-            Some(Entity::Host(_)) => self.habits.see(row, time_ms, 0),
-            _ => self.foreign_habits.see(row, time_ms, 0),
-        };
-        let mut ties = vec![row];
-        ties.extend(
-            alert
-                .subject
-                .iter()
-                .filter(|one| !alert.shared.contains(one) || one.kind() == "host")
-                .map(Entity::key),
-        );
-        // The same critical rule on several hosts is one outbreak.
-        ties.extend((alert.severity >= CRITICAL).then_some(rule));
-        ties.extend(self.entity_ties(alert, subject));
-        let may_be_routine = match alert.severity {
-            CRITICAL.. => false,
-            HIGH => here.age_hours >= 24,
-            _ => true,
-        };
-        if may_be_routine
-            && here.hours > FREQUENT_HOURS
-            && alert.indicator.is_none()
-            && alert.answers.is_none()
-        {
-            return Err(Placement::Routine);
-        }
-        Ok(Sighting { rarity, ties })
-    }
-
-    fn entity_ties(&mut self, alert: &Alert, subject: u64) -> Vec<u64> {
-        let mut ties = Vec::new();
-        for entity in alert
-            .entities
-            .iter()
-            .filter(|entity| !alert.shared.contains(entity))
-        {
-            let key = entity.key();
-            let usage = self.foreign_habits.see(key, alert.time_ms, subject);
-            // Something new that many grave alerts name is an outbreak, and not a hub.
-            let is_hub = (usage.hours >= HUB_HOURS && usage.subjects >= HUB_SUBJECTS)
-                || (usage.subjects >= SUBJECTS_MAX
-                    && (alert.severity < HIGH || usage.hours > FREQUENT_HOURS));
-            ties.extend((!is_hub).then_some(key));
-        }
-        // Hosts behind one NAT all claim its address.
-        let own = alert.own_address.as_ref().map(Entity::key);
-        ties.extend(own.filter(|key| self.habits.see(*key, alert.time_ms, subject).subjects == 1));
-        ties
-    }
-
-    fn is_repeated(&mut self, fingerprint: u64) -> bool {
-        let [newer, older] = &mut self.fingerprints;
-        if newer.len() >= FINGERPRINTS_MAX {
-            *older = std::mem::take(newer);
-        }
-        older.contains(&fingerprint) || newer.insert(fingerprint).is_some()
+        self.memory.len() + self.by_tie.len() + self.lower_rows
     }
 
     /// Returns the id of the alert's row.
     fn place(&mut self, alert: &Alert, sighting: &Sighting) -> u64 {
-        let near = self.groups_near(alert, &sighting.ties, |row| row.audience == alert.audience);
+        if let Some(sweep) = &sighting.sweep {
+            self.set_apart(alert, sweep, sighting);
+        }
+        let near = self.groups_near(alert, sighting, &sighting.ties, |row| {
+            row.audience == alert.audience
+        });
         let home = near
             .iter()
-            .find_map(|id| Some((*id, row_for(&self.groups[id], alert)?)));
-        let (mut id, at) = home.unwrap_or((GroupId(alert.position), 0));
-        let is_incident = self.incidents.contains(&id);
-        let new = || {
-            Arc::new(Group {
-                id,
-                rows: Vec::with_capacity(1),
-                is_split: false,
-            })
-        };
-        let group = Arc::make_mut(self.groups.entry(id).or_insert_with(new));
-        if at == group.rows.len() {
-            group.rows.push(Row::new(alert, sighting.rarity));
-            self.lower_rows += usize::from(!is_incident);
-            self.audiences.insert(alert.audience);
-        }
-        let row = &mut group.rows[at];
-        let (row_id, ties_before) = (row.id, row.ties.len());
-        let mut may_open = row.add(alert, &sighting.ties);
-        let has_new_ties = row.ties.len() > ties_before;
-        self.by_tie
-            .extend(row.ties[ties_before..].iter().map(|tie| (*tie, id)));
-        if is_incident {
-            self.changed.entry(id).or_insert_with(|| BTreeSet::from([id]));
-            self.changed_rows.insert(row_id);
-        }
-        let home = id;
-        for other in near.into_iter().filter(|other| *other != home) {
-            let (ours, theirs) = (&self.groups[&id], &self.groups[&other]);
-            if ours.rows.len() + theirs.rows.len() <= ROWS_MAX && !(ours.is_split && theirs.is_split) {
-                id = self.combine(&[id, other], false);
+            .find_map(|near| Some((near.id, row_for(&self.groups[&near.id], alert, sighting)?)));
+        let (home, at) = home.unwrap_or((GroupId(alert.position), 0));
+        let (row_id, mut may_open, has_new_ties) = self.add_to_row(home, at, alert, sighting);
+        let mut id = home;
+        for other in near.into_iter().filter(|other| other.id != home) {
+            let (ours, theirs) = (&self.groups[&id], &self.groups[&other.id]);
+            if ours.rows.len() + theirs.rows.len() > ROWS_MAX || (ours.is_split && theirs.is_split) {
+                continue;
+            }
+            if other.is_by_account && self.are_two_attacks(id, other.id) {
+                for part in [id, other.id] {
+                    if !self.incidents.contains(&part) {
+                        self.set_joint_score(part, self.threshold);
+                    }
+                }
+            } else {
+                id = self.combine(&[id, other.id], false);
                 may_open = true;
             }
         }
@@ -304,7 +211,7 @@ impl Triage {
             }
         }
         if (may_open || has_new_ties) && self.audiences.len() > 1 {
-            self.score_across_scopes(id, alert);
+            self.score_across_scopes(id, alert, sighting);
         }
         if self.lower_rows > LOWER_ROWS_MAX {
             self.forget_half();
@@ -312,33 +219,127 @@ impl Triage {
         row_id
     }
 
-    /// The groups that the alert belongs with by one of the rows that `count`, by the strongest tie first.
-    fn groups_near(&self, alert: &Alert, ties: &[u64], count: impl Fn(&Row) -> bool) -> Vec<GroupId> {
-        let may_answer = |group: &Arc<Group>| group.rows.iter().any(&count);
-        let mut near = Vec::from_iter(
-            alert
-                .answers
-                .filter(|id| self.groups.get(id).is_some_and(may_answer)),
+    /// Makes the group and the row if need be. Returns the row's id, whether the group's score may have changed, and
+    /// whether the row has new ties.
+    fn add_to_row(
+        &mut self,
+        id: GroupId,
+        at: usize,
+        alert: &Alert,
+        sighting: &Sighting,
+    ) -> (u64, bool, bool) {
+        let is_incident = self.incidents.contains(&id);
+        let new = || {
+            Arc::new(Group {
+                id,
+                rows: Vec::with_capacity(1),
+                is_split: false,
+            })
+        };
+        let group = Arc::make_mut(self.groups.entry(id).or_insert_with(new));
+        if at == group.rows.len() {
+            group.rows.push(Row::new(alert, sighting.rarity));
+            if sighting.sweep.is_some() {
+                group.rows[at].mark_as_sweep(alert.is_probe);
+            }
+            self.lower_rows += usize::from(!is_incident);
+            self.audiences.insert(alert.audience);
+        }
+        let row = &mut group.rows[at];
+        let ties_before = row.ties.len();
+        let keys = Vec::from_iter(
+            sighting
+                .ties
+                .iter()
+                .filter(|tie| tie.strength.is_kept())
+                .map(|tie| tie.key),
         );
+        let may_open = row.add(alert, &keys, sighting.is_update);
+        self.by_tie
+            .extend(row.ties[ties_before..].iter().map(|tie| (*tie, id)));
+        if is_incident {
+            self.changed.entry(id).or_insert_with(|| BTreeSet::from([id]));
+            self.changed_rows.insert(row.id);
+        }
+        (row.id, may_open, row.ties.len() > ties_before)
+    }
+
+    /// An administrator's account turns up in unrelated attacks. So it does not merge an incident with a group that
+    /// is nearly an incident by itself.
+    fn are_two_attacks(&self, one: GroupId, other: GroupId) -> bool {
+        let stands =
+            |id| self.incidents.contains(id) || self.is_near_threshold(self.groups[id].assess().score);
+        [one, other].iter().any(|id| self.incidents.contains(id)) && stands(&one) && stands(&other)
+    }
+
+    /// The groups that the alert belongs with by one of the rows that `count`, by the strongest tie first.
+    fn groups_near(
+        &self,
+        alert: &Alert,
+        sighting: &Sighting,
+        ties: &[Tie],
+        count: impl Fn(&Row) -> bool,
+    ) -> Vec<Near> {
+        let may_answer = |group: &Arc<Group>| group.rows.iter().any(&count);
+        let answered = alert
+            .answers
+            .filter(|id| self.groups.get(id).is_some_and(may_answer));
+        let mut near = Vec::from_iter(answered.map(|id| Near {
+            id,
+            is_by_account: false,
+        }));
         for tie in ties {
-            for (_, id) in self.by_tie.range((*tie, GroupId(0))..=(*tie, GroupId(u64::MAX))) {
-                let is_in_reach = |row: &Row| {
-                    row.is_near(alert.time_ms, REACH_MS)
-                        || (row.is_near(alert.time_ms, INCIDENT_REACH_MS)
-                            && alert.time_ms > row.last_ms
-                            && self.incidents.contains(id))
+            if tie.strength == Strength::Label || (tie.strength == Strength::Fallback && !near.is_empty()) {
+                continue;
+            }
+            for id in self.groups_with(tie.key) {
+                let is_tied = |row: &Row| {
+                    self.is_in_reach(alert, sighting, *tie, id, row)
+                        && count(row)
+                        && row.ties.contains(&tie.key)
                 };
-                if !near.contains(id)
-                    && self.groups[id]
-                        .rows
-                        .iter()
-                        .any(|row| count(row) && is_in_reach(row) && row.ties.contains(tie))
-                {
-                    near.push(*id);
+                if near.iter().all(|known| known.id != id) && self.groups[&id].rows.iter().any(is_tied) {
+                    near.push(Near {
+                        id,
+                        is_by_account: tie.strength == Strength::Account,
+                    });
                 }
             }
         }
         near
+    }
+
+    fn groups_with(&self, tie: u64) -> impl Iterator<Item = GroupId> {
+        let entries = self.by_tie.range((tie, GroupId(0))..=(tie, GroupId(u64::MAX)));
+        entries.map(|(_, id)| *id)
+    }
+
+    /// Whether an alert is near enough in time to a row of the group `id` that it shares a tie with.
+    fn is_in_reach(&self, alert: &Alert, sighting: &Sighting, tie: Tie, id: GroupId, row: &Row) -> bool {
+        let is_soon = || {
+            row.is_near(alert.time_ms, REACH_MS)
+                || (row.is_near(alert.time_ms, INCIDENT_REACH_MS)
+                    && alert.time_ms > row.last_ms
+                    && self.incidents.contains(&id))
+        };
+        // The steps of a slow attack are days apart, but each is new and severe.
+        let is_next_step = || {
+            sighting.is_notable
+                && row.is_notable()
+                && alert.severity.max(row.severity) >= HIGH
+                && self.memory.is_still_rare(row, alert.time_ms)
+        };
+        match tie.strength {
+            Strength::Label => false,
+            Strength::Brief | Strength::Fallback => is_soon(),
+            Strength::Origin => row.is_strong() && is_soon(),
+            Strength::OriginHost => row.is_strong() && row.subject_key() == Some(tie.key) && is_soon(),
+            Strength::Gateway => row.is_grave() && is_soon(),
+            Strength::Full | Strength::Account => {
+                is_soon() || (row.is_near(alert.time_ms, MEMORY_MS) && is_next_step())
+            }
+            Strength::Lasting => row.is_near(alert.time_ms, MEMORY_MS),
+        }
     }
 
     /// Makes one group of these. It is an incident if one of them was, or if it `opens`.
@@ -420,14 +421,23 @@ impl Triage {
 }
 
 /// The place of the alert's row in a group, which is past the end for a new row. None: the group is full.
-fn row_for(group: &Group, alert: &Alert) -> Option<usize> {
+fn row_for(group: &Group, alert: &Alert, sighting: &Sighting) -> Option<usize> {
     let rows = &group.rows;
+    let is_updated =
+        |row: &Row| sighting.is_update && alert.fingerprint.is_some_and(|id| row.ties.contains(&id));
+    let is_alike = |row: &Row| row.rule == alert.rule && row.is_sweep() == sighting.sweep.is_some();
     let own = rows
         .iter()
-        .rposition(|row| row.subject == alert.subject && row.rule == alert.rule);
+        .rposition(|row| row.subject == alert.subject && (is_alike(row) || is_updated(row)));
+    let is_lesser = sighting.sweep.is_some() && alert.severity < if alert.is_probe { CRITICAL } else { HIGH };
+    let crowded = if is_lesser {
+        ROWS_CROWDED_BY_SWEEP
+    } else {
+        ROWS_CROWDED
+    };
     own.or_else(|| {
         rows.iter()
-            .rposition(|row| rows.len() >= ROWS_CROWDED && row.rule == alert.rule)
+            .rposition(|row| rows.len() >= crowded && is_alike(row))
     })
     .or((rows.len() < ROWS_MAX).then_some(rows.len()))
 }

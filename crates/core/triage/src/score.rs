@@ -1,16 +1,20 @@
 //! The points of a group. docs/reference/incidents.md lists them for users.
+//!
+//! The strongest evidence sets the rank (docs/design/adr/0209-strongest-evidence.md). Weak signs add up to an incident,
+//! but each counts less than the one before, and no number of them reaches P1.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-use crate::{CRITICAL, Group, HIGH, MEDIUM, PRODUCT, Row, attack, severity_name};
+use crate::habits::FREQUENT_HOURS;
+use crate::{CRITICAL, Group, HIGH, INFORMATIONAL, MEDIUM, PRODUCT, Row, Rule, attack, severity_name};
 
+/// The lowest scores of P1, P2 and P3.
+const PRIORITY_SCORES: [u32; 3] = [150, 100, 60];
 /// By `severity_id`. An unknown severity counts as medium.
-const SEVERITY_POINTS: [u32; 7] = [5, 0, 1, 5, 20, 100, 100];
-/// A rule that fired in more hours than this is frequent.
-pub(crate) const FREQUENT_HOURS: u32 = 3;
+const SEVERITY_POINTS: [u32; 7] = [5, 0, 1, 5, 20, PRIORITY_SCORES[0], PRIORITY_SCORES[0]];
 /// Rarity counts in full once a whole day was seen. Before that, the morning's first login is rare too.
 const LEARNING_HOURS: u32 = 24;
 const PRODUCT_POINTS: u32 = 5;
@@ -20,10 +24,20 @@ const SPREAD_POINTS: u32 = 10;
 const SPREAD_POINTS_MAX: u32 = 40;
 const CONFIRMED_POINTS: u32 = 40;
 const CRITICAL_HOST_POINTS: u32 = 20;
-/// The lowest scores of P1, P2 and P3.
-const PRIORITY_SCORES: [u32; 3] = [150, 100, 60];
-/// Further rules share one reason.
-const RULES_EXPLAINED: usize = 8;
+const SUCCESS_POINTS: u32 = 30;
+const WEAK: Ceiling = Ceiling {
+    in_full: 60,
+    max: 100,
+    signs: "weak signs",
+};
+const STRONG: Ceiling = Ceiling {
+    in_full: 250,
+    max: 400,
+    signs: "strong signs",
+};
+const _: () = assert!(WEAK.max + SUCCESS_POINTS + CRITICAL_HOST_POINTS <= PRIORITY_SCORES[0]);
+/// Of each kind. Further signs share one reason.
+const SIGNS_EXPLAINED: usize = 8;
 
 /// What triage says about a group.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,40 +60,66 @@ pub struct Reason {
     pub text: String,
 }
 
+/// Limits the sum of one kind of signs. Beyond `in_full` the sum approaches `max` and never reaches it, so more is still more.
+struct Ceiling {
+    in_full: u32,
+    max: u32,
+    signs: &'static str,
+}
+
+/// What counts once in a group.
+#[derive(PartialEq, Eq, PartialOrd, Ord)]
+enum Sign<'a> {
+    Rule(&'a Rule),
+    /// All rules in which their product itself sees no sign of an attack.
+    Notice,
+    /// A scan that tries ten critical exploits is no worse than one that tries one.
+    CriticalScan,
+}
+
 impl Group {
     /// Scores the group. Each rule counts once, however often it fired.
     pub fn assess(&self) -> Assessment {
         let Some(worst) = self.worst() else {
             return Assessment::default();
         };
-        let (mut reasons, further) = self.rule_reasons();
-        reasons.extend(self.breadth_reasons());
-        reasons.extend(self.context_reasons());
-        let own: u32 = reasons.iter().chain([&further]).map(|reason| reason.points).sum();
+        let [mut strong, mut weak] = self.rule_reasons();
+        // One strong rule does not make the tactics and products of weak ones strong.
+        let of_breadth = if strong.len() > 1 { &mut strong } else { &mut weak };
+        of_breadth.extend(self.breadth_reasons());
+        let ((strong, further_strong), (weak, further_weak)) = (STRONG.limit(strong), WEAK.limit(weak));
+        let mut reasons = Vec::from_iter(strong.into_iter().chain(weak).chain(self.context_reasons()));
+        let further = [further_strong, further_weak];
+        let own: u32 = reasons.iter().chain(&further).map(|reason| reason.points).sum();
         reasons.push(Reason {
             points: self.joint_score().saturating_sub(own),
-            text: "related alerts on hosts in other people's scopes, which are listed apart".to_owned(),
+            text: "related alerts that are listed apart: in other people's scopes, or in an incident with the same account"
+                .to_owned(),
         });
         reasons.sort_by_key(|reason| Reverse(reason.points));
-        reasons.push(further);
+        reasons.extend(further);
         reasons.retain(|reason| reason.points > 0);
         let score = reasons.iter().map(|reason| reason.points).sum();
-        let severity = self.rows.iter().map(|row| row.severity).max().unwrap_or(0);
-        let missed = PRIORITY_SCORES
-            .iter()
-            .filter(|least| score < **least && severity < CRITICAL);
-        let category = worst
-            .category
-            .clone()
-            .or_else(|| self.rows.iter().rev().find_map(|row| row.category.clone()));
+        let missed = PRIORITY_SCORES.iter().filter(|least| score < **least);
         Assessment {
             score,
-            title: self.title(worst) + &self.sequel(worst).unwrap_or_default(),
-            category: category.unwrap_or_else(|| "other".to_owned()),
-            severity,
+            title: self.title(worst),
+            category: self.category(worst),
+            severity: self.rows.iter().map(|row| row.severity).max().unwrap_or(0),
             priority: format!("P{}", 1 + missed.count()),
             reasons,
         }
+    }
+
+    /// The last grave attempt on a step's host before that step. A scan of all hosts says nothing about one of them.
+    pub(crate) fn attempt_before(&self, step: &Row) -> Option<&Row> {
+        self.rows.iter().rfind(|row| {
+            row.is_grave()
+                && row.is_attempt()
+                && !row.is_sweep()
+                && row.first_ms <= step.first_ms
+                && row.subject_key() == step.subject_key()
+        })
     }
 
     /// It no longer counts once a person has merged the parts, or split this one.
@@ -89,68 +129,18 @@ impl Group {
         highest.filter(|_| !is_merged && !self.is_split).unwrap_or(0)
     }
 
-    /// A scan is loud, and still the least that an attacker does. Rules with one tactic say most clearly what happened.
-    fn worst(&self) -> Option<&Row> {
-        self.rows.iter().max_by_key(|row| {
-            let stage = row.tactics.iter().map(|tactic| attack::stage(tactic)).min();
-            let weight = if stage == Some(0) {
-                0
-            } else {
-                severity_points(row) + rarity_points(row)
-            };
-            (
-                row.severity.max(HIGH),
-                weight as usize + stage.unwrap_or(0),
-                Reverse(row.id),
-            )
-        })
-    }
-
-    fn title(&self, worst: &Row) -> String {
-        let alike = self.rows.iter().filter(|row| row.rule == worst.rule);
-        let subjects = BTreeSet::from_iter(alike.clone().map(|row| &row.subject));
-        let over = if alike.clone().any(|row| row.has_others) {
-            "over "
-        } else {
-            ""
-        };
-        let title = worst.title.trim_end_matches('.');
-        match (&worst.subject, subjects.len() - 1) {
-            (None, _) => title.to_owned(),
-            (Some(subject), 0) => format!("{title} on {}", subject.name()),
-            (Some(subject), more) => format!("{title} on {} and {over}{more} more", subject.name()),
-        }
-    }
-
-    /// A rule without a tactic may be a mere scan, so the title also says what rare thing followed inside a host.
-    fn sequel(&self, worst: &Row) -> Option<String> {
-        if !worst.tactics.is_empty() || worst.severity >= CRITICAL {
-            return None;
-        }
-        let later = self
-            .rows
-            .iter()
-            .filter(|row| row.first_ms > worst.first_ms && rarity_points(row) > 0);
-        let (row, tactic) = later
-            .filter_map(|row| Some((row, row.tactics.first()?)))
-            .filter(|(_, tactic)| attack::stage(tactic) >= attack::stage("execution"))
-            .max_by_key(|(row, _)| row.first_ms)?;
-        Some(format!(
-            ", then {} on {}",
-            tactic.replace('_', " "),
-            row.subject.as_ref()?.name()
-        ))
-    }
-
-    /// The reasons of the weightiest rules, and one for the rest. Rules often describe the same act, so the second
-    /// gravest gets half of its severity's points, the third a third, and so on.
-    fn rule_reasons(&self) -> (Vec<Reason>, Reason) {
+    /// A reason for each strong rule, and for each weak one. Rules often describe the same act, so the second gravest
+    /// gets half of its severity's points, the third a third, and so on.
+    fn rule_reasons(&self) -> [Vec<Reason>; 2] {
         let mut rows = Vec::from_iter(&self.rows);
-        rows.sort_by_key(|row| Reverse((severity_points(row), rarity_points(row))));
+        rows.sort_by_key(|row| Reverse((row.severity_points(), row.is_strong(), row.rarity_points())));
         let mut seen = BTreeSet::new();
-        rows.retain(|row| seen.insert(&row.rule));
-        let mut reasons = Vec::from_iter((1..).zip(rows).map(|(place, row)| {
-            let (severity, rarity) = (severity_points(row) / place, rarity_points(row));
+        // A scan or an update adds nothing to strong evidence.
+        let has_strong = rows.iter().any(|row| row.is_strong());
+        rows.retain(|row| !(has_strong && row.is_sweep() && !row.is_strong()) && seen.insert(row.sign()));
+        let (mut strong, mut weak) = (Vec::new(), Vec::new());
+        for (place, row) in (1..).zip(rows) {
+            let (severity, rarity) = (row.severity_points() / place, row.rarity_points());
             let mut text = format!(
                 "{}: {} severity ({severity})",
                 row.title.trim_end_matches('.'),
@@ -162,54 +152,52 @@ impl Group {
                     row.rarity.hours, row.rarity.of_hours
                 );
             }
-            Reason {
+            let reasons = if row.is_strong() { &mut strong } else { &mut weak };
+            reasons.push(Reason {
                 points: severity + rarity,
                 text,
-            }
-        }));
-        reasons.sort_by_key(|reason| Reverse(reason.points));
-        let rest = reasons.split_off(if reasons.len() > RULES_EXPLAINED + 1 {
-            RULES_EXPLAINED
-        } else {
-            reasons.len()
-        });
-        let further = Reason {
-            points: rest.iter().map(|reason| reason.points).sum(),
-            text: format!("the severity and rarity of {} further rules", rest.len()),
-        };
-        (reasons, further)
+            });
+        }
+        [strong, weak]
     }
 
     /// Points for each product, tactic and host after the first.
     fn breadth_reasons(&self) -> [Reason; 3] {
-        let is_grave = |row: &Row| severity_points(row) >= SEVERITY_POINTS[usize::from(HIGH)];
         let notable = self
             .rows
             .iter()
-            .filter(|row| is_grave(row) || rarity_points(row) > 0);
+            .filter(|row| row.is_grave() || row.rarity_points() > 0);
         let products = BTreeSet::from_iter(
             notable
                 .map(|row| row.rule.product.as_str())
                 .filter(|name| !name.is_empty()),
         );
+        // An update or a scan touches many tactics, and is no attack that goes through them.
         let mut tactics = BTreeMap::new();
-        for row in &self.rows {
+        for row in self.rows.iter().filter(|row| !row.is_sweep() || row.is_strong()) {
             for tactic in &row.tactics {
                 let points = tactics
                     .entry((attack::stage(tactic), tactic))
                     .or_insert(TACTIC_POINTS);
-                if is_grave(row) {
+                if row.is_grave() {
                     *points = GRAVE_TACTIC_POINTS;
                 }
             }
         }
         let names = Vec::from_iter(tactics.keys().map(|(_, name)| name.replace('_', " ")));
-        let hosts = BTreeSet::from_iter(
-            self.rows
-                .iter()
-                .filter(|row| is_grave(row))
-                .flat_map(|row| &row.subject),
-        );
+        let grave = || self.rows.iter().filter(|row| row.is_grave());
+        // Attempts count half, and make no break-in wider.
+        let has_strong = grave().any(Row::is_strong);
+        let host_points = if has_strong {
+            SPREAD_POINTS
+        } else {
+            SPREAD_POINTS / 2
+        };
+        let mut hosts = BTreeSet::new();
+        for row in grave().filter(|row| !has_strong || (row.is_strong() && !row.is_critical_scan())) {
+            hosts.extend(row.subject_key());
+            hosts.extend(row.targets().skip(1).map(crate::Entity::key));
+        }
         [
             Reason {
                 points: PRODUCT_POINTS * products.len().saturating_sub(1) as u32,
@@ -224,8 +212,8 @@ impl Group {
                 text: format!("{} ATT&CK tactics: {}", names.len(), names.join(", ")),
             },
             Reason {
-                points: (SPREAD_POINTS * hosts.len().saturating_sub(1) as u32).min(SPREAD_POINTS_MAX),
-                text: format!("grave alerts on {} hosts", hosts.len()),
+                points: (host_points * hosts.len().saturating_sub(1) as u32).min(SPREAD_POINTS_MAX),
+                text: format!("severe alerts on {} hosts", hosts.len()),
             },
         ]
     }
@@ -239,8 +227,22 @@ impl Group {
         let critical = self
             .rows
             .iter()
-            .find(|row| row.is_on_critical_host && (row.severity >= MEDIUM || rarity_points(row) > 0));
+            .find(|row| row.is_on_critical_host && (row.severity >= MEDIUM || row.rarity_points() > 0));
+        let success = self
+            .rows
+            .iter()
+            .filter(|row| row.is_inside())
+            .find_map(|row| self.attempt_before(row));
         let reasons = [
+            (
+                SUCCESS_POINTS,
+                success.map(|row| {
+                    format!(
+                        "an attempt on {} may have succeeded: activity inside the host followed it",
+                        row.place()
+                    )
+                }),
+            ),
             (
                 CONFIRMED_POINTS,
                 indicator.map(|value| format!("threat intelligence calls {value} malicious")),
@@ -260,24 +262,101 @@ impl Group {
     }
 }
 
-/// A frequent rule gets a quarter, unless it is critical.
-fn severity_points(row: &Row) -> u32 {
-    let points = SEVERITY_POINTS[usize::from(row.severity).min(SEVERITY_POINTS.len() - 1)];
-    if row.rarity.hours > FREQUENT_HOURS && row.severity < CRITICAL {
-        points / 4
-    } else {
-        points
+impl Ceiling {
+    /// The weightiest reasons with their full points, and one reason with what the rest adds.
+    fn limit(&self, mut reasons: Vec<Reason>) -> (Vec<Reason>, Reason) {
+        reasons.retain(|reason| reason.points > 0);
+        reasons.sort_by_key(|reason| Reverse(reason.points));
+        let sum: u32 = reasons.iter().map(|reason| reason.points).sum();
+        let (excess, room) = (sum.saturating_sub(self.in_full), self.max - self.in_full);
+        let mut left = sum - excess + room * excess / (room + excess);
+        let fitting = reasons.iter().take(SIGNS_EXPLAINED).take_while(|reason| {
+            let rest = left.checked_sub(reason.points);
+            left = rest.unwrap_or(left);
+            rest.is_some()
+        });
+        let explained = fitting.count();
+        let rest = reasons.split_off(explained);
+        let less = if excess > 0 {
+            ", which count less and less"
+        } else {
+            ""
+        };
+        let text = match &rest[..] {
+            [only] if excess == 0 => only.text.clone(),
+            [only] => format!("in part: {}", only.text),
+            _ => format!("{} further {}{less}", rest.len(), self.signs),
+        };
+        (reasons, Reason { points: left, text })
     }
 }
 
-/// Two points for each bit of surprise after the first. Hosts on which a rule fires in the same hour get less and
-/// less, because an update or a sweep says little about any one of them.
-fn rarity_points(row: &Row) -> u32 {
-    let rarity = row.rarity;
-    let half_bits = (rarity.of_hours.pow(2) / rarity.hours.pow(2).max(1))
-        .max(1)
-        .ilog2();
-    half_bits.saturating_sub(2) * rarity.of_hours.min(LEARNING_HOURS)
-        / LEARNING_HOURS
-        / rarity.subjects.max(1)
+impl Row {
+    /// Critical alerts and Cordon's own findings lose nothing by being frequent.
+    pub(crate) fn is_frequent(&self) -> bool {
+        self.rarity.hours > FREQUENT_HOURS && self.severity < CRITICAL && self.rule.product != PRODUCT
+    }
+
+    /// Its severity is at least high, and its rule is not frequent.
+    pub(crate) fn is_grave(&self) -> bool {
+        self.severity >= HIGH && !self.is_frequent()
+    }
+
+    /// It is critical, or grave and more than an attempt.
+    pub(crate) fn is_strong(&self) -> bool {
+        self.severity >= CRITICAL || (self.is_grave() && !self.is_attempt())
+    }
+
+    /// It may be a step of a slow attack.
+    pub(crate) fn is_notable(&self) -> bool {
+        let is_rare_medium = self.severity == MEDIUM && self.is_inside() && self.rarity_points() > 0;
+        !self.is_sweep() && (self.is_strong() || is_rare_medium)
+    }
+
+    /// Its rule is not frequent, and shows an intruder at work on the host. Rules of low severity are often tagged as
+    /// evasion without showing any.
+    pub(crate) fn is_inside(&self) -> bool {
+        let least = if self.severity >= MEDIUM {
+            "defense_evasion"
+        } else {
+            "collection"
+        };
+        !self.is_sweep() && !self.is_frequent() && !self.is_attempt() && self.harm() >= attack::harm(least)
+    }
+
+    fn sign(&self) -> Sign<'_> {
+        if self.is_critical_scan() {
+            Sign::CriticalScan
+        } else if self.severity == INFORMATIONAL && self.tactics.is_empty() {
+            Sign::Notice
+        } else {
+            Sign::Rule(&self.rule)
+        }
+    }
+
+    fn is_critical_scan(&self) -> bool {
+        self.severity >= CRITICAL && self.is_sweep() && self.is_attempt()
+    }
+
+    /// A frequent rule gets a quarter.
+    fn severity_points(&self) -> u32 {
+        let points = SEVERITY_POINTS[usize::from(self.severity).min(SEVERITY_POINTS.len() - 1)];
+        if self.is_frequent() { points / 4 } else { points }
+    }
+
+    /// Two points for each bit of surprise after the first.
+    fn rarity_points(&self) -> u32 {
+        let rarity = self.rarity;
+        let half_bits = (rarity.of_hours.pow(2) / rarity.hours.pow(2).max(1))
+            .max(1)
+            .ilog2();
+        let points = half_bits.saturating_sub(2) * rarity.of_hours.min(LEARNING_HOURS) / LEARNING_HOURS;
+        if self.is_sweep() && self.is_grave() && !self.is_critical_scan() {
+            // A sweep has one score for all its hosts, and a worm must not lose points by spreading.
+            points
+        } else {
+            // A rule that has just fired on other hosts says little about this one.
+            points / rarity.subjects.max(1)
+        }
+    }
 }

@@ -1,5 +1,9 @@
 //! Scenarios that the public data lacks. The limits of memory are smaller in these tests.
 
+mod identity;
+mod ranking;
+mod sweeps;
+
 use serde_json::{Value, json};
 
 use super::*;
@@ -76,12 +80,31 @@ impl Site {
             .collect()
     }
 
+    /// The assessments of the incidents, the most urgent first.
+    fn queue(&self) -> Vec<Assessment> {
+        let mut queue = Vec::from_iter(self.incidents().iter().map(Group::assess));
+        queue.sort_by_key(|one| std::cmp::Reverse(one.score));
+        queue
+    }
+
+    fn titles(&self) -> Vec<String> {
+        self.queue().into_iter().map(|one| one.title).collect()
+    }
+
     fn group_with(&self, rule: &str) -> &Group {
         let mut groups = self.triage.groups().map(|one| one.0);
         groups
             .find(|group| group.rows.iter().any(|row| row.rule.id == rule))
             .unwrap()
     }
+}
+
+fn technique(uid: &str) -> Value {
+    json!({"attacks": [{"technique": {"uid": uid}}]})
+}
+
+fn from(source: &str, uid: &str) -> Value {
+    json!({"attacks": [{"technique": {"uid": uid}}], "src_endpoint": {"ip": source}})
 }
 
 fn peer(ip: &str) -> Value {
@@ -216,7 +239,7 @@ fn answer_about_another_scope_opens_an_incident_there() {
 #[test]
 fn title_says_what_followed_a_rule_without_a_tactic() {
     let mut site = Site::settled();
-    site.send(2 * DAY, "scan", 4, "web", json!({}));
+    site.send(2 * DAY, "anomaly", 4, "web", json!({}));
     site.send(
         2 * DAY + 9,
         "sudo",
@@ -225,8 +248,8 @@ fn title_says_what_followed_a_rule_without_a_tactic() {
         json!({"attacks": [{"technique": {"uid": "T1548"}}]}),
     );
     assert_eq!(
-        site.group_with("scan").assess().title,
-        "scan on web, then privilege escalation on web"
+        site.group_with("anomaly").assess().title,
+        "anomaly on web, then privilege escalation on web"
     );
 }
 
@@ -335,7 +358,7 @@ fn answer_of_a_run_raises_its_incident_at_any_time() {
         assessment.reasons[1].text,
         "threat intelligence calls 203.0.113.5 malicious"
     );
-    assert_eq!(assessment.score, 142);
+    assert_eq!(assessment.score, 192);
 }
 
 #[test]

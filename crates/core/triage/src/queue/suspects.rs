@@ -43,9 +43,13 @@ impl Triage {
         suspects
     }
 
+    pub(super) fn is_near_threshold(&self, score: u32) -> bool {
+        score >= self.threshold - self.threshold / 3
+    }
+
     /// Notes the new score of a group that stays below the threshold.
     pub(super) fn note_lower_score(&mut self, id: GroupId, score: u32) {
-        if score >= self.threshold - self.threshold / 3 {
+        if self.is_near_threshold(score) {
             self.near_threshold.insert(id);
         } else {
             self.near_threshold.remove(&id);
