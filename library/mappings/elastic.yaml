@@ -12,6 +12,7 @@ rules:
       levels: "{'critical': 5, 'high': 4, 'medium': 3, 'low': 2, 'informational': 1}"
       # Any field can be a list. An alert about several hosts names no device.
       hosts: "[coalesce(item.host.name, item.host.hostname, [])].flatten()"
+      addresses: "[coalesce(item.host.ip, [])].flatten().map(ip, canonical('ip', toJson(ip).replace('\"', ''))).filter(ip, ip != null && !ip.matches('^(127[.]|fe80:|::1$)'))"
       # For a sensor, a firewall or a cloud, `host` is often the machine that shipped the record.
       is_relayed: >-
         (has(item.observer.type) || has(item.observer.vendor) || [coalesce(item.event.module, item.event.dataset, '')].flatten().exists(m,
@@ -63,7 +64,9 @@ rules:
         types: "${'vulnerability' in [coalesce(item.event.category, alert.original_event.category)].flatten() ? ['vulnerability'] : null}"
         analytic: "${coalesce(inner_rule, rule)}"
         related_analytics: "${inner_rule == null ? null : [rule]}"
-      device: {hostname: "${size(hosts) == 1 && !is_relayed ? hosts[0] : null}"}
+      device:
+        hostname: "${size(hosts) == 1 && !is_relayed ? hosts[0] : null}"
+        network_interfaces: "${size(hosts) == 1 && !is_relayed && size(addresses) > 0 ? addresses.map(ip, {'ip': ip}) : null}"
       metadata: {product: {name: Elastic Security}}
       # `parameters` repeats the other fields of the rule.
       unmapped: >-
@@ -135,3 +138,7 @@ examples:
     origin: model-written
     input: {kibana.alert.rule.name: Upload, kibana.alert.workflow_status: open, network.bytes: 1403752}
     events: [{unmapped: {network: {bytes: 1403752}, kibana: {alert: {workflow_status: open, rule: null}}}}]
+  - name: the addresses of the host
+    origin: model-written
+    input: {kibana.alert.rule.name: Miner, host: {name: web-1, ip: [127.0.0.1, "fe80::1", 10.0.4.17, 7]}}
+    events: [{device: {hostname: web-1, network_interfaces: [{ip: 10.0.4.17}]}}]

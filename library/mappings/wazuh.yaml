@@ -18,6 +18,7 @@ rules:
       # Wazuh's own rules only pass an inner alert on. Users number their rules from 100000.
       is_wrapper: inner != null && size(coalesce(rule.uid, '')) < 6
       location: coalesce(record.location, '')
+      address: canonical('ip', string(coalesce(record.agent.ip, '')))
       is_manager: coalesce(record.agent.id) == '000'
       # The host that a syslog line names, if it is not the agent.
       writer: >-
@@ -97,7 +98,10 @@ rules:
         types: "${state == null ? coalesce(record.rule.groups) : record.rule.groups + [state]}"
         analytic: "${is_wrapper ? coalesce(inner.finding_info.analytic, rule) : rule}"
         related_analytics: "${inner == null ? null : [is_wrapper ? rule : coalesce(inner.finding_info.analytic)]}"
-      device: {hostname: "${relayed ? null : coalesce(record.agent.name)}"}
+      device:
+        hostname: "${relayed ? null : coalesce(record.agent.name)}"
+        # Triage learns the host's address from it. In `device.ip`, the address of a NAT could choose another host.
+        network_interfaces: "${relayed || !has(record.agent.name) || address == null ? null : [{'ip': address}]}"
       metadata: {product: {name: "${coalesce(inner.metadata.product.name, 'Wazuh')}"}}
       unmapped: >-
         ${record.merge({'timestamp': null, 'id': null, 'full_log': null, 'level': level,
@@ -262,3 +266,9 @@ examples:
       - finding_info: {types: [vulnerability-detector, vulnerability]}
       - finding_info: {types: [sca, compliance]}
       - finding_info: {types: [wazuh, agent_flooding, health]}
+  - name: the address of the agent's host
+    origin: model-written
+    input: |
+      {"rule":{"level":5},"agent":{"name":"web-1","ip":"10.0.4.17"}}
+      {"rule":{"level":5},"agent":{"name":"web-1","ip":"any"}}
+    events: [{device: {ip: null, network_interfaces: [{ip: 10.0.4.17}]}}, {device: {network_interfaces: null}}]

@@ -221,7 +221,8 @@ impl Alert {
             indicator: indicator(event),
             is_on_critical_host: false,
             audience: 0,
-            own_address: address(&event["device"]["ip"]),
+            own_address: address(&event["device"]["ip"])
+                .or_else(|| address(&event["device"]["network_interfaces"][0]["ip"])),
             has_namesake: false,
             shared: Vec::new(),
             answers: run.and_then(|run| inventory.group_of_run(run)),

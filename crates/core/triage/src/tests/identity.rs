@@ -43,7 +43,7 @@ fn host_is_one_under_the_address_that_an_earlier_alert_gave() {
         "login",
         1,
         "app.a.example",
-        json!({"device": {"ip": "10.1.0.7"}}),
+        json!({"device": {"network_interfaces": [{"ip": "10.1.0.7"}]}}),
     );
     site.send(2 * DAY, "shell", 4, "app", json!({}));
     site.send(
