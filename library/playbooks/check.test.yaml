@@ -13,6 +13,10 @@ cases:
       asked: [{step: judge, with: {step: check, alert: false}}]
       outputs: {verdict: clean}
 
+  own checks are passed on:
+    inputs: {hosts: [a1], checks: "ruleset://ours"}
+    expect: {run: succeeded, asked: [{step: check, with: {checks: "ruleset://ours"}}]}
+
   hosts that fail are judged all the same:
     fakes: {check: {error: unsupported}, judge: {output: {verdict: incomplete, findings: []}}}
     expect: {run: succeeded, steps: {check: failed}, outputs: {verdict: incomplete}}

@@ -1,9 +1,10 @@
 # Checks hosts for signs of an intruder, and ranks the findings. It only observes. `cordon check` runs it.
 playbook: check
-version: 1
+version: 2
 info: {category: threat-hunting, impact: 10, owner: soc, description: Check hosts for signs of an intruder}
 inputs:
   hosts:          {type: list<host>, min: 1, distinct: true}
+  checks:         {type: string, default: ""}     # your own checks too, as ruleset://NAME
   kind_label:     {type: string, default: role}   # hosts with the same system and value of this label are compared
   since_baseline: {type: bool, default: false}    # true: only what the baseline lacks
   alert:          {type: bool, default: false}    # true: new findings become alerts
@@ -14,7 +15,7 @@ steps:
   check:
     targets: all
     do: host.check
-    with: {brief: true}
+    with: {brief: true, checks: "${inputs.checks}"}
     strategy: {max_parallel: 200, fail_when: failed + unknown == total}
     retry: {max: 2, initial: 1s, when: 'error.code == "interrupted"'}   # the agent was restarted
     timeout: {queue: 1m, heartbeat: 1m, attempt: 30m}

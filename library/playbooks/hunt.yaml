@@ -6,7 +6,7 @@ inputs:
   indicators: {type: string, pattern: "sha256:[0-9a-f]{64}"}   # give --input indicators=@FILE
   indicators_unread: {type: int, default: 0, min: 0}   # values of FILE that could not be read; `cordon` sets it
   accept_unread: {type: bool, default: false}   # true: those values are no gap
-  hosts: {type: list<host>, default: [], max: 1000, distinct: true}   # none: every host
+  hosts: {type: list<host>, default: [], distinct: true}   # none: every host
   labels: {type: list<string>, default: [], max: 16}   # KEY=VALUE: only hosts with all of these
   search: {type: list<string>, default: [], max: 4, distinct: true}   # files, processes, sockets, logs; none: all
   roots: {type: list<path>, default: [], max: 64}   # none: the usual folders

@@ -4,7 +4,7 @@ playbook: isolate
 version: 3
 info: {category: containment, impact: 60, owner: soc, description: Cut hosts off the network}
 inputs:
-  hosts: {type: list<host>, min: 1, max: 1000, distinct: true}
+  hosts: {type: list<host>, min: 1, distinct: true}
   reason: {type: string, min: 8, max: 900}
   ttl: {type: duration, default: 24h}
   allow: {type: list<string>, default: [], max: 30}   # what stays reachable besides the coordinators: a jump host, `dns`

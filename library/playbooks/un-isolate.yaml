@@ -4,7 +4,7 @@ playbook: un-isolate
 version: 7
 info: {category: recovery, impact: 60, owner: soc, description: Let isolated hosts back on the network in groups}
 inputs:
-  hosts: {type: list<host>, min: 1, max: 1000, distinct: true}
+  hosts: {type: list<host>, min: 1, distinct: true}
   reason: {type: string, min: 8, max: 900}
   sha256: {type: list<sha256>, default: [], max: 1000, distinct: true}   # files that must be gone first
   roots: {type: list<path>, min: 1, max: 64, default: &usual [/home, /root, /opt, /srv, /tmp, /var/tmp, /dev/shm, /usr/local]}

@@ -158,6 +158,7 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
         .extend(given.map(|(name, value)| (name.to_owned(), value)));
     let checked = playbook::check(PLAYBOOK, &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
+    request.run.wait_offline_ms = job.wait_offline_ms;
     request.run.incident_id = super::incident::for_run(client, &args.incident).await?;
     let plan = request
         .run

@@ -83,6 +83,7 @@ async fn start(client: &mut Client, mut job: Job, choice: hosts::Choice, args: &
     let yaml = job.yaml();
     let checked = playbook::check(PLAYBOOK, &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
+    request.run.wait_offline_ms = job.wait_offline_ms;
     request.run.incident_id = super::incident::for_run(client, &args.incident).await?;
     let plan = request
         .run

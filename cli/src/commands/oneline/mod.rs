@@ -99,10 +99,12 @@ async fn carry_out(
     warn(&order.job.warnings);
     let mut wants_first_rows = order.job.pack_rows(client, hosts.len()).await? && out.format == Format::Table;
     let edr_connection = std::mem::take(&mut order.edr_connection);
+    let wait_offline_ms = order.job.wait_offline_ms;
     let (yaml, inputs) = order.into_run(hosts);
     let checked = playbook::check("the command's playbook", &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
     request.run.edr_connection = edr_connection;
+    request.run.wait_offline_ms = wait_offline_ms;
     request.run.break_glass.clone_from(&flags.break_glass);
     request.run.incident_id = super::incident::for_run(client, &flags.incident).await?;
     lists::show(&request.notes);

@@ -14,7 +14,7 @@ use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 use super::Operators;
 use super::scope::Object;
 use crate::api::plan;
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
 
 /// A plan, with warnings from the compiler and about this node's connections.
 pub(super) struct PlanWithWarnings {
@@ -37,16 +37,7 @@ impl Operators {
         operator: String,
         asked: v1::PlanRunRequest,
     ) -> Result<v1::Plan, ApiError> {
-        let drafted = self
-            .make_plan(
-                operator,
-                asked.playbook_yaml,
-                asked.inputs_json,
-                None,
-                asked.break_glass,
-                asked.edr_connection,
-            )
-            .await?;
+        let drafted = self.make_plan(operator, asked, None).await?;
         Ok(plan::plan(&drafted.plan, drafted.warnings))
     }
 
@@ -55,12 +46,16 @@ impl Operators {
     pub(super) async fn make_plan(
         &self,
         operator: String,
-        playbook_yaml: String,
-        inputs_json: String,
+        asked: v1::PlanRunRequest,
         request: Option<RequestId>,
-        break_glass: Option<String>,
-        edr_connection: String,
     ) -> Result<PlanWithWarnings, ApiError> {
+        let v1::PlanRunRequest {
+            playbook_yaml,
+            inputs_json,
+            break_glass,
+            edr_connection,
+            wait_offline_ms,
+        } = asked;
         let permit = CpuPermit::acquire(&self.planning).await?;
         let config = self.control.local(engine::State::config);
         let playbook_yaml: Arc<str> = playbook_yaml.into();
@@ -68,7 +63,7 @@ impl Operators {
         let has_scope = self.has_scope(&operator);
         let (asked, hosts_to_check) = permit
             .run(move || {
-                let asked = bind(&playbooks, &text, &inputs_json, config)?;
+                let asked = bind(&playbooks, &text, &inputs_json, config, wait_offline_ms)?;
                 let hosts = if has_scope {
                     asked.draft.named_hosts()
                 } else {
@@ -157,6 +152,7 @@ fn bind(
     playbook_yaml: &Arc<str>,
     inputs_json: &str,
     config: Value,
+    wait_offline_ms: u64,
 ) -> Result<BoundPlaybook, ApiError> {
     let compiled = playbooks
         .compile(playbook_yaml)
@@ -166,8 +162,17 @@ fn bind(
         text => super::parse_json("inputs_json", text)?,
     };
     let warnings = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
-    let draft = Draft::bind(compiled.manifest.clone(), &given, config)
-        .map_err(|problems| ApiError::Playbook(problems.to_string()))?;
+    let hashed = match wait_offline_ms {
+        0 => compiled.manifest.clone(),
+        ms => {
+            // It has the limits of any duration in a playbook.
+            let ms = catalogue::parse_duration(&format!("{ms}ms"))
+                .map_err(|error| invalid("wait_offline_ms", error))?;
+            compiled.manifest.waiting_for_offline_hosts(ms)
+        }
+    };
+    let draft =
+        Draft::bind(hashed, &given, config).map_err(|problems| ApiError::Playbook(problems.to_string()))?;
     let rules = YaraRules::of(
         draft.manifest(),
         &compiled.loops,

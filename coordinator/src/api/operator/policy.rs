@@ -166,16 +166,13 @@ impl Operators {
         }
         let mut notes = Vec::from_iter(self.control.local(|state| general_note(state, &asked.rpc)));
         if !asked.playbook_yaml.is_empty() {
-            let drafted = self
-                .make_plan(
-                    person.to_owned(),
-                    asked.playbook_yaml,
-                    asked.inputs_json,
-                    None,
-                    asked.break_glass,
-                    String::new(),
-                )
-                .await?;
+            let run = v1::PlanRunRequest {
+                playbook_yaml: asked.playbook_yaml,
+                inputs_json: asked.inputs_json,
+                break_glass: asked.break_glass,
+                ..Default::default()
+            };
+            let drafted = self.make_plan(person.to_owned(), run, None).await?;
             for step in drafted.plan.steps {
                 notes.extend(step.policy_below.then(|| {
                     format!(

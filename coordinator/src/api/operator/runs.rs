@@ -33,16 +33,15 @@ impl Operators {
         if let Some(id) = incident {
             self.refuse_archived_incident(&operator, id).await?;
         }
-        let drafted = self
-            .make_plan(
-                operator.clone(),
-                asked.playbook_yaml,
-                asked.inputs_json,
-                super::request(&asked.request_id)?,
-                asked.break_glass,
-                asked.edr_connection,
-            )
-            .await?;
+        let run = v1::PlanRunRequest {
+            playbook_yaml: asked.playbook_yaml,
+            inputs_json: asked.inputs_json,
+            break_glass: asked.break_glass,
+            edr_connection: asked.edr_connection,
+            wait_offline_ms: asked.wait_offline_ms,
+        };
+        let request = super::request(&asked.request_id)?;
+        let drafted = self.make_plan(operator.clone(), run, request).await?;
         let mut warnings = drafted.warnings;
         warnings.extend(drafted.plan.warnings.iter().cloned());
         let mut start = drafted.plan.start(self.control.raft().new_run_id(), expected);

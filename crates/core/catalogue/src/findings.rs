@@ -106,8 +106,8 @@ choice! {
 parameters! {
     /// The parameters of `host.check`.
     pub struct Check {
-        /// Your own checks, besides those of the library. One with the name of a library's check replaces it.
-        checks: Option<String> = None => ruleset(),
+        /// Your own checks, besides those of the library. One with the name of a library's check replaces it. Empty: none.
+        checks: Option<String> = None => or_empty(ruleset()),
         /// Only the checks of these tables. Default: all.
         tables: Vec<String> = Vec::new() => list(table_name(), 64),
         /// Whether to store the evidence that `check.judge` needs. Default: true.
@@ -287,6 +287,12 @@ impl Covered for Checked {
             .paths(&self.gaps)
             .lists(self.truncated, &[self.whole_list.as_ref()])
     }
+}
+
+/// The planner leaves such a parameter out when it is empty.
+fn or_empty(mut schema: Value) -> Value {
+    schema["emptyMeansAbsent"] = true.into();
+    schema
 }
 
 fn sentence() -> Value {

@@ -48,6 +48,8 @@ pub fn canonical(schema: &Value, value: &mut Value) {
             let Some(properties) = schema.get("properties") else {
                 return;
             };
+            // An expression cannot leave a parameter out, so a schema may let empty text stand for that.
+            fields.retain(|name, field| *field != "" || properties[name]["emptyMeansAbsent"] != true);
             let tagged = fields
                 .get("type")
                 .and_then(Value::as_str)

@@ -76,6 +76,18 @@ impl Manifest {
         hex::encode(Sha256::digest(bytes))
     }
 
+    /// Lets each task of `steps` wait this long for a host that is offline. The limits that include the wait grow by it.
+    pub fn wait_for_offline_hosts(&mut self, ms: u64) {
+        let extend = |limit: &mut Option<u64>| *limit = limit.map(|before| before.saturating_add(ms));
+        extend(&mut self.limits.timeout_ms);
+        for step in &mut self.steps {
+            if matches!(step.over, FanOut::Targets(_)) {
+                step.timeout.queue_ms = Some(ms);
+                extend(&mut step.timeout.total_ms);
+            }
+        }
+    }
+
     /// The step with this number. `steps` are numbered first, then `finally`.
     pub fn step(&self, number: u16) -> Option<&Step> {
         let number = usize::from(number);

@@ -1,4 +1,8 @@
 //! The playbook and inputs of a run: one action, or a playbook of the library.
+//!
+//! A playbook of the library is sent as it is, and everything else is an input or an option of the run. A job writes a
+//! playbook only for one action. For a cluster below feature level 4, which has no such inputs and options, it also
+//! writes one from the library's frozen text.
 
 use catalogue::{
     Action, CONNECTION, Impact, RunsOn, format_duration, parse_duration,
@@ -32,6 +36,10 @@ const LITERAL: [&str; 2] = [CONNECTION, "method"];
 #[derive(Clone, Debug)]
 pub struct Job {
     pub(crate) playbook: Value,
+    /// The library's text. None: the job writes `playbook` itself.
+    library_text: Option<&'static str>,
+    /// See [`crate::start::Request::wait_offline_ms`].
+    pub wait_offline_ms: Option<u64>,
     pub inputs: Map<String, Value>,
     /// Notes on values that were given defanged, or look mistyped.
     pub warnings: Vec<String>,
@@ -103,7 +111,8 @@ impl Job {
     /// # Errors
     /// There is no such playbook.
     pub fn library(library: Library, name: &str) -> Result<Job> {
-        let tree = library.find(name).and_then(|text| expr::yaml::read(text).ok());
+        let text = library.find(name);
+        let tree = text.and_then(|text| expr::yaml::read(text).ok());
         let tree = tree.ok_or_else(|| {
             let what = format!("there is no `{name}` in the library");
             refusal(
@@ -114,6 +123,8 @@ impl Job {
         })?;
         Ok(Job {
             playbook: tree.to_json(),
+            library_text: text.filter(|_| library.is_current()),
+            wait_offline_ms: None,
             inputs: Map::new(),
             warnings: Vec::new(),
         })
@@ -160,6 +171,10 @@ impl Job {
 
     /// Makes exactly these hosts the targets. The cluster refuses one that is unknown or outside the scope.
     pub fn set_hosts(&mut self, hosts: Vec<String>) {
+        self.inputs.insert("hosts".into(), hosts.into());
+        if self.library_text.is_some() {
+            return;
+        }
         self.playbook["inputs"]["hosts"] = json!({"type": "list<host>", "min": 1, "distinct": true});
         let steps = ["steps", "finally"]
             .into_iter()
@@ -171,7 +186,6 @@ impl Job {
             Map::from_iter(used.map(|set| (set.to_owned(), self.playbook["targets"][set].clone())));
         sets.insert(TARGETS.to_owned(), json!({"hosts": "${inputs.hosts}"}));
         self.playbook["targets"] = sets.into();
-        self.inputs.insert("hosts".into(), hosts.into());
     }
 
     /// Lets a query of many hosts pack its rows, if the cluster can. Returns whether it does.
@@ -193,19 +207,21 @@ impl Job {
         Ok(is_packed)
     }
 
-    /// Sets an input, and declares it if the playbook does not.
+    /// Sets an input. A playbook that the job writes gets its declaration.
     pub fn set_input(&mut self, name: &str, value: Value) {
-        if self.playbook["inputs"].get(name).is_none() {
+        if self.library_text.is_none() && self.playbook["inputs"].get(name).is_none() {
             let kind = if value.is_string() { "string" } else { "json" };
             self.playbook["inputs"][name] = json!({"type": kind});
         }
         self.inputs.insert(name.to_owned(), value);
     }
 
-    /// Gives a step one more parameter.
+    /// Sets the input that a step passes on as its parameter of the same name.
     pub fn set_parameter(&mut self, step: &str, name: &str, value: Value) {
         self.set_input(name, value);
-        self.playbook["steps"][step]["with"][name] = format!("${{inputs.{name}}}").into();
+        if self.library_text.is_none() {
+            self.playbook["steps"][step]["with"][name] = format!("${{inputs.{name}}}").into();
+        }
     }
 
     /// Gives each host its own value of a parameter. The keys of `values` are the ids of the hosts.
@@ -218,6 +234,13 @@ impl Job {
 
     /// Lets each task wait this long for its host. The limits that include the wait grow by it.
     pub fn wait_for_hosts(&mut self, ms: u64) {
+        match self.library_text {
+            Some(_) => self.wait_offline_ms = Some(ms),
+            None => self.write_wait(ms),
+        }
+    }
+
+    pub(crate) fn write_wait(&mut self, ms: u64) {
         let extend = |limit: Option<&mut Value>| {
             if let Some(limit) = limit
                 && let Some(before) = limit.as_str().and_then(|text| parse_duration(text).ok())
@@ -242,8 +265,13 @@ impl Job {
         }
     }
 
-    /// The playbook's text. JSON is YAML.
+    /// The playbook's text.
     pub fn yaml(&self) -> String {
+        self.library_text.map_or_else(|| self.written(), str::to_owned)
+    }
+
+    /// JSON is YAML.
+    pub(crate) fn written(&self) -> String {
         values::escape::json(&format!("{:#}", self.playbook))
     }
 
@@ -251,6 +279,8 @@ impl Job {
         let name = name.replace(['.', '_'], "-");
         let mut job = Job {
             playbook: json!({"playbook": name, "version": 1}),
+            library_text: None,
+            wait_offline_ms: None,
             inputs: Map::new(),
             warnings: Vec::new(),
         };
@@ -385,7 +415,11 @@ mod tests {
             let mut job = Job::library(Library::NEWEST, name).unwrap();
             job.set_hosts(vec!["web-1".into()]);
             job.wait_for_hosts(7 * 86_400_000);
-            let manifest = compile(&job);
+            assert_eq!(Some(job.yaml().as_str()), playbook::library::find(name));
+            let mut manifest = compile(&job);
+            manifest.wait_for_offline_hosts(job.wait_offline_ms.unwrap());
+            job.write_wait(7 * 86_400_000);
+            assert_eq!(playbook::compile(&job.written()).unwrap().manifest, manifest);
             let timeout = &manifest.steps[0].timeout;
             assert_eq!(timeout.queue_ms, Some(7 * 86_400_000));
             assert!(manifest.limits.timeout_ms > timeout.queue_ms);

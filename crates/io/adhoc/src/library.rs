@@ -4,6 +4,9 @@ use catalogue::coverage;
 use client::{Client, Result};
 use playbook::library::{for_level, has_text};
 
+/// The feature level that today's texts need.
+const CURRENT_LEVEL: u32 = 4;
+
 const NO_COVERAGE: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
     as complete: it calls no host clean, and releases none that it had to search";
 
@@ -24,6 +27,11 @@ impl Library {
     pub async fn of(client: &mut Client) -> Result<Library> {
         let level = crate::compat::feature_level(client).await?;
         Ok(Library { level })
+    }
+
+    /// Whether the cluster runs today's texts, and takes the options of a run that go with them.
+    pub(crate) fn is_current(self) -> bool {
+        self.level >= CURRENT_LEVEL
     }
 
     pub(crate) fn find(self, name: &str) -> Option<&'static str> {

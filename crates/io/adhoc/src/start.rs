@@ -15,6 +15,8 @@ pub struct Request {
     pub incident_id: String,
     /// The EDR for hosts that need one and whose labels name none. Empty: the only connection that can isolate.
     pub edr_connection: String,
+    /// How long each task waits for a host that is offline. None: as the playbook says.
+    pub wait_offline_ms: Option<u64>,
 }
 
 /// A run that has started.
@@ -35,6 +37,7 @@ impl Request {
             inputs_json: self.inputs_json.clone(),
             break_glass: self.break_glass.clone(),
             edr_connection: self.edr_connection.clone(),
+            wait_offline_ms: self.wait_offline_ms.unwrap_or(0),
         };
         Ok(view::Plan::new(&client.call(Api::plan_run, &request).await?))
     }
@@ -56,6 +59,7 @@ impl Request {
             break_glass: self.break_glass,
             incident_id: self.incident_id,
             edr_connection: self.edr_connection,
+            wait_offline_ms: self.wait_offline_ms.unwrap_or(0),
             plan_sha256,
             request_id,
         };

@@ -42,6 +42,8 @@ pub struct Proposal {
     pub incident_id: String,
     /// See [`Request::edr_connection`].
     pub edr_connection: String,
+    /// See [`Request::wait_offline_ms`].
+    pub wait_offline_ms: Option<u64>,
     /// The command that does the same.
     pub command: String,
     /// Shown above the plan's own warnings.
@@ -56,6 +58,7 @@ impl Proposal {
             title: title.into(),
             playbook_yaml: job.yaml(),
             inputs: job.inputs.clone(),
+            wait_offline_ms: job.wait_offline_ms,
             command: command.into(),
             warnings: job.warnings.clone(),
             ..Proposal::default()
@@ -102,6 +105,7 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
         break_glass,
         incident_id: String::new(),
         edr_connection: proposal.edr_connection.clone(),
+        wait_offline_ms: proposal.wait_offline_ms,
     };
     let mut plan = request.plan(&mut console.client()).await?;
     // The plan itself says what cannot be undone.

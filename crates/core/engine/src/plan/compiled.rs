@@ -20,6 +20,15 @@ pub struct HashedManifest {
     pub(super) hash: Digest,
 }
 
+impl HashedManifest {
+    /// A copy with [`Manifest::wait_for_offline_hosts`], which has a hash of its own.
+    pub fn waiting_for_offline_hosts(&self, ms: u64) -> HashedManifest {
+        let mut manifest = Manifest::clone(&self.manifest);
+        manifest.wait_for_offline_hosts(ms);
+        manifest.into()
+    }
+}
+
 impl From<Manifest> for HashedManifest {
     fn from(manifest: Manifest) -> HashedManifest {
         HashedManifest {

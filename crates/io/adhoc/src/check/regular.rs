@@ -23,6 +23,10 @@ pub fn playbook(
     version: u32,
 ) -> String {
     job.set_input("alert", true.into());
+    // A trigger has no options, so the published playbook must say how long it waits.
+    if let Some(ms) = job.wait_offline_ms {
+        job.write_wait(ms);
+    }
     let playbook = &mut job.playbook;
     for (name, value) in &job.inputs {
         playbook["inputs"][name]["default"] = value.clone();
@@ -39,7 +43,7 @@ pub fn playbook(
     playbook["version"] = version.into();
     playbook["triggers"] = json!([{"schedule": schedule, "time_zone": "UTC", "catch_up": true}]);
     playbook["limits"]["concurrency"] = json!({"key": PLAYBOOK, "max": 1, "on_conflict": "drop"});
-    job.yaml()
+    job.written()
 }
 
 /// The cron line for a period.
