@@ -8,12 +8,15 @@ use super::HostFlags;
 
 #[derive(Debug, Args)]
 pub(crate) struct Hunt {
-    /// Lists of indicators: text, CSV, JSON, STIX 2.1 or MISP. `-` is standard input.
+    /// Lists of indicators: text, CSV, JSON, STIX 2.1 or MISP; or lists of packages, and OSV records. `-` is standard input.
     #[arg(value_name = "FILE", required_unless_present = "run")]
     pub files: Vec<PathBuf>,
     /// Read this column, by name or number [default: found by header and content]
     #[arg(long = "column", value_name = "NAME", help_heading = super::RARE)]
     pub columns: Vec<String>,
+    /// Read the files as lists of packages, also where a line has no version.
+    #[arg(long, conflicts_with_all = ["columns", "run"], help_heading = super::RARE)]
+    pub packages: bool,
     /// Only show the indicators found in the files. Works offline.
     #[arg(long)]
     pub dry_run: bool,

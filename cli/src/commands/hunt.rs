@@ -1,6 +1,7 @@
 //! `hunt`: reads lists of indicators, runs the library's playbook `hunt` with them, and shows the matches.
 
 mod matches;
+mod packages;
 mod progress;
 mod result;
 
@@ -42,8 +43,11 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
     let choice = choice(args)?;
     let mut list = List::default();
     let mut reports = Vec::new();
-    for path in &args.files {
-        let (content, mut notes) = (content(path)?, Vec::new());
+    let files = args.files.iter().map(|path| Ok((path, content(path)?)));
+    let files = files.collect::<Result<Vec<_>>>()?;
+    let packages = packages::read(args, &files)?;
+    for (path, content) in files.into_iter().filter(|_| packages.is_none()) {
+        let mut notes = Vec::new();
         reports.push(lists::add(
             &mut list,
             &path.to_string_lossy(),
@@ -54,18 +58,25 @@ pub(super) fn run(out: Output, global: &Global, args: &Hunt) -> Result<u8> {
         lists::show(&notes);
     }
     if args.dry_run {
-        return show_indicators(out, &list, &reports);
+        return match &packages {
+            Some(packages) => packages::show_list(out, packages),
+            None => show_indicators(out, &list, &reports),
+        };
     }
     with_client(global, async |client| {
-        let id = match &args.run {
-            Some(id) => {
+        let id = match (&args.run, &packages) {
+            (Some(id), _) => {
                 let mut id = id.clone();
                 super::ids::run(client, &mut id).await?;
                 id
             }
-            None => start(client, args, choice, list).await?,
+            (None, Some(packages)) => Box::pin(packages::start(client, args, choice, packages)).await?,
+            (None, None) => start(client, args, choice, list).await?,
         };
         let mut run = runs::get(client, id.clone()).await?;
+        if run.playbook == hunt::packages::PLAYBOOK {
+            return Box::pin(packages::follow(out, client, args, run)).await;
+        }
         hunt::search_step(&run)?;
         let mut progress = progress::Progress::new(out);
         if !args.no_wait && !run.status.is_end() {

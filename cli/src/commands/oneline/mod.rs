@@ -23,7 +23,7 @@ use adhoc::{
 };
 use client::{Client, view};
 
-pub(super) use self::order::Order;
+pub(super) use self::{order::Order, show::print_problems};
 use super::{hosts, lists, plan, playbook, run as runs, warn, watch, with_client};
 use crate::{
     args::{self, Global, OneLine},

@@ -254,7 +254,7 @@ fn can_be_undone(results: &Results) -> bool {
 }
 
 /// One line for all hosts with the same problem, the gravest first.
-pub(super) fn print_problems(results: &Results) {
+pub(in crate::commands) fn print_problems(results: &Results) {
     let problems = words::problems(results);
     for problem in problems.iter().take(PROBLEMS_SHOWN_MAX) {
         let hosts = named(&problem.hosts);

@@ -1,6 +1,7 @@
 //! Indicators of compromise, from the lists that people have to the set that agents match against.
 //!
 //! - [`List`] reads text, tables, documents, JSON, XML, STIX and MISP, and reports what it took and what it left out.
+//! - [`packages`] reads lists of packages and OSV records.
 //! - [`Set`] is the compact form that travels as evidence.
 //! - [`Set::find_in_text`] finds addresses, domains, URLs and email addresses in logs and command lines.
 //!
@@ -13,6 +14,7 @@
 
 mod collector;
 mod list;
+pub mod packages;
 mod private;
 mod read;
 mod set;

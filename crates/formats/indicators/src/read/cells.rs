@@ -6,19 +6,19 @@ use super::archive::Budget;
 use super::{Line, comment};
 use crate::ReadError;
 
-pub(super) struct Row<'a> {
+pub(crate) struct Row<'a> {
     pub(super) line: Line,
     /// The row as it is written.
-    pub(super) text: &'a str,
+    pub(crate) text: &'a str,
     /// Comments are split too, because one may be the header.
-    pub(super) is_comment: bool,
+    pub(crate) is_comment: bool,
     /// The line before is empty, a comment or a title.
     pub(super) is_after_gap: bool,
-    pub(super) cells: Vec<Cow<'a, str>>,
+    pub(crate) cells: Vec<Cow<'a, str>>,
 }
 
 /// The rows that have any letter or digit.
-pub(super) fn rows(mut text: &str, delimiter: char) -> impl Iterator<Item = Row<'_>> {
+pub(crate) fn rows(mut text: &str, delimiter: char) -> impl Iterator<Item = Row<'_>> {
     let mut number = 1;
     let mut is_after_gap = true;
     let rows = std::iter::from_fn(move || {

@@ -1,7 +1,7 @@
 //! Recognises the format of a list by its content. Each format has its own module.
 
 mod archive;
-mod cells;
+pub(crate) mod cells;
 pub(crate) mod classify;
 mod decode;
 mod document;

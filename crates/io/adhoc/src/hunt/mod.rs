@@ -1,6 +1,7 @@
 //! The result of a hunt: what was found, what was searched, and what was not.
 
 mod host;
+pub mod packages;
 
 use std::collections::{BTreeMap, BTreeSet};
 

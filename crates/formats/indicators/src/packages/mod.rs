@@ -1,0 +1,342 @@
+//! Packages with versions, from lists and from OSV records, and whether an installed package is one of them.
+
+mod list;
+mod osv;
+
+use std::cmp::Ordering;
+
+use serde::{Deserialize, Serialize};
+use values::version::Scheme;
+
+use crate::ReadError;
+
+/// The packages that a hunt seeks.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Packages {
+    pub sought: Vec<Sought>,
+    /// The entries that could not be read, each with the reason.
+    pub unread: Vec<String>,
+}
+
+/// Some versions of one package.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Sought {
+    /// As in the table `packages`. None: any.
+    pub kind: Option<String>,
+    pub name: String,
+    /// An installed version must be in one of them.
+    pub ranges: Vec<Range>,
+    /// The id of its OSV record.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub advisory: Option<String>,
+    /// The distribution that it is for, as OSV names it: `Debian:12`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub system: Option<String>,
+}
+
+/// The versions that keep all of these limits. Without limits, that is every version.
+pub type Range = Vec<(Limit, String)>;
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Limit {
+    #[serde(rename = "=")]
+    Exactly,
+    #[serde(rename = ">=")]
+    From,
+    #[serde(rename = ">")]
+    After,
+    #[serde(rename = "<=")]
+    Through,
+    #[serde(rename = "<")]
+    Before,
+}
+
+/// A row of the table `packages`.
+#[derive(Clone, Copy, Debug)]
+pub struct Installed<'a> {
+    pub kind: &'a str,
+    pub name: &'a str,
+    pub version: &'a str,
+    /// Empty: it has none.
+    pub source: &'a str,
+}
+
+impl Packages {
+    /// Whether a file clearly has packages, and no other indicators.
+    pub fn are_in(content: &[u8]) -> bool {
+        values::text::decode(content).is_ok_and(|text| match osv::records(&text) {
+            Some(records) => records.is_ok_and(|records| records.iter().any(osv::is_record)),
+            None => list::is_evident(&text),
+        })
+    }
+
+    /// Adds the packages of a file.
+    ///
+    /// # Errors
+    /// The file is not text, or is JSON that is not valid.
+    pub fn read(&mut self, content: &[u8]) -> Result<(), ReadError> {
+        let text = values::text::decode(content)
+            .map_err(|_| ReadError::Format("not text", "give a list of packages or OSV records, unpacked"))?;
+        match osv::records(&text) {
+            Some(records) => records?.iter().for_each(|record| osv::read(record, self)),
+            None => list::read(&text, self),
+        }
+        Ok(())
+    }
+}
+
+impl Sought {
+    /// Its ranges, as a list may write them.
+    pub fn versions(&self) -> String {
+        let limit = |(limit, version): &(Limit, String)| format!("{}{version}", limit.sign());
+        let range = |range: &Range| match range.is_empty() {
+            true => "any".to_owned(),
+            false => Vec::from_iter(range.iter().map(limit)).join(", "),
+        };
+        Vec::from_iter(self.ranges.iter().map(range)).join(" || ")
+    }
+
+    /// Whether it is about this package, in any version.
+    pub fn names(&self, installed: Installed<'_>) -> bool {
+        // Distributions write their advisories about source packages. That of an rpm is `NAME-VERSION-RELEASE.src.rpm`.
+        let source = match installed.kind {
+            "rpm" => installed.source.rsplitn(3, '-').nth(2),
+            _ => Some(installed.source),
+        };
+        self.kind.as_deref().is_none_or(|kind| kind == installed.kind)
+            && match installed.kind {
+                "python" => python_name(&self.name) == python_name(installed.name),
+                _ => self.name == installed.name || source == Some(&self.name),
+            }
+    }
+
+    /// Whether the installed version is sought. None: the versions cannot be compared.
+    pub fn has_version(&self, installed: Installed<'_>) -> Option<bool> {
+        let keeps = |(limit, version): &(Limit, String)| {
+            let scheme = Scheme::of(installed.kind)?;
+            // People write `5.6.0` for `1:5.6.0-2`. A record has whole versions.
+            let own = match self.advisory {
+                None => scheme.shorten_like(installed.version, version),
+                Some(_) => installed.version,
+            };
+            let order = if own == version {
+                Ordering::Equal
+            } else {
+                scheme.compare(own, version)?
+            };
+            Some(match limit {
+                Limit::Exactly => order.is_eq(),
+                Limit::From => order.is_ge(),
+                Limit::After => order.is_gt(),
+                Limit::Through => order.is_le(),
+                Limit::Before => order.is_lt(),
+            })
+        };
+        let within = |range: &Range| {
+            range
+                .iter()
+                .try_fold(true, |all, limit| Some(all && keeps(limit)?))
+        };
+        let answers = Vec::from_iter(self.ranges.iter().map(within));
+        match answers.contains(&Some(true)) {
+            true => Some(true),
+            false => (!answers.contains(&None)).then_some(false),
+        }
+    }
+
+    /// Whether it applies to a host that describes itself so, such as `Linux (Debian GNU/Linux 12)`.
+    pub fn is_for(&self, os_version: &str) -> bool {
+        let Some(system) = &self.system else {
+            return true;
+        };
+        let (system, own) = (system.to_lowercase(), os_version.to_lowercase());
+        let mut words = system.split([':', ' ']);
+        let has_name = words.next().is_some_and(|name| own.contains(name));
+        let has_release = |release: &str| {
+            let mut own = own.split([' ', '(', ')']);
+            own.any(|word| {
+                word.strip_prefix(release)
+                    .is_some_and(|rest| rest.is_empty() || rest.starts_with('.'))
+            })
+        };
+        has_name
+            && words
+                .find(|word| word.starts_with(|first: char| first.is_ascii_digit()))
+                .is_none_or(has_release)
+    }
+}
+
+impl Limit {
+    fn sign(self) -> &'static str {
+        match self {
+            Limit::Exactly => "=",
+            Limit::From => ">=",
+            Limit::After => ">",
+            Limit::Through => "<=",
+            Limit::Before => "<",
+        }
+    }
+}
+
+/// The `kind` of the table `packages` for a name of an ecosystem, as OSV, package URLs and people write it.
+fn kind_of(ecosystem: &str) -> Option<&'static str> {
+    match ecosystem.split(':').next()?.trim().to_lowercase().as_str() {
+        "npm" => Some("npm"),
+        "pypi" | "pip" | "python" => Some("python"),
+        "deb" | "debian" | "ubuntu" => Some("deb"),
+        "rpm" | "almalinux" | "mageia" | "openeuler" | "opensuse" | "photon os" | "red hat"
+        | "rocky linux" | "suse" => Some("rpm"),
+        _ => None,
+    }
+}
+
+/// PEP 503 makes no difference between cases, nor between `-`, `_` and `.`.
+fn python_name(name: &str) -> String {
+    Vec::from_iter(name.split(['-', '_', '.']).filter(|part| !part.is_empty()))
+        .join("-")
+        .to_lowercase()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Whether a file seeks the package `KIND NAME VERSION [SOURCE]`.
+    fn seeks(file: &str, package: &str) -> Option<bool> {
+        let mut packages = Packages::default();
+        packages.read(file.as_bytes()).unwrap();
+        assert_eq!(packages.unread, [""; 0], "{file}");
+        let words = Vec::from_iter(package.split(' '));
+        let installed = Installed {
+            kind: words[0],
+            name: words[1],
+            version: words[2],
+            source: words.get(3).unwrap_or(&""),
+        };
+        let sought = packages.sought.iter().find(|one| one.names(installed));
+        sought.map_or(Some(false), |one| one.has_version(installed))
+    }
+
+    #[test]
+    fn list_is_read_as_people_write_it() {
+        for (file, hit, miss) in [
+            (
+                "# Bad\r\n- `@ctrl/tinycolor@4.1.1`\r\n",
+                "npm @ctrl/tinycolor 4.1.1",
+                "npm tinycolor 4.1.1",
+            ),
+            (
+                "\u{feff}Foo_Bar==1.2 # why",
+                "python foo-bar 1.2.0",
+                "python foo-bar 1.2.1",
+            ),
+            (
+                "xz-utils=5.6.0",
+                "deb liblzma5 5.6.0-0.2 xz-utils",
+                "deb liblzma5 5.6.1-1 xz-utils",
+            ),
+            ("a >= 1.2, < 1.5 || 2.0.0", "npm a 1.4.9", "npm a 1.5.0"),
+            ("pkg:npm/%40a/b@1.0.0", "npm @a/b 1.0.0", "python @a/b 1.0.0"),
+            (
+                "pkg:rpm/fedora/xz@5.6.0-1.fc40?arch=x86_64",
+                "rpm xz-libs 5.6.0-1.fc40 xz-5.6.0-1.fc40.src.rpm",
+                "rpm xz 5.4.6-1.fc40",
+            ),
+            (
+                "Package,Version\na,= 1.0.1 || = 1.0.2\n",
+                "npm a 1.0.2",
+                "npm a 1.0.3",
+            ),
+            (
+                "Ecosystem;Name;Affected versions\nPyPI;a;\"1.0, 1.1\"\n",
+                "python a 1.1",
+                "npm a 1.1.0",
+            ),
+            (
+                "| Package | Versions |\n|---|---|\n| a | 1.0.0, 1.0.1 |\n",
+                "npm a 1.0.1",
+                "npm a 1.0.2",
+            ),
+        ] {
+            assert!(Packages::are_in(file.as_bytes()), "{file}");
+            assert_eq!(
+                [hit, miss].map(|one| seeks(file, one)),
+                [Some(true), Some(false)],
+                "{file}"
+            );
+        }
+        assert_eq!(seeks("a", "npm a 9.0.0"), Some(true));
+        assert_eq!(seeks("a<2.0.0", "npm a unknown"), None);
+    }
+
+    #[test]
+    fn other_indicators_are_not_taken_for_packages() {
+        for file in [
+            "root@192.0.2.1",
+            "ann@example.org",
+            "example.org",
+            "a@1.0.0\n192.0.2.1",
+            "{\"type\": \"bundle\"}",
+            "",
+        ] {
+            assert!(!Packages::are_in(file.as_bytes()), "{file}");
+        }
+    }
+
+    #[test]
+    fn what_cannot_be_read_is_named() {
+        let mut packages = Packages::default();
+        packages
+            .read(b"a@^1.2\nb 1.x\npkg:cargo/c@1.0.0\nd@1.0.0")
+            .unwrap();
+        let record = r#"{"id": "A", "affected": [{"package": {"ecosystem": "Go", "name": "e"}}]}"#;
+        packages.read(record.as_bytes()).unwrap();
+        assert_eq!(
+            (packages.sought.len(), packages.unread.len()),
+            (1, 4),
+            "{packages:?}"
+        );
+    }
+
+    #[test]
+    fn record_has_ranges_in_any_order_and_single_versions() {
+        let record = r#"{"id": "A", "affected": [{"package": {"ecosystem": "npm", "name": "a"}, "versions": ["9.0.0"],
+            "ranges": [{"type": "SEMVER", "events": [
+                {"introduced": "3.0.0"}, {"last_affected": "3.2.0"}, {"fixed": "1.5.0"}, {"introduced": "0"}]}]}]}"#;
+        assert!(Packages::are_in(record.as_bytes()));
+        for (version, is_sought) in [
+            ("0.0.1-a", true),
+            ("1.5.0", false),
+            ("3.2.0", true),
+            ("3.2.1", false),
+            ("9.0.0", true),
+        ] {
+            assert_eq!(
+                seeks(record, &format!("npm a {version}")),
+                Some(is_sought),
+                "{version}"
+            );
+        }
+    }
+
+    #[test]
+    fn record_applies_to_its_release_only() {
+        for (system, host, applies) in [
+            ("Debian:12", "Linux (Debian GNU/Linux 12)", true),
+            ("Debian:1", "Linux (Debian GNU/Linux 12)", false),
+            ("Ubuntu:Pro:22.04:LTS", "Linux (Ubuntu 22.04)", true),
+            (
+                "Red Hat:enterprise_linux:9::baseos",
+                "Linux (Red Hat Enterprise Linux 9.4)",
+                true,
+            ),
+            ("AlmaLinux:9", "Linux (Rocky Linux 9.4)", false),
+        ] {
+            let sought = Sought {
+                system: Some(system.to_owned()),
+                ..Sought::default()
+            };
+            assert_eq!(sought.is_for(host), applies, "{system}");
+        }
+    }
+}
