@@ -1,8 +1,9 @@
-//! Undoes a new measure if no coordinator can be reached after it, because then nobody else could.
+//! Undoes a new measure if no coordinator can be reached after it, or if it keeps people from logging in.
 //!
 //! The trial is on disk before the measure begins, so it outlives its task and the agent. An isolation has a trial of
 //! its own, which the kernel ends.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -32,12 +33,15 @@ struct Trial {
     kind: Kind,
     /// The parameters of the inverse.
     inverse: Value,
+    /// What was wrong with logins before the measure. None: the measure cannot affect them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    login_faults: Option<BTreeSet<String>>,
 }
 
 /// Runs an action, on trial if it begins a measure.
 ///
 /// # Errors
-/// `not_confirmed` if the trial failed, and the action's own.
+/// `not_confirmed` or `locks_out` if the trial failed, and the action's own.
 pub(crate) async fn run(action: &str, context: Context) -> Result<Value, ActionError> {
     let kind = match Kind::of_action(action) {
         Some((kind, true)) if kind != Kind::Isolation => kind,
@@ -52,6 +56,7 @@ pub(crate) async fn run(action: &str, context: Context) -> Result<Value, ActionE
         run_id: context.key.run_id.clone(),
         kind,
         inverse: kind.inverse_parameters(&context.parameters),
+        login_faults: login_faults(&context.parameters).await?,
     };
     edit(&environment, |trials| trials.push(trial.clone())).await?;
     // The runner abandons an action that does not stop in time. That drops the sender, and the trial goes on.
@@ -89,26 +94,39 @@ pub(crate) fn resume(environment: &Arc<Environment>) {
 
 impl Trial {
     async fn settle(&self, environment: &Arc<Environment>, within: Duration) -> Result<(), ActionError> {
-        let Err(last) = probe::reach(environment, Instant::now() + within).await else {
-            return self.forget(environment).await;
+        let after = match &self.login_faults {
+            Some(_) => login_faults(&self.inverse)
+                .await
+                .map_err(ActionError::uncertain)?,
+            None => None,
         };
-        tracing::warn!(
-            run = self.run_id,
-            last,
-            "no coordinator answers after a measure, so it is undone"
-        );
-        let error = |result: &str| {
-            let message = format!("no coordinator could be reached after the change ({last}), {result}");
-            ActionError::new("not_confirmed", message)
+        let mut new_faults = Vec::from_iter(after.into_iter().flatten());
+        new_faults.retain(|fault| self.login_faults.iter().all(|before| !before.contains(fault)));
+        let (code, why, advice) = if new_faults.is_empty() {
+            let Err(last) = probe::reach(environment, Instant::now() + within).await else {
+                return self.forget(environment).await;
+            };
+            let why = format!("no coordinator could be reached after the change ({last})");
+            ("not_confirmed", why, "Repeat it if the cluster itself was away")
+        } else {
+            let why = format!(
+                "people could not log in after the change ({})",
+                new_faults.join("; ")
+            );
+            (
+                "locks_out",
+                why,
+                "Remove first what refers to this file, or mend the file by hand",
+            )
         };
+        tracing::warn!(run = self.run_id, why, "a measure is undone");
+        let error = |result: &str| ActionError::new(code, format!("{why}, {result}"));
         // After a failure the trial stays, and the next start tries again.
         measures::lift(environment, self.kind, self.inverse.clone(), Some(&self.run_id))
             .await
             .map_err(|failure| error(&format!("and its undo failed: {}", failure.message)).uncertain())?;
         self.forget(environment).await?;
-        Err(error(
-            "so it was undone. Repeat it if the cluster itself was away",
-        ))
+        Err(error(&format!("so it was undone. {advice}")))
     }
 
     async fn forget(&self, environment: &Environment) -> Result<(), ActionError> {
@@ -116,6 +134,22 @@ impl Trial {
             .await
             .map_err(ActionError::uncertain)
     }
+}
+
+/// None: the parameters name no file that logins depend on.
+#[cfg(target_os = "linux")]
+async fn login_faults(parameters: &Value) -> Result<Option<BTreeSet<String>>, ActionError> {
+    let path = &parameters["path"];
+    match (path.as_str().or(path["path"].as_str())).is_some_and(host::login_test::depends_on) {
+        true => host::login_test::faults().await.map(Some),
+        false => Ok(None),
+    }
+}
+
+/// Agents on Windows change no files.
+#[cfg(windows)]
+async fn login_faults(_: &Value) -> Result<Option<BTreeSet<String>>, ActionError> {
+    Ok(None)
 }
 
 async fn edit(environment: &Environment, change: impl FnOnce(&mut Vec<Trial>)) -> Result<(), ActionError> {

@@ -23,6 +23,7 @@ pub const TESTS: &[Test] = tests![
     quarantine_loses_nothing_in_a_crash,
     quarantine_refuses_a_file_that_a_program_writes,
     measure_undoes_itself_if_no_coordinator_answers,
+    measure_undoes_itself_if_it_locks_people_out,
     pause_freezes_a_process_that_another_one_continues,
     restore_returns_what_release_39196341_quarantined,
     restore_returns_what_release_b814e615_removed,
@@ -342,6 +343,28 @@ fn measure_undoes_itself_if_no_coordinator_answers() {
     );
 }
 
+fn measure_undoes_itself_if_it_locks_people_out() {
+    with_own_mounts(|| {
+        let host = Host::new();
+        host.shell("mv d/x d/x.so; mkdir d/pam.d");
+        let stack = format!("session required {}\n", host.path("d/x.so").display());
+        std::fs::write(host.path("d/pam.d/sshd"), stack).unwrap();
+        rustix::mount::mount_bind(host.path("d/pam.d"), "/etc/pam.d").unwrap();
+        let context = support::context(host.environment.clone(), host.file("d/x.so"));
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build();
+        let error = (runtime
+            .unwrap()
+            .block_on(support::run_confined("file.quarantine", context)))
+        .unwrap_err();
+        assert_eq!((error.code, error.uncertain), ("locks_out", false), "{error}");
+        assert!(error.message.contains("every `session` of sshd"), "{error}");
+        assert_eq!(
+            (host.shell("cat d/x.so").as_str(), host.observed()),
+            (IMPLANT, Vec::new())
+        );
+    });
+}
+
 fn pause_freezes_a_process_that_another_one_continues() {
     let host = Host::new();
     let mounts = host::mounts::Mounts::read();
@@ -494,9 +517,14 @@ fn setting_loses_a_line_only_on_request() {
         let before = host.shell("printf 'a\\nb\\nc\\n' | tee d/hosts d/passwd");
         rustix::mount::mount_bind(host.path("d"), "/etc").unwrap();
         let line = |path, secrets| json!({"path": path, "text": "b", "secrets": secrets});
-        for refused in [line("/etc/hosts", false), line("/etc/passwd", true)] {
-            assert_eq!(host.refusal("service.disable", &refused), "not_a_crontab");
-        }
+        assert_eq!(
+            host.refusal("service.disable", &line("/etc/hosts", false)),
+            "not_a_crontab"
+        );
+        assert_eq!(
+            host.refusal("service.disable", &line("/etc/passwd", true)),
+            "protected"
+        );
         host.run("service.disable", &line("/etc/hosts", true));
         assert_eq!(host.shell("cat d/hosts"), "a\nc\n");
         let measures = agent::measures::observe(&host.environment.state_dir, &HostStatus::default()).unwrap();

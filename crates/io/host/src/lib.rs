@@ -10,6 +10,7 @@
 //! | [`formats`], [`journal`] | parses the files of rpm, SQLite and journald, and unpacks logs; asks `journalctl` for records |
 //! | [`place`], [`attributes`], [`systemd`] | removes files and puts them back as they were; masks units |
 //! | [`writers`], [`unit_processes`] | who writes to a file; what a unit has started |
+//! | [`login_test`] | whether people can still log in after a removal |
 //! | [`freezer`], [`passwd`] | holds a process still; disables an account that has no shadow entry |
 //! | [`memory`], [`core_file`] | reads the memory of a process, and writes it as a core file |
 //! | [`firewall`] | nft, the network's links, and live connections |

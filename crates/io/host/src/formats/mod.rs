@@ -7,6 +7,8 @@ pub mod journal;
 #[cfg(target_os = "linux")]
 pub(crate) mod lines;
 pub mod packed;
+#[cfg(target_os = "linux")]
+pub(crate) mod pam;
 pub mod rpm;
 #[cfg(target_os = "linux")]
 pub(crate) mod settings;
