@@ -4,10 +4,13 @@
 //! child's restrictions apply to all its threads.
 //!
 //! One kind of child runs a read-only [`action`], because reads can block in the kernel forever.
-//! Another parses event logs, and a third is the scanner of the crate `yara`.
+//! Another parses event logs, and a third is the scanner of the crate `yara`. The command `cordon` starts a fourth, which
+//! checks a computer without a cluster.
 
 pub mod action;
 pub(crate) mod arguments;
+#[cfg(target_os = "linux")]
+mod check;
 #[cfg(feature = "yara")]
 pub(crate) mod event_log;
 pub(crate) mod pool;
@@ -38,6 +41,10 @@ pub fn run_if_child() -> Option<ExitCode> {
     }
     if kind == crate::self_test::CHILD {
         return Some(crate::self_test::child());
+    }
+    #[cfg(target_os = "linux")]
+    if kind == checks::Examined::ARGUMENTS[1] {
+        return Some(confine::child::exit(check::main(arguments.next())));
     }
     if kind == ACTION {
         return Some(confine::child::exit(action::main(arguments.next())));

@@ -172,6 +172,40 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
     Ok(tested)
 }
 
+/// Tests the library's checks on this computer, or on a disk where nothing `is_running`.
+#[cfg(target_os = "linux")]
+pub(crate) fn test_without_cluster(
+    query: &Query<'_>,
+    is_running: bool,
+) -> Result<checks::Examined, ActionError> {
+    /// These tables would describe the computer that reads the disk.
+    const OF_A_RUNNING_SYSTEM: [&str; 6] = [
+        "containers",
+        "kernel",
+        "mounts",
+        "network",
+        "processes",
+        "sockets",
+    ];
+    let unseen = if is_running { &[][..] } else { &OF_A_RUNNING_SYSTEM };
+    let mut checks = checks::library::all();
+    checks.retain(|check| check.platform() == std::env::consts::OS && !unseen.contains(&check.table.name));
+    // An agent that is installed here is another program, and is listed like any other.
+    let own = std::env::current_exe().map(|program| Own::new(program, "/".as_ref()));
+    let tested = tester::test(&checks, query, own.unwrap_or_default(), Vec::new())?;
+    let unseen = unseen
+        .iter()
+        .map(|table| (format!("table {table}"), "not_on_a_disk"));
+    let unread = (tested.gaps.all.iter()).map(|gap| (gap.path.display().to_string(), gap.code));
+    Ok(checks::Examined {
+        inventory: tested.inventory,
+        gaps: unseen
+            .chain(unread)
+            .map(|(place, code)| (place, code.to_owned()))
+            .collect(),
+    })
+}
+
 async fn store(context: &Context, inventory: &Inventory) -> Result<String, ActionError> {
     let write = || {
         let file = os::memory_file("cordon-inventory")?;

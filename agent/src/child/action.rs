@@ -39,7 +39,7 @@ use crate::context::{Context, CoordinatorProbe, Environment, EvidenceSink, Recei
 /// The limit on a child's output for one task: an escaped 64 KiB result plus its upload requests.
 const ANSWERS_BYTES_MAX: u64 = 4 << 20;
 /// The limit on a child's private memory. The largest set of indicators has 100 MiB.
-const MEMORY_BYTES_MAX: u64 = 2 << 30;
+pub(super) const MEMORY_BYTES_MAX: u64 = 2 << 30;
 /// The limit on interned error codes. The catalogue defines fewer.
 const CODES_MAX: usize = 256;
 

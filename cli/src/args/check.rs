@@ -1,6 +1,8 @@
 //! The arguments of `check`.
 
-use clap::Args;
+use std::path::PathBuf;
+
+use clap::{ArgGroup, Args};
 
 use super::HostFlags;
 
@@ -15,6 +17,7 @@ const HOW: [&str; 6] = [
 ];
 
 #[derive(Debug, Args)]
+#[command(group(ArgGroup::new("result").args(["run", "local", "root"]).multiple(true)))]
 pub(crate) struct Check {
     #[arg(value_name = "HOST")]
     pub hosts: Vec<String>,
@@ -41,9 +44,21 @@ pub(crate) struct Check {
     #[command(flatten)]
     pub incident: super::InIncident,
     /// Show the findings of a check that was started earlier.
-    #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with_all = super::HOST_FLAGS, conflicts_with = "hosts")]
+    #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with_all = ["local", "root"])]
     pub run: Option<String>,
+    /// Check this computer, without a cluster. Run it as root.
+    #[arg(long, conflicts_with_all = HOW, conflicts_with_all = super::HOST_FLAGS, conflicts_with = "hosts")]
+    pub local: bool,
+    /// Check the disk that is mounted in this folder, without a cluster.
+    #[arg(long, value_name = "FOLDER", conflicts_with_all = HOW, conflicts_with_all = super::HOST_FLAGS, conflicts_with = "hosts")]
+    pub root: Option<PathBuf>,
+    /// List every item of the hosts' own software and settings, in place of the findings.
+    #[arg(long, requires = "result", conflicts_with = "suspect")]
+    pub inventory: bool,
+    /// Also print the removal of the changes and related items whose place has this text.
+    #[arg(long, value_name = "PLACE", requires = "result", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+    pub suspect: Vec<String>,
     /// Make what this run saw the baseline of its hosts, or of the chosen ones among them.
-    #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with = "run")]
+    #[arg(long, value_name = "ID", conflicts_with_all = HOW, conflicts_with = "result")]
     pub accept: Option<String>,
 }

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use catalogue::findings::Match;
-use checks::{Check, INSTALLERS, Installer, Inventory, Search, Source, Trees};
+use checks::{Check, Installer, Inventory, Search, Source, Trees};
 use host::table::{Gaps, Query, Sink, Tracer};
 use host::{ActionError, Refusal};
 use serde::Serialize;
@@ -52,9 +52,7 @@ pub fn test(
         query: base,
         disabled,
         own,
-        installer: INSTALLERS
-            .iter()
-            .find(|one| base.fence.resolve(one.path.as_ref()).is_ok()),
+        installer: content::installer(base),
         checks: Vec::new(),
         matches: BTreeMap::new(),
         trees: BTreeMap::new(),
@@ -199,11 +197,15 @@ impl<'a> Tester<'a> {
         {
             return Err("too_many");
         }
-        if check.table.name == "files" && !content::examine(self.query, check, row, &mut self.tested.gaps) {
+        let matched = match check.table.name {
+            "files" => content::examine(self.query, check, row, &mut self.tested.gaps),
+            _ => Some(content::Matched::default()),
+        };
+        let Some(matched) = matched else {
             return Ok(());
-        }
+        };
         let describe = || {
-            let mut found = check.describe(row, self.installer);
+            let mut found = check.describe_with(row, matched.excerpt.as_ref(), self.installer);
             secrets::hide(check, &mut found);
             found
         };

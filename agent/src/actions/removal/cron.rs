@@ -1,10 +1,10 @@
-//! `service.disable` and `service.enable` for a line of a crontab, of a shell's profile, or of a file of settings.
+//! `service.disable` and `service.enable` for a line of a file, such as a crontab.
 
 use std::collections::BTreeSet;
 use std::path::Path;
 
 use approval::secrets::covers;
-use catalogue::removal::{COMMAND_FILES, Restored, SETTING_FILES, ServiceDisabled};
+use catalogue::removal::{COMMAND_FILES, Restored, ServiceDisabled};
 use host::ActionError;
 use host::confined::Fence;
 use host::path::bytes_of;
@@ -12,8 +12,9 @@ use host::place::refusal_at;
 use host::threads::URGENT;
 
 use super::lines::{Lines, Text, Wanted};
-use super::{Records, restored};
+use super::{Records, keys, restored};
 use crate::actions::parameters::FilePath;
+use crate::actions::users;
 use crate::context::Context;
 use crate::guard::Secrets;
 
@@ -22,9 +23,19 @@ pub(super) async fn disable(
     path: FilePath,
     line: String,
 ) -> Result<ServiceDisabled, ActionError> {
+    // No account gets its keys from a crontab or a profile, and looking accounts up can take long.
+    let protected = match is_command_file(&path.0) {
+        true => Vec::new(),
+        false => users::protected(&context).await?,
+    };
     let mut records = Records::<Lines>::open(&context).await?;
     let work = move || {
         let text = open(&context, &path.0)?;
+        keys::refuse_files_of(
+            &protected,
+            &text.place.path,
+            &Fence::new(&context.environment.roots),
+        )?;
         let taken = records.take_out(&context, &text, &wanted(&line)?, None)?;
         let taken = taken.ok_or_else(|| no_line(&path.0, "look at it again"))?;
         Ok(ServiceDisabled {
@@ -50,16 +61,12 @@ pub(super) async fn enable(context: Context, path: FilePath, line: String) -> Re
 }
 
 fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
-    let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, &bytes_of(path)));
     // The parameter alone proves no signature: JSON can spell its key so that the guard does not see it.
     let is_signed = context.parameters["secrets"] == true && context.environment.secret_paths.is_none();
-    let is_allowed = is_among(COMMAND_FILES) || (is_signed && is_among(SETTING_FILES));
-    if !is_allowed {
+    if !is_signed && !is_command_file(path) {
         let message = format!(
-            "{} is not a crontab or a profile: lines are only taken out of {}, and with `secrets: true` out of {}. Quarantine the file",
+            "{} is not a crontab or a shell's profile, and a line less in it may let somebody in: repeat the task with `secrets: true`",
             path.display(),
-            COMMAND_FILES.join(", "),
-            SETTING_FILES.join(", ")
         );
         return Err(ActionError::new("not_a_crontab", message));
     }
@@ -76,6 +83,12 @@ fn open(context: &Context, path: &Path) -> Result<Text, ActionError> {
         return Err(ActionError::new("secret", message));
     }
     Ok(text)
+}
+
+pub(super) fn is_command_file(path: &Path) -> bool {
+    COMMAND_FILES
+        .iter()
+        .any(|pattern| covers(pattern, &bytes_of(path)))
 }
 
 fn wanted(line: &str) -> Result<Wanted, ActionError> {

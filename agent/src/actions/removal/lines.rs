@@ -4,9 +4,8 @@ use std::collections::BTreeSet;
 use std::io::Read;
 use std::path::Path;
 
-use approval::secrets::covers;
 use catalogue::measure::Kind;
-use catalogue::removal::{RemovedLine, SETTING_FILES};
+use catalogue::removal::RemovedLine;
 use host::confined::Fence;
 use host::path::{bytes_of, path_of};
 use host::place::{Found, Place, follow_trusted_links};
@@ -277,12 +276,9 @@ impl Removed for Lines {
             Wanted::Text(text) => {
                 let given = subject.strip_suffix(&format!(": {text}"));
                 let path = path_parameter(given, &self.path);
-                match SETTING_FILES
-                    .iter()
-                    .any(|pattern| covers(pattern, path.path.as_bytes()))
-                {
-                    true => json!({"path": path, "text": text, "secrets": true}),
-                    false => json!({"path": path, "text": text}),
+                match super::cron::is_command_file(Path::new(&path.path)) {
+                    true => json!({"path": path, "text": text}),
+                    false => json!({"path": path, "text": text, "secrets": true}),
                 }
             }
             Wanted::Key { user, fingerprint } => json!({"user": user, "fingerprint": fingerprint}),

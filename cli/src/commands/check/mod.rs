@@ -1,12 +1,14 @@
 //! `check`: runs the library's playbook `check`, arms it, or accepts its result as the baseline.
 
+mod inventory;
+mod local;
 mod show;
 
 use std::ops::ControlFlow;
 
 use adhoc::library::Library;
 use adhoc::{
-    check::{self, PLAYBOOK, baseline, regular},
+    check::{self, PLAYBOOK, baseline, inventories, regular},
     job::Job,
 };
 use catalogue::findings::JUDGE;
@@ -32,14 +34,30 @@ client::view! {
 }
 
 pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
+    if args.local || args.root.is_some() {
+        return local::run(out, args);
+    }
     let chosen = args.chosen.with(args.hosts.iter().cloned());
+    if args.run.is_some() && chosen.is_given() && !args.inventory {
+        return Err(hosts::usage(
+            "`--run` shows all hosts of its run, and takes hosts only with `--inventory`",
+        ));
+    }
     if let Some(id) = args.run.as_ref().or(args.accept.as_ref()) {
         return with_client(global, async |client| {
             let mut id = id.clone();
             ids::run(client, &mut id).await?;
             match args.accept {
                 Some(_) => accept(out, client, id, &chosen).await,
-                None => follow(out, client, id).await,
+                None if args.inventory => {
+                    let (run, chosen) = (
+                        runs::get(client, id).await?,
+                        hosts::filter(client, &chosen).await?,
+                    );
+                    let (all, left_out) = inventories::load(client, &run, chosen).await?;
+                    inventory::show(out, &all, &left_out)
+                }
+                None => follow(out, client, id, &args.suspect).await,
             }
         });
     }
@@ -53,7 +71,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
             return arm(out, client, job, choice, schedule).await;
         }
         let id = start(client, job, choice, args).await?;
-        follow(out, client, id).await
+        follow(out, client, id, &[]).await
     })
 }
 
@@ -99,12 +117,17 @@ async fn start(client: &mut Client, mut job: Job, choice: hosts::Choice, args: &
     Ok(id)
 }
 
-async fn follow(out: Output, client: &mut Client, id: String) -> Result<u8> {
+async fn follow(out: Output, client: &mut Client, id: String, suspects: &[String]) -> Result<u8> {
     let mut run = runs::get(client, id.clone()).await?;
     if check::step_of(&run, JUDGE)?.ended_at_ms == 0 && !run.status.is_end() {
         run = watch::wait(out, client, &id, async |_, _, _| Ok(ControlFlow::Continue(()))).await?;
     }
-    show::show(out, &run, &check::load(client, &run).await?)
+    show::show(
+        out,
+        show::Source::Run(&run),
+        check::load(client, &run).await?,
+        suspects,
+    )
 }
 
 async fn accept(out: Output, client: &mut Client, id: String, chosen: &HostFlags) -> Result<u8> {

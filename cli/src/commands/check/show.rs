@@ -1,22 +1,35 @@
-//! Prints findings, implant by implant.
+//! Prints the result of a check: the hosts, the signs of an intruder, the changes, and the inventory.
 
-use adhoc::check;
-use catalogue::findings::{Finding, Judged, Match, Verdict};
+use std::path::Path;
+
+use adhoc::check::{self, Entry, words};
+use catalogue::findings::{Finding, HostVerdict, Judged, Match, Verdict};
 use checks::{
-    judge::{grouped, is_related},
+    judge::{grouped, is_related, is_sign},
     on_host, remedy,
 };
-use client::view::Run;
+use client::{view::Run, words::named};
 use serde::Serialize;
 
 use crate::{
+    commands::warn,
     error::Result,
     exit_codes,
     output::{Format, Output, clean, print_stderr},
 };
 
-/// The most implants on a terminal, unless the output is wide.
+/// The most entries, changes of one host, and applications on a terminal, unless the output is wide.
 const SHOWN_MAX: usize = 30;
+/// The most characters of what stands in the place of a change.
+const DETAIL_CHARS_MAX: usize = 160;
+
+/// What was checked.
+#[derive(Clone, Copy)]
+pub(super) enum Source<'a> {
+    Run(&'a Run),
+    Local,
+    Disk(&'a Path),
+}
 
 #[derive(Serialize)]
 struct Answer<'a> {
@@ -35,44 +48,42 @@ struct Command<'a> {
     command: String,
 }
 
-pub(super) fn show(out: Output, run: &Run, judged: &Judged) -> Result<u8> {
-    let groups = Vec::from_iter(grouped(&judged.findings));
-    let mut end = check::notes(run, judged);
-    end.push(check::sentence(judged));
+/// `suspects` are parts of the places that a person takes for an intruder's.
+pub(super) fn show(out: Output, source: Source<'_>, mut judged: Judged, suspects: &[String]) -> Result<u8> {
+    warn(&check::suspect(&mut judged, suspects));
+    let judged = &judged;
+    let mut end = words::notes(source.run(), judged);
+    end.push(words::sentence(judged));
     if matches!(out.format, Format::Csv | Format::Jsonl) {
         out.many(&judged.findings)?;
-        for line in &end {
-            print_stderr(clean(line));
-        }
+        end.iter().for_each(|line| print_stderr(clean(line)));
     } else {
-        let shown = if out.terminal && !out.wide {
+        let shown_max = if out.terminal && !out.wide {
             SHOWN_MAX
         } else {
-            groups.len()
+            usize::MAX
         };
-        let mut lines = Vec::from_iter(groups.iter().take(shown).flat_map(|group| describe(group)));
-        if groups.len() > shown {
-            lines.push(format!(
-                "And {} more: cordon check --run {} -o wide",
-                groups.len() - shown,
-                run.id
-            ));
-        }
-        if judged.with_baseline < judged.checked || !groups.is_empty() {
-            end.push(format!(
-                "If all is as it should be, make it the baseline: cordon check --accept {}",
-                run.id
-            ));
-        }
+        let page = Page { source, shown_max };
+        let parts = [
+            hosts(judged),
+            page.entries(judged),
+            page.inventory(judged),
+            end,
+            page.next_steps(judged),
+        ];
+        let groups = Vec::from_iter(grouped(&judged.findings));
         let answer = Answer {
-            run_id: &run.id,
+            run_id: source.run().map_or("", |run| &run.id),
             judged,
-            commands: groups.iter().flat_map(|group| commands(group)).collect(),
-            host_commands: groups.iter().flat_map(|group| host_commands(group)).collect(),
-            left_out: &run.left_out,
+            commands: groups.iter().flat_map(|group| source.commands(group)).collect(),
+            host_commands: groups
+                .iter()
+                .flat_map(|group| source.host_commands(group))
+                .collect(),
+            left_out: source.run().map_or(&[], |run| &run.left_out),
         };
         out.one(
-            &String::from_iter(lines.iter().chain(&end).map(|line| clean(line) + "\n")),
+            &String::from_iter(parts.iter().flatten().map(|line| clean(line) + "\n")),
             &answer,
         )?;
     }
@@ -83,13 +94,161 @@ pub(super) fn show(out: Output, run: &Run, judged: &Judged) -> Result<u8> {
     })
 }
 
-fn describe(group: &[Finding]) -> Vec<String> {
-    let mut lines = vec![format!(
-        "{} on {}",
-        group[0].severity.as_str().to_uppercase(),
-        group[0].host
-    )];
-    for finding in group {
+fn hosts(judged: &Judged) -> Vec<String> {
+    let rows = words::hosts(judged);
+    let width = rows.iter().map(|row| named(&row.hosts).len()).max().unwrap_or(0);
+    let line = |row: &words::Hosts<'_>| {
+        let verdict = match row.verdict {
+            HostVerdict::Compromised => "COMPROMISED",
+            other => words::verdict(other),
+        };
+        format!("{verdict:<13}  {:<width$}  {}", named(&row.hosts), row.reason)
+    };
+    let mut lines = Vec::from_iter(rows.iter().map(line).chain(words::further_hosts(judged)));
+    lines.extend((!lines.is_empty()).then(String::new));
+    lines
+}
+
+struct Page<'a> {
+    source: Source<'a>,
+    shown_max: usize,
+}
+
+impl Page<'_> {
+    fn entries(&self, judged: &Judged) -> Vec<String> {
+        let entries = check::entries(judged);
+        let mut lines = Vec::new();
+        for entry in entries.iter().take(self.shown_max) {
+            lines.extend(match is_sign(&entry.findings()[0]) {
+                true => signs(entry),
+                false => self.changes(entry),
+            });
+            lines.extend(
+                entry
+                    .groups
+                    .iter()
+                    .take(self.shown_max)
+                    .flat_map(|group| self.removal(group)),
+            );
+            lines.extend(self.more(entry.groups.len(), "  For", "hosts"));
+            lines.push(String::new());
+        }
+        lines.extend(self.more(entries.len(), "And", "entries"));
+        lines
+    }
+
+    fn changes(&self, entry: &Entry<'_>) -> Vec<String> {
+        let mut lines = vec![format!("CHANGED on {}", named(&entry.hosts()))];
+        for change in entry.findings().iter().take(self.shown_max) {
+            let (found, how) = (&change.r#match, words::change(change));
+            let detail = values::shorten(&found.detail, DETAIL_CHARS_MAX);
+            lines.push(
+                format!("  {how:<9}  {}  {detail}", found.place)
+                    .trim_end()
+                    .to_owned(),
+            );
+        }
+        lines.extend(self.more(entry.findings().len(), "  And", "changes"));
+        lines
+    }
+
+    fn removal(&self, group: &[Finding]) -> Vec<String> {
+        let mut lines = Vec::new();
+        let mut add = |heading: String, indent: &str, steps: Vec<String>| {
+            lines.extend((!steps.is_empty()).then_some(heading));
+            lines.extend(steps.iter().map(|step| format!("{indent}{step}")));
+        };
+        let texts = |commands: Vec<Command<'_>>| Vec::from_iter(commands.into_iter().map(|one| one.command));
+        let steps = match self.source {
+            Source::Run(_) => texts(self.source.commands(group)),
+            // The actions need a cluster, which keeps the evidence and can undo them.
+            _ => Vec::from_iter(
+                remedy::of_group(group)
+                    .into_iter()
+                    .map(|one| remedy::words(one, str::to_owned)),
+            ),
+        };
+        add("  To remove it:".to_owned(), "    ", steps);
+        let heading = format!("  To remove it, as root on {} (no rollback):", group[0].host);
+        add(heading, "      ", texts(self.source.host_commands(group)));
+        lines
+    }
+
+    fn inventory(&self, judged: &Judged) -> Vec<String> {
+        let all = judged.inventory.as_deref().unwrap_or_default();
+        let shown = &all[..all.len().min(self.shown_max)];
+        let width = shown
+            .iter()
+            .map(|one| one.name.chars().count())
+            .max()
+            .unwrap_or(0);
+        let mut lines = Vec::new();
+        for part in shown.chunk_by(|one, other| one.deployed == other.deployed) {
+            lines.push(format!("{}:", words::inventory_heading(part[0].deployed)));
+            for one in part {
+                // The rest of the inventory is long known to its team, and a deployment is news.
+                let examples = if one.deployed {
+                    format!(": {}", one.examples.join(", "))
+                } else {
+                    String::new()
+                };
+                lines.push(format!(
+                    "  {:<width$}  {}{examples}",
+                    one.name,
+                    words::extent(one)
+                ));
+            }
+        }
+        let unlisted = judged
+            .inventory_total
+            .unwrap_or(0)
+            .saturating_sub(shown.len() as u64);
+        lines.extend((unlisted > 0).then(|| format!("  And {unlisted} more.")));
+        if !lines.is_empty() {
+            lines.extend([
+                format!("  Every item: {}", self.source.again("--inventory")),
+                String::new(),
+            ]);
+        }
+        lines
+    }
+
+    fn next_steps(&self, judged: &Judged) -> Vec<String> {
+        let mut lines = Vec::new();
+        if judged.findings.iter().any(|finding| finding.if_hostile.is_some()) {
+            let command = self.source.again("--suspect PLACE");
+            lines.push(format!(
+                "If a change or a related item is not your team's, get its removal: {command}"
+            ));
+        }
+        let is_compromised =
+            (judged.hosts.iter().flatten()).any(|host| host.verdict == HostVerdict::Compromised);
+        let has_news = judged.with_baseline < judged.checked
+            || !judged.findings.is_empty()
+            || judged.inventory_total > Some(0);
+        if let Some(run) = self.source.run().filter(|_| has_news && !is_compromised) {
+            lines.push(format!(
+                "If all is as it should be, make it the baseline: cordon check --accept {}",
+                run.id
+            ));
+        }
+        lines
+    }
+
+    /// The line for what a terminal leaves out of a list.
+    fn more(&self, count: usize, start: &str, nouns: &str) -> Option<String> {
+        let left_out = count.checked_sub(self.shown_max).filter(|count| *count > 0)?;
+        Some(format!(
+            "{start} {left_out} more {nouns}: {}",
+            self.source.again("-o wide")
+        ))
+    }
+}
+
+fn signs(entry: &Entry<'_>) -> Vec<String> {
+    let severity = entry.findings()[0].severity.as_str().to_uppercase();
+    let mut lines = vec![format!("{severity} on {}", named(&entry.hosts()))];
+    for finding in entry.findings() {
         let Match {
             title,
             technique,
@@ -100,42 +259,64 @@ fn describe(group: &[Finding]) -> Vec<String> {
             advice,
             ..
         } = &finding.r#match;
-        if is_related(finding) {
+        if finding.if_hostile.is_some() {
+            lines.push(format!(
+                "  Related, and left in place because it may be yours: {place}  {detail}"
+            ));
+        } else if is_related(finding) {
             lines.push(format!("  Related: {place}  {detail}"));
-            continue;
+        } else {
+            lines.push(format!("  {title} ({technique}, {check})"));
+            lines.push(format!("    where    {place}"));
+            lines.extend((!detail.is_empty()).then(|| format!("    what     {detail}")));
+            lines.push(format!("    why      {why}"));
+            lines.push(format!("    signals  {}", words::signals(finding)));
+            lines.extend(advice.iter().map(|advice| format!("    note     {advice}")));
         }
-        lines.push(format!("  {title} ({technique}, {check})"));
-        lines.push(format!("    where    {place}"));
-        lines.extend((!detail.is_empty()).then(|| format!("    what     {detail}")));
-        lines.push(format!("    why      {why}"));
-        lines.push(format!("    signals  {}", check::signals(finding)));
-        lines.extend(advice.iter().map(|advice| format!("    note     {advice}")));
     }
-    let commands = Vec::from_iter(commands(group).map(|one| format!("    {}", one.command)));
-    lines.extend((!commands.is_empty()).then(|| "  To remove it:".to_owned()));
-    lines.extend(commands);
-    let commands = Vec::from_iter(host_commands(group).map(|one| format!("      {}", one.command)));
-    lines.extend(
-        (!commands.is_empty())
-            .then(|| format!("  To remove it, as root on {} (no rollback):", group[0].host)),
-    );
-    lines.extend(commands);
-    lines.push(String::new());
     lines
 }
 
-fn commands(group: &[Finding]) -> impl Iterator<Item = Command<'_>> {
-    remedy::of_group(group).into_iter().map(|one| Command {
-        group: &group[0].group,
-        host: &group[0].host,
-        command: remedy::command(&group[0].host, one),
-    })
+impl<'a> Source<'a> {
+    fn run(self) -> Option<&'a Run> {
+        match self {
+            Source::Run(run) => Some(run),
+            Source::Local | Source::Disk(_) => None,
+        }
+    }
+
+    /// The command that shows this result again, with more flags.
+    fn again(self, flags: &str) -> String {
+        let chosen = match self {
+            Source::Run(run) => format!("--run {}", run.id),
+            Source::Local => "--local".to_owned(),
+            Source::Disk(root) => values::escape::shell(["--root", &root.to_string_lossy()]),
+        };
+        format!("cordon check {chosen} {flags}")
+    }
+
+    fn commands(self, group: &[Finding]) -> Vec<Command<'_>> {
+        let remedies = remedy::of_group(group)
+            .into_iter()
+            .filter(|_| self.run().is_some());
+        remedies
+            .map(|one| command(group, remedy::command(&group[0].host, one)))
+            .collect()
+    }
+
+    fn host_commands(self, group: &[Finding]) -> Vec<Command<'_>> {
+        // The commands for a disk would change the computer that it is mounted on.
+        let commands = on_host::of_group(group)
+            .into_iter()
+            .filter(|_| !matches!(self, Source::Disk(_)));
+        commands.map(|one| command(group, one.to_owned())).collect()
+    }
 }
 
-fn host_commands(group: &[Finding]) -> impl Iterator<Item = Command<'_>> {
-    on_host::of_group(group).into_iter().map(|command| Command {
+fn command(group: &[Finding], command: String) -> Command<'_> {
+    Command {
         group: &group[0].group,
         host: &group[0].host,
-        command: command.to_owned(),
-    })
+        command,
+    }
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use catalogue::Json;
 use catalogue::coverage::{Coverage, Ending, NO_ANSWER};
 use catalogue::findings::{CHECK, Checked, Judge as Parameters, Judged};
-use checks::judge::Judge;
+use checks::judge::{self, BUILD_FOLDERS_LABEL, Judge};
 use checks::{Baseline, Inventory};
 use connect::{CallError, codes};
 use engine::State;
@@ -21,9 +21,7 @@ use super::{Context, Task};
 
 /// A host that has answered.
 struct Host {
-    id: String,
-    /// Hosts with the same text are compared.
-    kind: String,
+    about: judge::Host,
     output: Arc<str>,
     inventory: Option<Digest>,
 }
@@ -52,7 +50,7 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
             .load(context)
             .await
             .unwrap_or_else(|_| host.findings_in_answer());
-        block_in_place(|| judge.count(&host.kind, &inventory));
+        block_in_place(|| judge.count(&host.about, &inventory));
     }
     let mut alerts = match parameters.alert {
         true => Some(Alerts::open(context, run).await?),
@@ -60,13 +58,13 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
     };
     for host in &hosts {
         let inventory = host.load(context).await.unwrap_or_else(|error| {
-            judge.add_gap(&host.id, &error.message, &error.code);
+            judge.add_gap(&host.about.id, &error.message, &error.code);
             host.findings_in_answer()
         });
         if let Some(alerts) = &mut alerts {
-            alerts.raised.forget_gone(&host.id, &inventory);
+            alerts.raised.forget_gone(&host.about.id, &inventory);
         }
-        let findings = block_in_place(|| judge.judge(&host.id, &host.kind, inventory));
+        let findings = block_in_place(|| judge.judge(&host.about, inventory));
         if let Some(alerts) = &mut alerts {
             alerts.raise(&findings).await?;
         }
@@ -119,10 +117,13 @@ fn answers(
             judge.add_gap(id.as_str(), &gap.place, &gap.code);
         }
         let facts: Value = serde_json::from_str(&agent.facts).unwrap_or_default();
-        let label = agent
-            .labels
-            .iter()
-            .find(|(key, _)| key.eq_ignore_ascii_case(&parameters.kind_label));
+        let label = |name: &str| {
+            let found = agent
+                .labels
+                .iter()
+                .find(|(key, _)| key.eq_ignore_ascii_case(name));
+            found.map_or("", |(_, value)| value)
+        };
         // A host must not name the evidence of another.
         let is_own = |sha256: &Digest| {
             state
@@ -131,14 +132,17 @@ fn answers(
                 && state.is_file_of(sha256, id)
         };
         hosts.push(Host {
-            id: id.to_string(),
-            kind: format!(
-                "{} {} {}",
-                facts["os_version"],
-                facts["arch"],
-                label.map_or("", |(_, value)| value)
-            )
-            .to_lowercase(),
+            about: judge::Host {
+                id: id.to_string(),
+                kind: format!(
+                    "{} {} {}",
+                    facts["os_version"],
+                    facts["arch"],
+                    label(&parameters.kind_label)
+                )
+                .to_lowercase(),
+                build_folders: label(BUILD_FOLDERS_LABEL).to_owned(),
+            },
             output: text.clone(),
             inventory: checked
                 .inventory

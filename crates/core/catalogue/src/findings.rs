@@ -22,6 +22,8 @@ pub const JUDGE: &str = "check.judge";
 pub const TEXT_CHARS_MAX: usize = 400;
 /// The most links, and the most remedies, of one match.
 pub const PARTS_MAX: usize = 32;
+/// The most places that are named for one application.
+pub const EXAMPLES_MAX: usize = 3;
 
 pub static HOST_CHECK: Action = Action {
     name: CHECK,
@@ -89,6 +91,17 @@ choice! {
 choice! {
     /// The result of a check of hosts.
     pub enum Verdict { Found = "found", Incomplete = "incomplete", Clean = "clean" }
+}
+
+choice! {
+    /// The result of a check for one host. The gravest comes first.
+    #[derive(PartialOrd, Ord)]
+    pub enum HostVerdict {
+        Compromised = "compromised",
+        Suspicious = "suspicious",
+        Incomplete = "incomplete",
+        NothingFound = "nothing_found",
+    }
 }
 
 choice! {
@@ -211,10 +224,16 @@ outputs! {
 
     /// The output of `check.judge`.
     pub struct Judged {
-        /// The gravest first. Those of one `group` stand together.
+        /// The signs of an intruder, and what is new or rare. The gravest come first, and those of one `group` stand together.
         findings: Vec<Finding>,
         whole_list: Option<WholeList> => whole_list(),
         verdict: Verdict,
+        /// The first hosts, ranked.
+        hosts: Option<Vec<JudgedHost>>,
+        /// The first of the applications that wait to be accepted. They are no findings.
+        inventory: Option<Vec<Application>>,
+        /// How many such applications there are.
+        inventory_total: Option<u64>,
         /// How many hosts were judged.
         checked: u64,
         /// How many of them have a baseline.
@@ -229,6 +248,10 @@ outputs! {
         raised: u64,
         /// The folders of containers, snaps and snapshots that were not searched. They are no gaps.
         not_searched: Vec<NotSearched>,
+        /// Code and settings that something loads, and that no check has read. They are no gaps.
+        not_watched: Option<Vec<NotSearched>>,
+        /// The folders that the label `build-folders` names. Only signs of high severity count in them.
+        build_folders: Option<Vec<NotSearched>>,
         /// The first of all that was not checked.
         gaps: Vec<HostGap>,
         gaps_total: u64,
@@ -249,9 +272,33 @@ outputs! {
         /// How many hosts of this kind were judged.
         peers: u64,
         r#match: Match,
+        /// For something that may be the team's own: the actions that remove it, if a person finds that it is not.
+        if_hostile: Option<Vec<Remedy>> => list(<Remedy as crate::output::Schema>::schema(), PARTS_MAX as u64),
     }
 
-    /// A folder with the files of other systems, of which a host's packages say nothing.
+    /// A host with its verdict.
+    pub struct JudgedHost {
+        host: String => host(),
+        verdict: HostVerdict,
+        /// One line for people.
+        reason: String => sentence(),
+    }
+
+    /// The items of the inventory that belong together, and that the baseline lacks.
+    pub struct Application {
+        /// Its folder, or words for a kind of items.
+        name: String => sentence(),
+        /// Whether its items are changes since the baseline that have reached all hosts of a kind.
+        deployed: bool,
+        /// The most items on one host.
+        items: u64,
+        /// How many hosts have it.
+        hosts: u64,
+        /// The places of some items.
+        examples: Vec<String> => list(sentence(), EXAMPLES_MAX as u64),
+    }
+
+    /// A place that the checks left out, wholly or in part.
     pub struct NotSearched {
         /// A `*` stands for any name.
         place: String => sentence(),
@@ -265,6 +312,27 @@ outputs! {
         /// Empty: the host as a whole.
         place: String => sentence(),
         code: String => sentence(),
+    }
+}
+
+impl Remedy {
+    /// An action that has no parameters yet.
+    pub fn new(action: Removal) -> Remedy {
+        Remedy {
+            action,
+            path: None,
+            path_base64: None,
+            sha256: None,
+            target: None,
+            only: None,
+            secrets: None,
+            unit: None,
+            text: None,
+            user: None,
+            fingerprint: None,
+            pid: None,
+            start_ticks: None,
+        }
     }
 }
 

@@ -17,8 +17,8 @@ pub(crate) const UNIT_PATTERN: &str =
 /// A key's fingerprint, as `ssh-keygen -l` prints it.
 pub(crate) const FINGERPRINT_PATTERN: &str = "^SHA256:[A-Za-z0-9+/]{43}$";
 
-/// The files from which `service.disable` takes a line, as patterns like those of secret files. Their lines only start
-/// programs. In other files, one line less can let anybody in.
+/// The files whose lines only start programs, as patterns like those of secret files. In other files, one line less can
+/// let anybody in, so `service.disable` takes it only with `secrets: true`, which signatures cover.
 pub const COMMAND_FILES: &[&str] = &[
     "/etc/crontab",
     "/etc/anacrontab",
@@ -37,33 +37,6 @@ pub const COMMAND_FILES: &[&str] = &[
     ".bash_profile",
     ".bash_logout",
     ".zshrc",
-];
-
-/// The files from which `service.disable` takes a line only with `secrets: true`, which signatures cover.
-pub const SETTING_FILES: &[&str] = &[
-    "/etc/aliases",
-    "/etc/apache2",
-    "/etc/default",
-    "/etc/environment",
-    "/etc/hosts",
-    "/etc/hosts.allow",
-    "/etc/hosts.deny",
-    "/etc/httpd",
-    "/etc/inetd.conf",
-    "/etc/ld.so.conf",
-    "/etc/modules",
-    "/etc/network/interfaces",
-    "/etc/nginx",
-    "/etc/pam.d",
-    "/etc/php*",
-    "/etc/security/pam_env.conf",
-    "/etc/ssh/ssh*_config",
-    "/etc/sudo.conf",
-    "/etc/sudoers",
-    "/etc/sudoers.d",
-    "/etc/sysconfig",
-    "/etc/sysctl.conf",
-    "postgresql*.conf",
 ];
 
 choice! {
@@ -174,8 +147,8 @@ pub static FILE_RESTORE: Action = Action {
 
 pub static SERVICE_DISABLE: Action = Action {
     name: "service.disable",
-    summary: "Stops and masks a systemd unit, disables a service of Windows, or takes a line out of a crontab or a shell's profile.",
-    success: "The unit does not run and cannot be started, or the crontab no longer has the line. A cron job that runs goes on.",
+    summary: "Stops and masks a systemd unit, disables a service of Windows, or takes a line out of a file, such as a crontab.",
+    success: "The unit does not run and cannot be started, or the file no longer has the line. A cron job that runs goes on.",
     example: r#"{"unit": "updater.service"}"#,
     levels: Levels {
         action: 1,
@@ -213,8 +186,8 @@ pub static SERVICE_DISABLE: Action = Action {
 
 pub static SERVICE_ENABLE: Action = Action {
     name: "service.enable",
-    summary: "Puts back a unit or a cron line that Cordon disabled.",
-    success: "The unit is unmasked, and runs if it ran before; or the line is in its crontab. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
+    summary: "Puts back a unit or a line that Cordon disabled.",
+    success: "The unit is unmasked, and runs if it ran before; or the line is in its file. As an undo, only its own run's order ends: `restored` is false if `held_by` names other runs.",
     example: r#"{"unit": "updater.service"}"#,
     levels: Levels {
         action: 1,
@@ -410,8 +383,8 @@ parameters! {
         path: Option<File> = None => given_file(),
         /// With `path`: the line, as it is written there. Several lines count only where they follow each other.
         text: Option<String> = None => filled_text(64 * TEXT_LENGTH_MAX),
-        /// Let `path` also be a file that decides about access, such as those of PAM, `sudoers` and `/etc/hosts`. On a host
-        /// that demands signatures, the task then waits for them. Default: false.
+        /// Let `path` be any other file, such as a file of PAM, `sudoers` or an application's code. On a host that demands
+        /// signatures, the task then waits for them. Default: false.
         secrets: bool = false => boolean(),
     }
 

@@ -9,8 +9,10 @@
 //! | `places` | the folders that a [`Search`] for files reads | hosts |
 //! | `trees` | the files of large applications, combined into few matches: [`Trees`] | hosts |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
+//! | `applications` | the application that a match belongs to | the leader, clients |
+//! | `examined` | the same for a check without a cluster: [`Examined`] | hosts, clients |
 //! | `baseline` | the inventories that a person accepted: a [`Baseline`] | clients, the leader |
-//! | [`judge`] | rarity, change, groups and rank | the leader |
+//! | [`judge`] | rarity, change, groups, and the verdict of each host | the leader |
 //! | [`alerts`] | findings as OCSF events, each raised once | the leader |
 //!
 //! # Invariants
@@ -18,8 +20,10 @@
 //! - A host may lie. Nothing that it sends changes the findings of another host, except by one count towards rarity.
 
 pub mod alerts;
+mod applications;
 mod baseline;
 mod check;
+mod examined;
 mod inventory;
 pub mod judge;
 pub mod library;
@@ -34,6 +38,7 @@ use sha2::{Digest as _, Sha256};
 
 pub use self::baseline::Baseline;
 pub use self::check::{Check, Source};
+pub use self::examined::Examined;
 pub use self::inventory::{Inventory, merge};
 pub use self::on_host::{INSTALLERS, Installer};
 pub use self::places::Search;

@@ -31,27 +31,38 @@ pub(crate) struct Command {
 /// The program with which a host installs its packages.
 #[derive(Debug)]
 pub struct Installer {
-    /// A host that has this file uses it.
-    pub path: &'static str,
-    download: &'static str,
+    path: &'static str,
+    /// The ids in os-release(5) of the systems that it owns.
+    systems: &'static [&'static str],
+    /// The kind of its packages.
+    kind: &'static str,
+    /// Commands that each take a package's name. If all succeed, `reinstall` has what it needs.
+    download: &'static [&'static str],
     reinstall: &'static str,
 }
 
-/// A host uses the first one that it has.
+/// Of those that own its system, a host uses the first one that it has.
 pub const INSTALLERS: &[Installer] = &[
     Installer {
         path: "/usr/bin/apt-get",
-        download: "apt-get install -yd --reinstall",
+        systems: &["debian", "ubuntu"],
+        kind: "deb",
+        // `install` succeeds without doing anything if no repository has the package.
+        download: &["apt-get download --print-uris", "apt-get install -yd --reinstall"],
         reinstall: "apt-get install -y --reinstall -o Dpkg::Options::=--force-confmiss",
     },
     Installer {
         path: "/usr/bin/dnf",
-        download: "dnf reinstall -y --downloadonly",
+        systems: &["fedora", "rhel", "centos"],
+        kind: "rpm",
+        download: &["dnf reinstall -y --downloadonly"],
         reinstall: "dnf reinstall -y",
     },
     Installer {
         path: "/usr/bin/zypper",
-        download: "zypper -n install -f --download-only",
+        systems: &["suse", "opensuse", "sles"],
+        kind: "rpm",
+        download: &["zypper -n install -f --download-only"],
         reinstall: "zypper -n install -f",
     },
 ];
@@ -129,20 +140,20 @@ impl Command {
 
 /// Deletes the key, line or file of a row for which there is no action.
 pub(crate) fn delete(table: &str, row: &Value) -> Option<String> {
-    let path = path(row)?;
+    let (path, typed) = (path(row)?, remedy::Row::read(table, row));
     let command = match table {
-        // As a comment, it leaves the numbers of the other lines as they are.
+        // The line is found anew, because an earlier removal may have moved it.
         "ssh_keys" => {
-            let (line, key) = (row["line"].as_u64()?, quote(&row["fingerprint"], false)?);
+            let key = quote(&row["fingerprint"], false)?;
             format!(
-                "sed -n {line}p {path} | ssh-keygen -lf - | grep -qF {key} && sed -i '{line}s/^/#/' {path}"
+                "{{ for n in $(sed -n = {path}); do sed -n ${{n}}p {path} | ssh-keygen -lf - 2>/dev/null | grep -qF {key} && sed -i ${{n}}'s/^/#/' {path}; done; ! ssh-keygen -lf {path} 2>/dev/null | grep -qF {key}; }}"
             )
         }
-        "files" | "startup" if !remedy::is_shared(row) && row["type"] != "directory" => {
+        "files" | "startup" if !typed.is_shared() && row["type"] != "directory" => {
             format!("rm -f {path}")
         }
         "accounts" | "startup" => {
-            let line = remedy::spare_text(row).filter(|text| !text.contains('\n'))?;
+            let line = typed.spare_text().filter(|text| !text.contains('\n'))?;
             let escaped = line.chars().flat_map(|letter| {
                 r"\/.*[]^$"
                     .contains(letter)
@@ -178,13 +189,39 @@ pub(crate) fn unless_redirected(command: String, table: &str, row: &Value) -> St
 }
 
 impl Installer {
+    /// The one that owns the system with this os-release(5). `has` says whether the host has a program.
+    ///
+    /// Another system's installer, as apt on Fedora, would install that system's files.
+    pub fn of_system(os_release: &str, has: impl Fn(&str) -> bool) -> Option<&'static Installer> {
+        let ids = (os_release.lines())
+            .filter_map(|line| line.strip_prefix("ID=").or(line.strip_prefix("ID_LIKE=")));
+        let ids = Vec::from_iter(ids.flat_map(|value| value.split([' ', '"', '\''])));
+        let owns = |one: &&Installer| one.systems.iter().any(|system| ids.contains(system));
+        let present = Vec::from_iter(INSTALLERS.iter().filter(|one| has(one.path)));
+        match present[..] {
+            [only] if !INSTALLERS.iter().any(|one| owns(&one)) => Some(only),
+            _ => present.into_iter().find(owns),
+        }
+    }
+
     /// Installs the row's package again.
     pub(crate) fn restore(&self, table: &str, row: &Value) -> Option<String> {
-        let Installer {
-            download, reinstall, ..
-        } = self;
-        if table == "packages" && matches!(row["kind"].as_str(), Some("deb" | "rpm")) {
-            return Some(format!("{reinstall} {}", quote(&row["name"], false)?));
+        let reinstall = self.reinstall;
+        let download = |name: &str| {
+            String::from_iter(
+                self.download
+                    .iter()
+                    .map(|command| format!("{command} {name} && ")),
+            )
+        };
+        if matches!(table, "packages" | "package_changes")
+            && row["kind"].as_str().is_some_and(|kind| kind != self.kind)
+        {
+            return None;
+        }
+        if table == "packages" {
+            let name = quote(&row["name"], false)?;
+            return Some(format!("{}{reinstall} {name}", download(&name)));
         }
         // The package of a copy is that of its original.
         let package = row["package"].as_str().filter(|_| row["provenance"] != "unowned");
@@ -206,8 +243,11 @@ impl Installer {
                 || file.starts_with("/etc/")
                 || file.starts_with("/var/lib/dpkg/info/")
             {
-                true => format!("{KEEP} {path} && {download} {name} && rm -f {path} && {reinstall} {name}"),
-                false => format!("{KEEP} {path} && {reinstall} {name}"),
+                true => format!(
+                    "{KEEP} {path} && {}rm -f {path} && {reinstall} {name}",
+                    download(&name)
+                ),
+                false => format!("{KEEP} {path} && {}{reinstall} {name}", download(&name)),
             },
         )
     }
@@ -281,15 +321,38 @@ mod tests {
 
     #[test]
     fn command_keeps_a_line_from_becoming_a_script_of_sed() {
-        let row = json!({"path": "/a", "added": true, "text": "/e b.*\\"});
+        let row = json!({"path": "/a", "kind": "cron", "added": true, "text": "/e b.*\\"});
         let expected = format!(r"{KEEP} /a && sed -i '/^\s*\/e b\.\*\\\s*$/d' /a");
         assert_eq!(delete("startup", &row), Some(expected));
     }
 
     #[test]
+    fn installer_is_the_one_that_owns_the_system() {
+        let (apt, dnf) = ("/usr/bin/apt-get", "/usr/bin/dnf");
+        for (os_release, present, expected) in [
+            (
+                "ID=\"rocky\"\nID_LIKE=\"rhel centos fedora\"",
+                &[apt, dnf][..],
+                Some(dnf),
+            ),
+            ("ID=debian", &[apt, dnf], Some(apt)),
+            ("ID=fedora", &[apt], None),
+            ("ID=other", &[apt], Some(apt)),
+            ("", &[apt, dnf], None),
+        ] {
+            let chosen = Installer::of_system(os_release, |path| present.contains(&path));
+            assert_eq!(chosen.map(|one| one.path), expected, "{os_release}");
+        }
+    }
+
+    #[test]
     fn command_deletes_a_configuration_only_after_its_package_has_arrived() {
         for (path, provenance, end) in [
-            ("/usr/bin/a", "modified", Some("/usr/bin/a && dnf reinstall -y p")),
+            (
+                "/usr/bin/a",
+                "modified",
+                Some("/usr/bin/a && dnf reinstall -y --downloadonly p && dnf reinstall -y p"),
+            ),
             (
                 "/etc/a b",
                 "modified",

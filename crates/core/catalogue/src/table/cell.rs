@@ -55,11 +55,14 @@ impl Kind {
 }
 
 /// The Rust type of a column.
-pub trait Cell {
+pub trait Cell: Sized {
     /// The column's type.
     const KIND: Kind;
     /// Whether a row may lack the column.
     const IS_OPTIONAL: bool = false;
+
+    /// None: the value has another type. `choices` are all texts that the column can have, if it has such a list.
+    fn read(value: &Value, choices: &[&'static str]) -> Option<Self>;
 
     /// Whether it equals the value. A list has each of its items.
     fn has(&self, value: &Value) -> bool;
@@ -78,6 +81,10 @@ pub trait Cell {
 impl Cell for String {
     const KIND: Kind = Kind::Text;
 
+    fn read(value: &Value, _: &[&'static str]) -> Option<Self> {
+        value.as_str().map(str::to_owned)
+    }
+
     fn has(&self, value: &Value) -> bool {
         value.as_str() == Some(self.as_str())
     }
@@ -94,6 +101,10 @@ impl Cell for String {
 impl Cell for &'static str {
     const KIND: Kind = Kind::Text;
 
+    fn read(value: &Value, choices: &[&'static str]) -> Option<Self> {
+        choices.iter().copied().find(|choice| value == choice)
+    }
+
     fn has(&self, value: &Value) -> bool {
         value.as_str() == Some(*self)
     }
@@ -102,6 +113,10 @@ impl Cell for &'static str {
 impl Cell for bool {
     const KIND: Kind = Kind::Bool;
 
+    fn read(value: &Value, _: &[&'static str]) -> Option<Self> {
+        value.as_bool()
+    }
+
     fn has(&self, value: &Value) -> bool {
         value.as_bool() == Some(*self)
     }
@@ -109,6 +124,12 @@ impl Cell for bool {
 
 impl Cell for Vec<String> {
     const KIND: Kind = Kind::List;
+
+    fn read(value: &Value, choices: &[&'static str]) -> Option<Self> {
+        (value.as_array()?.iter())
+            .map(|item| String::read(item, choices))
+            .collect()
+    }
 
     fn has(&self, value: &Value) -> bool {
         self.iter().any(|item| item.has(value))
@@ -130,6 +151,10 @@ impl<T: Cell> Cell for Option<T> {
     const KIND: Kind = T::KIND;
     const IS_OPTIONAL: bool = true;
 
+    fn read(value: &Value, choices: &[&'static str]) -> Option<Self> {
+        Some(T::read(value, choices))
+    }
+
     fn has(&self, value: &Value) -> bool {
         self.as_ref().is_some_and(|cell| cell.has(value))
     }
@@ -147,6 +172,10 @@ macro_rules! whole_numbers {
     ($($type:ty),+) => {$(
         impl Cell for $type {
             const KIND: Kind = Kind::Int;
+
+            fn read(value: &Value, _: &[&'static str]) -> Option<Self> {
+                value.as_number()?.as_i128()?.try_into().ok()
+            }
 
             fn has(&self, value: &Value) -> bool {
                 *value == *self

@@ -84,6 +84,9 @@ pub trait Row: Serialize {
     /// The table.
     const TABLE: &'static Table;
 
+    /// Reads a row that has travelled as JSON. A cell that is missing, or is not what its column has, is empty.
+    fn from_json(cells: &Value) -> Self;
+
     /// Whether the cell of this column has this value.
     fn has(&self, column: &str, value: &Value) -> bool;
 
@@ -217,6 +220,15 @@ macro_rules! table {
                     is_optional: <$type as $crate::table::Cell>::IS_OPTIONAL,
                 }),+],
             };
+
+            fn from_json(cells: &serde_json::Value) -> Self {
+                let mut row = $row::default();
+                let mut columns = Self::TABLE.columns.iter();
+                $(if let Some(column) = columns.next() {
+                    row.$field = $crate::table::Cell::read(&cells[column.name], column.values).unwrap_or_default();
+                })+
+                row
+            }
 
             fn has(&self, column: &str, value: &serde_json::Value) -> bool {
                 $(if column == $crate::output::declare::key(stringify!($field)) {

@@ -8,11 +8,27 @@ use expr::eval::Scope;
 use serde_json::{Value, json};
 
 use super::{Check, Remove};
+use crate::remedy::{Excerpt, Row};
 use crate::{Installer, digest, on_host, remedy, short, subject};
+
+/// The advice for a line of settings or code.
+const RESTART: &str = "A program that has read this file keeps the line until it starts again. Restart its service, for a unit after `systemctl daemon-reload`.";
+/// The advice for hostile code that cannot be taken out of its file. The file's hash follows.
+const INSEPARABLE: &str = "The file has other code too, which may break without this part. Restore the file from its release. If it is no part of your application, use `file.quarantine` with sha256=";
 
 impl Check {
     /// Describes a row for which the check holds.
     pub fn describe(&self, row: &Value, installer: Option<&Installer>) -> Match {
+        self.describe_with(row, None, installer)
+    }
+
+    /// As [`Check::describe`]. `excerpt` has the lines in which `contains` was found.
+    pub fn describe_with(
+        &self,
+        row: &Value,
+        excerpt: Option<&Excerpt>,
+        installer: Option<&Installer>,
+    ) -> Match {
         let (document, table) = (&self.document, self.table);
         // A link has not changed when the packaged file behind it has. That file is a finding of its own.
         let is_link = row["target"].is_string() && row["copy_of"].is_string();
@@ -59,13 +75,26 @@ impl Check {
         if table.name == "startup" && !subject::is_line(&document.identity) && row["added"] != true {
             row["text"].take();
         }
+        let typed = Row::read(table.name, &row);
+        // A check that removes nothing may be about a secret, which must not be shown.
+        let excerpt = excerpt.filter(|_| self.removes() && row["secret"] != true);
+        if let Some((number, text)) = excerpt.and_then(|excerpt| excerpt.first.as_ref()) {
+            found.detail = short(&format!("line {number}: {text}"));
+        }
         if is_removed {
-            found.remedies = remedy::of_row(table.name, &row);
+            found.remedies = excerpt.map_or_else(|| typed.remedies(), |excerpt| typed.remedies_of(excerpt));
         }
         if found.remedies.is_empty() {
-            found.remedies = remedy::of_traits(&row, &document.remove_traits);
+            found.remedies = typed.remedies_for(&document.remove_traits);
         }
-        if found.remedies.is_empty() {
+        if found.remedies.iter().any(remedy::edits_settings_or_code) && is_read_at_start(&typed) {
+            found.advice.get_or_insert_with(|| RESTART.to_owned());
+        } else if found.remedies.is_empty() && is_removed && excerpt.is_some() && !typed.is_shared() {
+            found.advice = Some(format!(
+                "{INSEPARABLE}{}",
+                row["sha256"].as_str().unwrap_or("HASH")
+            ));
+        } else if found.remedies.is_empty() {
             self.add_command(&mut found, &row, &scope, installer, is_removed);
         }
         found
@@ -97,5 +126,17 @@ impl Check {
             _ => return,
         };
         found.advice.get_or_insert_with(|| advice.to_owned());
+    }
+}
+
+/// Whether programs read the row's file only when they start. PAM, sudo and PHP read theirs every time.
+fn is_read_at_start(row: &Row) -> bool {
+    match row {
+        Row::File(file) => !file.path.ends_with(".php"),
+        Row::Startup(item) => !matches!(
+            item.kind,
+            "pam" | "sudo" | "shell" | "motd" | "cron_script" | "log_hook"
+        ),
+        _ => false,
     }
 }

@@ -3,13 +3,17 @@
 //! It holds one inventory at a time, so it takes each twice: [`Judge::count`] for all, then [`Judge::judge`] for all.
 
 mod census;
+mod changes;
 mod groups;
+mod hosts;
+mod summary;
 #[cfg(test)]
 mod tests;
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use approval::secrets::covers;
 use catalogue::Json;
 use catalogue::findings::{CHECK, Finding, HostGap, Judged, Match, NotSearched, Severity, Signal, Verdict};
 use catalogue::schema::LISTING_LENGTH_MAX;
@@ -17,21 +21,40 @@ use serde_json::json;
 
 use self::census::Census;
 pub use self::census::PEERS_MIN;
-pub use self::groups::is_related;
+pub use self::changes::is_tree;
+pub use self::groups::{is_related, is_sign};
+use self::hosts::Hosts;
+use self::summary::Summary;
+use crate::applications::{file_of, linked_files};
 use crate::inventory::{check_digest, package_digests};
 use crate::{Baseline, Inventory, digest, short};
+
+/// The label in which an admin names a host's folders for builds and releases, separated by `:` as in `PATH`.
+pub const BUILD_FOLDERS_LABEL: &str = "build-folders";
 
 /// The bytes of one host's findings, so that no host crowds out the others.
 const HOST_BYTES_MAX: usize = 512 << 10;
 /// The bytes of the gaps that are named, and the most of one host.
-const GAPS_BYTES_MAX: usize = 24 << 10;
+const GAPS_BYTES_MAX: usize = 14 << 10;
 const HOST_GAPS_MAX: usize = 8;
+/// The bytes of the ranked hosts, and of the applications. With the other lists, they fit into an output.
+const LIST_BYTES_MAX: usize = 10 << 10;
 /// The most upgraded packages that are named, and the characters of each.
 const UPGRADED_MAX: usize = 40;
 const PACKAGE_CHARS_MAX: usize = 80;
-/// The most folders of other systems that are named, and the bytes of each as JSON. Any other is a gap.
+/// The most places that are named as left out, and the bytes of each as JSON. Any other is a gap.
 const NOT_SEARCHED_MAX: usize = 64;
 const FOLDER_BYTES_MAX: usize = 128;
+
+/// A host that has answered.
+#[derive(Clone, Debug, Default)]
+pub struct Host {
+    pub id: String,
+    /// Hosts with the same text are compared.
+    pub kind: String,
+    /// The value of [`BUILD_FOLDERS_LABEL`].
+    pub build_folders: String,
+}
 
 /// The judgement of one run.
 #[derive(Default)]
@@ -40,16 +63,35 @@ pub struct Judge {
     since_baseline: bool,
     kinds: BTreeMap<String, Census>,
     groups: Vec<Vec<Finding>>,
+    hosts: Hosts,
+    summary: Summary,
     is_cut: bool,
     checked: u64,
     with_baseline: u64,
     with_peers: u64,
     accepted: u64,
     upgraded: BTreeSet<String>,
-    /// How many hosts have each folder.
-    not_searched: BTreeMap<String, u64>,
+    /// How many hosts have each place.
+    left_out: BTreeMap<(LeftOut, String), u64>,
     gaps: BTreeMap<String, Vec<HostGap>>,
     gaps_total: u64,
+}
+
+/// Why a place is named although it is no gap.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+enum LeftOut {
+    OtherSystem,
+    NotWatched,
+    BuildFolder,
+}
+
+/// The matches of one host, by what becomes of them.
+#[derive(Default)]
+struct Sorted {
+    /// Signs, changes, and what may turn out to be related to a sign.
+    findings: Vec<Finding>,
+    /// The digests of the team's own things that wait to be accepted, each with whether it came with a deployment.
+    waiting: BTreeMap<String, bool>,
 }
 
 impl Judge {
@@ -63,13 +105,19 @@ impl Judge {
     }
 
     /// Counts a host among those of its kind.
-    pub fn count(&mut self, kind: &str, inventory: &Inventory) {
-        self.kinds.entry(kind.to_owned()).or_default().add(inventory);
+    pub fn count(&mut self, host: &Host, inventory: &Inventory) {
+        let has_baseline = self.baseline.has_host(&host.id);
+        let is_new = |found: &Match| has_baseline && !self.baseline.has(&host.id, &found.digest);
+        self.kinds
+            .entry(host.kind.clone())
+            .or_default()
+            .add(inventory, is_new);
     }
 
     /// Notes something that was not checked.
     pub fn add_gap(&mut self, host: &str, place: &str, code: &str) {
         self.gaps_total += 1;
+        self.hosts.add_gap(host);
         let gaps = self.gaps.entry(host.to_owned()).or_default();
         if gaps.len() < HOST_GAPS_MAX {
             gaps.push(HostGap {
@@ -81,43 +129,34 @@ impl Judge {
     }
 
     /// Judges a host that was counted. Returns its findings.
-    pub fn judge(&mut self, host: &str, kind: &str, inventory: Inventory) -> Vec<Finding> {
+    pub fn judge(&mut self, host: &Host, mut inventory: Inventory) -> Vec<Finding> {
         self.checked += 1;
-        self.with_peers += u64::from(self.kinds[kind].hosts >= PEERS_MIN);
-        if self.baseline.has_host(host) {
+        self.with_peers += u64::from(self.kinds[&host.kind].hosts >= PEERS_MIN);
+        if self.baseline.has_host(&host.id) {
             self.with_baseline += 1;
         } else if self.since_baseline {
-            self.add_gap(host, "", "no_baseline");
+            self.add_gap(&host.id, "", "no_baseline");
         }
-        for place in inventory.not_searched {
-            let has_room =
-                self.not_searched.len() < NOT_SEARCHED_MAX || self.not_searched.contains_key(&place);
-            match has_room && json!(place).to_string().len() <= FOLDER_BYTES_MAX {
-                true => *self.not_searched.entry(place).or_default() += 1,
-                false => self.add_gap(host, &place, "unsupported"),
-            }
+        self.name_left_out(host, &inventory);
+        let mut sorted = Sorted::default();
+        for found in std::mem::take(&mut inventory.matches) {
+            let is_inventory = inventory.inventory_checks.contains(&found.check);
+            self.weigh(host, found, is_inventory, &mut sorted);
         }
-        let findings = inventory
-            .matches
-            .into_iter()
-            .filter_map(|found| self.weigh(host, kind, found));
-        let mut findings = groups::of(findings.collect()).concat();
-        let (all, mut bytes) = (findings.len(), 0);
-        // No coordinator has checked the content of evidence, and one wrong text would fail the whole output.
-        let action = catalogue::find(CHECK).expect("the catalogue declares it");
-        findings.retain(|finding| {
-            let output = json!({"findings": [finding.r#match], "rows": 0, "gaps": [], "truncated": false});
-            bytes += output.to_string().len();
-            bytes <= HOST_BYTES_MAX && action.check_output(&output).is_empty()
-        });
-        if findings.len() < all {
-            self.add_gap(
-                host,
-                &format!("{} further findings", all - findings.len()),
-                "not_listed",
-            );
+        let applications = &inventory.applications;
+        let (mut groups, others) = groups::of(sorted.findings, applications);
+        let (unrelated, changes): (Vec<_>, Vec<_>) = others.into_iter().partition(is_related);
+        for deployed in [true, false] {
+            let items = unrelated.iter().map(|other| &other.r#match);
+            let items = items.filter(|found| sorted.waiting.get(&found.digest) == Some(&deployed));
+            self.summary.add(items, applications, deployed);
         }
-        self.groups.extend(grouped(&findings).map(<[Finding]>::to_vec));
+        groups.extend(changes::group(changes, applications));
+        groups.sort_by_key(|group| groups::rank(&group[0]));
+        self.drop_unfit(&host.id, &mut groups);
+        self.hosts.add(&host.id, &groups);
+        let findings = groups.concat();
+        self.groups.extend(groups);
         if self.groups.iter().map(Vec::len).sum::<usize>() > 2 * LISTING_LENGTH_MAX as usize {
             self.keep_gravest();
         }
@@ -129,11 +168,14 @@ impl Judge {
         self.keep_gravest();
         let mut gaps = Vec::from_iter(self.gaps.into_values().flatten());
         gaps.sort_by_key(|gap| !gap.place.is_empty());
-        let mut bytes = 0;
-        gaps.retain(|gap| {
-            bytes += gap.to_json().to_string().len();
-            bytes <= GAPS_BYTES_MAX
-        });
+        let left_out = |wanted: LeftOut| {
+            let places = self.left_out.iter().filter(|((why, _), _)| *why == wanted);
+            Vec::from_iter(places.map(|((_, place), hosts)| NotSearched {
+                place: place.clone(),
+                hosts: *hosts,
+            }))
+        };
+        let inventory = self.summary.ranked();
         Judged {
             verdict: match self.groups.is_empty() {
                 false => Verdict::Found,
@@ -142,38 +184,89 @@ impl Judge {
             },
             findings: self.groups.into_iter().flatten().collect(),
             whole_list: None,
+            hosts: Some(first_bytes(self.hosts.ranked(), LIST_BYTES_MAX)),
+            inventory_total: Some(inventory.len() as u64),
+            inventory: Some(first_bytes(inventory, LIST_BYTES_MAX)),
             checked: self.checked,
             with_baseline: self.with_baseline,
             with_peers: self.with_peers,
             accepted: self.accepted,
             upgraded: self.upgraded.into_iter().collect(),
             raised,
-            not_searched: self
-                .not_searched
-                .into_iter()
-                .map(|(place, hosts)| NotSearched { place, hosts })
-                .collect(),
-            gaps,
+            not_searched: left_out(LeftOut::OtherSystem),
+            not_watched: Some(left_out(LeftOut::NotWatched)),
+            build_folders: Some(left_out(LeftOut::BuildFolder)),
+            gaps: first_bytes(gaps, GAPS_BYTES_MAX),
             gaps_total: self.gaps_total,
             truncated: self.is_cut,
         }
     }
 
-    /// None: the match is no finding, and belongs to none.
-    fn weigh(&mut self, host: &str, kind: &str, found: Match) -> Option<Finding> {
-        let is_accepted = self.baseline.has(host, &found.digest);
-        if is_accepted && (self.since_baseline || found.only_if.is_some() || found.severity < Severity::High)
-        {
-            self.accepted += u64::from(found.only_if.is_none());
-            return None;
+    fn name_left_out(&mut self, host: &Host, inventory: &Inventory) {
+        let places = (inventory.not_searched.iter()).map(|place| (LeftOut::OtherSystem, place.as_str()));
+        let places = places
+            .chain((inventory.not_watched.iter()).map(|place| (LeftOut::NotWatched, place.as_str())))
+            .chain(host.build_folders().map(|place| (LeftOut::BuildFolder, place)));
+        for (why, place) in places {
+            let key = (why, place.to_owned());
+            let has_room = self.left_out.len() < NOT_SEARCHED_MAX || self.left_out.contains_key(&key);
+            match has_room && json!(place).to_string().len() <= FOLDER_BYTES_MAX {
+                true => *self.left_out.entry(key).or_default() += 1,
+                false => self.add_gap(&host.id, place, "unsupported"),
+            }
         }
-        let is_upgrade = !is_accepted && self.note_upgrade(host, &found);
+    }
+
+    /// Turns the findings that are malformed or too many into a gap.
+    fn drop_unfit(&mut self, host: &str, groups: &mut Vec<Vec<Finding>>) {
+        let (mut dropped, mut bytes) = (0, 0);
+        // No coordinator has checked the content of evidence, and one wrong text would fail the whole output.
+        let action = catalogue::find(CHECK).expect("the catalogue declares it");
+        let mut fits = |finding: &Finding| {
+            let mut found = finding.r#match.clone();
+            found
+                .remedies
+                .extend(finding.if_hostile.iter().flatten().cloned());
+            let output = json!({"findings": [found], "rows": 0, "gaps": [], "truncated": false});
+            bytes += output.to_string().len();
+            let fits = bytes <= HOST_BYTES_MAX && action.check_output(&output).is_empty();
+            dropped += usize::from(!fits);
+            fits
+        };
+        groups.iter_mut().for_each(|group| group.retain(&mut fits));
+        groups.retain(|group| !group.is_empty());
+        if dropped > 0 {
+            self.add_gap(host, &format!("{dropped} further findings"), "not_listed");
+        }
+    }
+
+    /// Decides whether a match is a sign, a change, an item that waits to be accepted, or nothing.
+    fn weigh(&mut self, host: &Host, mut found: Match, is_inventory: bool, sorted: &mut Sorted) {
+        let is_accepted = self.baseline.has(&host.id, &found.digest);
+        let is_high = found.severity == Severity::High && !is_inventory;
+        let is_expected = !is_high && host.builds_there(&found);
+        let is_listed = found.only_if.is_none();
+        if is_inventory || is_expected {
+            found
+                .only_if
+                .get_or_insert_with(|| vec![Signal::Rare, Signal::New, Signal::Related]);
+        }
+        let is_left_behind = is_accepted
+            && found.only_if.is_some()
+            && !is_expected
+            && self.kinds[&host.kind].has_changed_everywhere(&found)
+            && self.kinds[&host.kind].is_rare(&found, false);
+        if is_accepted && !is_left_behind && (self.since_baseline || !is_listed || !is_high) {
+            self.accepted += u64::from(is_listed);
+            return;
+        }
+        let is_upgrade = !is_accepted && self.note_upgrade(&host.id, &found);
         // A check that is younger than the baseline cannot tell what is new.
         let is_new = !is_accepted
             && !is_upgrade
-            && self.baseline.has(host, &check_digest(&found.check))
-            && own_version(&found).is_none_or(|version| self.baseline.has(host, &version));
-        let census = &self.kinds[kind];
+            && self.baseline.has(&host.id, &check_digest(&found.check))
+            && own_version(&found).is_none_or(|version| self.baseline.has(&host.id, &version));
+        let census = &self.kinds[&host.kind];
         let is_rare = census.is_rare(&found, is_upgrade);
         let is_foreign = matches!(
             found.provenance.as_deref(),
@@ -183,7 +276,7 @@ impl Judge {
             (Signal::Provenance, is_foreign),
             (Signal::Rare, is_rare),
             (Signal::New, is_new),
-            (Signal::Accepted, is_accepted),
+            (Signal::Accepted, is_accepted && !is_left_behind),
         ];
         let mut signals = Vec::from_iter(
             signals
@@ -192,22 +285,39 @@ impl Judge {
         );
         let severity = match &found.only_if {
             None if is_rare || is_new => found.severity.max(Severity::Medium),
-            Some(needed) if !needed.iter().any(|signal| signals.contains(signal)) => {
-                signals.push(needed.contains(&Signal::Related).then_some(Signal::Related)?);
-                Severity::Low
+            None => found.severity,
+            Some(needed) => {
+                let stands_out = needed.iter().any(|signal| signals.contains(signal));
+                let is_deployed = stands_out && is_new && !is_high && census.is_deployed(&found);
+                if stands_out && !is_deployed && !is_expected {
+                    if is_high {
+                        Severity::High
+                    } else {
+                        found.severity.min(Severity::Medium)
+                    }
+                } else {
+                    let waits = is_deployed || ((is_inventory || is_listed) && !is_upgrade);
+                    if waits {
+                        sorted.waiting.insert(found.digest.clone(), is_deployed);
+                    } else if !needed.contains(&Signal::Related) {
+                        return;
+                    }
+                    signals.push(Signal::Related);
+                    Severity::Low
+                }
             }
-            _ => found.severity,
         };
-        Some(Finding {
-            host: host.to_owned(),
+        sorted.findings.push(Finding {
+            host: host.id.clone(),
             severity,
-            id: finding_id(host, &found),
+            id: finding_id(&host.id, &found),
             group: String::new(),
             signals,
             hosts: census.count(&found.digest),
             peers: census.hosts,
             r#match: found,
-        })
+            if_hostile: None,
+        });
     }
 
     /// Whether the match's package had another version in the baseline. That a package owns a file excuses nothing:
@@ -237,13 +347,36 @@ impl Judge {
     }
 }
 
+impl Host {
+    fn build_folders(&self) -> impl Iterator<Item = &str> {
+        let folders = self.build_folders.split(':').map(str::trim);
+        folders.filter(|folder| folder.starts_with('/'))
+    }
+
+    /// Whether a match is a file in one of its folders for builds and releases, or a process of such a file.
+    fn builds_there(&self, found: &Match) -> bool {
+        let is_inside = |path: &str| self.build_folders().any(|folder| covers(folder, path.as_bytes()));
+        file_of(found).map_or_else(|| linked_files(found).any(is_inside), is_inside)
+    }
+}
+
+/// The first entries whose JSON has at most so many bytes.
+fn first_bytes<T: Json>(entries: Vec<T>, bytes_max: usize) -> Vec<T> {
+    let mut bytes = 0;
+    let fits = |entry: &T| {
+        bytes += entry.to_json().to_string().len();
+        bytes <= bytes_max
+    };
+    entries.into_iter().take_while(fits).collect()
+}
+
 /// The digest of a package's version, if the match is that package's content. Only equal versions must be equal.
 fn own_version(found: &Match) -> Option<String> {
     let [_, version] = package_digests(found.package.as_deref().filter(|_| found.table == "packages")?);
     Some(version)
 }
 
-/// The findings of a result, implant by implant.
+/// The findings of a result, implant by implant. The changes of a host are one such group.
 pub fn grouped(findings: &[Finding]) -> impl Iterator<Item = &[Finding]> {
     findings.chunk_by(|one, other| one.group == other.group)
 }

@@ -4,11 +4,81 @@ use serde_json::Value;
 
 use super::*;
 use crate::alerts::Raised;
-use crate::{Check, library, remedy};
+use crate::{Check, remedy};
 
-static CHECKS: LazyLock<Vec<Check>> = LazyLock::new(library::all);
+/// Checks of each class. The judge never sees their conditions.
+static CHECKS: LazyLock<Vec<Check>> = LazyLock::new(|| {
+    const LINE: &str = "identity: [path, text]";
+    let all = [
+        ("second-root", "high", "accounts", "remove: true"),
+        ("unowned-setuid", "high", "files", "remove: true"),
+        ("odd-file", "medium", "files", ""),
+        (
+            "starts-download",
+            "high",
+            "startup",
+            &format!("remove: true, {LINE}"),
+        ),
+        (
+            "injected-library",
+            "medium",
+            "processes",
+            "identity: [foreign_libraries]",
+        ),
+        (
+            "rewritten-package",
+            "high",
+            "packages",
+            "only_if: [rare, new], identity: [name, sha256]",
+        ),
+        (
+            "startup-line",
+            "medium",
+            "startup",
+            &format!("inventory: true, remove: true, {LINE}"),
+        ),
+        (
+            "unowned-service",
+            "medium",
+            "startup",
+            "inventory: true, remove: true",
+        ),
+        (
+            "other-program",
+            "medium",
+            "files",
+            "inventory: true, only_if: [rare, new, related], remove: true",
+        ),
+        ("other-startup-file", "medium", "startup", "only_if: [rare, new]"),
+        (
+            "other-listener",
+            "medium",
+            "sockets",
+            "only_if: [rare, new, related], remove: true",
+        ),
+        (
+            "other-process",
+            "medium",
+            "processes",
+            "only_if: [rare, new, related], remove: true",
+        ),
+    ];
+    let check = |(name, severity, table, more): &(&str, &str, &str, &str)| {
+        let column = if matches!(*table, "processes" | "sockets") {
+            "exe"
+        } else {
+            "path"
+        };
+        let text = format!(
+            "{{check: {name}, title: T, severity: {severity}, technique: T1036, why: W, table: {table},
+              where: {column} == 'a', fires: {{{column}: a}}, passes: {{{column}: b}}, {more}}}"
+        );
+        Check::parse(&text).unwrap()
+    };
+    all.iter().map(check).collect()
+});
 
-/// The inventory of a host with these rows, each for a check of the library.
+/// The inventory of a host with these rows, each for a check.
 fn host(rows: &[(&str, Value)]) -> Inventory {
     let describe = |(name, row): &(&str, Value)| {
         CHECKS
@@ -22,6 +92,10 @@ fn host(rows: &[(&str, Value)]) -> Inventory {
         checks: CHECKS.iter().map(|check| check.name().to_owned()).collect(),
         packages: matches.iter().filter_map(|found| found.package.clone()).collect(),
         matches,
+        inventory_checks: (CHECKS.iter().filter(|check| check.lists_inventory()))
+            .map(|check| check.name().to_owned())
+            .collect(),
+        applications: ["/opt/shop".to_owned()].into(),
         ..Inventory::default()
     }
 }
@@ -50,13 +124,18 @@ fn judge(accepted: &[Inventory], now: &[Inventory], since_baseline: bool) -> Jud
         Baseline::read(baseline.to_text().as_bytes()).unwrap(),
         since_baseline,
     );
-    for inventory in now {
-        judge.count("web", inventory);
+    let about = |at: usize| Host {
+        id: format!("h{at}"),
+        build_folders: "/srv/builds".to_owned(),
+        ..Host::default()
+    };
+    for (at, inventory) in now.iter().enumerate() {
+        judge.count(&about(at), inventory);
     }
     for (at, inventory) in now.iter().enumerate() {
         let mut packed = Vec::new();
         inventory.write(&mut packed).unwrap();
-        judge.judge(&format!("h{at}"), "web", Inventory::read(&packed).unwrap());
+        judge.judge(&about(at), Inventory::read(&packed).unwrap());
     }
     let judged = judge.finish(0);
     assert_eq!(
@@ -66,6 +145,36 @@ fn judge(accepted: &[Inventory], now: &[Inventory], since_baseline: bool) -> Jud
         [""; 0]
     );
     judged
+}
+
+fn file(check: &'static str, path: &str, content: &str) -> (&'static str, Value) {
+    (
+        check,
+        json!({"path": path, "sha256": content.repeat(64), "provenance": "unowned"}),
+    )
+}
+
+/// A line of a file that starts `program`.
+fn line(check: &'static str, kind: &str, path: &str, text: &str, program: &str) -> (&'static str, Value) {
+    let (name, sha256) = (path.rsplit('/').next(), "a".repeat(64));
+    let row = json!({
+        "kind": kind, "path": path, "name": name, "line": text.len(), "text": text, "foreign_program": program,
+        "sha256": sha256, "per_user": kind.starts_with("systemd").then_some(false),
+    });
+    (check, row)
+}
+
+/// The printed actions, in short.
+fn advice(judged: &Judged) -> Vec<String> {
+    let remedies = grouped(&judged.findings).flat_map(remedy::of_group);
+    remedies.map(|one| remedy::words(one, str::to_owned)).collect()
+}
+
+fn ranking(judged: &Judged) -> Vec<String> {
+    let hosts = judged.hosts.iter().flatten();
+    hosts
+        .map(|one| format!("{} {}", one.host, one.verdict.as_str()))
+        .collect()
 }
 
 fn lines(judged: &Judged) -> Vec<String> {
@@ -176,55 +285,234 @@ fn baseline_is_replaced_host_by_host() {
 }
 
 #[test]
-fn group_has_the_line_the_file_the_process_and_the_socket() {
-    let process = json!({"exe": "/opt/x", "pid": 7, "start_ticks": 9});
-    let inventory = host(&[
-        ("other-listener", process.clone()),
-        ("other-process", process),
-        (
-            "other-program",
-            json!({"path": "/opt/x", "sha256": "a".repeat(64)}),
-        ),
-        ("other-program", json!({"path": "/opt/unrelated"})),
-        (
-            "cron-job",
-            json!({"kind": "cron", "path": "/etc/crontab", "text": "x", "foreign_program": "/opt/x"}),
-        ),
-    ]);
-    let findings = judge(&[], &[inventory], false).findings;
-    assert_eq!(Vec::from_iter(grouped(&findings).map(<[Finding]>::len)), [4]);
-    assert_eq!(findings[0].r#match.check, "cron-job");
-    let actions = remedy::of_group(&findings)
-        .into_iter()
-        .map(|remedy| remedy.action.as_str());
+fn inventory_is_summarised_and_is_no_finding() {
+    let unit = line(
+        "unowned-service",
+        "systemd_unit",
+        "/etc/shop.service",
+        "ExecStart=a",
+        "/opt/shop/a",
+    );
+    let rows = [
+        unit,
+        file("other-program", "/opt/shop/a", "a"),
+        file("other-program", "/usr/local/bin/b", "b"),
+    ];
+    let judged = judge(&[], &[host(&rows), host(&rows)], false);
     assert_eq!(
-        Vec::from_iter(actions),
-        ["service.disable", "file.quarantine", "process.kill"]
+        (judged.verdict, ranking(&judged)),
+        (
+            Verdict::Clean,
+            vec!["h0 nothing_found".into(), "h1 nothing_found".into()]
+        )
+    );
+    let summary = judged
+        .inventory
+        .iter()
+        .flatten()
+        .map(|one| (one.name.as_str(), one.items, one.hosts));
+    assert_eq!(
+        Vec::from_iter(summary),
+        [("/opt/shop", 2, 2), ("/usr/local", 1, 2)]
     );
 }
 
 #[test]
-fn group_leaves_the_other_lines_of_a_crontab_alone() {
-    let line =
-        |line: u32| json!({"kind": "cron", "path": "/etc/crontab", "line": line, "text": line.to_string()});
+fn changes_of_a_host_are_one_entry_without_commands() {
+    let mut rows =
+        Vec::from_iter((0..300).map(|n| file("other-program", &format!("/var/www/a/2/{n}.php"), "a")));
+    rows.push(line("startup-line", "cron", "/etc/crontab", "a", "/a"));
+    let judged = judge(&[host(&[])], &[host(&rows)], false);
+    assert_eq!(
+        (grouped(&judged.findings).count(), advice(&judged)),
+        (1, Vec::new())
+    );
+    let seen = judged
+        .findings
+        .iter()
+        .map(|one| (one.r#match.place.as_str(), one.if_hostile.is_some()));
+    assert_eq!(
+        BTreeSet::from_iter(seen),
+        [("/etc/crontab:1", true), ("/var/www/a/2", false)].into()
+    );
+    assert_eq!(ranking(&judged), ["h0 suspicious"]);
+}
+
+#[test]
+fn deployment_is_no_finding_but_a_host_that_differs_from_it_is() {
+    let with = |content| host(&[file("other-program", "/opt/shop/a", content)]);
+    let after = |last| {
+        judge(
+            &vec![with("a"); 6],
+            &[vec![with("b"); 5], vec![with(last)]].concat(),
+            false,
+        )
+    };
+    let deployed = after("b");
+    assert_eq!(deployed.verdict, Verdict::Clean);
+    assert_eq!(
+        Vec::from_iter(
+            deployed
+                .inventory
+                .iter()
+                .flatten()
+                .map(|one| (one.deployed, one.hosts))
+        ),
+        [(true, 6)]
+    );
+    assert_eq!(lines(&after("c")), ["h5 [Provenance, Rare, New] 1/6"]);
+    assert_eq!(lines(&after("a")), ["h5 [Provenance, Rare] 1/6"]);
+    // An intruder may well have reached both hosts of a pair.
+    assert_eq!(
+        judge(&vec![with("a"); 2], &vec![with("b"); 2], false).verdict,
+        Verdict::Found
+    );
+}
+
+#[test]
+fn host_with_something_of_its_own_ranks_before_what_all_share() {
+    let shared = file("odd-file", "/etc/a", "a");
+    let mut fleet = vec![host(std::slice::from_ref(&shared)); 6];
+    fleet[3] = host(&[shared.clone(), file("other-program", "/var/www/a.php", "a")]);
+    fleet[4] = host(&[shared, file("unowned-setuid", "/tmp/a", "a")]);
+    let judged = judge(&[], &fleet, false);
+    assert_eq!(
+        ranking(&judged)[..3],
+        ["h4 compromised", "h3 suspicious", "h0 suspicious"]
+    );
+    let places = judged.findings.iter().map(|one| one.r#match.place.as_str());
+    assert_eq!(
+        Vec::from_iter(places)[..3],
+        ["/tmp/a", "/var/www/a.php", "/etc/a"]
+    );
+}
+
+#[test]
+fn only_a_high_sign_counts_in_a_folder_for_builds() {
+    let rows = [("other-program", "a"), ("odd-file", "b"), ("unowned-setuid", "c")];
+    let rows = rows.map(|(check, name)| file(check, &format!("/srv/builds/7/{name}"), "a"));
+    let judged = judge(&[host(&[])], &[host(&rows)], false);
+    assert_eq!(
+        Vec::from_iter(judged.findings.iter().map(|one| &one.r#match.place)),
+        ["/srv/builds/7/c"]
+    );
+    assert_eq!(judged.build_folders.unwrap()[0].place, "/srv/builds");
+}
+
+#[test]
+fn removal_has_the_line_the_file_and_the_process() {
+    let process = json!({"exe": "/usr/x", "pid": 7, "start_ticks": 9});
     let inventory = host(&[
-        ("cron-job", line(1)),
-        ("starts-download", line(2)),
-        (
-            "other-package-change",
-            json!({"path": "/etc/crontab", "package_name": "cron"}),
+        ("other-listener", process.clone()),
+        ("other-process", process),
+        file("other-program", "/usr/x", "a"),
+        file("other-program", "/usr/unrelated", "a"),
+        line("starts-download", "cron", "/etc/crontab", "x", "/usr/x"),
+        line(
+            "startup-line",
+            "cron",
+            "/etc/crontab",
+            "the team's",
+            "/usr/unrelated",
         ),
     ]);
-    let findings = judge(&[host(&[])], &[inventory], false).findings;
-    let texts = grouped(&findings).map(|group| {
-        assert_eq!(crate::on_host::of_group(group), [""; 0]);
-        Vec::from_iter(
-            remedy::of_group(group)
-                .into_iter()
-                .filter_map(|one| one.text.as_deref()),
+    let judged = judge(&[], &[inventory], false);
+    assert_eq!(
+        Vec::from_iter(grouped(&judged.findings).map(<[Finding]>::len)),
+        [4]
+    );
+    assert_eq!(
+        advice(&judged),
+        [
+            "Take the line out of /etc/crontab",
+            "Quarantine /usr/x",
+            "End process 7"
+        ]
+    );
+}
+
+#[test]
+fn removal_takes_a_reference_before_its_object_and_leaves_the_file_of_that_reference() {
+    for (kind, path, text) in [
+        ("pam", "/etc/pam.d/common-session", "session required x.so"),
+        ("systemd_unit", "/etc/shop.service", "ExecStartPre=/usr/x.so"),
+    ] {
+        let reference = |check| line(check, kind, path, text, "/usr/x.so");
+        let rows = [
+            file("unowned-setuid", "/usr/x.so", "a"),
+            reference("unowned-service"),
+            reference("startup-line"),
+        ];
+        let expected = [
+            format!("Take the line out of {path}"),
+            "Quarantine /usr/x.so".to_owned(),
+        ];
+        assert_eq!(advice(&judge(&[], &[host(&rows)], false)), expected);
+    }
+}
+
+#[test]
+fn removal_does_not_spread_to_what_the_team_may_own() {
+    let unit = |program| {
+        line(
+            "unowned-service",
+            "systemd_unit",
+            "/etc/shop.service",
+            "ExecStart=a",
+            program,
         )
-    });
-    assert_eq!(Vec::from_iter(texts), [["2"], ["1"]]);
+    };
+    for program in [
+        "/opt/shop/serve",
+        "/usr/local/bin/python3.13",
+        "/usr/local/bin/exporter",
+    ] {
+        let sign = line("starts-download", "cron", "/etc/crontab", "x", program);
+        let rows = [sign, unit(program), file("other-program", program, "a")];
+        assert_eq!(
+            advice(&judge(&[], &[host(&rows)], false)),
+            ["Take the line out of /etc/crontab"],
+            "{program}"
+        );
+    }
+    let loader = json!({"pid": 7, "start_ticks": 9, "exe": "/usr/a", "foreign_libraries": ["/usr/x.so", "/usr/own.so"]});
+    let rows = [
+        line(
+            "starts-download",
+            "preload",
+            "/etc/ld.so.preload",
+            "/usr/x.so",
+            "/usr/x.so",
+        ),
+        ("injected-library", loader),
+        unit("/usr/a"),
+        file("other-program", "/usr/a", "a"),
+        file("other-program", "/usr/x.so", "a"),
+        file("other-program", "/usr/own.so", "a"),
+    ];
+    let judged = judge(&[], &[host(&rows)], false);
+    assert_eq!(
+        advice(&judged),
+        ["Take the line out of /etc/ld.so.preload", "Quarantine /usr/x.so"]
+    );
+    assert_eq!(
+        judged
+            .findings
+            .iter()
+            .filter(|one| one.if_hostile.is_some())
+            .count(),
+        3
+    );
+}
+
+#[test]
+fn sign_without_a_remedy_gets_none_from_the_inventory() {
+    let rows = [
+        file("odd-file", "/usr/a", "a"),
+        file("other-program", "/usr/a", "a"),
+    ];
+    let judged = judge(&[host(&[])], &[host(&rows)], false);
+    assert_eq!((judged.findings.len(), advice(&judged)), (1, Vec::new()));
 }
 
 #[test]
@@ -272,21 +560,21 @@ fn other_systems_are_named_or_are_gaps() {
     assert_eq!(Vec::from_iter(named), [("/0/overlay2", 2), ("/1/overlay2", 1)]);
     assert_eq!(judged.verdict, Verdict::Clean);
 
-    let judged = judge(&[], &[with_folders(NOT_SEARCHED_MAX + 1)], false);
+    // The folder for builds is named too.
+    let judged = judge(&[], &[with_folders(NOT_SEARCHED_MAX)], false);
     assert_eq!((judged.verdict, judged.gaps_total), (Verdict::Incomplete, 1));
 }
 
 #[test]
 fn remedies_disable_a_socket_before_its_service() {
-    let rows = ["a.service", "a.socket"].map(|name| {
-        (
-            "unowned-service",
-            json!({"kind": "systemd_unit", "path": format!("/etc/{name}"), "name": name, "per_user": false}),
-        )
-    });
-    let judged = judge(&[], &[host(&rows)], false);
-    let units = remedy::of_group(&judged.findings)
-        .into_iter()
-        .filter_map(|remedy| remedy.unit.as_deref());
-    assert_eq!(Vec::from_iter(units), ["a.socket", "a.service"]);
+    let unit = |check, name| line(check, "systemd_unit", &format!("/etc/{name}"), "ExecStart=a", "");
+    let judged = judge(
+        &[],
+        &[host(&[
+            unit("starts-download", "a.service"),
+            unit("unowned-service", "a.socket"),
+        ])],
+        false,
+    );
+    assert_eq!(advice(&judged)[..2], ["Disable a.socket", "Disable a.service"]);
 }

@@ -1,10 +1,16 @@
 //! The actions that remove what a row is about.
 
+mod choice;
+mod line;
+
 use approval::secrets::covers;
 use catalogue::Json;
 use catalogue::findings::{Finding, Match, Remedy, Removal};
-use catalogue::removal::{COMMAND_FILES, SETTING_FILES, Trait};
+use catalogue::removal::{COMMAND_FILES, Trait};
 use serde_json::{Map, Value, json};
+
+pub(crate) use self::choice::Row;
+pub use self::line::Excerpt;
 
 /// Files that often belong to no package, and without which a host does not boot or lets nobody in.
 const VITAL: &[&str] = &[
@@ -51,8 +57,6 @@ const PROTECTED: &[&str] = &[
     "/etc/nsswitch.conf",
     "/etc/passwd",
 ];
-/// systemd deletes these files when their unit is disabled. It leaves the file of a transient unit.
-const GENERATED: &[&str] = &["/run/systemd/generator*"];
 /// Where packages put what runs.
 const PACKAGES_PLACES: &[&str] = &[
     "/bin",
@@ -67,101 +71,7 @@ const PACKAGES_PLACES: &[&str] = &[
 
 /// The actions for a row. Empty: none is safe, or the row lacks a cell that makes it exact.
 pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
-    let remedy = |action: Removal, fields: &[(&str, &str)]| {
-        let mut remedy = json!({"action": action, "path_base64": row["path_base64"]});
-        remedy["secrets"] = (row["secret"] == true).then_some(true).into();
-        for (field, column) in fields {
-            remedy[field] = row.get(column).filter(|cell| !cell.is_null())?.clone();
-        }
-        Remedy::from_json(&remedy).ok()
-    };
-    let path = row["path"].as_str().unwrap_or_default().as_bytes();
-    let is_among = |patterns: &[&str]| patterns.iter().any(|pattern| covers(pattern, path));
-    let is_shared = is_shared(row);
-    let quarantine = || {
-        let content = if row["target"].is_string() {
-            "target"
-        } else {
-            "sha256"
-        };
-        remedy(Removal::Quarantine, &[("path", "path"), (content, content)]).filter(|_| !is_shared)
-    };
-    let disable_unit = || remedy(Removal::DisableService, &[("unit", "name")]);
-    let text = spare_text(row).filter(|_| is_among(COMMAND_FILES) || is_among(SETTING_FILES));
-    let line = || {
-        let remedy = remedy(Removal::DisableService, &[("path", "path")]);
-        vec![remedy.map(|remedy| Remedy {
-            text: text.map(str::to_owned),
-            ..remedy
-        })]
-    };
-    let remedies = match (table, row["kind"].as_str().unwrap_or_default()) {
-        ("accounts", "user") if row["username"] != "root" => {
-            vec![remedy(Removal::DisableAccount, &[("user", "username")])]
-        }
-        ("ssh_keys", "key") => vec![remedy(
-            Removal::RemoveKey,
-            &[("user", "user"), ("fingerprint", "fingerprint")],
-        )],
-        ("processes" | "sockets" | "kernel", _) if row["pid"] != 1 && row["kernel_thread"] != true => {
-            vec![remedy(
-                Removal::Kill,
-                &[("pid", "pid"), ("start_ticks", "start_ticks")],
-            )]
-        }
-        ("startup", "cron") | ("accounts", "sudo") | ("network", "host") if text.is_some() => line(),
-        ("startup", _) if is_shared && text.is_some() => line(),
-        ("startup", "systemd_unit" | "systemd_timer") if row["per_user"] == false && can_be_stopped(row) => {
-            vec![disable_unit(), quarantine().filter(|_| !is_among(GENERATED))]
-        }
-        ("startup", "systemd_link") if is_among(GENERATED) && can_be_stopped(row) => {
-            vec![disable_unit()]
-        }
-        ("startup", "windows_service") => {
-            let unit = row["name"].as_str().map(catalogue::removal::unit_of_service);
-            vec![Remedy::from_json(&json!({"action": Removal::DisableService, "unit": unit})).ok()]
-        }
-        // Agents on Windows quarantine nothing.
-        ("startup" | "files", _) if !values::path::has_drive(path) => vec![quarantine()],
-        _ => Vec::new(),
-    };
-    remedies.into_iter().flatten().collect()
-}
-
-/// Whether the row's file must stay, because a package, the host or a server needs the rest of it.
-pub(crate) fn is_shared(row: &Value) -> bool {
-    matches!(row["provenance"].as_str(), Some("packaged" | "modified"))
-        || row["package_name"].is_string()
-        || row["path"].as_str().is_some_and(is_vital)
-        || row["added"].is_boolean()
-        || (row["kind"] == "server_module" && row["target"].is_null())
-}
-
-/// The row's line, or its block of lines, if the file works without it.
-pub(crate) fn spare_text(row: &Value) -> Option<&str> {
-    let (text, block) = (row["text"].as_str()?, row["added_block"].as_str());
-    let is_needed = match row["kind"].as_str() {
-        Some("shell" | "rc" | "sshrc") => block.is_none() && is_part_of_block(text),
-        // A key has an action of its own.
-        Some("bootloader" | "ssh_key") => true,
-        _ => is_needed_by_pam(row),
-    };
-    (!is_needed).then(|| block.unwrap_or(text).trim())
-}
-
-/// Whether a shell's line seems to open, continue or close a command of several lines. Without it, the rest may not parse.
-fn is_part_of_block(line: &str) -> bool {
-    let code = line.split(" #").next().unwrap_or(line).trim_end();
-    let words = Vec::from_iter(code.split([' ', '\t', ';', '&', '(', ')']));
-    let count = |wanted: &[&str]| words.iter().filter(|word| wanted.contains(word)).count();
-    let opened = count(&["if", "case", "for", "while", "until", "{"]);
-    line.starts_with([' ', '\t'])
-        || opened != count(&["fi", "esac", "done", "}"])
-        || (opened == 0 && count(&["then", "else", "elif", "do"]) > 0)
-        || ["\\", "|", "&&", "(", "()", ";;"]
-            .iter()
-            .any(|end| code.ends_with(end))
-        || code.contains("<<")
+    Row::read(table, row).remedies()
 }
 
 /// For a host whose package database is damaged. Its own files then seem to come from no package. The match stays,
@@ -180,51 +90,18 @@ pub fn withhold_from_system(found: &mut Match) {
     }
 }
 
-/// Without one of its ordinary lines, PAM may let in anybody or nobody.
-fn is_needed_by_pam(row: &Value) -> bool {
-    let (module, text) = (
-        row["command"].as_str().unwrap_or_default(),
-        row["text"].as_str().unwrap_or_default(),
-    );
-    let is_extra = ["pam_exec.so", "pam_script.so", "pam_python.so", "/"]
-        .iter()
-        .any(|start| module.starts_with(start));
-    let is_bypass = (module.contains("pam_permit.so") || module.starts_with("pam_succeed_if"))
-        && (text.contains("sufficient") || text.contains("success=done"));
-    row["kind"] == "pam" && row["added"] != true && !is_extra && !is_bypass
+fn is_protected(path: &str) -> bool {
+    PROTECTED.iter().any(|pattern| covers(pattern, path.as_bytes()))
 }
 
-fn can_be_stopped(unit: &Value) -> bool {
-    let name = unit["name"].as_str().and_then(|name| name.rsplit_once('.'));
-    name.is_some_and(|(stem, suffix)| {
-        !stem.ends_with('@') && matches!(suffix, "service" | "timer" | "socket" | "path")
-    })
+/// Whether a remedy takes a line out of a file other than a crontab or a shell's profile.
+pub(crate) fn edits_settings_or_code(remedy: &Remedy) -> bool {
+    let path = remedy.path.as_deref().unwrap_or_default().as_bytes();
+    remedy.text.is_some() && !COMMAND_FILES.iter().any(|pattern| covers(pattern, path))
 }
 
 pub(crate) fn is_vital(path: &str) -> bool {
     VITAL.iter().any(|pattern| covers(pattern, path.as_bytes()))
-}
-
-/// The actions that take these traits from a row's file, as far as it has them.
-pub(crate) fn of_traits(row: &Value, traits: &[Trait]) -> Vec<Remedy> {
-    let path = row["path"].as_str().unwrap_or_default().as_bytes();
-    // The agent could not safely give a privilege back to a file that its owner can change.
-    let is_refused = traits.contains(&Trait::Setuid) && row["uid"].as_u64() > Some(0);
-    if is_refused || PROTECTED.iter().any(|pattern| covers(pattern, path)) {
-        return Vec::new();
-    }
-    let present = row["traits"].as_array().into_iter().flatten();
-    let remedies = present
-        .filter(|name| row["sha256"].is_string() && traits.iter().any(|one| *name == one.as_str()))
-        .map(|only| {
-            json!({
-                "action": Removal::Quarantine, "only": only, "secrets": (row["secret"] == true).then_some(true),
-                "path": row["path"], "path_base64": row["path_base64"], "sha256": row["sha256"],
-            })
-        });
-    remedies
-        .filter_map(|remedy| Remedy::from_json(&remedy).ok())
-        .collect()
 }
 
 /// The remedies of findings about one implant, each once, in the order of use.
@@ -235,13 +112,21 @@ pub fn of_group(group: &[Finding]) -> Vec<&Remedy> {
             all.push(remedy);
         }
     }
-    // A file that loses a line has other lines that should stay, and a new hash.
+    let takes_file = |remedy: &Remedy| remedy.action == Removal::Quarantine && remedy.only.is_none();
+    // A file that loses a line has other lines that should stay, unless the file itself is a sign.
+    let signs = (group.iter().map(|finding| &finding.r#match))
+        .filter(|found| found.table == "files" && found.only_if.is_none());
+    let hostile = Vec::from_iter(
+        signs
+            .flat_map(|found| &found.remedies)
+            .filter(|remedy| takes_file(remedy)),
+    );
+    all.retain(|remedy| remedy.text.is_none() || hostile.iter().all(|file| file.path != remedy.path));
     let edited = Vec::from_iter(
         all.iter()
             .filter(|remedy| remedy.text.is_some())
             .map(|remedy| &remedy.path),
     );
-    let takes_file = |remedy: &Remedy| remedy.action == Removal::Quarantine && remedy.only.is_none();
     all.retain(|remedy| !takes_file(remedy) || !edited.contains(&&remedy.path));
     let taken = Vec::from_iter(
         all.iter()
@@ -276,13 +161,30 @@ pub fn parameters(remedy: &Remedy) -> Map<String, Value> {
     if let (Some(path), Some(bytes)) = (&remedy.path, &remedy.path_base64) {
         with["path"] = json!({"path": path, "path_base64": bytes});
     }
-    let path = remedy.path.as_deref().unwrap_or_default().as_bytes();
-    if remedy.text.is_some() && SETTING_FILES.iter().any(|pattern| covers(pattern, path)) {
+    if edits_settings_or_code(remedy) {
         with["secrets"] = true.into();
     }
     let mut with = with.as_object().cloned().unwrap_or_default();
     with.retain(|key, _| key != "action" && key != "path_base64");
     with
+}
+
+/// A remedy in a few words. `name` shortens what it acts on.
+pub fn words(remedy: &Remedy, name: impl Fn(&str) -> String) -> String {
+    let object = (remedy.path.as_deref())
+        .or(remedy.unit.as_deref())
+        .or(remedy.user.as_deref());
+    let name = name(object.unwrap_or_default());
+    match remedy.action {
+        Removal::RemoveKey => format!("Remove the key of {name}"),
+        Removal::DisableService if remedy.text.is_some() => format!("Take the line out of {name}"),
+        Removal::DisableService | Removal::DisableAccount => format!("Disable {name}"),
+        Removal::Quarantine => match remedy.only {
+            Some(which) => format!("Take {} from {name}", which.as_str()),
+            None => format!("Quarantine {name}"),
+        },
+        Removal::Kill => format!("End process {}", remedy.pid.unwrap_or_default()),
+    }
 }
 
 /// The command that carries out a remedy on a host, quoted for a shell.
@@ -363,7 +265,7 @@ mod tests {
     #[test]
     fn remedy_takes_only_the_traits_that_its_check_names() {
         let row = json!({"path": "/usr/bin/su", "sha256": "a".repeat(64), "traits": ["setuid", "immutable"]});
-        let remedies = of_traits(&row, &[Trait::Immutable, Trait::AppendOnly]);
+        let remedies = Row::read("files", &row).remedies_for(&[Trait::Immutable, Trait::AppendOnly]);
         assert_eq!(
             Vec::from_iter(remedies.iter().map(|remedy| remedy.only)),
             [Some(Trait::Immutable)]
@@ -415,6 +317,31 @@ mod tests {
             row("systemd_link", "generator/b.target.wants"),
             &[disable],
         );
+    }
+
+    #[test]
+    fn remedy_takes_an_added_line_and_leaves_its_file() {
+        for (kind, path, text) in [
+            ("environment", "/etc/shop/shop.env", "LD_PRELOAD=/a.so"),
+            (
+                "systemd_unit",
+                "/etc/systemd/system/shop.service",
+                "ExecStartPre=/tmp/a",
+            ),
+            ("motd", "/etc/update-motd.d/20-company", "/tmp/a"),
+        ] {
+            let row =
+                json!({"kind": kind, "path": path, "text": text, "name": "shop.service", "per_user": false});
+            check(
+                "startup",
+                row,
+                &[&format!(
+                    "service.disable h -- path={path} text={text} secrets=true"
+                )],
+            );
+        }
+        let row = json!({"kind": "systemd_dropin", "path": "/a.conf", "text": "ExecStart=/tmp/a"});
+        check("startup", row, &["file.quarantine h -- path=/a.conf sha256=HASH"]);
     }
 
     #[test]

@@ -80,7 +80,7 @@ async fn current(client: &mut Client) -> Result<Baseline> {
         .map_err(bare_invalid)
 }
 
-async fn download(client: &mut Client, sha256: &str) -> Result<Vec<u8>> {
+pub(super) async fn download(client: &mut Client, sha256: &str) -> Result<Vec<u8>> {
     let mut content = Vec::new();
     let keep = |piece: &[u8]| {
         content.extend_from_slice(piece);

@@ -1,15 +1,16 @@
-//! A check of hosts: its result, and that result in words.
+//! The result of a check of hosts.
 
 pub mod baseline;
+pub mod inventories;
 pub mod regular;
+pub mod words;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Json;
-use catalogue::findings::{Finding, JUDGE, Judged, Severity, Signal, Verdict};
-use checks::judge::{PEERS_MIN, grouped};
+use catalogue::findings::{Finding, JUDGE, Judged, Verdict};
+use checks::judge::grouped;
 use client::view::{Run, Step};
-use client::words::{named, plural};
 use client::{Client, ErrorKind, Result};
 
 use crate::{invalid, output, parameters, refusal, results};
@@ -62,114 +63,58 @@ pub async fn load(client: &mut Client, run: &Run) -> Result<Judged> {
     Ok(judged)
 }
 
-/// The verdict for people. The findings about one implant count as one.
-pub fn sentence(judged: &Judged) -> String {
-    let all = plural(judged.checked as u32, "host");
-    match judged.verdict {
-        Verdict::Clean if judged.not_searched.is_empty() => format!("No findings on {all}."),
-        Verdict::Clean => {
-            format!("No findings on {all}. The files of containers, snaps and snapshots were not searched.")
-        }
-        Verdict::Incomplete => "INCOMPLETE: no findings in what was checked.".to_owned(),
-        Verdict::Found => {
-            let counts = [Severity::High, Severity::Medium, Severity::Low]
-                .into_iter()
-                .filter_map(|severity| {
-                    let firsts = grouped(&judged.findings)
-                        .map(|group| &group[0])
-                        .filter(|first| first.severity == severity);
-                    let hosts = Vec::from_iter(firsts.map(|first| first.host.as_str()));
-                    let (count, hosts) = (hosts.len(), Vec::from_iter(BTreeSet::from_iter(hosts)));
-                    (count > 0).then(|| format!("{count} {} on {}", severity.as_str(), named(&hosts)))
-                });
-            format!(
-                "FOUND in a check of {all}: {}.",
-                Vec::from_iter(counts).join("; ")
-            )
-        }
+/// The groups of findings that say the same about different hosts.
+pub struct Entry<'a> {
+    /// One for each host.
+    pub groups: Vec<&'a [Finding]>,
+}
+
+impl<'a> Entry<'a> {
+    /// Those of its first host.
+    pub fn findings(&self) -> &'a [Finding] {
+        self.groups[0]
+    }
+
+    pub fn hosts(&self) -> Vec<&'a str> {
+        self.groups.iter().map(|group| group[0].host.as_str()).collect()
     }
 }
 
-/// What was left out or could not be compared, a line each.
-pub fn notes(run: &Run, judged: &Judged) -> Vec<String> {
-    let mut by_gap: BTreeMap<_, Vec<&str>> = BTreeMap::new();
-    for gap in &judged.gaps {
-        by_gap.entry((&gap.place, &gap.code)).or_default().push(&gap.host);
+/// The findings of a result in their order, with what hosts share only once.
+pub fn entries(judged: &Judged) -> Vec<Entry<'_>> {
+    let (mut entries, mut known) = (Vec::<Entry<'_>>::new(), BTreeMap::new());
+    for group in grouped(&judged.findings) {
+        let parts = group
+            .iter()
+            .map(|one| (&one.r#match.check, &one.r#match.digest, one.severity));
+        let at = *known.entry(BTreeSet::from_iter(parts)).or_insert(entries.len());
+        match entries.get_mut(at) {
+            Some(entry) => entry.groups.push(group),
+            None => entries.push(Entry { groups: vec![group] }),
+        }
     }
-    let gaps = by_gap
-        .iter()
-        .map(|((place, code), hosts)| match place.is_empty() {
-            true => format!(
-                "Gap on {}: {code}; see `cordon results {} --step {STEP}`",
-                named(hosts),
-                run.id
-            ),
-            false => format!("Gap on {}: {place} ({code})", named(hosts)),
-        });
-    let mut lines = Vec::from_iter(gaps.chain(run.left_out.iter().map(|hosts| format!("Left out: {hosts}"))));
-    lines.extend(judged.not_searched.iter().map(|folder| {
-        let hosts = plural(folder.hosts as u32, "host");
-        format!(
-            "Not searched on {hosts}: {} (files of other systems)",
-            folder.place
-        )
-    }));
-    let mut count = |count: u64, before: &str, noun: &str, after: &str| {
-        lines.extend((count > 0).then(|| format!("{before} {}{after}.", plural(count as u32, noun))));
+    entries
+}
+
+/// Gives their remedies to the doubtful findings whose place has one of these texts. Returns a warning for each text
+/// that fits none.
+pub fn suspect(judged: &mut Judged, texts: &[String]) -> Vec<String> {
+    let fits = |finding: &Finding, text: &String| {
+        finding.if_hostile.is_some() && finding.r#match.place.contains(text)
     };
-    let without = |with: u64| judged.checked.saturating_sub(with);
-    count(
-        judged.gaps_total.saturating_sub(judged.gaps.len() as u64),
-        "And",
-        "further gap",
-        ", which `cordon results` lists",
-    );
-    count(
-        without(judged.with_peers),
-        "Rarity was not judged on",
-        "host",
-        &format!(": it needs {PEERS_MIN} of one kind in the check"),
-    );
-    count(
-        without(judged.with_baseline),
-        "Change was not judged on",
-        "host",
-        " without a baseline",
-    );
-    count(judged.accepted, "The baseline hides", "accepted finding", "");
-    count(judged.raised, "Raised", "alert", "");
-    if !judged.upgraded.is_empty() {
-        lines.push(format!(
-            "Changes that came with upgrades are not listed: {}.",
-            judged.upgraded.join(", ")
-        ));
-    }
-    lines.extend(
-        judged
-            .truncated
-            .then(|| "Only the gravest findings are listed: check fewer hosts.".to_owned()),
-    );
-    lines
-}
-
-/// The signals of a finding in words, and how many hosts have it.
-pub fn signals(finding: &Finding) -> String {
-    let words = finding
-        .signals
+    let unknown = texts
         .iter()
-        .map(|signal| match (signal, finding.r#match.provenance.as_deref()) {
-            (Signal::Provenance, Some("modified")) => "differs from its package",
-            (Signal::Provenance, Some("missing")) => "has no file",
-            (Signal::Provenance, _) => "from no package",
-            (Signal::Rare, _) => "rare",
-            (Signal::New, _) => "new since the baseline",
-            (Signal::Accepted, _) => "in the baseline",
-            (Signal::Related, _) => "related",
-        });
-    let count = format!(
-        "on {} of {} of its kind",
-        finding.hosts,
-        plural(finding.peers as u32, "host")
-    );
-    Vec::from_iter(words.chain([count.as_str()])).join(", ")
+        .filter(|text| !judged.findings.iter().any(|finding| fits(finding, text)));
+    let warnings = unknown
+        .map(|text| format!("no change or related item that Cordon can remove has `{text}` in its place"));
+    let warnings = warnings.collect();
+    for finding in &mut judged.findings {
+        if texts.iter().any(|text| fits(finding, text)) {
+            finding
+                .r#match
+                .remedies
+                .extend(finding.if_hostile.take().into_iter().flatten());
+        }
+    }
+    warnings
 }

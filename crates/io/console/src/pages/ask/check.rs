@@ -1,10 +1,10 @@
 //! A check of hosts: its form, and its findings with the gravest first.
 
-use adhoc::library::Library;
-use adhoc::{check, job::Job};
+use adhoc::check::{self, Entry, words};
+use adhoc::{job::Job, library::Library};
 use axum::extract::State;
-use catalogue::findings::{Finding, JUDGE, Verdict};
-use checks::judge::{grouped, is_related};
+use catalogue::findings::{Finding, HostVerdict, JUDGE, Judged, Verdict};
+use checks::judge::{is_related, is_sign};
 use client::{Client, view::Run};
 use maud::{Markup, html};
 
@@ -20,6 +20,7 @@ use crate::{
 
 /// The most findings of one implant, and the most buttons.
 const PARTS_SHOWN: usize = 20;
+const MORE: &str = "There is more, which the command below prints.";
 
 pub(super) fn form(hosts: &Markup) -> Markup {
     form::post(
@@ -72,11 +73,10 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
         Verdict::Incomplete => Tone::Warn,
         Verdict::Clean => Tone::Good,
     };
-    let groups = Vec::from_iter(grouped(&judged.findings));
-    let listing: ui::Listing<'_, &[Finding]> = ui::Listing {
+    let listing: ui::Listing<'_, Entry<'_>> = ui::Listing {
         path: &link::to("ask", &run.id),
-        text: Some(("host, place or technique", |group| {
-            let words = group.iter().flat_map(|one| {
+        text: Some(("host, place or technique", |entry| {
+            let words = entry.groups.iter().copied().flatten().flat_map(|one| {
                 let found = &one.r#match;
                 [
                     &one.host,
@@ -91,31 +91,80 @@ pub(super) async fn show(client: &mut Client, run: &Run, query: &Params) -> Resu
         })),
         usual: "Rank",
         orders: &[
-            ("Host", |a, b| a[0].host.cmp(&b[0].host)),
-            ("Title", |a, b| a[0].r#match.title.cmp(&b[0].r#match.title)),
+            ("Host", |a, b| a.hosts().cmp(&b.hosts())),
+            ("Title", |a, b| {
+                a.findings()[0].r#match.title.cmp(&b.findings()[0].r#match.title)
+            }),
         ],
     };
     let list = listing.show(
-        groups,
+        check::entries(&judged),
         query,
-        |shown| html! { @for group in shown { (implant(group)) } },
+        |shown| html! { @for entry in shown { (card(entry)) } },
     )?;
     let body = html! {
         (ui::notice(tone, html! {
-            p { strong { (check::sentence(&judged)) } }
-            @for line in check::notes(run, &judged) { p { (ui::short(&line, 400)) } }
+            p { strong { (words::sentence(&judged)) } }
+            @for line in words::notes(Some(run), &judged) { p { (ui::short(&line, 400)) } }
         }))
+        (hosts(&judged))
         (list)
+        (inventory(run, &judged))
         p.muted { "If all is as it should be, make it the baseline:" }
         (ui::command(&ui::shell(["cordon", "check", "--accept", &run.id])))
     };
     Ok(page(body).state(ui::badge(tone, judged.verdict.as_str())))
 }
 
-fn implant(group: &[Finding]) -> Markup {
-    let (first, remedies) = (&group[0], checks::remedy::of_group(group));
+fn hosts(judged: &Judged) -> Markup {
+    let ranked = words::hosts(judged);
     let rows = html! {
-        @for finding in group.iter().take(PARTS_SHOWN) {
+        @for row in &ranked {
+            @let tone = match row.verdict {
+                HostVerdict::Compromised => Tone::Bad,
+                HostVerdict::Suspicious | HostVerdict::Incomplete => Tone::Warn,
+                HostVerdict::NothingFound => Tone::Good,
+            };
+            tr {
+                td.nowrap { (ui::badge(tone, words::verdict(row.verdict))) }
+                td { (ui::few_hosts(row.hosts.iter().copied(), row.hosts.len())) }
+                td.wide.prose { (ui::short(row.reason, 400)) }
+            }
+        }
+    };
+    let body = html! {
+        (ui::table(&["Verdict", "Hosts", "Why"], rows))
+        @if let Some(line) = words::further_hosts(judged) { p.muted { (line) } }
+    };
+    html! { @if !ranked.is_empty() { (ui::card("Hosts", body)) } }
+}
+
+fn inventory(run: &Run, judged: &Judged) -> Markup {
+    let all = judged.inventory.as_deref().unwrap_or_default();
+    html! {
+        @for part in all.chunk_by(|one, other| one.deployed == other.deployed) {
+            (ui::card(words::inventory_heading(part[0].deployed), ui::table(&["Application", "Extent", "For example"], html! {
+                @for one in part {
+                    tr {
+                        td { (ui::short(&one.name, 120)) }
+                        td.nowrap { (words::extent(one)) }
+                        td.wide.mono.long { (ui::short(&one.examples.join(", "), 400)) }
+                    }
+                }
+            })))
+        }
+        @if !all.is_empty() {
+            p.muted { "This command lists every item:" }
+            (ui::command(&ui::shell(["cordon", "check", "--run", &run.id, "--inventory"])))
+        }
+    }
+}
+
+fn card(entry: &Entry<'_>) -> Markup {
+    let (findings, hosts) = (entry.findings(), entry.hosts());
+    let (first, is_implant) = (&findings[0], is_sign(&findings[0]));
+    let rows = html! {
+        @for finding in findings.iter().take(PARTS_SHOWN) {
             @let found = &finding.r#match;
             tr {
                 td.mono.long { (ui::short(&found.place, 200)) div.muted { (ui::short(&found.detail, 400)) } }
@@ -124,19 +173,37 @@ fn implant(group: &[Finding]) -> Markup {
                         (ui::short(&found.title, 200)) " (" (ui::short(&found.technique, 9)) "). " (ui::short(&found.why, 400))
                         @if let Some(advice) = &found.advice { div { (ui::prose(&ui::short(advice, 400))) } }
                     }
-                    div.muted { (check::signals(finding)) }
+                    div.muted { (words::signals(finding)) }
+                    @if let Some(remedies) = &finding.if_hostile {
+                        (ui::folded(html! { "If this is not your team's, remove it on " (finding.host) }, html! {
+                            div.actions { (super::remove::buttons(&finding.host, remedies)) }
+                        }))
+                    }
                 }
             }
         }
     };
-    let commands = checks::on_host::of_group(group);
     let body = html! {
         (ui::table(&["Where", "Why"], rows))
-        div.actions { (super::remove::buttons(&first.host, remedies.iter().copied().take(PARTS_SHOWN))) }
-        @if !commands.is_empty() { p { "To remove it, as root on " (first.host) " (no rollback):" } }
-        @for command in commands.iter().take(PARTS_SHOWN) { (ui::command(&ui::short(command, catalogue::table::TEXT_BYTES_MAX))) }
-        @if group.len().max(remedies.len()).max(commands.len()) > PARTS_SHOWN { p.muted { "There is more, which the command below prints." } }
+        @for group in entry.groups.iter().take(PARTS_SHOWN) { (removal(group, hosts.len() > 1)) }
+        @if findings.len().max(hosts.len()) > PARTS_SHOWN { p.muted { (MORE) } }
     };
-    let aside = html! { (ui::status(first.severity.as_str())) " " (ui::host(&first.host)) };
-    ui::card_with(&ui::short(&first.r#match.title, 120), aside, body)
+    let (title, status) = match is_implant {
+        true => (first.r#match.title.as_str(), first.severity.as_str()),
+        false => ("New or rare on this host", "changed"),
+    };
+    let aside = html! { (ui::status(status)) " " (ui::few_hosts(hosts.iter().copied(), hosts.len())) };
+    ui::card_with(&ui::short(title, 120), aside, body)
+}
+
+fn removal(group: &[Finding], names_host: bool) -> Markup {
+    let (host, remedies) = (&group[0].host, checks::remedy::of_group(group));
+    let commands = checks::on_host::of_group(group);
+    html! {
+        @if names_host && !remedies.is_empty() { p { "On " (host) ":" } }
+        div.actions { (super::remove::buttons(host, remedies.iter().copied().take(PARTS_SHOWN))) }
+        @if !commands.is_empty() { p { "To remove it, as root on " (host) " (no rollback):" } }
+        @for command in commands.iter().take(PARTS_SHOWN) { (ui::command(&ui::short(command, catalogue::table::TEXT_BYTES_MAX))) }
+        @if remedies.len().max(commands.len()) > PARTS_SHOWN { p.muted { (MORE) } }
+    }
 }

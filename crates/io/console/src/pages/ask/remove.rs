@@ -2,10 +2,7 @@
 
 use adhoc::{job::Job, parameters};
 use axum::extract::State;
-use catalogue::{
-    Json,
-    findings::{Remedy, Removal},
-};
+use catalogue::{Json, findings::Remedy};
 use maud::{Markup, html};
 
 use crate::{
@@ -78,23 +75,9 @@ fn label(remedy: &Remedy, all: &[&Remedy]) -> String {
 }
 
 fn words(remedy: &Remedy) -> String {
-    let file = remedy.path.as_deref().and_then(|path| path.rsplit('/').next());
-    let name = ui::short(
-        file.or(remedy.unit.as_deref())
-            .or(remedy.user.as_deref())
-            .unwrap_or_default(),
-        NAME_CHARS_MAX,
-    );
-    match remedy.action {
-        Removal::RemoveKey => format!("Remove the key of {name}"),
-        Removal::DisableService if remedy.text.is_some() => format!("Take the line out of {name}"),
-        Removal::DisableService | Removal::DisableAccount => format!("Disable {name}"),
-        Removal::Quarantine => match remedy.only {
-            Some(which) => format!("Take {} from {name}", which.as_str()),
-            None => format!("Quarantine {name}"),
-        },
-        Removal::Kill => format!("End process {}", remedy.pid.unwrap_or_default()),
-    }
+    checks::remedy::words(remedy, |object| {
+        ui::short(object.rsplit('/').next().unwrap_or(object), NAME_CHARS_MAX)
+    })
 }
 
 #[cfg(test)]

@@ -1,0 +1,245 @@
+//! Whether a file still works without one of its lines. In doubt, it does not.
+
+use std::ops::Range;
+
+use catalogue::table::TEXT_BYTES_MAX;
+use catalogue::table::startup::Startup;
+use regex::bytes::Regex;
+
+/// A file with more hostile lines than this is taken for the intruder's own.
+const LINES_MAX: usize = 8;
+
+/// The lines of a file in which a check's pattern was found.
+#[derive(Debug, Default, PartialEq, Eq)]
+pub struct Excerpt {
+    /// The number and the text of the first of them. None: the file is not text.
+    pub(crate) first: Option<(usize, String)>,
+    /// All of them, if the file works without them. Otherwise none.
+    pub(crate) spare_lines: Vec<String>,
+    /// The file has no other code.
+    pub(crate) is_all_code: bool,
+    /// They are the larger part of the file's code.
+    pub(crate) is_most_code: bool,
+}
+
+impl Excerpt {
+    /// None: the content does not have the pattern.
+    pub fn find(pattern: &Regex, content: &[u8]) -> Option<Excerpt> {
+        let found = Vec::from_iter(pattern.find_iter(content).take(16 * LINES_MAX));
+        found.first()?;
+        if content.contains(&0) {
+            return Some(Excerpt {
+                is_all_code: true,
+                ..Excerpt::default()
+            });
+        }
+        let line_at = |offset: usize| content[..offset].iter().filter(|byte| **byte == b'\n').count();
+        let mut blocks: Vec<Range<usize>> = Vec::new();
+        for one in found {
+            // A pattern such as `^\s*word` also takes the empty lines before the word.
+            let start = one.end() - one.as_bytes().trim_ascii_start().len();
+            let block = line_at(start)..line_at(start + one.as_bytes().trim_ascii().len()) + 1;
+            match blocks.last_mut() {
+                Some(last) if block.start < last.end => last.end = block.end,
+                _ => blocks.push(block),
+            }
+        }
+        let text = String::from_utf8_lossy(content);
+        let lines = Vec::from_iter(text.split('\n'));
+        let texts = Vec::from_iter(
+            blocks
+                .iter()
+                .map(|block| lines[block.clone()].join("\n").trim().to_owned()),
+        );
+        let others = (lines.iter().enumerate())
+            .filter(|(at, line)| is_code(line) && !blocks.iter().any(|block| block.contains(at)));
+        let other_bytes: usize = others.map(|(_, line)| line.len()).sum();
+        let is_shell =
+            lines[0].starts_with("#!") && lines[0].split([' ', '/']).any(|word| word.ends_with("sh"));
+        let are_spare = blocks.len() <= LINES_MAX
+            && blocks.iter().zip(&texts).all(|(block, text)| {
+                text.len() <= TEXT_BYTES_MAX
+                    && is_whole_statement(text)
+                    && !(is_shell && is_part_of_shell_block(text))
+                    && !is_needed_by_neighbours(&lines, block)
+            });
+        Some(Excerpt {
+            first: Some((blocks[0].start + 1, texts[0].clone())),
+            is_all_code: other_bytes == 0,
+            is_most_code: blocks.len() > LINES_MAX
+                || texts.iter().map(String::len).sum::<usize>() >= other_bytes,
+            spare_lines: if are_spare { texts } else { Vec::new() },
+        })
+    }
+}
+
+/// The item's line, or its block of lines, if the file works without it.
+pub(super) fn spare_text(item: &Startup) -> Option<&str> {
+    let text = item.text.as_deref()?;
+    if let Some(block) = &item.added_block {
+        return Some(block.trim());
+    }
+    let is_added = item.added == Some(true);
+    let is_spare = match item.kind {
+        // A key has an action of its own.
+        "bootloader" | "ssh_key" => false,
+        "pam" => is_added || is_extra_in_pam(item, text),
+        // Such a file exists to run this command.
+        "at" | "autostart" | "dbus" | "systemd_link" | "systemd_timer" => is_added,
+        "systemd_unit" | "systemd_dropin" => {
+            is_added || text.split('=').next().map(str::trim) != Some("ExecStart")
+        }
+        // Each line of these files stands by itself.
+        "anacron" | "cron" | "environment" | "incron" | "inetd" | "kernel_module" | "library_path"
+        | "mail" | "modprobe" | "preload" | "ssh_client" | "sshd" | "sudo" | "systemd_config" | "udev" => {
+            true
+        }
+        "git" | "log_hook" | "server_module" | "tool_config" => is_whole_statement(text),
+        "python" => !text.starts_with([' ', '\t']) && is_whole_statement(text),
+        _ => !text.starts_with([' ', '\t']) && !is_part_of_shell_block(text) && has_closed_brackets(text),
+    };
+    is_spare.then(|| text.trim())
+}
+
+/// Without one of its ordinary lines, PAM may let in anybody or nobody.
+fn is_extra_in_pam(item: &Startup, text: &str) -> bool {
+    let module = item.command.as_deref().unwrap_or_default();
+    let runs_other_code = item.foreign_program.is_some()
+        || (["pam_exec.so", "pam_script.so", "pam_python.so", "/"].iter())
+            .any(|start| module.starts_with(start));
+    let is_bypass = (text.contains("pam_permit.so") || text.contains("pam_succeed_if"))
+        && (text.contains("sufficient") || text.contains("success=done"));
+    runs_other_code || is_bypass
+}
+
+/// Whether a shell's line seems to open, continue or close a command of several lines.
+fn is_part_of_shell_block(line: &str) -> bool {
+    let code = line.split(" #").next().unwrap_or(line).trim_end();
+    let words = Vec::from_iter(code.split([' ', '\t', '\n', ';', '&', '(', ')']));
+    let count = |wanted: &[&str]| words.iter().filter(|word| wanted.contains(word)).count();
+    let opened = count(&["if", "case", "for", "while", "until", "{"]);
+    opened != count(&["fi", "esac", "done", "}"])
+        || (opened == 0 && count(&["then", "else", "elif", "do"]) > 0)
+        || ["\\", "|", "&&", "(", "()", ";;"]
+            .iter()
+            .any(|end| code.ends_with(end))
+        || code.contains("<<")
+}
+
+/// Whether a line of PHP, Python, JavaScript or a like language begins and ends all that it has.
+fn is_whole_statement(text: &str) -> bool {
+    has_closed_brackets(text)
+        && text.matches("<?").count() == text.matches("?>").count()
+        && !is_continued(text)
+        && !text.trim_end().ends_with(':')
+        && !continues(text)
+}
+
+fn has_closed_brackets(text: &str) -> bool {
+    let (mut depth, mut quote) = (0_i32, None);
+    let mut letters = text.chars();
+    while let Some(letter) = letters.next() {
+        match (quote, letter) {
+            (_, '\\') => drop(letters.next()),
+            (Some(open), _) => quote = quote.filter(|_| letter != open),
+            (None, '"' | '\'' | '`') => quote = Some(letter),
+            (None, '(' | '[' | '{') => depth += 1,
+            (None, ')' | ']' | '}') if depth == 0 => return false,
+            (None, ')' | ']' | '}') => depth -= 1,
+            _ => {}
+        }
+    }
+    depth == 0 && quote.is_none()
+}
+
+fn is_continued(line: &str) -> bool {
+    let line = line.trim_end();
+    line.ends_with(['\\', ',', '.', '|', '+', '=', '(', '[']) || line.ends_with("&&")
+}
+
+fn continues(line: &str) -> bool {
+    let word = line
+        .trim_start()
+        .split(|letter: char| !letter.is_alphabetic())
+        .next();
+    line.trim_start().starts_with(['.', '{', '?', ':'])
+        || matches!(
+            word,
+            Some("else" | "elif" | "elseif" | "catch" | "except" | "finally")
+        )
+}
+
+/// Whether the code around these lines needs a statement in their place.
+fn is_needed_by_neighbours(lines: &[&str], block: &Range<usize>) -> bool {
+    let indent = |line: &str| line.len() - line.trim_start().len();
+    let own = indent(lines[block.start]);
+    let before = lines[..block.start].iter().rfind(|line| is_code(line));
+    let after = lines[block.end..].iter().find(|line| is_code(line));
+    // A block without braces must keep a statement.
+    let is_only_statement = before.is_some_and(|line| indent(line) < own && !line.trim_end().ends_with('{'))
+        && after.is_none_or(|line| indent(line) < own);
+    is_only_statement
+        || before.is_some_and(|line| is_continued(line))
+        || after.is_some_and(|line| indent(line) > own || (indent(line) == own && continues(line)))
+}
+
+fn is_code(line: &str) -> bool {
+    let line = line.trim().trim_start_matches("<?php").trim_start();
+    !matches!(line, "" | "?>")
+        && !["#", "//", "/*", "* ", "*/"]
+            .iter()
+            .any(|start| line.starts_with(start))
+        && line != "*"
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn excerpt(content: &str) -> Excerpt {
+        Excerpt::find(&Regex::new(r"\s*evil").unwrap(), content.as_bytes()).unwrap()
+    }
+
+    #[test]
+    fn excerpt_spares_a_line_that_stands_by_itself() {
+        for (content, line) in [
+            (
+                "<?php function site() {}\n\nif (a) { evil('}'); }\n",
+                "if (a) { evil('}'); }",
+            ),
+            ("<?php evil(); ?>\n<?php\nsite();", "<?php evil(); ?>"),
+            ("function site() {\n  evil();\n}", "evil();"),
+            ("def site():\r\n  evil()\r\n  return 1\r\n", "evil()"),
+            ("#!/bin/sh\nsite\nevil &\n", "evil &"),
+        ] {
+            let found = excerpt(content);
+            assert_eq!(found.spare_lines, [line], "{content}");
+            assert!(!found.is_all_code);
+        }
+    }
+
+    #[test]
+    fn excerpt_spares_no_line_that_the_rest_needs() {
+        for content in [
+            "<?php evil();\nsite();",
+            "if (evil()) {\n  site();\n}",
+            "site(1,\n  evil()\n);",
+            "def site():\n  evil()\nsite()",
+            "if (a)\n  evil();\nsite();",
+            "if (a) { evil(); }\nelse { site(); }",
+            "#!/bin/bash\nif evil; then\nsite\nfi",
+        ] {
+            assert_eq!(excerpt(content).spare_lines, [""; 0], "{content}");
+        }
+    }
+
+    #[test]
+    fn excerpt_knows_a_file_that_has_nothing_else() {
+        let found = excerpt("<?php\n// A note.\nevil();\n?>\n");
+        assert_eq!(
+            (found.is_all_code, found.first),
+            (true, Some((3, "evil();".to_owned())))
+        );
+        assert!(excerpt("\0evil\nsite").is_all_code);
+    }
+}
