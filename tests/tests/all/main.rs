@@ -13,6 +13,7 @@ mod bad_input;
 mod builds;
 mod certificates;
 mod children;
+mod compromise;
 mod confined_parser;
 mod console;
 mod credentials;
