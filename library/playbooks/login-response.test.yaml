@@ -121,6 +121,12 @@ cases:
     people: *agree
     expect: {run: succeeded, steps: {watch: succeeded, page: succeeded, end_sessions: succeeded, early_report: skipped}}
 
+  without an incident the intruder is still blocked, and people are paged:
+    events: [{at: 2m, event: *login}]
+    fakes: {intel: {error: unreachable}, logins: *found, early_incident: {error: refused}, incident: {error: refused}}
+    people: *agree
+    expect: {run: succeeded, steps: {early_page: succeeded, page: succeeded, block_intruder: succeeded, end_sessions: succeeded}}
+
   a login just before the block is escalated, also while the pager is down:
     fakes: {intel: *bad, logins: *found, tell_on_call: {error: unavailable}, page: {error: unavailable}}
     people: *agree

@@ -90,6 +90,10 @@ cases:
     fakes: {sender: *stranger, tell_team: {error: unavailable}, tell_reporter: {error: unreachable}}
     expect: {run: succeeded, steps: {tell_team: failed, tell_reporter: failed, purge: succeeded}}
 
+  copies are purged and links are blocked without an incident:
+    fakes: {sender: *stranger, incident: {error: refused}, follow_up: {error: parameters}, campaign: {output: {messages: [{id: m1, mailbox: bob@example.org}], truncated: true}}}
+    expect: {run: succeeded, steps: {purge: succeeded, block: succeeded, tell_team: succeeded, tell_follow_up: succeeded, report: skipped}}
+
   a search that finds no copy is left to people:
     fakes: {sender: *stranger, campaign: {output: {messages: []}}, tell_follow_up: {error: unavailable}}
     expect: {run: succeeded, steps: {campaign: succeeded, purge: skipped, follow_up: succeeded}, outputs: {verdict: malicious}}

@@ -50,7 +50,7 @@ cases:
       approvals: {isolate: {times: 0}, choose_restore: answered}
       order: [isolate, collect, choose_restore, restore, report]
       asked:
-        - {step: incident, with: {title: Ransomware on 1 host(s), severity: critical, finding: {device: {hostname: a1.corp.example}}}, times: 1}
+        - {step: incident, with: {title: Ransomware on 1 host(s), severity: critical}, times: 1}
         - {step: isolate, host: a1, with: {mode: network, allow: [coordinator, dns, "10.0.0.5:8000"]}, times: 1}
         - {step: restore, host: a1, with: {paths: [/home, /srv], point: "2026-01-04T00:00:00Z", snapshots: *snapshots}, times: 1}
       notified:
@@ -58,6 +58,17 @@ cases:
         - {to: "webhook:slack", times: 1}
       outputs_exact: {incident: INC-9, isolated: [a1], not_isolated: []}
       took: {at_least: 1h}
+
+  without an incident the hosts are still isolated, and people are paged:
+    fakes: {incident: {error: refused}}
+    expect:
+      run: succeeded
+      steps: {incident: failed, isolate: succeeded, restore: {tasks: 3}, report: skipped}
+      notified: [{to: "webhook:pagerduty", severity: critical, text: "Ransomware on 3 host(s)", times: 1}]
+
+  a finding may have its severity, technique and host in the other places of OCSF:
+    event: {class_uid: 2004, severity: Critical, attacks: [{technique: {uid: T1486}}], evidences: [{device: {hostname: a1}}]}
+    expect: {run: succeeded, steps: {isolate: {hosts: {a1: succeeded}}}}
 
   a finding that is no ransomware starts nothing:
     event: {class_uid: 2004, severity_id: 5, device: {hostname: A1.corp.example}, finding_info: {attacks: [{technique: {uid: T1110}}]}}
