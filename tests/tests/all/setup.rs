@@ -108,6 +108,25 @@ fn connection_add_tests_first_and_keeps_the_secret_in_one_file() {
 }
 
 #[test]
+fn connection_add_loses_no_concurrent_change() {
+    let computer = &Computer::new();
+    let _slack = Slack::start(computer);
+    computer.up("");
+    let added = std::thread::scope(|scope| {
+        let threads = ["a", "b", "c", "d", "d"].map(|name| {
+            let add = format!("connection add slack --name {name} --set url_file=good --approvals");
+            scope.spawn(move || computer.run(&add).status.success())
+        });
+        threads.map(|thread| thread.join().unwrap())
+    });
+    assert_eq!(added[..3], [true; 3]);
+    assert_ne!(added[3], added[4], "one name was given twice");
+    let config = computer.home.path().join(HOME).join("coordinator.toml");
+    let config = fs::read_to_string(config).unwrap();
+    assert_eq!(config.matches("\"webhook:").count(), 4, "{config}");
+}
+
+#[test]
 fn arm_sets_each_story_up_with_only_a_chat() {
     let computer = cluster(0);
     let (slack, home) = (Slack::start(&computer), computer.home.path());

@@ -74,11 +74,7 @@ pub async fn add(
         local.check()?;
     }
     if folder.exists() && !(args.replace && folder.join(ADDED_FILE).exists()) {
-        return Err(CliError::new(
-            exit_codes::REFUSED,
-            format!("{} exists already", folder.display()),
-        )
-        .with_hint("choose another name with `--name`; `--replace` replaces a connection"));
+        return Err(name_is_taken(&folder));
     }
     let integration = find_integration(client.as_deref_mut(), &kind).await?;
     let mut form = integration
@@ -108,7 +104,7 @@ pub async fn add(
     ) + "\n";
     let mut in_force = false;
     if let Some(local) = local {
-        local.as_owner(|| place(&draft, &folder))?;
+        local.as_owner(|| place(&draft, &folder, args.replace))?;
         if args.approvals {
             local.announce_approvals(&format!("webhook:{name}"))?;
         }
@@ -118,7 +114,7 @@ pub async fn add(
             false => format!("The connection {name} is saved, but the coordinator is not running.\n"),
         };
     } else {
-        place(&draft, &folder)?;
+        place(&draft, &folder, args.replace)?;
         text += &format!(
             "Wrote {}. It has the secrets, so delete it when it is copied.\n",
             folder.display()
@@ -163,6 +159,14 @@ pub fn remove(out: Output, global: &Global, name: &str, flags: &LocalFlags) -> R
     );
     out.one(&text, &Removed::new(name))?;
     Ok(exit_codes::OK)
+}
+
+fn name_is_taken(folder: &Path) -> CliError {
+    CliError::new(
+        exit_codes::REFUSED,
+        format!("{} exists already", folder.display()),
+    )
+    .with_hint("choose another name with `--name`; `--replace` replaces a connection")
 }
 
 fn check_name(name: &str) -> Result<()> {
@@ -264,8 +268,9 @@ fn correct(name: &str, draft: &mut Draft, form: &[form::Field]) -> Result<bool> 
     }
 }
 
-/// Writes beside the folder first, so that a coordinator never reads half of a connection.
-fn place(draft: &Draft, folder: &Path) -> Result<()> {
+/// Writes beside the folder first, so that a coordinator never reads half of a connection. Somebody else may have
+/// taken the name during the questions and the test.
+fn place(draft: &Draft, folder: &Path, may_replace: bool) -> Result<()> {
     let parent = folder.with_file_name("");
     let failed = |error| CliError::file("write", folder, &error);
     fs::create_dir_all(&parent).map_err(failed)?;
@@ -275,12 +280,14 @@ fn place(draft: &Draft, folder: &Path) -> Result<()> {
         .map_err(failed)?;
     let (new, old) = (hidden.path().join("new"), hidden.path().join("old"));
     draft.write(&new)?;
-    if folder.exists() {
+    if may_replace && folder.exists() {
         fs::rename(folder, &old).map_err(failed)?;
     }
     if let Err(error) = fs::rename(&new, folder) {
         if old.exists() {
             fs::rename(&old, folder).map_err(failed)?;
+        } else if folder.exists() {
+            return Err(name_is_taken(folder));
         }
         return Err(failed(error));
     }

@@ -16,6 +16,10 @@ pub fn is_own(file: &fs::Metadata) -> bool {
     file.uid() == geteuid().as_raw()
 }
 
+pub fn is_same_file(one: &fs::Metadata, other: &fs::Metadata) -> bool {
+    (one.dev(), one.ino()) == (other.dev(), other.ino())
+}
+
 pub fn run_as_owner(command: &mut Command, of: &fs::Metadata) {
     if !is_own(of) {
         command.uid(of.uid()).gid(of.gid());

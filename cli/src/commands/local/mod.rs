@@ -194,6 +194,7 @@ impl Local {
     }
 
     pub fn announce_approvals(&self, to: &str) -> Result<()> {
+        let _lock = self.lock()?;
         let mut recipients = self.approval_recipients()?;
         if recipients.contains(&to.into()) {
             return Ok(());
@@ -203,6 +204,7 @@ impl Local {
     }
 
     pub fn stop_announcing(&self, to: &str) -> Result<()> {
+        let _lock = self.lock()?;
         let mut recipients = self.approval_recipients()?;
         if !recipients.contains(&to.into()) {
             return Ok(());
@@ -213,6 +215,7 @@ impl Local {
 
     /// Configures a listener for hooks beside that for operators, and returns its address. None: there is one.
     pub fn listen_for_hooks(&self) -> Result<Option<SocketAddr>> {
+        let _lock = self.lock()?;
         if self.get("hooks", "listen")?.is_some() {
             return Ok(None);
         }
@@ -240,6 +243,19 @@ impl Local {
         Ok(Some(address))
     }
 
+    /// Waits until no other command changes the configuration. The lock ends with the returned file.
+    fn lock(&self) -> Result<fs::File> {
+        let lock = || loop {
+            let file = fs::File::open(&self.config)?;
+            file.lock()?;
+            // Whoever held the lock may have replaced the file.
+            if system::is_same_file(&file.metadata()?, &fs::metadata(&self.config)?) {
+                return Ok(file);
+            }
+        };
+        lock().map_err(|error: std::io::Error| CliError::file("lock", &self.config, &error))
+    }
+
     fn owner(&self) -> Result<fs::Metadata> {
         fs::metadata(&self.home).map_err(|error| CliError::file("look at", &self.home, &error))
     }
@@ -251,7 +267,7 @@ impl Local {
             .cloned())
     }
 
-    /// Replaces the file in one step, and keeps its owner and mode.
+    /// Replaces the file in one step, and keeps its owner and mode. The caller holds [`Local::lock`].
     fn set(&self, table: &str, key: &str, value: &Value) -> Result<()> {
         let text = edit::set(&CliError::read("read", &self.config)?, table, key, value).ok_or_else(|| {
             CliError::invalid(format!("cannot change {}", self.config.display()))

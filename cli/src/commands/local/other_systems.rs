@@ -14,6 +14,10 @@ pub fn is_own(_: &fs::Metadata) -> bool {
     false
 }
 
+pub fn is_same_file(_: &fs::Metadata, _: &fs::Metadata) -> bool {
+    true
+}
+
 pub fn run_as_owner(_: &mut Command, _: &fs::Metadata) {}
 
 pub fn detach(command: &mut Command) -> &mut Command {
