@@ -47,7 +47,7 @@ pub enum ApiError {
     BehindRotation,
     /// What is left of the log's reserve is kept for runs.
     #[error(
-        "the disk of this coordinator is full, so it refuses events that no trigger and no step waits for"
+        "the disk of this coordinator is full, so it refuses events that no trigger and no step waits for, except critical alerts"
     )]
     NoRoomForEvents,
     /// The identity provider cannot be reached, or refuses.

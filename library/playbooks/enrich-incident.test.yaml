@@ -39,6 +39,13 @@ cases:
       unmapped: {reported: 1, hosts: [], hosts_total: 0, addresses: [], hashes: [abc]}
     expect: {run: succeeded, asked: [{action: host.query, times: 0}, {action: alert.raise, times: 0}]}
 
+  a host just below the threshold is only checked:
+    event: {class_uid: 6007, metadata: {product: {name: Cordon}}, unmapped: {group: G-1000, score: 45, hosts: [a1]}}
+    expect:
+      run: succeeded
+      steps: {check: {hosts: {a1: succeeded}}, judge: succeeded, note: skipped}
+      asked: [{action: host.query, times: 0}]
+
   what did not answer is named:
     config: *providers
     fakes: {intel: {error: broken}, check: {error: io}, connections: {error: io}, programs: {error: io}, files: {error: io}}

@@ -1,5 +1,5 @@
 # Looks an incident's indicators up, checks its hosts, and asks the fleet who else has them. It only observes.
-# What it finds becomes alerts of the incident, and changes the score.
+# What it finds becomes alerts of the incident, and changes the score. It also checks hosts whose alerts fall just short of an incident.
 playbook: enrich-incident
 version: 2
 info: {category: threat-hunting, impact: 10, owner: soc, description: Ask intelligence and the hosts about each new incident}
@@ -7,12 +7,15 @@ triggers:
   - event: incident_finding
     when: coalesce(event.metadata.product.name) == "Cordon" && event.unmapped.reported > 0
     dedupe: {key: "${event.finding_info.uid}/${event.unmapped.reported}", window: 7d}   # its own findings do not start it again
+  - event: scan_activity      # triage asks about one host, within its budget
+    when: coalesce(event.metadata.product.name) == "Cordon" && has(event.unmapped.group)
+    dedupe: {key: "${event.unmapped.hosts[0]}", window: 24h}
 inputs:
-  incident: {type: string, from: "${event.finding_info.uid}"}
+  incident: {type: string, from: "${coalesce(event.finding_info.uid, '')}"}
   hosts: {type: list<host>, from: "${event.unmapped.hosts}", default: [], max: 50}
-  hosts_total: {type: int, from: "${event.unmapped.hosts_total}", default: 0}
-  addresses: {type: list<ip>, from: "${event.unmapped.addresses}", default: [], max: 50}
-  hashes: {type: list<sha256>, from: "${event.unmapped.hashes.filter(h, size(h) == 64 && h.matches('^[0-9a-f]+$'))}", default: [], max: 50}
+  hosts_total: {type: int, from: "${coalesce(event.unmapped.hosts_total, 0)}", default: 0}
+  addresses: {type: list<ip>, from: "${coalesce(event.unmapped.addresses, [])}", default: [], max: 50}
+  hashes: {type: list<sha256>, from: "${coalesce(event.unmapped.hashes, []).filter(h, size(h) == 64 && h.matches('^[0-9a-f]+$'))}", default: [], max: 50}
 limits: {timeout: 2h}
 targets:
   own:    {hosts: "${inputs.hosts}", allow_empty: true}
@@ -78,6 +81,7 @@ steps:
       malicious: ${item.bad}
   note:
     needs: [intel.done, judge.done, connections.done, programs.done, files.done]
+    when: inputs.incident != ""
     do: incident.update
     with:
       incident: ${inputs.incident}

@@ -124,6 +124,9 @@ pub struct MuteAlerts {
     /// Why, for the audit.
     #[arg(long, value_parser = filled)]
     pub reason: String,
+    /// Hide critical alerts too. This needs the policy's approvers; without any, every mute hides them.
+    #[arg(long)]
+    pub critical: bool,
     /// Only show what it would have hidden.
     #[arg(long, conflicts_with = "confirm")]
     pub dry_run: bool,
@@ -137,7 +140,7 @@ pub struct ConfigureTriage {
     /// Turn triage on. Stored alerts teach it what is usual, and open no incident.
     #[arg(long, conflicts_with = "off")]
     pub on: bool,
-    /// Turn triage off. Its incidents stay.
+    /// Turn triage off. Its incidents stay. This needs the policy's approvers.
     #[arg(long)]
     pub off: bool,
     /// The score from which a group is an incident.

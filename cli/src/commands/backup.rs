@@ -32,7 +32,7 @@ client::view! {
         backup: Saved = Saved::new(&made.backup, &args.file), hosts: usize = made.hosts,
         runs_ended: Vec<String> = made.interrupted.runs.iter().map(ToString::to_string).collect(),
         firings_dropped: usize = made.interrupted.firings, tokens_revoked: usize = made.interrupted.tokens,
-        tickets_behind: usize = made.interrupted.tickets,
+        tickets_behind: usize = made.interrupted.tickets, mutes_in_force: Vec<String> = made.interrupted.mutes.clone(),
     }
 
     struct Founder(member: &Member) { name: String, raft_id: u64 }
@@ -96,6 +96,11 @@ pub fn restore(out: Output, args: &Restore) -> Result<u8> {
             "no coordinator has an address of the old cluster, so no host finds this one by itself".into(),
         );
     }
+    warnings.extend(made.interrupted.mutes.iter().map(|mute| {
+        format!(
+            "{mute} is in force again: if it was ended after the backup, end it with `cordon alert unmute`"
+        )
+    }));
     warnings.extend(made.rotation.and_then(describe_rotation).map(str::to_owned));
     warn(&warnings);
     Ok(exit_codes::OK)

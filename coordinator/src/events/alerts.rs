@@ -6,6 +6,7 @@ use std::sync::Arc;
 
 use engine::command::incidents::IncidentId;
 use engine::command::triage::POSITIONS_PER_BLOCK;
+use engine::state::incidents::Muting;
 use engine::{State, Timestamp};
 use eventstore::{Error, Gap, Store};
 use serde_json::Value;
@@ -35,8 +36,7 @@ pub(crate) struct AlertReader {
 pub(crate) struct StoredAlert<'a> {
     pub alert: Alert,
     pub json: &'a str,
-    /// The number of the mute that hides it.
-    pub mute: Option<u64>,
+    pub muting: Muting,
 }
 
 /// Finds the incident of a stored alert.
@@ -118,9 +118,9 @@ impl AlertReader {
                 if stored.alert.position >= end {
                     return ControlFlow::Break(());
                 }
-                if stored.mute.is_some() || members.incident_of(&stored).is_some() {
+                if members.incident_of(&stored).is_some() {
                     triage.learn(&stored.alert);
-                } else {
+                } else if stored.muting.hidden_by.is_none() {
                     triage.add(&stored.alert);
                 }
                 ControlFlow::Continue(())
@@ -173,7 +173,7 @@ impl AlertReader {
                         let mut alert = Alert::read(&value, event.time_ms.min(record.at_ms), &*inventory)?;
                         (alert.position, alert.senders) = (position, senders.clone());
                         Some(StoredAlert {
-                            mute: self.state.mute_of(&alert, Timestamp(record.at_ms)),
+                            muting: self.state.apply_mutes(&mut alert, Timestamp(record.at_ms)),
                             alert,
                             json: event.json,
                         })
@@ -201,7 +201,10 @@ impl Membership<'_> {
     }
 
     pub fn incident_of(&self, stored: &StoredAlert<'_>) -> Option<IncidentId> {
-        let rows = self.0.get(&stored.alert.rule).filter(|_| stored.mute.is_none())?;
+        let rows = self
+            .0
+            .get(&stored.alert.rule)
+            .filter(|_| stored.muting.hidden_by.is_none())?;
         rows.iter()
             .find(|(row, _)| row.has(&stored.alert))
             .map(|(_, id)| *id)

@@ -52,6 +52,7 @@ pub(crate) struct Batch {
 }
 
 /// Who sends a batch, and what makes a repetition harmless.
+#[derive(Clone)]
 pub(crate) enum Sender {
     Operator {
         name: String,
@@ -125,6 +126,7 @@ impl Intake {
             }
             Sender::Hook { .. } | Sender::Host { .. } => RequestId(uuid::Uuid::now_v7()),
         };
+        let batch = &batch.with_arrival_time(self.control.raft().now());
         let heard = batch.for_listeners(self.control.local(State::restored));
         for _ in 0..EVALUATION_TRIES_MAX {
             let now = self.control.raft().now();
@@ -219,7 +221,8 @@ impl Intake {
                 heard: 0,
             });
         }
-        if command.events.is_empty() && !self.control.raft().has_room_for_events() {
+        let is_urgent = !command.events.is_empty() || batch.has_critical_alert();
+        if !is_urgent && !self.control.raft().has_room_for_events() {
             return Err(ApiError::NoRoomForEvents);
         }
         // Receipts and cursors make a repetition harmless. These batches need an id only to find their runs.
@@ -250,10 +253,31 @@ impl Intake {
 }
 
 impl Batch {
+    /// See [`Event::with_arrival_time`].
+    fn with_arrival_time(self: &Arc<Batch>, now: Timestamp) -> Arc<Batch> {
+        if !self.events.iter().any(Event::is_alert_without_time) {
+            return self.clone();
+        }
+        Arc::new(Batch {
+            sender: self.sender.clone(),
+            events: Vec::from_iter(self.events.iter().map(|event| event.with_arrival_time(now))),
+        })
+    }
+
+    /// Such an alert calls people, also if no trigger waits for it.
+    fn has_critical_alert(&self) -> bool {
+        self.events.iter().any(|Event { value, .. }| {
+            value["class_uid"]
+                .as_u64()
+                .is_some_and(|class| triage::CLASSES.contains(&class))
+                && triage::severity_of(value) >= Some(triage::CRITICAL)
+        })
+    }
+
     /// The events that triggers and waits get. After a restore, hosts send their logs again from the positions in the
     /// backup. Those lines are only stored, because the lost cluster may have acted on them.
     fn for_listeners(self: &Arc<Batch>, restored: Option<Restored>) -> Arc<Batch> {
-        let (Sender::Host { agent, progress }, Some(restored)) = (&self.sender, restored) else {
+        let (Sender::Host { .. }, Some(restored)) = (&self.sender, restored) else {
             return self.clone();
         };
         let is_new = |event: &&Event| time_ms(&event.value).is_none_or(|at_ms| at_ms >= restored.at.0);
@@ -261,10 +285,7 @@ impl Batch {
             return self.clone();
         }
         Arc::new(Batch {
-            sender: Sender::Host {
-                agent: agent.clone(),
-                progress: progress.clone(),
-            },
+            sender: self.sender.clone(),
             events: self.events.iter().filter(is_new).cloned().collect(),
         })
     }

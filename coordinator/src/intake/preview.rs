@@ -38,7 +38,7 @@ impl Preview {
         &mut self,
         event: &Event,
     ) -> Result<(Matched, BTreeMap<TriggerId, Outcome>), ApiError> {
-        let events = std::slice::from_ref(event);
+        let events = &[event.with_arrival_time(self.now)];
         let counts_before: Vec<_> = self.listening(event).map(|trigger| trigger.counts).collect();
         let last_firing = self
             .state

@@ -189,11 +189,12 @@ fn stories(reply: &v1::ListAlertGroupsReply) -> Result<Vec<Story>> {
 }
 
 fn place(alert: &view::Alert) -> String {
-    alert
-        .mute
-        .map(|id| format!("mute {id}"))
-        .or_else(|| alert.incident.clone())
-        .unwrap_or_default()
+    let incident = alert.incident.clone().unwrap_or_default();
+    match (alert.mute, alert.spared_by_mute) {
+        (Some(id), _) => format!("mute {id}"),
+        (None, Some(id)) => format!("{incident} despite mute {id}").trim_start().to_owned(),
+        (None, None) => incident,
+    }
 }
 
 fn not_found(what: &str, id: &str, command: &str) -> CliError {

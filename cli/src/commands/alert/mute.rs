@@ -41,9 +41,16 @@ pub(super) async fn add(out: Output, client: &mut Client, args: MuteAlerts) -> R
         selector,
         reason: args.reason,
         duration_ms: args.duration_ms,
+        hides_critical: args.critical,
         request_id: request_id(),
     };
     let mute = view::Mute::new(&client.call(Api::add_mute, &request).await?);
+    if mute.spares_critical && past.critical > 0 {
+        warn(&[
+            "critical alerts still open incidents: `--critical` asks the approvers to hide them too"
+                .to_owned(),
+        ]);
+    }
     out.one(
         &format!(
             "Mute {} hides alerts with {} until {}.\n",
@@ -94,10 +101,11 @@ pub(super) async fn end(out: Output, client: &mut Client, id: u64) -> Result<()>
             )
             .await?,
     );
-    out.one(
-        &format!("Mute {id} has ended. Alerts that it hid: {}.\n", mute.hidden),
-        &mute,
-    )
+    let mut text = format!("Mute {id} has ended. Alerts that it hid: {}.\n", mute.hidden);
+    if mute.hidden > 0 {
+        text += "They reach the queue only if their product sends them again. To read them: cordon alert list --muted\n";
+    }
+    out.one(&text, &mute)
 }
 
 /// The commands that mute the gravest alerts of an incident, each only where it fired.

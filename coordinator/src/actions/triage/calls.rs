@@ -1,192 +1,81 @@
-//! Tells one contact after the other of an incident, until somebody acknowledges it.
+//! Carries out the calls that [`Pager`] chooses.
 
-use std::collections::BTreeSet;
 use std::time::Duration;
 
-use engine::command::incidents::IncidentId;
-use engine::command::triage::{Call, TRIAGE_LEVEL, TriageCommand};
+use connect::CallError;
+use engine::State;
+use engine::command::triage::Call;
 use engine::limits::NOTIFY_MS_DEFAULT;
+use engine::paging::{Page, Pager};
 use engine::state::incidents::Incident;
-use engine::{State, Timestamp};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::sleep;
 use values::escape::visible;
 
-use super::{FAILURE_PAUSE, PAUSE};
-use crate::actions::Context;
-use crate::actions::links;
+use super::PAUSE;
 use crate::actions::notify::{self, Message};
+use crate::actions::{Context, links, request_id_of};
 
-/// Messages that are under way at once.
-const CALLS_MAX: usize = 32;
-/// After so many failures the next contact is told. The last one is tried until it answers.
-const TRIES_MAX: u32 = 3;
-const RETRY_PAUSE: Duration = Duration::from_secs(30);
 const NAMED_MAX: usize = 5;
 const REASONS_MAX: usize = 3;
-/// How long `status` mentions lost events.
-const MISSED_NEWS_MS: u64 = 86_400_000;
-
-struct DueCall {
-    incident: IncidentId,
-    call: Call,
-    to: String,
-    is_last: bool,
-    severity: &'static str,
-    text: String,
-}
 
 /// Never returns.
 pub(super) async fn keep_calling(context: &Context) {
-    let (mut busy, mut calls) = (BTreeSet::new(), FuturesUnordered::new());
+    let (mut pager, mut calls) = (Pager::default(), FuturesUnordered::new());
     loop {
-        for due in due_calls(context, &busy) {
-            busy.insert(due.incident);
-            calls.push(tell(context, due));
+        let state = Box::new(context.control.local(State::clone));
+        let approvers = context.config.borrow().approvals.notify.clone();
+        for page in pager.begin(&state, &approvers, context.control.raft().now()) {
+            let message = message(context, &state, &page);
+            calls.push(tell(context, page, message));
         }
+        drop(state);
         tokio::select! {
-            Some(id) = calls.next() => { busy.remove(&id); }
+            Some((page, is_done)) = calls.next() => pager.end(page, is_done, context.control.raft().now()),
             () = sleep(2 * PAUSE) => {}
         }
     }
 }
 
-/// For `status`: why alerts become no incidents, or nobody hears of them.
-pub(crate) fn warnings(context: &Context) -> Vec<String> {
-    let state = context.control.local(State::clone);
-    let triage = state.triage();
-    if !triage.settings.is_on {
-        let when = if state.feature_level() < TRIAGE_LEVEL {
-            ", once all coordinators run this version"
-        } else {
-            ""
-        };
-        return vec![format!(
-            "off, so alerts become no incidents: `cordon alert configure --on` turns it on{when}"
-        )];
+/// The key of the message about a subject to a contact. A digest stands for the contact, because keys go into headers.
+pub(super) fn message_key(context: &Context, subject: &str, to: &str) -> String {
+    let cluster = &context.config.borrow().cluster;
+    format!("{cluster}/{subject}/{}", request_id_of(to).0.simple())
+}
+
+/// Sends a message, unless an earlier leader has sent it.
+pub(super) async fn deliver(context: &Context, message: Message) -> Result<(), CallError> {
+    let (limit, key) = (Duration::from_millis(NOTIFY_MS_DEFAULT), message.key.clone());
+    let sending = notify::send_within(limit, context.connections(), message, key.clone());
+    context.outbox.send_once(key, true, sending).await
+}
+
+/// Returns the page, and whether it is delivered and recorded.
+async fn tell(context: &Context, page: Page, message: Message) -> (Page, bool) {
+    let error = deliver(context, message).await.err().map(|error| error.message);
+    let mut is_done = error.is_none();
+    if let Some(error) = &error {
+        tracing::warn!(incident = %page.incident, to = page.to, error, "a contact was not told of an incident yet");
     }
-    let is_recent = |at: &Timestamp| at.plus_ms(MISSED_NEWS_MS) > context.control.raft().now();
-    let mut warnings = Vec::from_iter(triage.stalled.iter().map(|why| format!("stalled: {why}")));
-    warnings.extend(
-        triage
-            .missed_at
-            .filter(is_recent)
-            .map(|at| format!("at {at} it passed over events that no coordinator had")),
-    );
-    for to in &triage.settings.contacts {
-        warnings.extend(
-            notify::route(&context.connections(), to)
-                .err()
-                .map(|error| format!("cannot tell {to}: {}", error.message)),
-        );
-    }
-    if state
-        .incidents()
-        .open()
-        .any(|one| one.alerts.is_some() && contacts(context, &state, one).is_empty())
+    if let Some(record) = page.record(error)
+        && let Err(error) = context.submit(record.into()).await
     {
-        warnings.push(
-            "nobody is told of incidents: `cordon alert configure --contact RECIPIENT` names somebody"
-                .to_owned(),
-        );
+        tracing::info!(incident = %page.incident, %error, "a message about an incident was not recorded");
+        is_done = false;
     }
-    warnings
+    (page, is_done)
 }
 
-/// Without contacts, the approvers hear of incidents with alerts. A playbook sends its own messages.
-fn contacts(context: &Context, state: &State, incident: &Incident) -> Vec<String> {
-    match &state.triage().settings.contacts[..] {
-        [] if incident.alerts.is_some() => context.config.borrow().approvals.notify.clone(),
-        named => named.to_vec(),
+fn message(context: &Context, state: &State, page: &Page) -> Message {
+    let incident = (state.incidents().get(page.incident)).expect("the pager has read this state");
+    Message {
+        to: page.to.clone(),
+        severity: Some(["critical", "high", "medium", "low"][incident.urgency()].to_owned()),
+        text: text(state, incident, page.call),
+        key: message_key(context, &format!("{}-{}", incident.id, page.call.round), &page.to),
+        run: None,
+        link: links::incident(state, incident.id),
     }
-}
-
-/// The most urgent first.
-fn due_calls(context: &Context, busy: &BTreeSet<IncidentId>) -> Vec<DueCall> {
-    let (state, now) = (context.control.local(State::clone), context.control.raft().now());
-    let idle = state
-        .incidents()
-        .open()
-        .filter(|one| state.triage().settings.is_on && !busy.contains(&one.id));
-    let mut due =
-        Vec::from_iter(idle.filter_map(|incident| Some((incident, state.due_call(incident, now)?))));
-    due.sort_by_key(|(incident, _)| (incident.urgency(), incident.id));
-    let calls = due.into_iter().filter_map(|(incident, call)| {
-        let contacts = contacts(context, &state, incident);
-        Some(DueCall {
-            incident: incident.id,
-            call,
-            to: contacts.get(call.contact)?.clone(),
-            is_last: call.contact + 1 == contacts.len(),
-            severity: ["critical", "high", "medium", "low"][incident.urgency()],
-            text: text(&state, incident, call),
-        })
-    });
-    calls.take(CALLS_MAX - busy.len()).collect()
-}
-
-async fn tell(context: &Context, due: DueCall) -> IncidentId {
-    let DueCall {
-        incident,
-        call,
-        to,
-        is_last,
-        severity,
-        text,
-    } = due;
-    let key = format!(
-        "{}/{incident}-{}/{}",
-        context.config.borrow().cluster,
-        call.round,
-        call.contact
-    );
-    let mut error = None;
-    for tries in 0..TRIES_MAX {
-        sleep(FAILURE_PAUSE * tries).await;
-        let message = Message {
-            to: to.clone(),
-            severity: Some(severity.to_owned()),
-            text: text.clone(),
-            key: key.clone(),
-            run: None,
-            link: context.control.local(|state| links::incident(state, incident)),
-        };
-        let sending = notify::send_within(
-            Duration::from_millis(NOTIFY_MS_DEFAULT),
-            context.connections(),
-            message,
-            key.clone(),
-        );
-        // An earlier leader may have sent it.
-        error = context
-            .outbox
-            .send_once(key.clone(), true, sending)
-            .await
-            .err()
-            .map(|error| error.message);
-        if error.is_none() {
-            break;
-        }
-    }
-    if let Some(error) = error.as_ref().filter(|_| is_last) {
-        tracing::warn!(%incident, to, error, "the last contact was not told of an incident yet");
-        sleep(RETRY_PAUSE).await;
-    } else if let Err(error) = context
-        .submit(
-            TriageCommand::Told {
-                incident,
-                call,
-                to,
-                error,
-            }
-            .into(),
-        )
-        .await
-    {
-        tracing::info!(%incident, %error, "a message about an incident was not recorded");
-        sleep(FAILURE_PAUSE).await;
-    }
-    incident
 }
 
 fn text(state: &State, incident: &Incident, call: Call) -> String {

@@ -30,11 +30,15 @@ pub(super) async fn keep_announced(context: &Context) {
                 .as_ref()
                 .is_some_and(|one| one.events_sent < one.events_due)
         };
+        let mut has_failed = false;
         for incident in Vec::from_iter(state.incidents().open().filter(is_due)) {
             if let Err(error) = announce(context, &state, incident).await {
                 tracing::warn!(incident = %incident.id, %error, "playbooks were not told of an incident yet");
-                sleep(FAILURE_PAUSE).await;
+                has_failed = true;
             }
+        }
+        if has_failed {
+            sleep(FAILURE_PAUSE).await;
         }
     }
 }
@@ -129,7 +133,7 @@ fn event_of(state: &State, incident: &Incident, number: u32) -> Value {
     })
 }
 
-async fn send(
+pub(super) async fn send(
     context: &Context,
     mut event: Value,
     request: RequestId,

@@ -1,22 +1,30 @@
 //! The leader's triage (docs/design/adr/0150-triage.md). It follows the event store, so neither intake nor a trigger
 //! waits for it.
 //!
-//! `round` decides about the next alerts. `events` tells playbooks of incidents, and `calls` tells people.
+//! `round` decides about the next alerts. `events` tells playbooks of incidents, and `calls` tells people. `stall`
+//! tells them of critical alerts while no incident can be opened. `suspects` asks for a look at the hosts of groups just
+//! below the threshold. `status` has the warnings.
 
 mod calls;
 mod events;
 mod round;
+mod stall;
+mod status;
+mod suspects;
 
 use std::time::Duration;
 
 use engine::command::triage::{POSITIONS_PER_BLOCK, TriageCommand};
 use engine::id::RunId;
 use engine::{Actor, Envelope, Refusal, Reply, State};
+use tokio::sync::watch;
 use tokio::time::sleep;
+use triage::Triage;
 
-pub(crate) use self::calls::warnings;
 pub(super) use self::events::raise;
 use self::round::Progress;
+pub(crate) use self::status::{mute_warning, warnings};
+pub(super) use self::suspects::is_about_suspect;
 use super::Context;
 use crate::events::alerts::REPLAY_MS;
 
@@ -28,8 +36,11 @@ const OPEN_WAIT: Duration = Duration::from_secs(2);
 
 /// Never returns.
 pub(crate) async fn run(context: &Context) {
+    let (groups, newest_groups) = watch::channel(Triage::default());
     tokio::join!(
-        Box::pin(keep_deciding(context)),
+        Box::pin(keep_deciding(context, groups)),
+        Box::pin(suspects::keep_reporting(context, newest_groups)),
+        Box::pin(stall::keep_reporting(context)),
         Box::pin(events::keep_announced(context)),
         Box::pin(calls::keep_calling(context))
     );
@@ -53,8 +64,8 @@ pub(super) async fn wait_for_run(context: &Context, run: RunId) {
     }
 }
 
-async fn keep_deciding(context: &Context) {
-    let mut progress = None;
+async fn keep_deciding(context: &Context, groups: watch::Sender<Triage>) {
+    let mut progress: Option<Progress> = None;
     loop {
         let (is_on, index) = context
             .control
@@ -68,6 +79,8 @@ async fn keep_deciding(context: &Context) {
                 tracing::warn!(why, in_status = noted.is_ok(), "triage cannot go on");
             }
             sleep(FAILURE_PAUSE).await;
+        } else if let Some(progress) = &progress {
+            groups.send_replace(progress.triage.clone());
         }
     }
 }

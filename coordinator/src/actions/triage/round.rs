@@ -23,7 +23,7 @@ const RECORD_EVERY_MS: u64 = 600_000;
 /// What the leader knows beyond the state.
 #[derive(Clone)]
 pub(super) struct Progress {
-    triage: Triage,
+    pub triage: Triage,
     /// Of the next alert.
     pub position: u64,
     /// The revision whose incidents `triage` has.
@@ -68,9 +68,8 @@ impl Progress {
                 return ControlFlow::Break(());
             }
             count += 1;
-            if let Some(mute) = stored.mute {
+            if let Some(mute) = stored.muting.hidden_by {
                 *decision.muted.entry(mute).or_default() += 1;
-                self.triage.learn(&stored.alert);
             } else {
                 self.triage.add(&stored.alert);
             }

@@ -53,7 +53,7 @@ impl Operators {
                     let is_wanted = selector.matches(alert)
                         && state.scope_has_agents(state.scope_of(&operator), &alert.agents)
                         && (wanted_incident.is_none() || wanted_incident == incident)
-                        && (!asked.only_muted || stored.mute.is_some())
+                        && (!asked.only_muted || stored.muting.hidden_by.is_some())
                         && (asked.id.is_empty()
                             || number == Some(alert.position)
                             || alert.uid.as_ref() == Some(&asked.id));
@@ -199,7 +199,7 @@ pub(super) fn selector(state: &State, wire: Option<v1::AlertSelector>) -> Select
 }
 
 fn count_alert(reply: &mut v1::GetAlertFiguresReply, rules: &mut Rules, stored: StoredAlert<'_>) {
-    let (alert, muted) = (stored.alert, u64::from(stored.mute.is_some()));
+    let (alert, muted) = (stored.alert, u64::from(stored.muting.hidden_by.is_some()));
     reply.alerts += 1;
     reply.muted += muted;
     reply.critical += u64::from(alert.severity >= triage::CRITICAL);
@@ -293,7 +293,8 @@ fn to_wire(stored: StoredAlert<'_>, incident: Option<IncidentId>, with_event: bo
             .map(|entity| entity.name().to_owned())
             .collect(),
         incident: incident.map(|id| id.to_string()),
-        mute: stored.mute,
+        mute: stored.muting.hidden_by,
+        spared_by_mute: stored.muting.spared_by,
         event_json: if with_event { stored.json } else { "" }.to_owned(),
     }
 }

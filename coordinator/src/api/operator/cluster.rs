@@ -16,7 +16,7 @@ impl Operators {
         // The link to the leader may work in one direction only. Clients choose a member by this reply.
         let is_unheard = raft.leader.is_some() && !self.catch_up().await;
         let history_loss = self.history().loss().unwrap_or_default();
-        let triage_warnings = crate::actions::triage::warnings(&self.actions);
+        let triage_warnings = crate::actions::triage::warnings(&self.actions, &operator);
         // Without a leader, this is what the node knew last.
         let reply = |state: &engine::State| v1::StatusReply {
             history_loss,

@@ -1,7 +1,7 @@
 //! People's changes to triage: its settings, mutes, and the regrouping of incidents.
 
 use engine::command::incidents::{IncidentChange, IncidentId};
-use engine::command::triage::{SettingsChange, TriageCommand};
+use engine::command::triage::{NewMute, SettingsChange, TriageCommand};
 use engine::state::incidents::Mute;
 use engine::{Reply, State};
 use proto::v1;
@@ -73,11 +73,12 @@ impl Operators {
         asked: v1::AddMuteRequest,
     ) -> Result<v1::Mute, ApiError> {
         let selector = selector(&self.history().current().await?, asked.selector);
-        let command = TriageCommand::Mute {
+        let command = TriageCommand::Mute(NewMute {
             selector,
             reason: asked.reason,
             duration_ms: asked.duration_ms,
-        };
+            hides_critical: asked.hides_critical,
+        });
         match self.submit(operator, &asked.request_id, command.into()).await? {
             Reply::Muted(id) => self.mute(id).await,
             other => Err(ApiError::Internal(format!(
@@ -251,5 +252,6 @@ fn to_wire(id: u64, mute: &Mute) -> v1::Mute {
         from_ms: mute.from.0,
         until_ms: mute.until.0,
         hidden: mute.hidden,
+        spares_critical: mute.spares_critical,
     }
 }

@@ -83,7 +83,12 @@ impl Operators {
 fn warnings(state: &State, revocation: &Revocation) -> Vec<String> {
     let id = &revocation.id;
     let mut warnings = match revocation.party {
-        Party::Operator => [left_valid(state, revocation), left_running(state, id)].concat(),
+        Party::Operator => [
+            left_valid(state, revocation),
+            left_running(state, id),
+            Vec::from_iter(super::users::left_muted(state, id)),
+        ]
+        .concat(),
         Party::Coordinator => vec![format!(
             "whoever has the whole folder of {id} also has the keys that issue certificates of coordinators and agents, \
              and this does not revoke those: see docs/guides/security.md"

@@ -146,7 +146,18 @@ fn warnings(state: &State, id: &str) -> Vec<String> {
     if state.permits(id, Permission::Automate).is_err() {
         warnings.extend(left_running(state, id));
     }
+    if state.permits(id, Permission::Respond).is_err() {
+        warnings.extend(left_muted(state, id));
+    }
     warnings
+}
+
+/// Warns about a user's mutes, which stay in force after the user loses access.
+pub(super) fn left_muted(state: &State, id: &str) -> Option<String> {
+    let own = state
+        .mutes_in_force(state.now())
+        .filter(|(_, mute)| mute.by == id);
+    crate::actions::triage::mute_warning(&format!("the mutes of {id} go on hiding alerts"), own)
 }
 
 /// Warns about a user's runs and triggers, which continue after the user loses access.

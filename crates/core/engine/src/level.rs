@@ -11,13 +11,14 @@
 //! | 3 | alarms about contained hosts; the inverses that agents report; repeats after a restart of an agent |
 //! | 4 | routes through an EDR; the platform of a host |
 //! | 4 | playbooks with named values, defaults, narrowed target sets, or lists and gaps across hosts |
+//! | 4 | approvers for mutes; contacts that were told, by name; priorities that give way to worse alerts |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
 use catalogue::coverage;
 
 use crate::command::incidents::IncidentCommand;
-use crate::command::triage::TRIAGE_LEVEL;
+use crate::command::triage::{TRIAGE_LEVEL, TriageCommand};
 use crate::command::{AccessCommand, Command, SignedPolicyChange, StartRun};
 
 /// The highest level that this build supports.
@@ -41,6 +42,11 @@ pub(crate) const MEASURES_LEVEL: u32 = 3;
 pub(crate) const ROUTES_LEVEL: u32 = 4;
 /// From this level on, playbooks may have named values, defaults and narrowed target sets, and read across hosts.
 const LANGUAGE_LEVEL: u32 = 4;
+/// From this level on, dangerous mutes need approvers, the state knows by name who was told of an incident, and a
+/// chosen priority gives way to worse alerts.
+pub(crate) const SILENCE_LEVEL: u32 = 4;
+/// From this level on, a rule set's list of versions can only grow.
+pub(crate) const VERSIONS_LEVEL: u32 = 4;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -51,7 +57,11 @@ impl Command {
             Command::Retention(command) => command.feature_level(),
             Command::Archive(_) | Command::Rotation(_) => 2,
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
-            Command::Incident(command) if matches!(**command, IncidentCommand::Triage(_)) => TRIAGE_LEVEL,
+            Command::Incident(command) => match &**command {
+                IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,
+                IncidentCommand::Triage(_) => TRIAGE_LEVEL,
+                _ => FIRST_LEVEL,
+            },
             Command::Access(command) => command.feature_level(),
             Command::StartRun(start) => start.feature_level(),
             Command::StartChild(child) => child.start.feature_level(),

@@ -12,6 +12,7 @@
 //! - [`level`] says which commands an older coordinator can apply.
 //! - [`lists`] lets expressions read lists that agents stored as evidence.
 //! - [`names::Names`] resolves names to hosts.
+//! - [`paging::Pager`] decides which contacts to call about incidents.
 //! - [`plan::Draft`] previews a run, and identifies the plan by a hash.
 //! - [`plan::child`] plans the child run of a `playbook` step.
 //! - [`leader::Leader`] is the leader's logic, without IO.
@@ -53,6 +54,7 @@ pub mod level;
 pub mod limits;
 pub mod lists;
 pub mod names;
+pub mod paging;
 pub mod plan;
 mod plan_hash;
 pub mod planner;

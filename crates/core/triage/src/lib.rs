@@ -31,6 +31,7 @@ mod group;
 mod habits;
 mod hosts;
 mod memory;
+mod mute;
 mod queue;
 mod recent;
 mod score;

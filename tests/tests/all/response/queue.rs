@@ -23,6 +23,13 @@ triggers: [{event: incident_finding, when: event.activity_id == 1}]
 steps: {raise: {do: alert.raise, with: {title: listed, severity: high, indicator: 203.0.113.5, malicious: true}}}
 "#;
 
+const LOOK: &str = r#"
+playbook: look
+version: 1
+triggers: [{event: scan_activity}]
+steps: {raise: {do: alert.raise, with: {title: implant, severity: high, host: "${event.unmapped.hosts[0]}"}}}
+"#;
+
 const GATED: &str = r#"
 playbook: gated
 version: 1
@@ -114,7 +121,8 @@ fn queue_after_a_killed_leader_is_that_of_alert_triage() {
 fn queue_keeps_what_people_decide() {
     on_loopback(async |mut world| {
         let (_cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
-        desk.ok("alert configure --off");
+        let approvers = ["ann", "ben"].map(|name| desk.appoint(name, "approver"));
+        desk.approved_by(&approvers, "alert configure --off");
         desk.check("status", 0, "cordon alert configure --on");
         send(&desk, &[alert(0, "earlier", 5, "z")]);
         desk.ok("alert configure --on");
@@ -144,7 +152,8 @@ fn queue_keeps_what_people_decide() {
         );
         let mute = "alert mute --rule worm --host a --for 1d --reason drill";
         desk.check(mute, 6, "TRUE POSITIVE: INC-1");
-        desk.check(&format!("{mute} --confirm"), 0, "would have hidden 3");
+        desk.check(&format!("{mute} --dry-run"), 0, "would have hidden 3");
+        desk.approved_by(&approvers, &format!("{mute} --critical --confirm"));
         send(&desk, &["a", "b"].map(|host| alert(3, "worm", 5, host)));
         listed(&desk, "incident list", "title", json!([["worm on b"]])).await?;
         assert_eq!(
@@ -159,6 +168,63 @@ fn queue_keeps_what_people_decide() {
             json!(["worm", 8, 1, 0.5])
         );
         Ok(())
+    });
+}
+
+#[test]
+fn queue_gets_what_a_mute_may_not_hide_or_no_longer_hides() {
+    on_loopback(async |mut world| {
+        let (_cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
+        let approvers = ["ann", "ben"].map(|name| desk.appoint(name, "approver"));
+        let bob = desk.appoint("bob", "responder");
+        bob.ok("alert mute --host a --for 1d --reason work --confirm");
+        send(&desk, &[alert(0, "wiper", 5, "a")]);
+        listed(
+            &desk,
+            "alert list",
+            "incident spared_by_mute",
+            json!([["INC-1", 1]]),
+        )
+        .await?;
+        assert!(!desk.ok("status").contains("mute 1"));
+        desk.check("user revoke bob responder", 0, "mute 1 by bob");
+        desk.check("operator revoke bob --reason stolen", 0, "mute 1 by bob");
+
+        // The product repeats one alert before, during and after the mute.
+        let firing = [alert(0, "ransom", 5, "b")];
+        send(&desk, &firing);
+        listed(&desk, "incident list", "alerts", json!([[1], [1]])).await?;
+        desk.ok("incident close 1 2 --verdict benign");
+        desk.approved_by(
+            &approvers,
+            "alert mute --host b --critical --for 1d --reason work --confirm",
+        );
+        desk.check("status", 0, "mute 2 by");
+        send(&desk, &firing);
+        desk.ok("alert unmute 2");
+        send(&desk, &firing);
+        listed(&desk, "incident list", "id alerts", json!([["INC-3", 1]])).await
+    });
+}
+
+#[test]
+fn queue_asks_about_a_host_just_below_the_threshold() {
+    on_loopback(async |mut world| {
+        let (cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
+        let operator = cluster.operator()?;
+        let cordon = Cordon { operator, cluster };
+        let _web = cordon.agent(&mut world, "web", "").await?;
+        // Without a time, it counts as having just happened.
+        let mut alerts = [alert(0, "shell", 4, "web")];
+        alerts[0].as_object_mut().unwrap().remove("time");
+        write(&desk, &alerts);
+        let score = desk.json("alert triage alerts.jsonl --all")[0]["score"]
+            .as_u64()
+            .unwrap();
+        desk.ok(&format!("alert configure --threshold {}", score + 1));
+        publish(&desk, LOOK);
+        send(&desk, &alerts);
+        listed(&desk, "incident list", "alerts", json!([[2]])).await
     });
 }
 
@@ -189,11 +255,10 @@ fn queue_holds_scopes_while_runs_join() {
             );
         }
         scoped.check("alert show ransom-far-0", 3, "no alert");
-        scoped.check(
-            "alert mute --rule worm --for 1h --reason drill --confirm",
-            0,
-            "no stored alert",
-        );
+        let mute = "alert mute --rule worm --critical --for 1h --reason drill";
+        scoped.check(&format!("{mute} --dry-run"), 0, "no stored alert");
+        let approvers = ["ann", "ben"].map(|name| desk.appoint(name, "approver"));
+        scoped.approved_by(&approvers, &format!("{mute} --confirm"));
         let run = desk.json("incident show 2")["runs"][0]["id"].clone();
         desk.ok(&format!("incident detach 2 {}", run.as_str().unwrap()));
         send(&desk, &["near", "far"].map(|host| alert(1, "worm", 5, host)));

@@ -31,11 +31,7 @@ pub enum TriageCommand {
         error: Option<String>,
     },
     Configure(SettingsChange),
-    Mute {
-        selector: Selector,
-        reason: String,
-        duration_ms: u64,
-    },
+    Mute(NewMute),
     Unmute(u64),
     Acknowledge(IncidentId),
     /// The first incident takes the others in.
@@ -70,8 +66,20 @@ pub struct Call {
     pub contact: usize,
 }
 
+/// A mute that a person asks for.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct NewMute {
+    pub selector: Selector,
+    pub reason: String,
+    /// Counts from the last approval, if it needs any.
+    pub duration_ms: u64,
+    /// It is to hide critical alerts too. Without approvers in the policy, every mute does.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub hides_critical: bool,
+}
+
 /// None leaves a setting as it is.
-#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SettingsChange {
     pub is_on: Option<bool>,
     pub threshold: Option<u32>,
@@ -98,7 +106,7 @@ impl TriageCommand {
         match self {
             TriageCommand::Decide(_) | TriageCommand::Stalled(_) => ("triage.decide", String::new()),
             TriageCommand::Configure(_) => ("triage.configure", String::new()),
-            TriageCommand::Mute { .. } => ("alert.mute", String::new()),
+            TriageCommand::Mute(_) => ("alert.mute", String::new()),
             TriageCommand::Unmute(id) => ("alert.unmute", id.to_string()),
             TriageCommand::Announced(id, _) | TriageCommand::Told { incident: id, .. } => {
                 ("incident.notify", id.to_string())

@@ -109,6 +109,31 @@ pub fn from_value(value: Value) -> Result<Event, EventProblem> {
     finish(checked_class(&event)?, None, event, true)
 }
 
+impl Event {
+    /// Whether it is an alert that does not say when it happened.
+    pub fn is_alert_without_time(&self) -> bool {
+        let class = self.value["class_uid"].as_u64();
+        matches!(self.source, Source::Class(_))
+            && class.is_some_and(|class| triage::CLASSES.contains(&class))
+            && self.value.get("time").is_none()
+    }
+
+    /// Gives an alert without a time that of its arrival, because actions and playbooks rely on one. The hash stays
+    /// that of the event as received.
+    pub fn with_arrival_time(&self, now: crate::Timestamp) -> Event {
+        let mut event = self.clone();
+        if self.is_alert_without_time() {
+            event.value["time"] = now.0.into();
+            event.text = event.value.to_string().into();
+        }
+        if event.text.len() > EVENT_BYTES_MAX {
+            self.clone()
+        } else {
+            event
+        }
+    }
+}
+
 /// Drops base attributes that are null. Other nulls stay, because released playbooks read them; `has` takes them as absent.
 fn normalize_attributes(event: &mut Map<String, Value>) -> bool {
     let mut is_changed = false;

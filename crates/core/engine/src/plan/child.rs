@@ -9,7 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use catalogue::Impact;
-use playbook::manifest::{Kind, Manifest};
+use playbook::manifest::{Kind, Manifest, TriggerOn};
 use serde_json::Value;
 
 use super::{ClusterView, CompiledPlaybooks, Draft, HashedManifest, PlanError};
@@ -264,11 +264,18 @@ pub(crate) fn worst(manifest: &Manifest) -> Impact {
 
 impl crate::command::StartRun {
     /// Whether the run is held back while the disks are nearly full. One that may do more than collect never is: the
-    /// space that is left is kept for containing an attack.
+    /// space that is left is kept for containing an attack. Nor is one that may notify people of an event.
     pub fn needs_room(&self) -> bool {
-        self.manifest
-            .as_ref()
-            .is_some_and(|manifest| worst(manifest) <= Impact::Collect)
+        self.manifest.as_ref().is_some_and(|manifest| {
+            let mut steps = manifest.steps.iter().chain(&manifest.finally);
+            let may_page = self.fired.is_some()
+                && manifest
+                    .triggers
+                    .iter()
+                    .any(|trigger| !matches!(trigger.on, TriggerOn::Schedule { .. }))
+                && steps.any(|step| matches!(step.kind, Kind::Notify { .. }));
+            worst(manifest) <= Impact::Collect && !may_page
+        })
     }
 }
 

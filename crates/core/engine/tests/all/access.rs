@@ -173,6 +173,11 @@ fn incidents_and_the_allow_list_hold() {
 const ALONE: &str = "policy {\"approvers\":0} => awaits\nann: approve 1\nben: approve 1";
 
 #[test]
+fn silence_needs_approvers() {
+    assert!(check(&include_str!("../access/silence.txt").replace("ALONE", ALONE)) > 0);
+}
+
+#[test]
 fn retention_holds_and_deletion_follow_the_policy() {
     let cases = include_str!("../access/retention.txt")
         .replace("ALONE", ALONE)

@@ -12,6 +12,7 @@ mod leader;
 mod limits;
 mod long_lists;
 mod month;
+mod paging;
 mod plan_metadata;
 mod properties;
 mod queue;

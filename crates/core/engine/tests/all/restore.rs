@@ -317,6 +317,14 @@ fn restore_sends_nothing_to_tickets_again() {
 }
 
 #[test]
+fn restore_names_the_mutes_that_it_brings_back() {
+    let mut lost = World::with_agents(0);
+    play(&mut lost, &["level 4", "mute host=web"]);
+    let (_, interrupted) = restore(&lost);
+    assert!(matches!(&interrupted.mutes[..], [only] if only.starts_with("mute 1 by alice (host web,")));
+}
+
+#[test]
 fn restore_pauses_retention_also_for_a_backup_of_an_older_level() {
     for level in ["level 2", "level 3"] {
         let mut lost = fleet();

@@ -9,7 +9,7 @@ use super::{Json, present};
 crate::view! {
     pub struct Alert(alert: &v1::Alert) {
         number: u64, uid: Option<String>, time_ms: u64, severity: String, product: String, rule: String, title: String,
-        subject: String, entities: Vec<String>, incident: Option<String>, mute: Option<u64>,
+        subject: String, entities: Vec<String>, incident: Option<String>, mute: Option<u64>, spared_by_mute: Option<u64>,
         event: Json = Json::new(&alert.event_json),
     }
 
@@ -29,7 +29,7 @@ crate::view! {
     pub struct Mute(mute: &v1::Mute) {
         id: u64,
         selector: BTreeMap<&'static str, String> = mute.selector.iter().flat_map(selector_fields).collect(),
-        scope: String, reason: String, by: String, from_ms: u64, until_ms: u64, hidden: u64,
+        scope: String, reason: String, by: String, from_ms: u64, until_ms: u64, hidden: u64, spares_critical: bool,
     }
 
     pub struct TriageSettings(settings: &v1::TriageSettings) {
@@ -47,7 +47,7 @@ impl AlertFigures {
         let warnings = [
             named(&self.true_positives, "a TRUE POSITIVE"),
             named(&self.open_incidents, "an open incident"),
-            (self.critical > 0).then(|| format!("it would have hidden critical alerts: {}", self.critical)),
+            (self.critical > 0).then(|| format!("it matches critical alerts: {}", self.critical)),
             self.rules
                 .is_empty()
                 .then(|| "it matches no stored alert: check the spelling".to_owned()),
@@ -60,12 +60,12 @@ impl AlertFigures {
 impl Mute {
     /// What it hides, in words.
     pub fn alerts(&self) -> String {
-        Vec::from_iter(
-            self.selector
-                .iter()
-                .map(|(name, value)| format!("{name} {value}")),
-        )
-        .join(", ")
+        let fields = self
+            .selector
+            .iter()
+            .map(|(name, value)| format!("{name} {value}"));
+        let exception = self.spares_critical.then(|| "except critical ones".to_owned());
+        Vec::from_iter(fields.chain(exception)).join(", ")
     }
 }
 

@@ -16,6 +16,7 @@ use crate::command::triage::TRIAGE_LEVEL;
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId, TaskKey};
+use crate::level::SILENCE_LEVEL;
 use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX};
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
@@ -24,7 +25,7 @@ impl State {
     pub(in crate::state) fn apply_incident(
         &mut self,
         command: &IncidentCommand,
-        ctx: &ApplyContext<'_>,
+        ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         match command {
             IncidentCommand::Triage(command) => return self.apply_triage(command, ctx),
@@ -212,10 +213,14 @@ impl State {
                     .run(&run)
                     .is_some_and(|run| triage::incident_of_event(&run.event).is_none())
         };
-        if incident.rows().len() > 1
-            && self.line_of(run).into_iter().any(is_of_one_alert)
-            && let Some(verdict) = change.verdict.take()
-        {
+        let knows_a_part = incident.rows().len() > 1 && self.line_of(run).into_iter().any(is_of_one_alert);
+        if knows_a_part && self.feature_level() >= SILENCE_LEVEL {
+            change.severity.take_if(|new| *new < incident.severity);
+            change
+                .priority
+                .take_if(|new| *new > incident.effective_priority());
+        }
+        if knows_a_part && let Some(verdict) = change.verdict.take() {
             let reason = change.note.map_or(String::new(), |note| format!(" ({note})"));
             change.note = Some(format!(
                 "this run's verdict is {}{reason}; other alerts keep the incident open",

@@ -1,6 +1,6 @@
 //! Who has heard of an incident: playbooks by its events, and people by calls until one of them acknowledges it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 use values::first_bytes;
@@ -9,6 +9,7 @@ use super::Incident;
 use crate::command::incidents::{IncidentId, Severity};
 use crate::command::triage::Call;
 use crate::error::Refusal;
+use crate::level::SILENCE_LEVEL;
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::state::people::access::acting_person;
 use crate::state::{ApplyContext, State};
@@ -25,9 +26,22 @@ pub struct Attention {
     /// The people who opened it, raised its priority, or changed which runs and alerts it has.
     pub raised_by: BTreeSet<String>,
     pub acknowledged_by: Option<String>,
-    pub next_call: Call,
-    /// When the last contact was told. None: the next one is due at once.
-    pub told_at: Option<Timestamp>,
+    /// Its `contact` counts the contacts that this round has called below [`SILENCE_LEVEL`].
+    next_call: Call,
+    /// When the last of those was told. None: it could not be told.
+    told_at: Option<Timestamp>,
+    /// The contacts that were told from [`SILENCE_LEVEL`] on. Names stay right when the list of contacts changes.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    told: BTreeMap<String, Told>,
+}
+
+/// What one contact has heard of an incident.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+struct Told {
+    /// Of the newest message.
+    round: u32,
+    /// The contact's time to acknowledge runs from here.
+    since: Timestamp,
 }
 
 impl Attention {
@@ -38,6 +52,33 @@ impl Attention {
             contact: 0,
         };
         (self.acknowledged_by, self.told_at) = (None, None);
+        self.told.clear();
+    }
+
+    /// Calls those again who were told. If nobody has acknowledged, their time runs on: otherwise a stream of news
+    /// would keep the next contact from ever being called.
+    pub(super) fn call_with_news(&mut self) {
+        let (told, was_acknowledged) = (std::mem::take(&mut self.told), self.acknowledged_by.is_some());
+        self.call_again();
+        if !was_acknowledged {
+            self.told = told;
+        }
+    }
+
+    /// What the contact at this place in the list has heard.
+    fn heard_by(&self, place: usize, to: &str) -> Option<Told> {
+        let Call { round, contact } = self.next_call;
+        let by_place = || Told {
+            round,
+            since: self
+                .told_at
+                .filter(|_| place + 1 == contact)
+                .unwrap_or(Timestamp(0)),
+        };
+        self.told
+            .get(to)
+            .copied()
+            .or_else(|| (place < contact).then(by_place))
     }
 }
 
@@ -50,6 +91,21 @@ impl Incident {
             (Some("P3"), _) | (None, Severity::Medium) => 2,
             _ => 3,
         }
+    }
+
+    /// `P1` to `P4`, also if it has only a severity.
+    pub fn effective_priority(&self) -> String {
+        format!("P{}", self.urgency() + 1)
+    }
+
+    /// Whether nobody has acknowledged it, and its newest message has reached no contact.
+    pub fn is_unheard(&self) -> bool {
+        self.attention.as_ref().is_some_and(|attention| {
+            let Call { round, contact } = attention.next_call;
+            attention.acknowledged_by.is_none()
+                && contact == 0
+                && attention.told.values().all(|told| told.round < round)
+        })
     }
 
     /// The number of its subjects and critical rules. What its own runs found does not count, or they would start again.
@@ -66,13 +122,53 @@ impl Incident {
 }
 
 impl State {
-    /// The call that is due about an open incident.
-    pub fn due_call(&self, incident: &Incident, now: Timestamp) -> Option<Call> {
-        let attention = incident.attention.as_ref()?;
-        let wait_ms = self.triage().settings.acknowledge_ms[incident.urgency()];
-        let is_due = attention.acknowledged_by.is_none()
-            && attention.told_at.is_none_or(|at| at.plus_ms(wait_ms) <= now);
-        is_due.then_some(attention.next_call)
+    /// The calls that are due about an open incident. A contact's turn comes when the one before it has let the time to
+    /// acknowledge pass, or `is_failing`. A contact that was told before is due whenever there is news.
+    pub(crate) fn due_calls(
+        &self,
+        incident: &Incident,
+        contacts: &[String],
+        is_failing: impl Fn(&str) -> bool,
+        now: Timestamp,
+    ) -> Vec<Call> {
+        let (settings, mut due) = (&self.triage().settings, Vec::new());
+        let Some(attention) =
+            (incident.attention.as_ref()).filter(|one| settings.is_on && one.acknowledged_by.is_none())
+        else {
+            return due;
+        };
+        let (round, wait_ms) = (
+            attention.next_call.round,
+            settings.acknowledge_ms[incident.urgency()],
+        );
+        // Below this level, the state can record only the call to the next contact in the list.
+        let can_pass_over = self.feature_level() >= SILENCE_LEVEL;
+        let mut has_turn = true;
+        for (contact, to) in contacts.iter().enumerate() {
+            let told = attention.heard_by(contact, to);
+            let is_due = told.map_or(has_turn, |told| told.round < round);
+            due.extend(is_due.then_some(Call { round, contact }));
+            has_turn = told.is_some_and(|told| told.since.plus_ms(wait_ms) <= now)
+                || (is_due && can_pass_over && is_failing(to));
+        }
+        due
+    }
+
+    /// Before the list of contacts changes, replaces the places in it by names.
+    pub(super) fn name_told_contacts(&mut self, contacts: &[String]) {
+        let has_places = |one: &&Incident| {
+            one.attention
+                .as_ref()
+                .is_some_and(|one| one.next_call.contact > 0)
+        };
+        for id in Vec::from_iter(self.incidents.open().filter(has_places).map(|one| one.id)) {
+            self.change_attention(id, |attention| {
+                let heard =
+                    |(place, to): (usize, &String)| Some((to.clone(), attention.heard_by(place, to)?));
+                attention.told = contacts.iter().enumerate().filter_map(heard).collect();
+                (attention.next_call.contact, attention.told_at) = (0, None);
+            });
+        }
     }
 
     /// Notes the events and calls that a changed incident causes.
@@ -119,11 +215,17 @@ impl State {
     }
 
     pub(super) fn note_announced(&mut self, id: IncidentId, number: u32) {
+        self.change_attention(id, |attention| {
+            attention.events_sent = attention.events_sent.max(number + 1);
+        });
+    }
+
+    pub(super) fn change_attention(&mut self, id: IncidentId, change: impl FnOnce(&mut Attention)) {
         let Some(mut incident) = self.incidents.take(id) else {
             return;
         };
         if let Some(attention) = &mut incident.attention {
-            attention.events_sent = attention.events_sent.max(number + 1);
+            change(attention);
         }
         self.incidents.put(incident);
     }
@@ -139,11 +241,25 @@ impl State {
         let Some(mut incident) = self.incidents.get(id).cloned() else {
             return;
         };
-        let Some(attention) = incident.attention.as_mut().filter(|one| one.next_call == call) else {
+        let Some(attention) = incident.attention.as_mut() else {
             return;
         };
-        attention.next_call.contact += 1;
-        attention.told_at = error.is_none().then_some(self.now);
+        if self.feature_level() < SILENCE_LEVEL {
+            if attention.next_call != call {
+                return;
+            }
+            attention.next_call.contact += 1;
+            attention.told_at = error.is_none().then_some(self.now);
+        } else {
+            let before = attention.told.get(to);
+            if before.is_some_and(|before| before.round >= call.round) {
+                return;
+            }
+            if error.is_none() {
+                let (round, since) = (call.round, before.map_or(self.now, |before| before.since));
+                attention.told.insert(to.to_owned(), Told { round, since });
+            }
+        }
         let text = match error {
             None => format!("told {to}"),
             Some(why) => format!("could not tell {to}: {}", first_bytes(why, MESSAGE_BYTES_MAX)),

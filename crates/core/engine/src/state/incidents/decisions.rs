@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use triage::{Assessment, CRITICAL, Change, Group};
+use triage::{Assessment, CRITICAL, Change, Group, Row};
 use values::first_bytes;
 
 use super::Incident;
@@ -13,6 +13,7 @@ use crate::command::triage::{TriageCommand, TriageDecision};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::RunId;
+use crate::level::SILENCE_LEVEL;
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::state::people::access::check_not_person;
 use crate::state::{ApplyContext, State};
@@ -38,7 +39,7 @@ impl State {
     pub(super) fn apply_triage(
         &mut self,
         command: &TriageCommand,
-        ctx: &ApplyContext<'_>,
+        ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         if !command.is_by_person() {
             check_not_person(ctx)?;
@@ -57,12 +58,8 @@ impl State {
                 to,
                 error,
             } => self.note_told(*incident, *call, to, error.as_deref(), ctx),
-            TriageCommand::Configure(change) => self.configure_triage(change, ctx)?,
-            TriageCommand::Mute {
-                selector,
-                reason,
-                duration_ms,
-            } => return self.add_mute(selector, reason, *duration_ms, ctx),
+            TriageCommand::Configure(change) => return self.configure_triage(change, ctx),
+            TriageCommand::Mute(new) => return self.add_mute(new, ctx),
             TriageCommand::Unmute(id) => self.end_mute(*id, ctx)?,
             TriageCommand::Acknowledge(id) => self.acknowledge(*id, ctx)?,
             TriageCommand::Merge(into, others) => {
@@ -176,6 +173,9 @@ impl State {
                 )
             }
         };
+        if self.feature_level() >= SILENCE_LEVEL {
+            incident.end_outdated_silence(change, &mut parts);
+        }
         incident.take_change(change, &mut parts);
         self.in_the_way_of(&incident)?
             .into_iter()
@@ -204,6 +204,36 @@ impl State {
 }
 
 impl Incident {
+    /// Whoever lowered the priority or the severity judged the alerts of that moment. The choice ends when a critical
+    /// rule fires on a further subject, or when triage's own priority rises. Call this before [`Incident::take_change`].
+    fn end_outdated_silence(&mut self, change: &Change, parts: &mut Vec<String>) {
+        let is_known = |row: &Row| {
+            self.rows().iter().any(|known| {
+                known.id == row.id && known.severity >= CRITICAL && known.has_others == row.has_others
+            })
+        };
+        let mut critical = change.group.rows.iter().filter(|row| row.severity >= CRITICAL);
+        let has_new_critical = critical.any(|row| !is_known(row));
+        let new = &change.assessment;
+        let has_risen = (self.alerts.as_ref()).is_some_and(|old| new.priority < old.assessment.priority);
+        if (has_new_critical || has_risen)
+            && new.priority < self.effective_priority()
+            && self.chosen.remove(&Field::Priority)
+        {
+            parts.push(format!(
+                "the chosen priority {} does not cover the new alerts",
+                self.effective_priority()
+            ));
+        }
+        if has_new_critical && severity_of(new.severity) > self.severity {
+            self.chosen.remove(&Field::Severity);
+        }
+        // An incident that was opened while triage was off has never called anybody.
+        if has_new_critical && !self.timeline.is_empty() {
+            self.attention.get_or_insert_default();
+        }
+    }
+
     /// Adds to `parts` what people should see in the timeline.
     fn take_change(&mut self, change: &Change, parts: &mut Vec<String>) {
         let (new, was_opened_otherwise) = (
@@ -225,7 +255,7 @@ impl Incident {
             .iter()
             .find(|row| row.severity >= CRITICAL && !is_known(&row.rule));
         if let (Some(row), Some(attention)) = (critical, &mut self.attention) {
-            attention.call_again();
+            attention.call_with_news();
             parts.push(format!("critical alert: {}", row.title));
         }
         alerts.group.id = change.group.id;

@@ -1,6 +1,6 @@
 //! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
-//! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention` and `settings` have the
-//! commands of triage.
+//! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
+//! have the commands of triage.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
@@ -9,6 +9,7 @@ mod apply;
 mod attention;
 mod decisions;
 mod incident;
+mod mutes;
 mod regroup;
 mod related;
 mod settings;
@@ -28,7 +29,8 @@ use crate::id::RunId;
 pub use attention::Attention;
 pub use decisions::Alerts;
 pub use incident::{Closure, Incident, IncidentTask, Mirror, TimelineEntry};
-pub use settings::{Mute, TriageSettings, TriageState};
+pub use mutes::{Mute, Muting};
+pub use settings::{TriageSettings, TriageState};
 
 /// The number of incidents by playbook and verdict. The verdict None counts the open ones.
 pub type Verdicts = BTreeMap<(String, Option<IncidentVerdict>), u64>;

@@ -8,6 +8,7 @@ use crate::command::Kept;
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
 use crate::error::Refusal;
 use crate::id::RunId;
+use crate::level::SILENCE_LEVEL;
 use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX};
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::people::access::acting_person;
@@ -63,7 +64,13 @@ impl State {
     pub(super) fn merge(&mut self, id: IncidentId, other_id: IncidentId, ctx: &ApplyContext<'_>) {
         let [mut incident, mut other] =
             [id, other_id].map(|id| self.incidents.get(id).cloned().expect("it is open"));
+        let keeps_worst = self.feature_level() >= SILENCE_LEVEL;
+        match keeps_worst {
+            true => incident.take_worst_of(&other),
+            false => incident.take_choices_of(&other),
+        }
         incident.absorb(&other);
+        let stays_unacknowledged = keeps_worst && incident.acknowledged_by().is_none();
         if ctx.actor.person().is_none() && other.alerts.is_none() {
             incident.triggered.extend(&other.runs);
         }
@@ -82,6 +89,10 @@ impl State {
         self.incidents.triage.merged.insert(other_id, id);
         self.holds.extend(Kept::Incident(other_id), Kept::Incident(id));
         self.store_noted(incident, "incident.merge", taken, ctx);
+        // Whoever raises a priority acknowledges the incident, but a merge is no such decision.
+        if stays_unacknowledged {
+            self.change_attention(id, |attention| attention.acknowledged_by = None);
+        }
     }
 
     pub(super) fn split(
@@ -152,21 +163,49 @@ impl State {
 }
 
 impl Incident {
-    fn absorb(&mut self, other: &Incident) {
-        self.chosen.extend(self.alerts.is_none().then_some(Field::Title));
-        // A chosen value wins over one of triage. Between equals, the graver one wins.
-        let [title, severity, priority] = [Field::Title, Field::Severity, Field::Priority]
-            .map(|field| other.chosen.contains(&field).cmp(&self.chosen.contains(&field)));
-        if title.is_gt() {
-            self.title.clone_from(&other.title);
+    /// The graver priority and severity win, because nobody chose the milder ones for the other incident's alerts.
+    fn take_worst_of(&mut self, other: &Incident) {
+        let (priority, severity) = (
+            self.urgency().cmp(&other.urgency()),
+            other.severity.cmp(&self.severity),
+        );
+        for (field, theirs) in [(Field::Priority, priority), (Field::Severity, severity)] {
+            if theirs.is_gt() {
+                self.chosen.remove(&field);
+            }
+            self.chosen
+                .extend(other.chosen.get(&field).filter(|_| theirs.is_ge()));
         }
+        if priority.is_gt() {
+            self.priority = Some(other.effective_priority());
+        }
+        self.severity = self.severity.max(other.severity);
+        let has_never_called = self.attention.is_none() && other.acknowledged_by().is_none();
+        if other.alerts.is_some() && (other.is_unheard() || has_never_called) {
+            self.attention.get_or_insert_default().call_with_news();
+        }
+    }
+
+    /// The rule below [`SILENCE_LEVEL`]: a chosen value wins over one of triage. Between equals, the graver one wins.
+    fn take_choices_of(&mut self, other: &Incident) {
+        let [severity, priority] = [Field::Severity, Field::Priority]
+            .map(|field| other.chosen.contains(&field).cmp(&self.chosen.contains(&field)));
         if priority.then(self.urgency().cmp(&other.urgency())).is_gt() {
-            self.priority = Some(format!("P{}", other.urgency() + 1));
+            self.priority = Some(other.effective_priority());
         }
         if severity.then(other.severity.cmp(&self.severity)).is_gt() {
             self.severity = other.severity;
         }
-        self.chosen.extend(&other.chosen);
+        self.chosen
+            .extend(other.chosen.iter().filter(|field| **field != Field::Title));
+    }
+
+    /// Takes all of the other incident but its priority and severity.
+    fn absorb(&mut self, other: &Incident) {
+        self.chosen.extend(self.alerts.is_none().then_some(Field::Title));
+        if other.chosen.contains(&Field::Title) && self.chosen.insert(Field::Title) {
+            self.title.clone_from(&other.title);
+        }
         self.owner = self.owner.take().or_else(|| other.owner.clone());
         if !other.key.is_empty() {
             self.adopt_key(&other.category, &other.key, &other.description);

@@ -1,18 +1,18 @@
-//! The settings and the progress of triage, and its mutes.
+//! The settings and the progress of triage.
 
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use triage::{Alert, Selector};
 
-use crate::access::Scope;
+use super::Mute;
 use crate::command::incidents::IncidentId;
 use crate::command::triage::{POSITIONS_PER_BLOCK, SettingsChange};
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::limits::{CONTACTS_MAX, MESSAGE_BYTES_MAX, MUTE_DAYS_MAX, MUTES_MAX};
-use crate::state::fleet::enrolment::{not_found, within};
-use crate::state::people::access::{acting_person, check_reason};
+use crate::level::SILENCE_LEVEL;
+use crate::limits::{CONTACTS_MAX, MESSAGE_BYTES_MAX};
+use crate::state::fleet::enrolment::within;
+use crate::state::people::access::Change;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
 
@@ -44,20 +44,6 @@ pub struct TriageSettings {
     pub acknowledge_ms: [u64; 4],
 }
 
-/// Keeps the alerts that arrive in its period out of all groups.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Mute {
-    pub selector: Selector,
-    /// Its author's scope. It hides nothing outside it.
-    pub scope: Scope,
-    pub reason: String,
-    pub by: String,
-    pub from: Timestamp,
-    pub until: Timestamp,
-    /// The number of alerts that it has hidden.
-    pub hidden: u64,
-}
-
 impl Default for TriageSettings {
     fn default() -> TriageSettings {
         TriageSettings {
@@ -65,6 +51,19 @@ impl Default for TriageSettings {
             threshold: triage::THRESHOLD_DEFAULT,
             contacts: Vec::new(),
             acknowledge_ms: [15, 60, 4 * 60, 24 * 60].map(|minutes| minutes * 60_000),
+        }
+    }
+}
+
+impl TriageSettings {
+    fn with(&self, change: &SettingsChange) -> TriageSettings {
+        TriageSettings {
+            is_on: change.is_on.unwrap_or(self.is_on),
+            threshold: change.threshold.unwrap_or(self.threshold),
+            contacts: change.contacts.as_ref().unwrap_or(&self.contacts).clone(),
+            acknowledge_ms: std::array::from_fn(|at| {
+                change.acknowledge_ms[at].unwrap_or(self.acknowledge_ms[at])
+            }),
         }
     }
 }
@@ -85,20 +84,6 @@ impl State {
         (self.last_event_block().number + 1) * POSITIONS_PER_BLOCK
     }
 
-    /// The number of the mute that hides an alert which arrived at this time.
-    pub fn mute_of(&self, alert: &Alert, received: Timestamp) -> Option<u64> {
-        let hides = |mute: &Mute| {
-            (mute.from..mute.until).contains(&received)
-                && mute.selector.matches(alert)
-                && self.scope_has_agents(&mute.scope, &alert.agents)
-        };
-        self.triage()
-            .mutes
-            .iter()
-            .find(|(_, mute)| hides(mute))
-            .map(|(id, _)| *id)
-    }
-
     /// Turns triage on in a cluster that has done nothing yet, because nobody relies on its behaviour.
     pub(in crate::state) fn start_triage_if_new(&mut self) {
         let is_new = self.agents_total() == 0
@@ -115,17 +100,10 @@ impl State {
     pub(super) fn configure_triage(
         &mut self,
         change: &SettingsChange,
-        ctx: &ApplyContext<'_>,
-    ) -> Result<(), Refusal> {
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
         let old = &self.triage().settings;
-        let new = TriageSettings {
-            is_on: change.is_on.unwrap_or(old.is_on),
-            threshold: change.threshold.unwrap_or(old.threshold),
-            contacts: change.contacts.as_ref().unwrap_or(&old.contacts).clone(),
-            acknowledge_ms: std::array::from_fn(|at| {
-                change.acknowledge_ms[at].unwrap_or(old.acknowledge_ms[at])
-            }),
-        };
+        let new = old.with(change);
         within("contacts", new.contacts.len(), CONTACTS_MAX)?;
         within(
             "bytes of the contacts",
@@ -135,78 +113,35 @@ impl State {
         if new.threshold == 0 {
             return Err(Refusal::Invalid("the threshold must be at least 1".into()));
         }
+        if old.is_on && !new.is_on && self.silence_needs_approvers() {
+            let text = format!(
+                "turn triage off, so that no alert becomes an incident; its settings become {}",
+                json!(new)
+            );
+            return self.ask_for_change(Change::Triage(change.clone()), text, ctx);
+        }
+        self.store_triage_settings(change, ctx);
+        Ok(Reply::Done)
+    }
+
+    /// Applies a change that was checked, and approved if necessary.
+    pub(in crate::state) fn store_triage_settings(
+        &mut self,
+        change: &SettingsChange,
+        ctx: &mut ApplyContext<'_>,
+    ) {
+        let old = self.triage().settings.clone();
+        let new = old.with(change);
         // Earlier alerts teach what is usual, and open no incident.
         if new.is_on && !old.is_on {
             self.incidents.triage.position = self.next_alert_position();
         }
+        if new.contacts != old.contacts && self.feature_level() >= SILENCE_LEVEL {
+            self.name_told_contacts(&old.contacts);
+        }
         self.record(ctx, "triage.configure", String::new(), &json!(new));
         self.incidents.triage.settings = new;
         self.incidents.triage.revision += 1;
-        Ok(())
-    }
-
-    pub(super) fn add_mute(
-        &mut self,
-        selector: &Selector,
-        reason: &str,
-        duration_ms: u64,
-        ctx: &ApplyContext<'_>,
-    ) -> Result<Reply, Refusal> {
-        let (by, now) = (acting_person(ctx)?, self.now);
-        check_reason(reason)?;
-        within("bytes of a mute", selector.to_string().len(), MESSAGE_BYTES_MAX)?;
-        if *selector == Selector::default() {
-            return Err(Refusal::Invalid(
-                "a mute must name a rule, a product, a host, an address or an account".into(),
-            ));
-        }
-        if !(1..=MUTE_DAYS_MAX * 86_400_000).contains(&duration_ms) {
-            return Err(Refusal::Invalid(format!(
-                "a mute must last longer than 0s and at most {MUTE_DAYS_MAX}d"
-            )));
-        }
-        let (scope, until) = (self.scope_of(&by).clone(), now.plus_ms(duration_ms));
-        let mutes = &mut self.incidents.triage.mutes;
-        within(
-            "mutes in force",
-            mutes.values().filter(|mute| mute.until > now).count() + 1,
-            MUTES_MAX,
-        )?;
-        let id = mutes.get_max().map_or(1, |(last, _)| last + 1);
-        if mutes.len() >= 2 * MUTES_MAX
-            && let Some((_, oldest)) = mutes.iter().map(|(id, mute)| (mute.until, *id)).min()
-        {
-            mutes.remove(&oldest);
-        }
-        let detail = json!({"alerts": selector.to_string(), "scope": scope, "reason": reason, "until": until.to_string()});
-        mutes.insert(
-            id,
-            Mute {
-                selector: selector.clone(),
-                scope,
-                reason: reason.to_owned(),
-                by,
-                from: now,
-                until,
-                hidden: 0,
-            },
-        );
-        self.record(ctx, "alert.mute", id.to_string(), &detail);
-        Ok(Reply::Muted(id))
-    }
-
-    pub(super) fn end_mute(&mut self, id: u64, ctx: &ApplyContext<'_>) -> Result<(), Refusal> {
-        let scope = self.scope_of(&acting_person(ctx)?).clone();
-        let mute = self
-            .incidents
-            .triage
-            .mutes
-            .get_mut(&id)
-            .filter(|mute| scope.includes(&mute.scope));
-        let mute = mute.ok_or_else(|| not_found("mute", &id.to_string()))?;
-        mute.until = mute.until.min(self.now);
-        let detail = json!({"alerts": mute.selector.to_string(), "hidden": mute.hidden});
-        self.record(ctx, "alert.unmute", id.to_string(), &detail);
-        Ok(())
+        self.cancel_changes(|request| matches!(request.change, Change::Triage(_)), ctx);
     }
 }

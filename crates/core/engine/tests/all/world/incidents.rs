@@ -3,6 +3,7 @@
 use std::fmt::Write as _;
 
 use engine::command::incidents::{IncidentCommand, IncidentId, NewIncident, OpenIncident, StoredRecord};
+use engine::command::triage::{NewMute, SettingsChange, TriageCommand};
 use engine::id::{RunId, TaskKey};
 use engine::state::incidents::{Verdicts, count_verdict};
 use engine::{Actor, Command};
@@ -76,6 +77,35 @@ impl World {
                     ),
                 )
             }
+            // mute [product=NAME] [host=NAME] [critical=1]
+            "mute" => {
+                let field = |name| words.named.get(name).copied().unwrap_or_default().to_owned();
+                let new = NewMute {
+                    selector: triage::Selector {
+                        product: field("product"),
+                        host: field("host"),
+                        ..triage::Selector::default()
+                    },
+                    reason: "test".into(),
+                    duration_ms: 86_400_000,
+                    hides_critical: words.named.contains_key("critical"),
+                };
+                (
+                    self.actor.clone(),
+                    IncidentCommand::Triage(TriageCommand::Mute(new)),
+                )
+            }
+            // triage [on|off]: also shows whether it is on then
+            "triage" => {
+                if let Some(word) = plain.first() {
+                    let change = SettingsChange {
+                        is_on: Some(*word == "on"),
+                        ..SettingsChange::default()
+                    };
+                    self.ask(self.actor.clone(), TriageCommand::Configure(change).into());
+                }
+                return self.show_incidents(words);
+            }
             "allow" | "disallow" => {
                 let values = plain.iter().map(|value| (*value).to_owned()).collect();
                 let reason = (words.verb == "allow").then(|| "ours".to_owned());
@@ -109,6 +139,26 @@ impl World {
                 };
                 let names: std::collections::BTreeSet<_> = runs.iter().map(|run| short(run.id)).collect();
                 names.into_iter().collect()
+            }
+            "triage" => vec![
+                if self.state.triage().settings.is_on {
+                    "on"
+                } else {
+                    "off"
+                }
+                .to_owned(),
+            ],
+            // hides HOST SEVERITY: what the mutes do to such an alert of the product `edr`
+            "hides" => {
+                let event = serde_json::json!({
+                    "class_uid": 2004, "severity_id": words.plain[1].parse::<u8>().expect("a severity"),
+                    "device": {"hostname": words.plain[0]}, "metadata": {"product": {"name": "edr"}},
+                });
+                let now = self.state.now();
+                let mut alert = triage::Alert::read(&event, now.0, &triage::NoInventory).expect("an alert");
+                let muting = self.state.apply_mutes(&mut alert, now);
+                let hidden = muting.hidden_by.map(|id| format!("hidden by {id}"));
+                Vec::from_iter(hidden.or(muting.spared_by.map(|id| format!("spared by {id}"))))
             }
             "unarchived" => self
                 .state

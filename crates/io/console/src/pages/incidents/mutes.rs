@@ -100,6 +100,7 @@ pub(super) async fn preview(State(console): State<Console>, query: Params) -> Re
             @for name in FIELDS { (form::hidden(name, query.text(name))) }
             (form::required("Reason", "reason", "Muted alerts are still stored and counted, and still trigger playbooks."))
             (form::select("For", "days", "30", &DAYS))
+            (form::checkbox("Hide critical alerts too. This needs the policy's approvers; without any, every mute hides them", "critical", false))
             button.primary { "Mute" }
         })))
     };
@@ -115,6 +116,7 @@ pub(super) async fn add(State(console): State<Console>, form: Params) -> Result<
         selector: selector(&form),
         reason: form.required("reason")?.to_owned(),
         duration_ms: u64::from(form.number::<u16>("days")?) * 86_400_000,
+        hides_critical: form.has("critical"),
         request_id: form::request_id(&form),
     };
     console.client().call(Api::add_mute, &request).await?;

@@ -57,7 +57,7 @@ pub struct Restored {
     pub at: Timestamp,
 }
 
-/// What a restore has ended.
+/// What a restore has ended, or brought back.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Interrupted {
     /// The runs that were active.
@@ -68,6 +68,8 @@ pub struct Interrupted {
     pub tokens: usize,
     /// The incidents whose tickets were missing or behind.
     pub tickets: usize,
+    /// The mutes that are in force, in words. People may have ended them after the backup.
+    pub mutes: Vec<String>,
 }
 
 impl State {
@@ -128,6 +130,7 @@ impl State {
             firings: self.drop_firings(&mut ctx)?,
             tokens: self.revoke_tokens(&ctx)?,
             tickets: self.incidents.skip_unsent(self.now),
+            mutes: Vec::from_iter(self.mutes_in_force(self.now).map(|(id, mute)| mute.describe(id))),
         };
         // Approvers may have denied these.
         self.cancel_changes(|_| true, &mut ctx);

@@ -1,5 +1,5 @@
 //! Changes that need approvers. Some would weaken the two-person rule: removing the critical label, changing the policy,
-//! and publishing an integration. Others destroy history. Each waits as an approval request without a run.
+//! and publishing an integration. Others destroy history, or silence alerts. Each waits as an approval request without a run.
 
 use std::collections::BTreeMap;
 
@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::{acting_person, check_reason};
 use crate::access::{APPROVERS_DEFAULT, Account, Policy, PolicyChange, VIEWER};
+use crate::command::triage::{NewMute, SettingsChange};
 use crate::command::{Kept, SetDocument};
 use crate::effect::Reply;
 use crate::error::Refusal;
@@ -33,7 +34,7 @@ pub struct ChangeRequest {
     pub change: Change,
     /// A description of the change, for people.
     pub text: String,
-    /// The admin who requested it.
+    /// The person who requested it.
     pub requester: String,
 }
 
@@ -55,6 +56,10 @@ pub enum Change {
     RemoveHold(Kept, String),
     /// Evidence to delete.
     DeleteEvidence(Deletion),
+    /// A mute that hides critical alerts, or a whole product.
+    Mute(NewMute),
+    /// Settings that turn triage off.
+    Triage(SettingsChange),
 }
 
 impl ChangeRequest {
@@ -92,6 +97,8 @@ impl ChangeRequest {
             Change::Link(operator, _) => operator.clone(),
             Change::RemoveHold(on, _) => on.id(),
             Change::DeleteEvidence(deletion) => deletion.of.id(),
+            Change::Mute(_) => "mute".to_owned(),
+            Change::Triage(_) => "triage".to_owned(),
         }
     }
 }
@@ -181,6 +188,10 @@ impl State {
             Change::Link(operator, account) => self.link(&operator, &account, ctx),
             Change::RemoveHold(on, why) => self.remove_hold(on, &why, requester, ctx),
             Change::DeleteEvidence(deletion) => self.delete_evidence(&deletion, requester, ctx),
+            Change::Mute(new) => {
+                self.store_mute(&new, requester, ctx);
+            }
+            Change::Triage(change) => self.store_triage_settings(&change, ctx),
             Change::Review(_) => {}
         }
     }

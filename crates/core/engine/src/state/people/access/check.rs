@@ -143,6 +143,8 @@ impl View<'_> {
                 Some(change) => {
                     change.host().is_some_and(|host| self.has_host(host))
                         || change.run().is_some_and(|run| self.check_run(run).is_ok())
+                        || (matches!(change.change, super::Change::Mute(_))
+                            && change.requester == self.operator)
                 }
                 None => self.check_run(approval.run).is_ok(),
             }
