@@ -67,7 +67,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::AlertRaise => triage::raise(context, task).await?.to_json(),
         CoordinatorAction::ArtifactQuarantine => artifact::quarantine(context, task).await?.to_json(),
         CoordinatorAction::ArtifactRelease => artifact::release(context, task).await?.to_json(),
-        CoordinatorAction::CheckJudge => check::judge(context, task).await?.to_json(),
+        CoordinatorAction::CheckJudge => Box::pin(check::judge(context, task)).await?.to_json(),
         CoordinatorAction::EmailAuthenticate => email::authenticate(context, task).await?.to_json(),
         CoordinatorAction::EmailParse => email::parse(context, task).await?.to_json(),
         CoordinatorAction::FileScan => file::scan(context, task).await?.to_json(),

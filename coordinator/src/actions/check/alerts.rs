@@ -2,16 +2,22 @@
 //!
 //! The events come first, so a crash loses no alert. The next leader sends the same batches under the same request ids.
 
-use catalogue::findings::Finding;
+use std::collections::BTreeMap;
+
+use catalogue::findings::{Finding, Severity, Signal};
+use checks::Inventory;
 use checks::alerts::{Raised, event};
 use connect::{CallError, codes};
+use engine::command::incidents::{IncidentId, IncidentVerdict};
 use engine::events::Event;
 use engine::id::{Digest, RunId};
 use engine::{State, Timestamp};
 use serde::{Deserialize, Serialize};
 use tokio::sync::MutexGuard;
 use tokio::task::block_in_place;
+use triage::{Alert, NoInventory};
 
+use crate::actions::triage::is_about_suspect;
 use crate::actions::{Context, request_id_of};
 use crate::evidence::submitted::Origin;
 use crate::intake::{Batch, Intake, Sender};
@@ -25,59 +31,91 @@ const BATCH_BYTES: usize = 128 << 10;
 struct Stored {
     /// Also makes each version a new file: equal content would get no new custody record.
     at_ms: u64,
+    #[serde(flatten)]
     raised: Raised,
 }
 
+/// Which findings a run raises.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Raises {
+    /// None. It still notices which are gone.
+    Nothing,
+    /// Those that are new, or whose earlier alert is outdated.
+    New,
+    /// An incident has asked. A standing finding counts in each incident on its host.
+    All,
+    /// A group just below the threshold has asked. Every host has a few lesser findings, which must not tip it over.
+    Severe,
+}
+
 pub(super) struct Alerts<'a> {
-    pub raised: Raised,
     context: &'a Context,
     run: RunId,
-    /// An incident has asked. A standing finding counts in each incident on its host.
-    is_answer: bool,
+    raises: Raises,
+    state: Box<State>,
+    /// By agent and check, when an incident with such a finding was last closed as a true positive.
+    cleaned_at: BTreeMap<(String, String), Timestamp>,
     before: Stored,
+    raised: Raised,
+    /// The findings that are gone, by host.
+    gone: Vec<(String, Vec<String>)>,
     batch: Vec<Event>,
     count: u64,
-    _turn: MutexGuard<'a, ()>,
+    turn: Option<MutexGuard<'a, ()>>,
 }
 
 impl<'a> Alerts<'a> {
-    /// Waits until no other run raises findings, and reads the list.
-    pub async fn open(context: &'a Context, run: RunId) -> Result<Alerts<'a>, CallError> {
-        let turn = context.raising_findings.lock().await;
-        let state = context.control.local(State::clone);
-        let mut before = Stored::default();
-        if let Some(sha256) = block_in_place(|| newest_list(&state)) {
-            let text = super::read(context, sha256, "the list of raised findings").await;
-            // A second alert is better than none ever again.
-            match text.and_then(|text| serde_json::from_slice(&text).map_err(failed)) {
-                Ok(stored) => before = stored,
-                Err(error) => tracing::warn!(%error, %sha256, "standing findings are raised again"),
-            }
-        }
-        Ok(Alerts {
-            raised: before.raised.clone(),
+    /// Reads the list. A run that `may_raise` findings first waits until no other run does.
+    pub async fn open(context: &'a Context, run: RunId, may_raise: bool) -> Alerts<'a> {
+        let turn = match may_raise {
+            true => Some(context.raising_findings.lock().await),
+            false => None,
+        };
+        let state = Box::new(context.control.local(State::clone));
+        let before = read_list(context).await;
+        let raises = match state.run(&run).map(|run| &run.event) {
+            _ if !may_raise => Raises::Nothing,
+            Some(event) if triage::incident_of_event(event).is_some() => Raises::All,
+            Some(event) if is_about_suspect(event) => Raises::Severe,
+            _ => Raises::New,
+        };
+        Alerts {
             context,
             run,
-            is_answer: state
-                .run(&run)
-                .is_some_and(|run| triage::incident_of_event(&run.event).is_some()),
+            raises,
+            cleaned_at: block_in_place(|| cleaned_at(&state)),
+            state,
+            raised: before.raised.clone(),
             before,
+            gone: Vec::new(),
             batch: Vec::new(),
             count: 0,
-            _turn: turn,
-        })
+            turn,
+        }
     }
 
-    pub async fn raise(&mut self, findings: &[Finding]) -> Result<(), CallError> {
+    pub fn forget_gone(&mut self, host: &str, inventory: &Inventory) {
+        let gone = self.raised.gone(host, inventory);
+        if !gone.is_empty() {
+            self.raised.forget(host, &gone);
+            self.gone.push((host.to_owned(), gone));
+        }
+    }
+
+    /// Takes all findings of one host.
+    pub async fn raise(&mut self, host: &str, findings: &[Finding]) -> Result<(), CallError> {
+        // Which files make a tree depends on the other hosts of the check, so other kinds of run cannot tell.
+        if self.raises == Raises::New {
+            self.raised.forget_trees_except(host, findings);
+        }
         for finding in findings {
-            if !self.raised.insert(finding) && !self.is_answer {
-                continue;
-            }
-            let text = event(finding, &self.run.to_string(), self.now().0).to_string();
-            self.batch
-                .push(engine::events::read(&text, None).map_err(failed)?);
-            if self.batch.iter().map(|event| event.text.len()).sum::<usize>() >= BATCH_BYTES {
-                self.send().await?;
+            if self.is_due(finding) {
+                let text = event(finding, &self.run.to_string(), self.now().0).to_string();
+                self.batch
+                    .push(engine::events::read(&text, None).map_err(failed)?);
+                if self.batch.iter().map(|event| event.text.len()).sum::<usize>() >= BATCH_BYTES {
+                    self.send().await?;
+                }
             }
         }
         Ok(())
@@ -88,29 +126,49 @@ impl<'a> Alerts<'a> {
         if !self.batch.is_empty() {
             self.send().await?;
         }
-        let (at_ms, retention) = (self.now().0, self.context.control.local(State::retention));
+        if self.turn.is_none() {
+            if self.gone.is_empty() {
+                return Ok(0);
+            }
+            // Another run may have replaced the list meanwhile.
+            self.turn = Some(self.context.raising_findings.lock().await);
+            self.before = read_list(self.context).await;
+            self.raised = self.before.raised.clone();
+            for (host, gone) in &self.gone {
+                self.raised.forget(host, gone);
+            }
+        }
+        let (at_ms, retention) = (self.now().0, self.state.retention());
         let is_old = retention
             .evidence_ms
             .is_some_and(|ms| at_ms.saturating_sub(self.before.at_ms) > ms / 2);
         if is_old || self.raised != self.before.raised {
-            let text = serde_json::to_vec(&Stored {
-                at_ms,
-                raised: self.raised,
-            })
-            .map_err(failed)?;
-            let origin = Origin {
-                operator: SUBMITTER,
-                submission: "raised-findings",
-                media: "application/json",
-                file: "raised.json",
-            };
-            self.context
-                .evidence
-                .submit_file(text.into(), origin)
-                .await
-                .map_err(failed)?;
+            let raised = self.raised;
+            // The alerts are out, and people need the result also when the disk has no room for the list.
+            if let Err(error) = store_list(self.context, &Stored { at_ms, raised }).await {
+                tracing::warn!(%error, "the list of raised findings was not stored, so the next check may repeat alerts");
+            }
         }
         Ok(self.count)
+    }
+
+    /// Whether to raise the finding now. The list notes it.
+    fn is_due(&mut self, finding: &Finding) -> bool {
+        let is_wanted = match self.raises {
+            Raises::Nothing => false,
+            Raises::New | Raises::All => true,
+            Raises::Severe => {
+                finding.severity == Severity::High && !finding.signals.contains(&Signal::Accepted)
+            }
+        };
+        let now = self.now();
+        // An alert no longer stands for its finding once people have called the host clean, or once its mute has ended.
+        let is_outdated = |raised_ms| {
+            let key = (finding.host.clone(), finding.r#match.check.clone());
+            self.cleaned_at.get(&key).is_some_and(|at| at.0 > raised_ms)
+                || was_unmuted(&self.state, finding, Timestamp(raised_ms), now)
+        };
+        is_wanted && (self.raised.insert(finding, now.0, is_outdated) || self.raises != Raises::New)
     }
 
     async fn send(&mut self) -> Result<(), CallError> {
@@ -142,6 +200,64 @@ impl<'a> Alerts<'a> {
     fn now(&self) -> Timestamp {
         self.context.control.raft().now()
     }
+}
+
+/// A second alert is better than none ever again, so a list that cannot be read counts as empty.
+async fn read_list(context: &Context) -> Stored {
+    let Some(sha256) = block_in_place(|| newest_list(&context.control.local(State::clone))) else {
+        return Stored::default();
+    };
+    let text = super::read(context, sha256, "the list of raised findings").await;
+    text.and_then(|text| serde_json::from_slice(&text).map_err(failed))
+        .unwrap_or_else(|error| {
+            tracing::warn!(%error, %sha256, "standing findings are raised again");
+            Stored::default()
+        })
+}
+
+async fn store_list(context: &Context, list: &Stored) -> Result<(), CallError> {
+    let origin = Origin {
+        operator: SUBMITTER,
+        submission: "raised-findings",
+        media: "application/json",
+        file: "raised.json",
+    };
+    let text = serde_json::to_vec(list).map_err(failed)?;
+    let stored = context.evidence.submit_file(text.into(), origin).await;
+    stored.map(drop).map_err(failed)
+}
+
+fn cleaned_at(state: &State) -> BTreeMap<(String, String), Timestamp> {
+    let mut times = BTreeMap::new();
+    for incident in state.incidents().before(IncidentId(u64::MAX)) {
+        let Some(closure) =
+            (incident.closure.as_ref()).filter(|one| one.verdict == IncidentVerdict::TruePositive)
+        else {
+            continue;
+        };
+        for row in incident
+            .rows()
+            .iter()
+            .filter(|row| row.rule.product == triage::PRODUCT)
+        {
+            for agent in &row.agents {
+                let at = times
+                    .entry((agent.clone(), row.rule.id.clone()))
+                    .or_insert(closure.at);
+                *at = closure.at.max(*at);
+            }
+        }
+    }
+    times
+}
+
+/// Whether a mute of the finding's alert has ended since that alert was raised.
+fn was_unmuted(state: &State, finding: &Finding, raised_at: Timestamp, now: Timestamp) -> bool {
+    state.mutes_in_force(raised_at).any(|(_, mute)| mute.until <= now)
+        && Alert::read(&event(finding, "", now.0), now.0, &NoInventory).is_some_and(|mut alert| {
+            alert.agents = vec![finding.host.clone()];
+            state.mute_ended_between(&alert, raised_at, now).is_some()
+        })
 }
 
 fn newest_list(state: &State) -> Option<Digest> {

@@ -52,28 +52,17 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
             .unwrap_or_else(|_| host.findings_in_answer());
         block_in_place(|| judge.count(&host.about, &inventory));
     }
-    let mut alerts = match parameters.alert {
-        true => Some(Alerts::open(context, run).await?),
-        false => None,
-    };
+    let mut alerts = Alerts::open(context, run, parameters.alert).await;
     for host in &hosts {
         let inventory = host.load(context).await.unwrap_or_else(|error| {
             judge.add_gap(&host.about.id, &error.message, &error.code);
             host.findings_in_answer()
         });
-        if let Some(alerts) = &mut alerts {
-            alerts.raised.forget_gone(&host.about.id, &inventory);
-        }
+        alerts.forget_gone(&host.about.id, &inventory);
         let findings = block_in_place(|| judge.judge(&host.about, inventory));
-        if let Some(alerts) = &mut alerts {
-            alerts.raise(&findings).await?;
-        }
+        alerts.raise(&host.about.id, &findings).await?;
     }
-    let raised = match alerts {
-        Some(alerts) => alerts.close().await?,
-        None => 0,
-    };
-    Ok(judge.finish(raised))
+    Ok(judge.finish(alerts.close().await?))
 }
 
 /// The hosts that have answered. The others become gaps, and so does what the answers left out.

@@ -84,3 +84,28 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
         computer.ok("event search detection_finding --where event.finding_info.analytic.name=='odd' -o json");
     assert_eq!(events.matches("\"An odd file\"").count(), 2, "{events}");
 }
+
+#[test]
+fn finding_that_stands_is_raised_again_after_its_mute_and_after_a_true_positive() {
+    let computer = cluster_with_check();
+    std::fs::write(computer.home.path().join("disk/a"), "odd").unwrap();
+    let alerts_after_check = || {
+        check(&computer, "");
+        as_json(&computer, "alert list --rule odd")
+            .as_array()
+            .unwrap()
+            .clone()
+    };
+    computer.ok("alert mute --rule odd --for 1d --reason work --confirm");
+    assert_eq!(alerts_after_check().len(), 1);
+    computer.ok("alert unmute 1");
+    assert_eq!(alerts_after_check().len(), 2);
+    let incident = || as_json(&computer, "alert list --rule odd")[0]["incident"].clone();
+    until("the finding has an incident", || incident().is_string());
+    assert_eq!(alerts_after_check().len(), 2);
+    computer.ok(&format!(
+        "incident close {} --verdict true-positive",
+        incident().as_str().unwrap()
+    ));
+    assert_eq!(alerts_after_check().len(), 3);
+}

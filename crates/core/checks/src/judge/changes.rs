@@ -10,7 +10,7 @@ use crate::applications::name_of;
 use crate::{digest, short};
 
 /// The name in place of a check's, for a finding that stands for many files.
-const TREE_CHECK: &str = "changed-tree";
+pub(crate) const TREE_CHECK: &str = "changed-tree";
 /// So many files of one application are listed one by one.
 const FILES_LISTED_MAX: usize = 5;
 

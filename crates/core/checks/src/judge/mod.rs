@@ -21,6 +21,7 @@ use serde_json::json;
 
 use self::census::Census;
 pub use self::census::PEERS_MIN;
+pub(crate) use self::changes::TREE_CHECK;
 pub use self::changes::is_tree;
 pub use self::groups::{is_related, is_sign};
 use self::hosts::Hosts;

@@ -536,14 +536,49 @@ fn alert_is_raised_again_only_after_its_finding_was_gone() {
         with_root("a"),
     ];
     let counts = days.map(|inventory| {
-        raised.forget_gone("h0", &inventory);
+        raised.forget("h0", &raised.gone("h0", &inventory));
         judge(&[], &[inventory], false)
             .findings
             .iter()
-            .filter(|finding| raised.insert(finding))
+            .filter(|finding| raised.insert(finding, 1, |_| false))
             .count()
     });
     assert_eq!(counts, [1, 0, 0, 0, 0, 1]);
+}
+
+#[test]
+fn alert_is_raised_again_once_when_the_earlier_one_is_outdated() {
+    let (mut raised, findings) = (Raised::default(), judge(&[], &[with_root("a")], false).findings);
+    let due = [1, 3, 4].map(|now_ms| raised.insert(&findings[0], now_ms, |at_ms| at_ms < 2));
+    assert_eq!(due, [true, true, false]);
+}
+
+#[test]
+fn alert_is_raised_again_when_a_changed_tree_returns() {
+    let (mut raised, mut findings) = (Raised::default(), judge(&[], &[with_root("a")], false).findings);
+    findings[0].r#match.check = TREE_CHECK.to_owned();
+    let due = [&findings[..], &findings, &[], &findings].map(|findings| {
+        raised.forget_trees_except("h0", findings);
+        findings
+            .iter()
+            .any(|finding| raised.insert(finding, 1, |_| false))
+    });
+    assert_eq!(due, [true, false, false, true]);
+}
+
+#[test]
+fn alert_is_raised_when_an_accepted_finding_returns() {
+    let mut raised = Raised::default();
+    let counts = [true, false, true, true, false, true].map(|is_there| {
+        let inventory = if is_there { with_root("a") } else { host(&[]) };
+        raised.forget("h0", &raised.gone("h0", &inventory));
+        let findings = judge(&[with_root("a")], &[inventory], false).findings;
+        findings
+            .iter()
+            .filter(|finding| raised.insert(finding, 1, |_| false))
+            .count()
+    });
+    assert_eq!(counts, [0, 0, 1, 0, 0, 1]);
 }
 
 #[test]
