@@ -27,6 +27,7 @@ pub(super) async fn send(
         name: name.to_owned(),
         text: text.to_owned(),
         request_id: request_id(),
+        replaces_version: None,
     };
     let reply = client.call(Api::publish_document, &request).await?;
     let document = view::PublishedDocument::new(&reply.document.unwrap_or_default(), reply.unchanged);

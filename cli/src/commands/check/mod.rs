@@ -12,7 +12,6 @@ use adhoc::{
     job::Job,
 };
 use catalogue::findings::JUDGE;
-use checks::Baseline;
 use client::{Api, Client, request_id, view, words::named};
 use proto::v1::{ListPlaybooksRequest, PublishPlaybookRequest};
 
@@ -132,9 +131,7 @@ async fn follow(out: Output, client: &mut Client, id: String, suspects: &[String
 
 async fn accept(out: Output, client: &mut Client, id: String, chosen: &HostFlags) -> Result<u8> {
     let (run, chosen) = (runs::get(client, id).await?, hosts::filter(client, chosen).await?);
-    let mut accepted = baseline::accept(client, &run, chosen).await?;
-    let bytes = std::mem::take(&mut accepted.text).into_bytes();
-    let (_, document) = ruleset::send(client, Baseline::NAME, "json", bytes).await?;
+    let accepted = baseline::accept(client, &run, chosen).await?;
     let mut text = clean(&format!(
         "What run {} saw is now the baseline of {}.",
         run.id,
@@ -153,7 +150,7 @@ async fn accept(out: Output, client: &mut Client, id: String, chosen: &HostFlags
             named(&accepted.left_out)
         )) + "\n");
     }
-    out.one(&text, &Accepted::new(&accepted, document.version))?;
+    out.one(&text, &Accepted::new(&accepted, accepted.version))?;
     Ok(if is_whole {
         exit_codes::OK
     } else {

@@ -1,13 +1,15 @@
 //! Published documents: integrations, mappings, log sources and rule sets.
 
-use engine::Command;
 use engine::command::{DocumentKind, SetDocument};
 use engine::limits::DOCUMENT_BYTES_MAX;
 use engine::state::Document;
+use engine::{Command, Refusal};
 use proto::v1;
 
 use super::{Operators, not_found};
-use crate::error::ApiError;
+use crate::error::{ApiError, invalid};
+
+const PUBLISH_TRIES_MAX: usize = 10;
 
 impl Operators {
     pub(super) async fn publish_document(
@@ -15,10 +17,26 @@ impl Operators {
         operator: String,
         asked: v1::PublishDocumentRequest,
     ) -> Result<v1::PublishDocumentReply, ApiError> {
+        for _ in 0..PUBLISH_TRIES_MAX {
+            match self.try_to_publish(operator.clone(), asked.clone()).await {
+                Err(ApiError::Refused(Refusal::Stale)) => {}
+                other => return other,
+            }
+        }
+        Err(Refusal::Full(format!("others keep changing the {} {}", asked.kind, asked.name)).into())
+    }
+
+    /// Is refused as stale if somebody else adds a version to the same rule set meanwhile.
+    async fn try_to_publish(
+        &self,
+        operator: String,
+        asked: v1::PublishDocumentRequest,
+    ) -> Result<v1::PublishDocumentReply, ApiError> {
         let (kind, name, text) = (parse_kind(&asked.kind)?, asked.name, asked.text);
-        let text = match kind {
-            DocumentKind::Ruleset => self.add_ruleset_version(&name, &text).await?,
-            _ => text,
+        let text = match (kind, asked.replaces_version) {
+            (DocumentKind::Ruleset, replaces) => self.add_ruleset_version(&name, &text, replaces).await?,
+            (_, None) => text,
+            (_, Some(_)) => return Err(invalid("replaces_version", "it is only for rule sets")),
         };
         let invalid = |problem| ApiError::Invalid {
             field: "text",

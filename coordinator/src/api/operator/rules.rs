@@ -52,13 +52,19 @@ impl Operators {
     }
 
     /// Checks a new version of a rule set, and returns the set's document with it. The caller names it by its hash.
-    pub(super) async fn add_ruleset_version(&self, name: &str, sha256: &str) -> Result<String, ApiError> {
+    /// `replaces` is the version from which the caller has made it, or 0 if there was none.
+    pub(super) async fn add_ruleset_version(
+        &self,
+        name: &str,
+        sha256: &str,
+        replaces: Option<u64>,
+    ) -> Result<String, ApiError> {
         let invalid = |problem| ApiError::Invalid {
             field: "text",
             problem,
         };
         let sha256: Digest = parse("text", sha256)?;
-        let (is_stored, before) = self
+        let (is_stored, (before, version)) = self
             .control
             .query(|state| {
                 let is_stored = state
@@ -68,7 +74,7 @@ impl Operators {
                     is_stored,
                     state
                         .document(DocumentKind::Ruleset, name)
-                        .map(|set| set.text.to_string())
+                        .map(|set| (set.text.to_string(), set.version))
                         .unwrap_or_default(),
                 )
             })
@@ -100,11 +106,16 @@ impl Operators {
             }
         }
         let line = format!("{sha256}\n");
-        Ok(if before.ends_with(&line) {
-            before
-        } else {
-            before + &line
-        })
+        if before.ends_with(&line) {
+            return Ok(before);
+        }
+        if replaces.is_some_and(|replaces| replaces != version) {
+            let why = format!(
+                "somebody else has changed the rule set {name} meanwhile: begin again from its newest version"
+            );
+            return Err(engine::Refusal::State(why).into());
+        }
+        Ok(before + &line)
     }
 
     /// Checks read access to the rules. Compiler errors quote the text, so planning could otherwise leak evidence.

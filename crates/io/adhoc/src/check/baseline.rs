@@ -1,4 +1,4 @@
-//! Makes the next baseline from the current one and a check that a person has read.
+//! Makes the next baseline from the current one and a check that a person has read, and publishes it.
 
 use std::collections::BTreeMap;
 
@@ -6,14 +6,19 @@ use catalogue::Json;
 use catalogue::findings::{CHECK, Checked, Severity};
 use checks::{Baseline, Inventory};
 use client::view::Run;
-use client::{Api, Client, ErrorKind, Result};
-use proto::v1::GetDocumentRequest;
+use client::{Api, Client, ErrorKind, Result, request_id};
+use playbook::YaraRules;
+use proto::v1::{Document, GetDocumentRequest, PublishDocumentRequest, SubmitHeader};
 
 use crate::{bare_invalid, invalid, results};
 
-/// A baseline that can be published.
+const KIND: &str = "ruleset";
+/// How often a baseline is made again, because somebody else has published one meanwhile.
+const TRIES_MAX: usize = 20;
+
+/// A baseline that was published.
 pub struct Accepted {
-    pub text: String,
+    pub version: u64,
     /// The hosts whose baseline is replaced.
     pub hosts: Vec<String>,
     /// The hosts of which the run has no inventory. Their baseline stays.
@@ -45,10 +50,44 @@ pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>)
             "check them again, and accept that run",
         ));
     }
+    let (mut newest, mut tries) = (newest_document(client).await?, 1);
+    loop {
+        let mut baseline = match newest.text.lines().last() {
+            Some(sha256) => Baseline::read(&download(client, sha256).await?).map_err(bare_invalid)?,
+            None => Baseline::default(),
+        };
+        let high = replace_hosts(client, &mut baseline, &hosts, &inventories).await?;
+        match publish(client, baseline.to_text(), newest.version).await {
+            Ok(version) => {
+                return Ok(Accepted {
+                    version,
+                    hosts,
+                    left_out,
+                    high,
+                });
+            }
+            Err(error) if error.kind == ErrorKind::Refused && tries < TRIES_MAX => {
+                let replaced = std::mem::replace(&mut newest, newest_document(client).await?);
+                if newest.version == replaced.version {
+                    return Err(error);
+                }
+                tries += 1;
+            }
+            Err(error) => return Err(error),
+        }
+    }
+}
+
+/// Returns how many findings of high severity the hosts have.
+async fn replace_hosts(
+    client: &mut Client,
+    baseline: &mut Baseline,
+    hosts: &[String],
+    inventories: &BTreeMap<&String, String>,
+) -> Result<u32> {
     let mut high = 0;
-    let mut baseline = current(client).await?;
     baseline.clear(hosts.iter().map(String::as_str));
-    for host in &hosts {
+    for host in hosts {
         let inventory = Inventory::read(&download(client, &inventories[host]).await?).map_err(|error| {
             invalid(
                 format!("the inventory of {host} cannot be read: {error}"),
@@ -59,25 +98,42 @@ pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>)
         let certain = inventory.matches.iter().filter(|found| found.only_if.is_none());
         high += certain.filter(|found| found.severity == Severity::High).count() as u32;
     }
-    Ok(Accepted {
-        text: baseline.to_text(),
-        hosts,
-        left_out,
-        high,
-    })
+    Ok(high)
 }
 
-async fn current(client: &mut Client) -> Result<Baseline> {
+/// Without a baseline, the document is empty and has the version 0.
+async fn newest_document(client: &mut Client) -> Result<Document> {
     let request = GetDocumentRequest {
-        kind: "ruleset".to_owned(),
+        kind: KIND.to_owned(),
         name: Baseline::NAME.to_owned(),
     };
-    let versions = match client.call(Api::get_document, &request).await {
-        Err(error) if error.kind == ErrorKind::NotFound => return Ok(Baseline::default()),
-        found => found?.text,
+    match client.call(Api::get_document, &request).await {
+        Err(error) if error.kind == ErrorKind::NotFound => Ok(Document::default()),
+        found => found,
+    }
+}
+
+/// Returns the new version. The cluster refuses it unless `replaces` is still the newest.
+async fn publish(client: &mut Client, text: String, replaces: u64) -> Result<u64> {
+    let header = SubmitHeader {
+        submission: YaraRules::SUBMISSION.to_owned(),
+        file: format!("{}.json", Baseline::NAME),
+        media: "text/plain".to_owned(),
+        size_bytes: text.len() as u64,
+        request_id: request_id(),
+        keep_only: true,
+        ..SubmitHeader::default()
     };
-    Baseline::read(&download(client, versions.lines().last().unwrap_or_default()).await?)
-        .map_err(bare_invalid)
+    let stored = client::evidence::submit(client, &header, &text.into_bytes().into()).await?;
+    let request = PublishDocumentRequest {
+        kind: KIND.to_owned(),
+        name: Baseline::NAME.to_owned(),
+        text: stored.sha256,
+        request_id: request_id(),
+        replaces_version: Some(replaces),
+    };
+    let reply = client.call(Api::publish_document, &request).await?;
+    Ok(reply.document.unwrap_or_default().version)
 }
 
 pub(super) async fn download(client: &mut Client, sha256: &str) -> Result<Vec<u8>> {

@@ -12,6 +12,7 @@ use crate::command::{Actor, DocumentKind, SetDocument};
 use crate::effect::{Effect, Reply};
 use crate::error::Refusal;
 use crate::id::Digest;
+use crate::level::VERSIONS_LEVEL;
 use crate::limits::{DOCUMENT_BYTES_MAX, DOCUMENT_NAMES_MAX, DOCUMENTS_BYTES_MAX};
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::people::access::Change;
@@ -123,6 +124,14 @@ impl State {
             (None, None) => return Err(not_found(kind.as_str(), name)),
             (None, Some(_)) => {}
             (Some(text), Some(current)) if *text == current.text => return Ok(Reply::Done),
+            // The coordinator adds a line to the list that it has read, and must read it again.
+            (Some(text), Some(current))
+                if *kind == DocumentKind::Ruleset
+                    && self.feature_level() >= VERSIONS_LEVEL
+                    && !text.starts_with(&*current.text) =>
+            {
+                return Err(Refusal::Stale);
+            }
             (Some(text), _) => {
                 self.documents
                     .check_room(*kind, name, text, &self.waiting_document_sizes())?;
