@@ -17,6 +17,7 @@
 //! | `story` | a group as people and programs see it |
 //! | `attack` | the tactics of ATT&CK |
 //! | `selector` | chooses alerts for mutes, splits and lists |
+//! | `mute` | makes the repeat of an alert new when its mute has ended |
 //!
 //! The same alerts in the same order give the same groups. All is bounded except the number of incidents.
 //!

@@ -99,7 +99,7 @@ impl Triage {
         }
     }
 
-    /// Learns from an alert that must join no group: it is muted, or an incident has it already.
+    /// Learns from an alert that must join no group, because an incident has it already.
     pub fn learn(&mut self, alert: &Alert) {
         self.memory.sight(alert).ok();
     }
