@@ -6,9 +6,11 @@ why: pip and npm list what they install. Python runs a `.pth` file or `sitecusto
 table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
-  integrity == "added"
+  role != null && (integrity == "added" || integrity == null && application != null && filename in ["sitecustomize.py", "usercustomize.py"])
+  && size > 1
 identity: [dependency, integrity]
-remove: false
+remove: >-
+  line != null && filename.matches(r'\.pth$|customize\.py$')
 advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.
-fires: {provenance: unowned, integrity: added}
-passes: {provenance: unowned, integrity: intact}
+fires: {provenance: unowned, role: code, size: 9, integrity: added}
+passes: {provenance: unowned, role: code, integrity: intact}

@@ -7,6 +7,7 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   line != null && behaviour[0] in ["remote_shell", "runs_encoded", "runs_download", "runs_data", "miner"]
+  && (integrity != "intact" || behaviour[0] in ["remote_shell", "miner"])
 remove: true
 fires: {provenance: unowned, line: 1, traits: [], behaviour: [runs_download]}
 passes: {provenance: unowned, line: 1, traits: [], behaviour: [calls_address]}

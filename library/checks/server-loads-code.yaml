@@ -6,7 +6,7 @@ why: A module sees every request, and can answer secret ones.
 table: startup
 where: >-
   provenance != "packaged" && copy_of == null && added != false
-  && kind == "server_module" && foreign_program != null
+  && kind in ["server_module", "server_setting"] && foreign_program != null
 identity: [path, text]
 remove: false
 advice: If nobody on your team built this module, delete the line and restart the server. Otherwise accept the finding.

@@ -7,7 +7,7 @@ table: files
 with: {equals: {traits: [setuid, setgid, capabilities, world_writable, immutable, append_only]}}
 where: >-
   ("setuid" in traits || "setgid" in traits || "capabilities" in traits && "grants_access" in behaviour)
-  && (provenance == "unowned" ? !("setuid" in traits || "setgid" in traits) : !path.startsWith("/opt/")
+  && (provenance == "unowned" ? !("setuid" in traits || "setgid" in traits) : path.matches("^/(usr/)?(s?bin|lib)")
   && !filename.matches(r'^(su|sudo(-rs|\.ws)?|doas|g?passwd|ch(fn|sh|age)|expiry|new(grp|[ug]idmap)|u?mount(\.\w+)?|fusermount3?|ntfs-3g|pkexec|at|crontab|wall|(bsd-)?write(\.ul)?)$')
   && !filename.matches(r'^(ssh-(agent|keysign)|\w+_chkpwd|pam_timestamp_check|.*helper(-1)?|ping6?|[af]r?ping|clockdiff|mtr-packet|dumpcap|utempter|[mp]?locate)$')
   && !filename.matches(r'^(exim4?|post(drop|queue|log)|procmail|(dot)?lockfile|.*dotlock.*|snap-confine|chrome-sandbox|Xorg\.wrap|pppd|suexec|\w+_child|grub2-set-bootflag)$'))

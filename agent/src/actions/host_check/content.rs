@@ -16,7 +16,7 @@ const SEARCHED_BYTES_MAX: u64 = 16 << 20;
 /// A file for which a check holds.
 #[derive(Default)]
 pub(super) struct Matched {
-    /// Where `contains` was found, if the check has such a pattern.
+    /// Where `contains` or the behaviour was found, if the check asks for one of these.
     pub excerpt: Option<Excerpt>,
 }
 
@@ -44,6 +44,15 @@ pub(super) fn examine(query: &Query<'_>, check: &Check, row: &mut Value, gaps: &
             }
             return None;
         }
+    } else if let Some(number) = row["line"].as_u64().filter(|_| check.reads_behaviour()) {
+        // Without its excerpt, a match would take the whole file. A secret file has none, and stays as it is.
+        let content = read_start(query, &path).unwrap_or_default();
+        let excerpt = Excerpt::of_line(
+            number as usize,
+            row["path"].as_str().unwrap_or_default(),
+            &content,
+        );
+        matched.excerpt = Some(excerpt.filter(|_| !content.is_empty()).unwrap_or_default());
     }
     if row["sha256"].is_null() {
         let (sha256, is_secret) = hash_of(query, &path).map_err(note).ok().unzip();

@@ -152,6 +152,11 @@ impl Check {
         self.document.inventory
     }
 
+    /// Whether it is about what a row's code does.
+    pub fn reads_behaviour(&self) -> bool {
+        self.columns.contains("behaviour")
+    }
+
     /// Whether its matches may get an action that removes them.
     pub fn removes(&self) -> bool {
         !matches!(self.document.remove, None | Some(Remove::Always(false)))

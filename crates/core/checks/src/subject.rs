@@ -70,7 +70,7 @@ pub fn place(table: &Table, row: &Value, identity: &[String]) -> String {
         "kernel" | "containers" | "packages" => cells(row, ["kind", "name", "pid"]),
         "network" => cells(row, ["path", "kind", "interface", "address", "hostnames"]),
         "startup" if !is_line(identity) => cell("path"),
-        _ if row["line"].is_number() => format!("{}:{}", cell("path"), cell("line")),
+        _ if row["line"].is_number() && table.name != "files" => format!("{}:{}", cell("path"), cell("line")),
         "files" | "mounts" | "package_changes" | "startup" => cell("path"),
         _ => cells(row, shown_columns(table)),
     }

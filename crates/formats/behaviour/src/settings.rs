@@ -20,7 +20,7 @@ patterns! {
     VARIABLE = &format!(r#"\b({LOADERS}|node[_-](?:args|options)|interpreter_args)\b["'\]]?\s*[=:]\s*\[?\s*("[^"\n]*"|'[^'\n]*'|[^\n]*)"#);
     NODE_LOADS = r#"(\A|[\s"'])(-r|--require|--import|--(experimental-)?loader)[\s="',]+(/|\.|file:)|--inspect(-brk)?=0\.0\.0\.0"#;
     /// A directive, and the path of the code or the settings that it loads.
-    LOADS = r#"(?i)\b(?:auto_(?:pre|ap)pend_file|opcache\.preload|(?:zend_)?extension|load_?module(?:\s+\w+_module)?|LoadFile|include(?:Optional)?|js_import|\w+_by_lua_file|plugin[_-]dir|init[_-]file|script-shell|hooksPath|pythonpath)\]?[ \t="']+([^\s"';]*/[^\s"';]+)"#;
+    LOADS = r#"(?i)\b(?:auto_(?:pre|ap)pend_file|opcache\.preload|(?:zend_)?extension|load_?module(?:\s+\w+_module)?|LoadFile|include(?:Optional)?|js_import|\w+_by_lua_file|plugin[_-]dir|init[_-]file|script-shell|hooksPath|SCRIPT_FILENAME|pythonpath)\]?[ \t="']+([^\s"';]*/[^\s"';]+)"#;
     /// What could be a command: a quoted text, what follows a pipe, or a whole value.
     COMMAND = r#""((?:[^"\\\n]|\\.)*)"|'([^'\n]*)'"#;
     MAY_RUN = r"\b(curl|wget|base64|nc|ncat|socat|xxd|eval|exec|b64decode)\b|/dev/(tcp|udp|shm)/|/tmp/|stratum\+";
@@ -38,17 +38,20 @@ const DIRECTIVES: &[(Behaviour, &str)] = &[
     (RunsData, r#"(?i)\bauto_(pre|ap)pend_file\]?[ \t="']+\S+\.(ico|gif|png|jpe?g|log)\b"#),
     (RunsData, r"(?i)^[ \t]*(Add(Type|Handler)[ \t]+\S*(php|cgi-script)\S*[ \t]|security\.limit_extensions\b)[^\n]*\b(ico|gif|png|jpe?g|svg|txt|log|pdf|css)\b"),
     (RunsData, r"(?i)(\blocation\b|<Files)[^\n{>]*\b(ico|gif|png|jpe?g|svg|txt|pdf)\b[^\n{>]*[{>][^}<]*\b(fastcgi_pass|(SetHandler|ForceType)[ \t]+\S*php)"),
-    (ExposesFiles, r#"(?i)(^|[{;])[ \t]*(root|alias|DocumentRoot|(Script)?Alias[ \t]+\S+)[ \t]+"?/((etc|root|home|proc|bin|usr/bin|var/log)/?)?"?[ \t]*(;|$)"#),
+    (ExposesFiles, r#"(?i)(^|[{;])[ \t]*(root|alias|DocumentRoot|(Script)?Alias[ \t]+\S+)[ \t]+"?/((etc|root|home|proc|bin|usr/bin|var/log|var/tmp|dev/shm)/?)?"?[ \t]*(;|$)"#),
     (ExposesFiles, r"\bproxy_pass[ \t]+(\w+://)?\$(arg|cookie|http_x)_"),
     (StealsSecrets, r#"(?i)\b(log_format\b[^;]*\$(request_body|http_authorization)\b|LogFormat\b[^\n]*%\{Authorization\}i)"#),
+    (StealsSecrets, r"(^|[{;])[ \t]*mirror[ \t]+[/@]\S*;"),
+    (WeakensDefence, r#"(?i)\b(allow_url_include\]?[ \t="]+(on|1)|NODE_TLS_REJECT_UNAUTHORIZED[="]+0|WERKZEUG_DEBUG_PIN[="]+off)\b"#),
+    // A pool of PHP-FPM that runs pages as root.
+    (WeakensDefence, r"^user[ \t]*=[ \t]*root[ \t]*\n[^\[]*^pm\b"),
     (AltersPages, r"(?i)\b(sub_filter|Substitute)\b[^\n]*<(script|iframe)\b"),
     (AltersPages, r"(?i)RewriteCond[ \t]+%\{HTTP_(REFERER|USER_AGENT)\}[ \t]+[^!\n]*(google|bing|yahoo)[^\n]*\n([ \t]*RewriteCond[^\n]*\n)*[ \t]*RewriteRule[ \t]+\S+[ \t]+https?://\w"),
     (InstallsStartup, r#"^[ \t]*(dir[ \t]+"?(/var/spool/cron|/etc/cron|\S*/\.ssh)|dbfilename[ \t]+"?(authorized_keys|\S+\.php))"#),
 ];
 
 /// Directives that send requests, or their copies, to the address in their line.
-const RELAYS: &str =
-    r"(?i)^[^#\n]*\b(proxy_pass|replicaof|slaveof|(extra-)?index-url|registry|https?_proxy)\b[^\n]*";
+const RELAYS: &str = r"(?i)^[^#\n]*\b(proxy_pass|syslog:server|replicaof|slaveof|(extra-)?index-url|registry|https?_proxy)\b[^\n]*";
 
 /// What a file of settings, or one of its lines, does.
 pub fn behaviour(text: &[u8]) -> Seen {

@@ -52,6 +52,7 @@ fn behaviour_accepts_cut_and_deeply_nested_texts() {
     ] {
         texts.push(part.repeat(2_000).into_bytes());
     }
+    texts.push(format!("a='{0}'; {0}", "eval $a;".repeat(100)).into_bytes());
     for text in texts {
         for (_, language) in LANGUAGES {
             // A byte that is not UTF-8 is read as three.

@@ -60,7 +60,8 @@ super::table! {
         /// With `code`: the folder of the library that it belongs to, such as a package of npm, pip or Composer.
         dependency: Option<String>,
         /// With `code`, of a library's file: whether it is `intact`, `changed` or `added` since the library was installed.
-        integrity: Option<&'static str> => ["intact", "changed", "added"],
+        /// Other code is `backdated` if it has the mtime of a neighbour that is older than itself.
+        integrity: Option<&'static str> => ["intact", "changed", "added", "backdated"],
         /// With `code`, of code and settings from no package: what the file does, such as `runs_request`. The gravest comes first.
         /// With `traits` too, capabilities that are as good as root are `grants_access`.
         behaviour: Option<Vec<String>> => super::BEHAVIOURS,

@@ -77,9 +77,11 @@ impl Check {
         }
         let typed = Row::read(table.name, &row);
         // A check that removes nothing may be about a secret, which must not be shown.
-        let excerpt = excerpt.filter(|_| self.removes() && row["secret"] != true);
+        let excerpt = excerpt.filter(|_| self.reads_behaviour() || self.removes() && row["secret"] != true);
         if let Some((number, text)) = excerpt.and_then(|excerpt| excerpt.first.as_ref()) {
-            found.detail = short(&format!("line {number}: {text}"));
+            let behaviour = row["behaviour"][0].as_str().filter(|_| self.reads_behaviour());
+            let behaviour = behaviour.map(|name| format!(" ({name})")).unwrap_or_default();
+            found.detail = short(&format!("line {number}{behaviour}: {text}"));
         }
         if is_removed {
             found.remedies = excerpt.map_or_else(|| typed.remedies(), |excerpt| typed.remedies_of(excerpt));
@@ -113,7 +115,13 @@ impl Check {
         // A command that is cut could do something else.
         let fits = |command: &String| command.len() <= TEXT_BYTES_MAX;
         let mut command = self.document.on_host.iter().find_map(|one| one.fill(scope, row));
-        if command.is_none() {
+        // Teams make such changes too, and a reinstall would drop them.
+        let is_kept = match self.document.remove {
+            Some(Remove::Always(removes)) => !removes,
+            Some(Remove::When(_)) => !is_removed && subject::is_line(&self.document.identity),
+            None => false,
+        };
+        if command.is_none() && !is_kept {
             found.reinstall = installer.and_then(|one| one.restore(table, row)).filter(fits);
             command = on_host::delete(table, row).filter(|_| is_removed && found.reinstall.is_none());
         }

@@ -8,6 +8,25 @@ use regex::bytes::Regex;
 
 /// A file with more hostile lines than this is taken for the intruder's own.
 const LINES_MAX: usize = 8;
+/// A longer line of code was probably made by a minifier, and has the application's own code too.
+const WRITTEN_LINE_BYTES_MAX: usize = 2_000;
+/// Files that are never taken whole because of one line.
+const NEEDED_EXTENSIONS: [&str; 14] = [
+    ".js",
+    ".cjs",
+    ".mjs",
+    ".ts",
+    ".html",
+    ".py",
+    ".rb",
+    ".json",
+    ".conf",
+    ".env",
+    ".ini",
+    ".yml",
+    ".yaml",
+    ".htaccess",
+];
 
 /// The lines of a file in which a check's pattern was found.
 #[derive(Debug, Default, PartialEq, Eq)]
@@ -27,12 +46,6 @@ impl Excerpt {
     pub fn find(pattern: &Regex, content: &[u8]) -> Option<Excerpt> {
         let found = Vec::from_iter(pattern.find_iter(content).take(16 * LINES_MAX));
         found.first()?;
-        if content.contains(&0) {
-            return Some(Excerpt {
-                is_all_code: true,
-                ..Excerpt::default()
-            });
-        }
         let line_at = |offset: usize| content[..offset].iter().filter(|byte| **byte == b'\n').count();
         let mut blocks: Vec<Range<usize>> = Vec::new();
         for one in found {
@@ -43,6 +56,41 @@ impl Excerpt {
                 Some(last) if block.start < last.end => last.end = block.end,
                 _ => blocks.push(block),
             }
+        }
+        Some(Excerpt::of_blocks(&blocks, content))
+    }
+
+    /// The line with this number, from 1, of the file at `path`. None: the content has no such line.
+    pub fn of_line(number: usize, path: &str, content: &[u8]) -> Option<Excerpt> {
+        let index = number.checked_sub(1)?;
+        content.split(|byte| *byte == b'\n').nth(index)?;
+        let mut excerpt = Excerpt::of_blocks(std::slice::from_ref(&(index..number)), content);
+        // An application fails without a module or a setting, and a whole bundle may be one line.
+        if NEEDED_EXTENSIONS
+            .iter()
+            .any(|extension| path.ends_with(extension))
+        {
+            (excerpt.is_all_code, excerpt.is_most_code) = (false, false);
+        }
+        // A line of JSON needs the commas around it, and a bundle would lose all its code.
+        if path.ends_with(".json")
+            || excerpt
+                .spare_lines
+                .iter()
+                .any(|line| line.len() > WRITTEN_LINE_BYTES_MAX)
+        {
+            excerpt.spare_lines.clear();
+        }
+        Some(excerpt)
+    }
+
+    /// `blocks` are ranges of the indexes of lines. There is at least one.
+    fn of_blocks(blocks: &[Range<usize>], content: &[u8]) -> Excerpt {
+        if content.contains(&0) {
+            return Excerpt {
+                is_all_code: true,
+                ..Excerpt::default()
+            };
         }
         let text = String::from_utf8_lossy(content);
         let lines = Vec::from_iter(text.split('\n'));
@@ -63,13 +111,13 @@ impl Excerpt {
                     && !(is_shell && is_part_of_shell_block(text))
                     && !is_needed_by_neighbours(&lines, block)
             });
-        Some(Excerpt {
+        Excerpt {
             first: Some((blocks[0].start + 1, texts[0].clone())),
             is_all_code: other_bytes == 0,
             is_most_code: blocks.len() > LINES_MAX
                 || texts.iter().map(String::len).sum::<usize>() >= other_bytes,
             spare_lines: if are_spare { texts } else { Vec::new() },
-        })
+        }
     }
 }
 
@@ -231,6 +279,18 @@ mod tests {
         ] {
             assert_eq!(excerpt(content).spare_lines, [""; 0], "{content}");
         }
+    }
+
+    #[test]
+    fn excerpt_of_a_line_takes_no_module_and_no_bundle_whole() {
+        let of = |path, content: &str| {
+            let found = Excerpt::of_line(1, path, content.as_bytes()).unwrap();
+            (found.is_all_code, found.spare_lines.len())
+        };
+        assert_eq!(of("/a.php", "<?php evil();"), (true, 0));
+        assert_eq!(of("/a.js", "evil();"), (false, 1));
+        assert_eq!(of("/a.js", &"site();".repeat(500)), (false, 0));
+        assert_eq!(Excerpt::of_line(2, "/a.js", b"evil();"), None);
     }
 
     #[test]

@@ -19,13 +19,14 @@ patterns! {
         r#"\$_(GET|POST|REQUEST|COOKIE)\b|\$_SERVER\s*\[\s*['"]HTTP_|php://input|\b(getallheaders|apache_request_headers|filter_input)\s*\("#,
         r"|\brequest\.(args|form|values|headers|cookies|data|json|get_json|get_data|GET|POST|META|COOKIES|body|query_params)\b",
         r#"|\b(environ|env)(\.get\(|\[)\s*['"](HTTP_[^P]|QUERY_STRING|wsgi\.input)|\bself\.(headers|rfile)\b"#,
-        r"|\b(req|request|ctx|q|r|rq)\.(query|body|headers|params|cookies|url)\b|\breq\.(get|header)\(|\bsearchParams\.get\(",
+        r"|\b(req|request|ctx|q|r|rq)\.(query|body|headers|params|cookies|url)\b|\.(query|headers|cookies)[.\[]\W?(x-|cmd\b|c\b)|\breq\.(get|header)\(|\bsearchParams\.get\(",
         r"|\bget(Parameter|Header)\(|\bparams\[:|\bngx\.(var\.(arg|http|cookie)_|req\.get_)|->param\(|\$ENV\{.?(HTTP_|QUERY_STRING)",
     );
     DECODED = concat!(
         r"(?i)\b(base64_decode|gz(inflate|uncompress|decode)|str_rot13|hex2bin|strrev|convert_uudecode|openssl_decrypt|decode_base64",
         r"|(urlsafe_)?[ab](16|32|64|85)decode|decodebytes|decode64|unhexlify|fromhex|(zlib|lzma|bz2|gzip)\.decompress|codecs\.decode|atob)\s*\(",
         r#"|Buffer\.from\([^\n]*['"](base64|hex)['"]|fromCharCode\((\.\.\.|\d+,\s*\d+,)|\bpack\(\s*['"]H\*"#,
+        r"|\bjoin\((map\(chr\b|\[?chr\()|\bbytes\(\[\d+,|\[::-1\]|\.reverse\(\)\.join\(",
     );
     DOWNLOADED = DOWNLOAD;
     ADDRESS = URL;
@@ -40,7 +41,10 @@ patterns! {
     NOT_A_CALL = r#"(\b(function|def|sub)\s+&?|->|::|[$'"`\\])\z"#;
     /// JavaScript's regular expressions have an `exec` too, and Python's libraries an `eval`.
     OTHER_RECEIVER = r"(/[a-z]*|\b(re|rx|self|this|ast|\w*([Rr]eg[Ee]?[Xx]?p?|[Pp]attern|RE|Re)|[A-Z_]{3,}))\.\z";
-    PIECES = r#"['"]\s*\.\s*['"]"#;
+    PIECES = r#"['"]\s*[.^]\s*['"]"#;
+    TEMPORARY_FOLDER = r"\b(sys_get_temp_dir|tmpdir|gettempdir)\s*\(";
+    /// A command that begins with the name of its program.
+    FIXED_PROGRAM = r#"\A[\s\[(]*f?['"`]\s*([\w/.-]+)[\s'"`]"#;
 }
 
 /// What a call does with its arguments. `name` is the call up to its opening bracket.
@@ -56,24 +60,37 @@ pub fn of_call(
     if NOT_A_CALL.is_match(last) || OTHER_RECEIVER.is_match(last) {
         return Vec::new();
     }
-    let arguments = expression(&text[name.end..], b"");
+    let arguments = match sink {
+        Sink::Load => expression(&text[name.end - 1..], b";\n"),
+        _ => expression(&text[name.end..], b""),
+    };
     let resolved = resolve(arguments, before, language);
-    let is_from_request = REQUEST.is_match(&resolved) && !SANITISED.is_match(&resolved);
+    // Data among the arguments of a fixed program may be a vulnerability, but is no implant.
+    let run = match sink {
+        Sink::Command => chosen_command(arguments, before, language).unwrap_or_else(|| resolved.clone()),
+        _ => resolved.clone(),
+    };
+    let is_from_request = REQUEST.is_match(&run) && !SANITISED.is_match(&run);
     let mut all = Vec::new();
     let mut note = |one: Behaviour, holds: bool| all.extend(holds.then_some(one));
     match sink {
         Sink::Eval | Sink::Command => {
             note(RunsRequest, is_from_request);
-            note(RunsEncoded, DECODED.is_match(&resolved));
-            note(RemoteShell, RECEIVED.is_match(&resolved));
+            note(RunsEncoded, DECODED.is_match(&run));
+            note(RemoteShell, RECEIVED.is_match(&run));
             note(
                 RunsDownload,
-                DOWNLOADED.is_match(&resolved) && (sink == Sink::Eval || ADDRESS.is_match(&resolved)),
+                DOWNLOADED.is_match(&run) && (sink == Sink::Eval || ADDRESS.is_match(&resolved)),
             );
         }
-        Sink::Unpickle => note(RunsRequest, is_from_request),
+        Sink::Interpret => {
+            let first = resolve(expression(arguments, b","), before, language);
+            note(RunsRequest, REQUEST.is_match(&first));
+        }
+        Sink::Load => note(RunsEncoded, DECODED.is_match(&resolved)),
         Sink::Variable => {
-            let callee = resolve(&text[name.clone()][..name.len() - 1], before, language);
+            let variable = text[name].split(|byte| b"[(".contains(byte)).next();
+            let callee = resolve(variable.unwrap_or_default(), before, language);
             let is_chosen =
                 REQUEST.is_match(&callee) || DECODED.is_match(&callee) || PIECES.is_match(&callee);
             note(RunsRequest, is_from_request && is_chosen);
@@ -95,7 +112,9 @@ pub fn of_call(
             language == Language::JavaScript && DOWNLOADED.is_match(near) && ADDRESS.is_match(near),
         );
         note(InjectsCode, STORED.is_match(arguments));
-        all.extend(strings(&resolved).iter().find_map(|path| places::of_loaded(path)));
+    }
+    if matches!(sink, Sink::Eval | Sink::Load) {
+        all.extend(of_loading(&resolved));
     }
     if sink == Sink::Command {
         // The command is one text, or a list of its words.
@@ -106,6 +125,48 @@ pub fn of_call(
         all.extend(seen.filter(|one| *one != Detaches));
     }
     all
+}
+
+/// The part of a call that chooses the program, with its variables. None: a shell or all arguments choose it.
+fn chosen_command(arguments: &[u8], before: &[u8], language: Language) -> Option<Vec<u8>> {
+    let list = arguments.trim_ascii_start().strip_prefix(b"[");
+    let first = expression(list.unwrap_or(arguments), b",");
+    let value = last_value(first.trim_ascii(), before).unwrap_or(first);
+    match FIXED_PROGRAM.captures(value) {
+        Some(found) => {
+            let program = String::from_utf8_lossy(&found[1]);
+            let starts_others = matches!(
+                &*program,
+                "cd" | "nohup" | "setsid" | "sudo" | "env" | "timeout" | "cmd"
+            );
+            let is_shell = Language::of_interpreter(&program).is_some_and(|one| {
+                one == Language::Shell
+                    || strings(arguments)
+                        .iter()
+                        .any(|word| matches!(word.as_str(), "-c" | "-e"))
+            });
+            (!starts_others && !is_shell).then(Vec::new)
+        }
+        None => Some(resolve(first, before, language)),
+    }
+}
+
+/// What it means to load the file whose path is put together from the strings of an expression.
+fn of_loading(resolved: &[u8]) -> Option<Behaviour> {
+    let parts = strings(resolved);
+    let is_path = |part: &&String| part.contains('/') && !part.contains(' ');
+    let mut paths = parts.iter().filter(is_path).cloned();
+    let temporary = TEMPORARY_FOLDER.is_match(resolved).then_some(RunsTemporary);
+    // The parts of `join(folder, ".cache", "a.js")`.
+    let joined = memchr::memmem::find(resolved, b"join(").map(|_| format!("a/{}", parts.join("/")));
+    let joined = joined.filter(|_| {
+        parts
+            .iter()
+            .any(|part| part.len() > 5 && part.starts_with('.') && !part.contains('/'))
+    });
+    (paths.find_map(|path| places::of_loaded(&path)))
+        .or(temporary)
+        .or_else(|| places::of_loaded(&joined?))
 }
 
 /// Whether a text seems to run or load code.
@@ -192,6 +253,7 @@ fn is_quoted(text: &[u8]) -> bool {
 }
 
 fn last_value<'a>(name: &[u8], before: &'a [u8]) -> Option<&'a [u8]> {
+    name.first()?;
     memchr::memmem::rfind_iter(before, name).find_map(|at| {
         let is_part = |byte: &u8| byte.is_ascii_alphanumeric() || b"_.$".contains(byte);
         if before[..at].last().is_some_and(is_part) {

@@ -52,8 +52,7 @@ pub fn behaviour(language: Language, text: &[u8], depth: usize) -> Seen {
             continue;
         }
         if rule.test == Test::Variables {
-            let all = settings::of_variables(text).filter(|(one, _)| *one != InjectsCode);
-            for (one, at) in all.filter(|(_, at)| !is_comment(text, *at)) {
+            for (one, at) in settings::of_variables(text).filter(|(_, at)| !is_comment(text, *at)) {
                 seen.entry(one).or_insert(at);
             }
             continue;

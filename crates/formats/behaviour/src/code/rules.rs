@@ -41,8 +41,10 @@ pub enum Sink {
     Eval,
     /// Runs them as a command.
     Command,
-    /// Builds objects from them, which can run code.
-    Unpickle,
+    /// Reads them as objects, a template or the name of a module, which can run code.
+    Interpret,
+    /// Loads the file that they name. The trigger ends with their first letter.
+    Load,
     /// Passes them to the function that a variable names.
     Variable,
     /// Writes them to a file.
@@ -90,10 +92,10 @@ pub const RULES: &[Rule] = &[
     rule(&[Php], Test::Call(Sink::Eval), r"(?i)\b(eval|create_function)\s*(/\*[^*]*\*/\s*)*\(", &[]),
     rule(&[Php], Test::Is(RunsRequest), r"(?i)\bassert\s*\(\s*@?((stripslashes|base64_decode)\s*\(\s*)?\$_(GET|POST|REQUEST|COOKIE)\s*\[[^\]\n]*\]\s*\)", &[]),
     rule(&[Php], Test::Call(Sink::Command), r"(?i)\b(system|exec|shell_exec|passthru|popen|proc_open|pcntl_exec)\s*(/\*[^*]*\*/\s*)*\(", &[]),
-    rule(&[Php], Test::Call(Sink::Variable), r"\$\w+\(", &[r"\$_(GET|POST|REQUEST|COOKIE|SERVER)\b"]),
+    rule(&[Php], Test::Call(Sink::Variable), r"\$\w+(\[[^\]\n]*\])?\(", &[r"\$_(GET|POST|REQUEST|COOKIE|SERVER)\b"]),
     rule(&[Php], Test::Call(Sink::Write), r"\bfile_put_contents\s*\(", &[]),
     rule(&[Python], Test::Call(Sink::Eval), r"\b(exec|eval)\s*\(", &[]),
-    rule(&[Python], Test::Call(Sink::Unpickle), r"\b(pickle|marshal)\.loads\s*\(", &[]),
+    rule(&[Python], Test::Call(Sink::Interpret), r"\b((pickle|marshal)\.loads|render_template_string|import_module)\s*\(", &[]),
     rule(&[Python], Test::Call(Sink::Command), r"\b(system|popen|Popen|check_output|check_call|getoutput|getstatusoutput|exec[lv]p?e?)\s*\(", &[]),
     rule(&[Python], Test::Call(Sink::Command), r"\b(run|call)\s*\(", &[r"\bsubprocess\b|\bshell\s*=\s*True"]),
     rule(&[JavaScript], Test::Call(Sink::Eval), r"\b(eval|Function|runIn(This|New)?Context|_compile)\s*\(", &[]),
@@ -115,8 +117,11 @@ pub const RULES: &[Rule] = &[
     rule(&[Php], Test::Is(RunsRequest), r#"\b(move_uploaded_file|copy)\s*\(\s*\$_FILES[^,\n]*,\s*((__DIR__\s*\.\s*)?['"]\.?/['"]\s*\.\s*)?(basename\()?\$_(FILES|GET|POST|REQUEST)"#, &[]),
 
     // Code that is loaded from an odd place.
+    rule(&[Php], Test::Call(Sink::Load), r"\b(include|require)(_once)?[\s(@]+\$", &[r#"['"]/(tmp|var/tmp|dev/shm)/|sys_get_temp_dir|/\.\w|base64_decode"#]),
+    rule(&[JavaScript], Test::Call(Sink::Load), r"\brequire\s*\(\s*[a-z]", &[r#"['"]/(tmp|var/tmp|dev/shm)\b|tmpdir\(|['"/]\.\w"#]),
+    rule(&[JavaScript], Test::Is(RunsRequest), r"\brequire\s*\(\s*req\.(query|body|headers)\b", &[]),
     rule(&[Php], Test::Is(RunsData), r#"\b(include|require)(_once)?[\s(@]+[$'"_A-Zd][^;\n]*\.(ico|png|jpe?g|gif|log)['"][\s)]*;"#, &[]),
-    rule(&[Php], Test::Is(RunsEncoded), r#"\b(include|require)(_once)?[\s(@]+(base64_decode|['"](data:|php://filter|[^'"\n]*\\(x[2-7][0-9a-f]|[01][0-7][0-7])))"#, &[]),
+    rule(&[Php], Test::Is(RunsEncoded), r#"\b(include|require)(_once)?[\s(@]+(base64_decode|['"](data:[^'"\n]*base64|php://filter|[^'"\n]*\\(x[2-7][0-9a-f]|[01][0-7][0-7])))"#, &[]),
     rule(&[Php], Test::Is(RunsDownload), r#"\b(include|require)(_once)?[\s(@]+['"]https?://"#, &[]),
     rule(&[Php], Test::Is(RunsTemporary), r"\b(include|require)(_once)?[\s(@]+sys_get_temp_dir\b", &[]),
     rule(&[Php], Test::Loads, r#"\b(include|require)(_once)?[\s(@]+([\w()]+\s*\.\s*)?['"](/tmp/|/var/tmp/|/dev/shm/|[^'"\n]*/\.\w)[^'"\n]*['"]"#, &[]),
@@ -140,6 +145,8 @@ pub const RULES: &[Rule] = &[
     rule(&[JavaScript, Php], Test::Is(StealsSecrets), r#"\bdocument\.cookie\s*[^=\s.]|\[type=.?password|\b(cc|card)[_-]?(number|num|cvv|cvc)\b|\bnew FormData\("#, &[
         r#"(\bsendBeacon\s*\(|\bImage\(?\)?\)?\.src\s*=)\s*['"`](https?:)?//"#,
     ]),
+    rule(&[JavaScript], Test::Is(StealsSecrets), r"\.(json|send|end)\(\s*(JSON\.stringify\(\s*)?process\.env\s*\)", &[]),
+    rule(&[Python], Test::Is(StealsSecrets), r"\b(jsonify|JsonResponse|return)[\s(]+(dict|str)\(os\.environ\)", &[r"\brequest\b|@\w+\.(route|get|post)\("]),
     rule(ALL, Test::Address, r#"['"`](\w+://[^'"`\s]*\d\.\d+\.\d+\.\d+|\d+\.\d+\.\d+\.\d+['"`]\s*[,)])[^'"`\s]?"#, &[SEND]),
     rule(ALL, Test::HiddenFile, r#"['"`](/tmp|/var/tmp|/dev/shm)/\.[^'"`\s./][^'"`\s]*"#, &[]),
 
@@ -152,6 +159,10 @@ pub const RULES: &[Rule] = &[
     rule(&[Php], Test::Is(GrantsAccess), r"\bwp_set_auth_cookie\s*\(", &[r"\$_(GET|POST|REQUEST|COOKIE|SERVER)\b", r#"wp_set_auth_cookie\s*\(\s*(\d|\$_)|['"]administrator['"]|get_user_by\s*\([^,]+,\s*['"\d]"#]),
     rule(&[Php], Test::Is(GrantsAccess), r#"\b(md5|sha1)\s*\(\s*@?\$(_GET|_POST|_REQUEST|_COOKIE|password)[^\n;]*===?\s*['"][0-9a-f]{8}"#, &[]),
     rule(ALL, Test::Is(GrantsAccess), r#"\b(password|passwd|pwd)\s*===?\s*['"][^'"\s]+\d[^'"\s]*['"]"#, &[r"(?i)\breturn\s+(true|\$?user|get_user|User\.)"]),
+
+    // WordPress plugins and accounts that take themselves off their lists.
+    rule(&[Php], Test::Is(CoversTracks), r#"add_action\s*\(\s*['"]pre_user_query"#, &[r"user_login\s*(!=|<>)"]),
+    rule(&[Php], Test::Is(CoversTracks), r#"add_filter\s*\(\s*['"]all_plugins"#, &[r"\bunset\s*\([^;]*__FILE__"]),
 
     // Pages that differ for search engines and their visitors.
     rule(&[Php], Test::Is(AltersPages), r"HTTP_(USER_AGENT|REFERER)", &[

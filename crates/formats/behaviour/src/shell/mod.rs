@@ -6,6 +6,7 @@ mod programs;
 
 use std::collections::BTreeMap;
 
+pub use self::parse::SCRIPT_BYTES_MAX;
 use self::parse::{Command, Pipeline, Word, parse};
 use self::programs::{Call, Data};
 use crate::Behaviour::{self, *};
@@ -43,6 +44,8 @@ struct Reader {
     /// Whether `exec` has opened a network connection for the commands that follow.
     has_socket: bool,
     depth: usize,
+    /// How much more code within words is read. Variables that name each other could multiply it without end.
+    bytes_left: usize,
     /// The offset of the outermost command that is being read.
     at: usize,
 }
@@ -76,14 +79,14 @@ pub fn behaviour_of_process(arguments: &str) -> Seen {
         words: words.into_iter().chain(code.as_deref()).map(word).collect(),
         ..Command::default()
     };
-    let mut reader = Reader::default();
+    let mut reader = Reader::new(arguments, 0);
     reader.command(&command, Data::default());
     reader.seen
 }
 
 /// The files that a script names. `home` is the value of `~` and `$HOME`, if it is known.
 pub fn named(script: &str, home: Option<&str>) -> Named {
-    let mut reader = Reader::default();
+    let mut reader = Reader::new(script, 0);
     let home = home.map(|home| Value {
         text: home.to_owned(),
         ..Value::default()
@@ -105,10 +108,7 @@ pub fn only_assigns(line: &str) -> bool {
 
 /// As [`behaviour`], for a command that stands `depth` levels deep in other code.
 pub(crate) fn within(script: &str, depth: usize) -> Seen {
-    let mut reader = Reader {
-        depth,
-        ..Reader::default()
-    };
+    let mut reader = Reader::new(script, depth);
     if depth <= DEPTH_MAX {
         reader.script(&parse(script));
     }
@@ -116,6 +116,24 @@ pub(crate) fn within(script: &str, depth: usize) -> Seen {
 }
 
 impl Reader {
+    fn new(script: &str, depth: usize) -> Reader {
+        Reader {
+            depth,
+            bytes_left: DEPTH_MAX * script.len(),
+            ..Reader::default()
+        }
+    }
+
+    /// Whether code within a word may be read.
+    fn may_read(&mut self, code: &str) -> bool {
+        let left = self
+            .bytes_left
+            .checked_sub(code.len())
+            .filter(|_| self.depth < DEPTH_MAX);
+        self.bytes_left = left.unwrap_or(self.bytes_left);
+        left.is_some()
+    }
+
     fn note(&mut self, behaviour: impl IntoIterator<Item = Behaviour>) {
         for one in behaviour {
             self.seen.entry(one).or_insert(self.at);
@@ -241,6 +259,9 @@ impl Reader {
             ("trap", [action, ..]) => return self.code(Language::Shell, &action.text),
             ("alias", _) => {
                 for (_, text) in texts.iter().filter_map(|text| text.split_once('=')) {
+                    if !self.may_read(text) {
+                        break;
+                    }
                     // An alias runs only when somebody types it, and people abbreviate all kinds of commands.
                     let seen = within(text, self.depth + 1).into_keys();
                     self.note(seen.filter(|one| {
@@ -318,7 +339,7 @@ impl Reader {
 
     /// Reads code that stands in a word.
     fn code(&mut self, language: Language, text: &str) -> Data {
-        if self.depth >= DEPTH_MAX {
+        if !self.may_read(text) {
             return Data::default();
         }
         if language != Language::Shell {

@@ -4,6 +4,9 @@
 /// The most levels of substitutions. Deeper ones are read as plain commands.
 const DEPTH_MAX: usize = 8;
 
+/// What follows this many bytes of a script is not read. A parsed script takes up to 200 times its size.
+pub const SCRIPT_BYTES_MAX: usize = 512 << 10;
+
 /// Commands whose output is the next one's input.
 #[derive(Debug, Default)]
 pub struct Pipeline {
@@ -44,7 +47,7 @@ struct Parser<'a> {
 /// The pipelines of a script, in their order.
 pub fn parse(script: &str) -> Vec<Pipeline> {
     let mut parser = Parser {
-        text: script.as_bytes(),
+        text: &script.as_bytes()[..script.len().min(SCRIPT_BYTES_MAX)],
         at: 0,
         after_documents: None,
     };

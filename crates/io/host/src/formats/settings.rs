@@ -52,6 +52,7 @@ pub(crate) fn directives(text: &str) -> Entries<'_> {
         let key = setting(&line.content).0.to_ascii_lowercase();
         DIRECTIVES.contains(&key.as_str())
             || key.contains("_by_lua")
+            || line.content.contains("SCRIPT_FILENAME")
             || (line.content.contains("auto_") && line.content.contains("pend_file"))
     };
     let all = lines::plain(text).filter(move |line| !line.content.starts_with(';') && matters(line));

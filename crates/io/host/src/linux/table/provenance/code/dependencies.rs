@@ -68,7 +68,8 @@ pub fn of_path(path: &str) -> Option<&str> {
     };
     let after = |mark: &str| path.rfind(mark).map(|at| at + mark.len());
     if let Some(start) = after("/node_modules/") {
-        return through(start, if path[start..].starts_with('@') { 2 } else { 1 });
+        // Node prefers a file `NAME.js` to the package `NAME`.
+        return through(start, if path[start..].starts_with('@') { 2 } else { 1 }).or(Some(path));
     }
     if let Some(start) = after("/site-packages/").or_else(|| after("/dist-packages/")) {
         return through(start, 1).or(Some(path));

@@ -4,7 +4,7 @@ use std::io::Read;
 use std::os::fd::AsRawFd;
 use std::path::Path;
 
-use behaviour::{Behaviour, Language, places};
+use behaviour::{Behaviour, Language, places, shell};
 use catalogue::table::files::File;
 use sha2::{Digest, Sha256};
 
@@ -13,14 +13,16 @@ use super::{cell, dependencies};
 use crate::Refusal;
 use crate::layout::is_system_root;
 use crate::path::bytes_of;
-use crate::table::Query;
 use crate::table::provenance::origins::Origins;
 use crate::table::system::disk::{self, present, shown};
+use crate::table::{Query, hash_of};
 
 /// A longer file of code is only hashed, and is named as not watched.
 const READ_BYTES_MAX: u64 = 16 << 20;
 /// A longer picture is not searched for code: sites have millions of them. Icons are searched whatever their size.
 const IMAGE_BYTES_MAX: u64 = 8 << 10;
+/// A longer file of a library that is as it was installed has only the gravest behaviours.
+const SMALL_BYTES_MAX: u64 = 4 << 10;
 /// Outside of applications and of the system, only files with at most this many parts in their path are read.
 const SHALLOW_PARTS_MAX: usize = 5;
 /// Where all code and settings are read.
@@ -79,25 +81,40 @@ pub fn describe(row: &mut File, path: &Path, is_foreign: bool, origins: &mut Ori
     if !is_read {
         return;
     }
-    if language != Language::Binary {
-        match read(query, row, path) {
-            Ok(content) => {
-                let mut seen = behaviour::of(language, &content);
-                seen.retain(|one, _| counts(*one, language, row, applications.is_started(path)));
-                if let Some((_, at)) = seen.first_key_value() {
-                    let lines = content[..content.len().min(*at)].split(|byte| *byte == b'\n');
-                    row.line = u32::try_from(lines.count()).ok();
-                    row.behaviour = cell(seen.into_keys());
-                }
-            }
-            Err("too_large") => applications.skip(path),
-            Err(refusal) => drop(present::<()>(Err(refusal), path, origins.gaps)),
+    let content = match language {
+        Language::Binary if row.path.contains("-packages/") && row.sha256.is_none() => {
+            (row.sha256, row.secret) = present(hash_of(query, path), path, origins.gaps).unzip();
+            None
         }
-    } else if row.path.contains("-packages/") && row.sha256.is_none() {
-        (row.sha256, row.secret) = present(crate::table::hash_of(query, path), path, origins.gaps).unzip();
-    }
+        Language::Binary => None,
+        _ => match read(query, row, path) {
+            Err("too_large") => {
+                applications.skip(path);
+                None
+            }
+            read => present(read, path, origins.gaps),
+        },
+    };
     if row.role == Some("code") || row.filename == "package.json" {
         row.integrity = code.dependencies.integrity(query, row);
+    }
+    if row.dependency.is_none()
+        && row.integrity.is_none()
+        && row.role.is_some()
+        && code.times.is_backdated(query, row, path)
+    {
+        row.integrity = Some("backdated");
+    }
+    let Some(content) = content else { return };
+    if language == Language::Shell && content.len() > shell::SCRIPT_BYTES_MAX {
+        applications.skip(path);
+    }
+    let mut seen = behaviour::of(language, &content);
+    seen.retain(|one, _| counts(*one, language, row, applications.is_started(path)));
+    if let Some((_, at)) = seen.first_key_value() {
+        let lines = content[..content.len().min(*at)].split(|byte| *byte == b'\n');
+        row.line = u32::try_from(lines.count()).ok();
+        row.behaviour = cell(seen.into_keys());
     }
 }
 
@@ -157,6 +174,17 @@ fn counts(behaviour: Behaviour, language: Language, row: &File, is_started: bool
     );
     match language {
         _ if behaviour == Detaches => false,
+        // Large libraries have such code for good reasons, and a package that is made to attack is small.
+        _ if row.integrity == Some(dependencies::INTACT)
+            && (row.size > SMALL_BYTES_MAX || row.path.contains("/test"))
+            && (is_setup
+                || matches!(
+                    behaviour,
+                    CallsAddress | HiddenFile | InjectsCode | RunsTemporary | RunsHidden
+                )) =>
+        {
+            false
+        }
         // Packages set a host up, and so do the scripts that people run by hand.
         Language::Shell if row.path.starts_with("/var/lib/dpkg/") => !is_setup,
         Language::Shell

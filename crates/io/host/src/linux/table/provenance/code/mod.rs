@@ -4,6 +4,7 @@
 //! |---|---|
 //! | `applications` | Which folders and files do the host's units, jobs, servers and processes load? |
 //! | `dependencies` | Is a file of pip, npm or Composer as it was installed? |
+//! | `times` | Was a file given an older date? |
 //! | `files` | What does a file do? |
 //! | `commands` | What does a line of `startup`, a process or a sudo rule do? |
 //! | `replaced` | Does the name of a packaged program lead elsewhere? |
@@ -13,6 +14,7 @@ mod commands;
 mod dependencies;
 mod files;
 mod replaced;
+mod times;
 
 use std::collections::BTreeSet;
 
@@ -23,6 +25,7 @@ pub(super) use self::commands::{of_process, of_rule, of_startup};
 use self::dependencies::Dependencies;
 pub(super) use self::files::describe;
 pub(super) use self::replaced::{is_repointed, replaced_by};
+use self::times::Times;
 
 /// What is known about the code of one system.
 #[derive(Default)]
@@ -30,6 +33,7 @@ pub struct Code {
     /// Found when the first file needs them.
     applications: Option<Applications>,
     dependencies: Dependencies,
+    times: Times,
 }
 
 impl Code {
