@@ -7,6 +7,7 @@ table: ssh_keys
 where: >-
   fingerprint != ""
   && (user == "root" || !coalesce(path, "").startsWith("/root/"))
+inventory: true
 only_if: [rare, new]
 remove: true
 fires: {fingerprint: "SHA256:a"}
