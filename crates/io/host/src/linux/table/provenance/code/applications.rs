@@ -223,6 +223,10 @@ impl Finder<'_> {
         if row.exe.is_empty() || !row.container.is_empty() || row.on_disk.is_none() {
             return true;
         }
+        // Cordon itself loads no code from its folder.
+        if std::env::current_exe().is_ok_and(|own| own == Path::new(&row.exe)) {
+            return true;
+        }
         let is_interpreter = Language::of_interpreter(&row.exe).is_some() || row.exe.ends_with("/java");
         let arguments = row
             .cmdline

@@ -13,7 +13,7 @@ use super::{cell, dependencies};
 use crate::Refusal;
 use crate::layout::is_system_root;
 use crate::path::bytes_of;
-use crate::table::provenance::origins::Origins;
+use crate::table::provenance::origins::{Origins, UNKNOWN};
 use crate::table::system::disk::{self, present, shown};
 use crate::table::{Query, hash_of};
 
@@ -73,6 +73,13 @@ pub fn describe(row: &mut File, path: &Path, is_foreign: bool, origins: &mut Ori
         }
         _ if row.application.is_some() || is_run => true,
         _ if row.path.starts_with("/usr/src/") => false,
+        // Without a package database, which is a gap, these would be all the libraries of the system.
+        _ if row.provenance == Some(UNKNOWN)
+            && row.path.starts_with("/usr/")
+            && !row.path.contains("bin/") =>
+        {
+            false
+        }
         _ => {
             SYSTEM.iter().any(|folder| row.path.starts_with(folder))
                 || (row.dependency.is_none() && row.path.matches('/').count() <= SHALLOW_PARTS_MAX)
