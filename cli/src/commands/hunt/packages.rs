@@ -20,6 +20,8 @@ use crate::{
 
 /// The most unread entries that are named.
 const UNREAD_SHOWN_MAX: usize = 20;
+/// The list is an input of the run. This is its size as JSON, which is about 3,000 lines of a list.
+const LIST_BYTES_MAX: usize = 256 << 10;
 
 #[derive(Serialize)]
 struct Answer<'a> {
@@ -43,8 +45,7 @@ pub(super) fn read(args: &Hunt, files: &[(&PathBuf, Vec<u8>)]) -> Result<Option<
             first.display(),
             other.display()
         );
-        return Err(CliError::invalid(message)
-            .with_hint("hunt for each with a command of its own; `--packages` reads all as packages"));
+        return Err(CliError::invalid(message).with_hint("hunt for each with a command of its own"));
     }
     if !args.only.is_empty() || !args.logs.is_empty() || args.max_file_size.is_some() {
         return Err(hosts::usage(
@@ -63,6 +64,14 @@ pub(super) fn read(args: &Hunt, files: &[(&PathBuf, Vec<u8>)]) -> Result<Option<
             CliError::invalid("the files have no package that can be searched for")
                 .with_hint("write one on each line, such as `chalk@5.6.1` or `requests==2.31.0`"),
         );
+    }
+    if serde_json::json!(packages).to_string().len() > LIST_BYTES_MAX {
+        let message = format!(
+            "{} packages are too many for one hunt",
+            packages.sought.len() + packages.unread.len()
+        );
+        return Err(CliError::invalid(message)
+            .with_hint("split the list: about 3,000 lines or 1,000 OSV records fit"));
     }
     Ok(Some(packages))
 }

@@ -54,6 +54,8 @@ fn check(computer: &Computer, flags: &str) -> (String, Vec<String>) {
 #[test]
 fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
     let computer = cluster_with_check();
+    let plan = computer.ok("playbook plan library:check --host web-1");
+    assert!(!plan.contains("would fail"), "{plan}");
     let write = |name, text| std::fs::write(computer.home.path().join("disk").join(name), text).unwrap();
     write("<a>", "odd");
     write("b", "even");

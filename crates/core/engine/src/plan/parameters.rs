@@ -59,11 +59,13 @@ pub(super) fn preview(kind: &Kind, scope: &Scope<'_>) -> Value {
         value
     };
     let all = templates(kind);
-    Value::Object(
-        all.iter()
-            .map(|(name, template)| (name.clone(), value_of(name, template)))
-            .collect(),
-    )
+    let values = all
+        .iter()
+        .map(|(name, template)| (name.clone(), value_of(name, template)));
+    let is_sent = |(name, value): &(String, Value)| {
+        schema.is_none_or(|schema| *value != "" || schema["properties"][name]["emptyMeansAbsent"] != true)
+    };
+    Value::Object(values.filter(is_sent).collect())
 }
 
 fn templates(kind: &Kind) -> Cow<'_, BTreeMap<String, Template>> {

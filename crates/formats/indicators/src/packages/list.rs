@@ -8,9 +8,15 @@ use crate::read::cells::rows;
 /// The characters of an entry that is named as unread.
 const QUOTED_CHARS_MAX: usize = 100;
 
-/// The positions of a table's columns.
+/// A title or some sentences may stand above a table's header.
+const ROWS_ABOVE_MAX: usize = 20;
+
+/// The header of a table.
 struct Header {
     delimiter: char,
+    /// How many rows stand above it.
+    rows_above: usize,
+    names: Vec<String>,
     name: usize,
     versions: usize,
     kind: Option<usize>,
@@ -18,12 +24,20 @@ struct Header {
 
 /// Whether the text is a table of packages, or has a package with a version on every line.
 pub(super) fn is_evident(text: &str) -> bool {
+    // A mail address such as `ann@163.com` or `root@192.0.2.1` has a name and a "version" too.
+    let is_version = |(_, version): &(Limit, String)| {
+        version.split_once('.').is_some_and(|(major, rest)| {
+            major
+                .chars()
+                .all(|letter| letter.is_ascii_digit() || letter == ':')
+                && rest.starts_with(|first: char| first.is_ascii_digit())
+        }) && version.parse::<IpAddr>().is_err()
+    };
     let has_version = |line: &str| {
-        let is_version =
-            |(_, version): &(Limit, String)| version.contains('.') && version.parse::<IpAddr>().is_err();
         line.starts_with("pkg:")
             || of_line(line).is_ok_and(|one| one.ranges.iter().all(|range| range.iter().any(is_version)))
     };
+    let text = &plain(text);
     header(text).is_some() || (lines(text).next().is_some() && lines(text).all(has_version))
 }
 
@@ -35,51 +49,117 @@ pub(super) fn read(text: &str, packages: &mut Packages) {
             values::shorten(written.trim(), QUOTED_CHARS_MAX)
         )),
     };
+    let text = &plain(text);
     let Some(header) = header(text) else {
         return lines(text).for_each(|line| add(line, of_line(line)));
     };
-    for row in rows(text, header.delimiter).filter(|row| !row.is_comment).skip(1) {
-        let cell = |at: usize| row.cells.get(at).map_or("", |cell| bare(cell));
+    for (at, name) in header
+        .names
+        .iter()
+        .enumerate()
+        .filter(|(at, _)| ![header.name, header.versions].contains(at))
+    {
+        let is_sought = |word: &str| {
+            ["sha", "md5", "hash"].iter().any(|start| word.starts_with(start))
+                || matches!(word, "ip" | "domain")
+        };
+        if header.names[..at].contains(name) && !name.is_empty() || name.split(' ').any(is_sought) {
+            add(name, Err("this column is not read: give it a file of its own"));
+        }
+    }
+    for row in rows(text, header.delimiter)
+        .filter(|row| !row.is_comment)
+        .skip(header.rows_above + 1)
+    {
         add(
             row.text,
-            sought(header.kind.map(cell), cell(header.name), cell(header.versions)),
+            header.read(&Vec::from_iter(row.cells.iter().map(|cell| bare(cell)))),
         );
     }
 }
 
+/// The text with ordinary line ends, and without the escapes of Markdown.
+fn plain(text: &str) -> String {
+    text.replace("\r\n", "\n")
+        .replace('\r', "\n")
+        .replace(r"\|\|", " ")
+        .replace(r"\_", "_")
+}
+
 fn header(text: &str) -> Option<Header> {
     [',', ';', '\t', '|'].into_iter().find_map(|delimiter| {
-        let first = rows(text, delimiter).find(|row| !row.is_comment)?;
-        let names = Vec::from_iter(
-            first
-                .cells
-                .iter()
-                .map(|cell| bare(cell).to_lowercase().replace('_', " ")),
-        );
-        let find = |wanted: &[&str]| names.iter().position(|name| wanted.contains(&name.as_str()));
-        let kind = find(&["ecosystem", "registry", "package type", "kind"]);
-        // A table of other indicators can have a name and a version too.
-        let bare_name = find(&["name"]).filter(|_| kind.is_some() || names.len() == 2);
-        Some(Header {
-            delimiter,
-            name: find(&["package", "package name", "packages"]).or(bare_name)?,
-            versions: names.iter().position(|name| {
-                name.contains("version") && !name.contains("fix") && !name.contains("patch")
-            })?,
-            kind,
+        let mut first = rows(text, delimiter)
+            .filter(|row| !row.is_comment)
+            .take(ROWS_ABOVE_MAX)
+            .enumerate();
+        first.find_map(|(rows_above, row)| {
+            let names = Vec::from_iter(
+                row.cells
+                    .iter()
+                    .map(|cell| bare(cell).to_lowercase().replace('_', " ")),
+            );
+            let find = |wanted: &[&str]| names.iter().position(|name| wanted.contains(&name.as_str()));
+            let kind = find(&["ecosystem", "registry", "package type", "kind"]);
+            // A table of other indicators can have a name and a version too.
+            let bare_name = find(&["name"]).filter(|_| kind.is_some() || names.len() == 2);
+            let is_of_versions =
+                |name: &String| name.contains("version") && !name.contains("fix") && !name.contains("patch");
+            Some(Header {
+                delimiter,
+                rows_above,
+                name: find(&["package", "package name", "packages"]).or(bare_name)?,
+                versions: names.iter().position(is_of_versions)?,
+                kind,
+                names,
+            })
         })
     })
 }
 
-/// The lines without comments and bullets.
+impl Header {
+    fn read(&self, cells: &[&str]) -> Result<Sought, &'static str> {
+        let cell = |at: usize| cells.get(at).copied().unwrap_or("");
+        let further = cells.get(self.names.len()..).unwrap_or_default().join(" ");
+        // A list of versions without quotes runs on beyond the last column.
+        if !further.trim().is_empty() && self.versions + 1 < self.names.len() {
+            return Err("it has more cells than the header");
+        }
+        let found = sought(
+            self.kind.map(cell),
+            cell(self.name),
+            &format!("{} {further}", cell(self.versions)),
+        )?;
+        match found
+            .ranges
+            .iter()
+            .flatten()
+            .any(|(limit, version)| *limit == Limit::Exactly && is_damaged(version))
+        {
+            true => Err(
+                "a spreadsheet may have turned its version into a date or a number: write it on a line as `name@version`",
+            ),
+            false => Ok(found),
+        }
+    }
+}
+
+/// Whether a version is a bare number, or a date such as `1.2.2009`.
+fn is_damaged(version: &str) -> bool {
+    let parts = Vec::from_iter(version.split(['.', '/']).map(str::parse::<u32>));
+    matches!(parts[..], [Ok(_)] | [Ok(1..=31), Ok(1..=31), Ok(1900..=2100)])
+}
+
+/// The lines without comments, bullets and numbers.
 fn lines(text: &str) -> impl Iterator<Item = &str> {
-    let lines = values::text::skip_bom(text)
+    let lines = text
         .lines()
         .map(|line| line.split(" #").next().unwrap_or(line).trim());
     let lines = lines.filter(|line| !line.starts_with('#') && !line.starts_with("//"));
-    lines
-        .map(|line| bare(line.trim_start_matches(['-', '*', '•'])))
-        .filter(|line| !line.is_empty())
+    let lines = lines.map(|line| match line.split_once(". ") {
+        Some((number, rest)) if number.parse::<u32>().is_ok() => rest,
+        _ => line.trim_start_matches(['-', '*', '•']),
+    });
+    lines.map(bare).filter(|line| !line.is_empty())
 }
 
 fn bare(text: &str) -> &str {
@@ -105,9 +185,9 @@ fn of_line(line: &str) -> Result<Sought, &'static str> {
     }
     // The name of a package with a scope begins with `@`.
     let end = (line.char_indices().skip(1))
-        .find(|(_, letter)| letter.is_whitespace() || "@=<>(,!~".contains(*letter));
+        .find(|(_, letter)| letter.is_whitespace() || "@=<>(,!~:`".contains(*letter));
     let (name, versions) = line.split_at(end.map_or(line.len(), |(at, _)| at));
-    sought(None, name, versions)
+    sought(None, name, versions.trim_start_matches(':'))
 }
 
 /// The characters that package URLs escape in names and versions.
@@ -134,6 +214,17 @@ fn sought(ecosystem: Option<&str>, name: &str, versions: &str) -> Result<Sought,
             .all(|letter| letter.is_ascii_alphanumeric() || "@/._+-".contains(letter))
     {
         return Err("it has no name of a package");
+    }
+    let is_hash = name.len() >= 32 && name.chars().all(|letter| letter.is_ascii_hexdigit());
+    if is_hash || name.parse::<IpAddr>().is_ok() {
+        return Err("it is another kind of indicator");
+    }
+    let has_version =
+        |part: &str| part.starts_with(|first: char| first.is_ascii_digit()) && part.contains('.');
+    if versions.trim().is_empty() && name.split(['-', '_']).skip(1).any(has_version) {
+        return Err(
+            "its version seems to be a part of its name: write `name@version`, or `name *` for every version",
+        );
     }
     let kind = match ecosystem.filter(|text| !text.is_empty()) {
         Some(text) => Some(kind_of(text).ok_or("hosts list only packages of deb, rpm, npm and PyPI")?),

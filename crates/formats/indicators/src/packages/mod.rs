@@ -64,10 +64,11 @@ pub struct Installed<'a> {
 impl Packages {
     /// Whether a file clearly has packages, and no other indicators.
     pub fn are_in(content: &[u8]) -> bool {
-        values::text::decode(content).is_ok_and(|text| match osv::records(&text) {
+        let text = values::text::decode_lossy(content);
+        match osv::records(&text) {
             Some(records) => records.is_ok_and(|records| records.iter().any(osv::is_record)),
-            None => list::is_evident(&text),
-        })
+            None => !text.contains('\0') && list::is_evident(&text),
+        }
     }
 
     /// Adds the packages of a file.
@@ -75,8 +76,13 @@ impl Packages {
     /// # Errors
     /// The file is not text, or is JSON that is not valid.
     pub fn read(&mut self, content: &[u8]) -> Result<(), ReadError> {
-        let text = values::text::decode(content)
-            .map_err(|_| ReadError::Format("not text", "give a list of packages or OSV records, unpacked"))?;
+        let text = values::text::decode_lossy(content);
+        if text.contains('\0') {
+            return Err(ReadError::Format(
+                "not text",
+                "give a list of packages or OSV records, unpacked",
+            ));
+        }
         match osv::records(&text) {
             Some(records) => records?.iter().for_each(|record| osv::read(record, self)),
             None => list::read(&text, self),
@@ -106,7 +112,7 @@ impl Sought {
         self.kind.as_deref().is_none_or(|kind| kind == installed.kind)
             && match installed.kind {
                 "python" => python_name(&self.name) == python_name(installed.name),
-                _ => self.name == installed.name || source == Some(&self.name),
+                _ => self.name.eq_ignore_ascii_case(installed.name) || source == Some(&self.name),
             }
     }
 
@@ -118,6 +124,16 @@ impl Sought {
             let own = match self.advisory {
                 None => scheme.shorten_like(installed.version, version),
                 Some(_) => installed.version,
+            };
+            // `2.1.0+cpu` of Python and `1.2-3+b1` of Debian are builds of the version before the `+`.
+            let own = match own.rsplit_once('+') {
+                Some((base, _)) if scheme == Scheme::Python && !version.contains('+') => base,
+                Some((base, build))
+                    if scheme == Scheme::Deb && is_rebuild(build) && !version.contains("+b") =>
+                {
+                    base
+                }
+                _ => own,
             };
             let order = if own == version {
                 Ordering::Equal
@@ -181,13 +197,20 @@ impl Limit {
 /// The `kind` of the table `packages` for a name of an ecosystem, as OSV, package URLs and people write it.
 fn kind_of(ecosystem: &str) -> Option<&'static str> {
     match ecosystem.split(':').next()?.trim().to_lowercase().as_str() {
-        "npm" => Some("npm"),
+        "npm" | "node" | "node.js" | "nodejs" => Some("npm"),
         "pypi" | "pip" | "python" => Some("python"),
         "deb" | "debian" | "ubuntu" => Some("deb"),
-        "rpm" | "almalinux" | "mageia" | "openeuler" | "opensuse" | "photon os" | "red hat"
-        | "rocky linux" | "suse" => Some("rpm"),
+        "rpm" | "almalinux" | "centos" | "fedora" | "rhel" | "mageia" | "openeuler" | "opensuse"
+        | "photon os" | "red hat" | "rocky linux" | "suse" => Some("rpm"),
         _ => None,
     }
+}
+
+/// Debian marks a binary that it has built again from the same source with `+bN`.
+fn is_rebuild(suffix: &str) -> bool {
+    suffix
+        .strip_prefix('b')
+        .is_some_and(|number| number.parse::<u32>().is_ok())
 }
 
 /// PEP 503 makes no difference between cases, nor between `-`, `_` and `.`.
@@ -265,7 +288,19 @@ mod tests {
                 "{file}"
             );
         }
-        assert_eq!(seeks("a", "npm a 9.0.0"), Some(true));
+        for (file, package) in [
+            ("a", "npm a 9.0.0"),
+            ("Package,Version\ra,1.0.1,1.0.2\r", "npm a 1.0.2"),
+            (
+                "Some words.\n\nPackage | Affected versions | Patched version\n--|--|--\na\\_b | 1.0.1 | 1.0.2",
+                "npm a_b 1.0.1",
+            ),
+            ("1. a: v1.0.1, 1.0.2", "npm A 1.0.2"),
+            ("torch==2.1.0", "python torch 2.1.0+cpu"),
+            ("foo 1.2-3", "deb libfoo1 1.2-3+b1 foo"),
+        ] {
+            assert_eq!(seeks(file, package), Some(true), "{file}");
+        }
         assert_eq!(seeks("a<2.0.0", "npm a unknown"), None);
     }
 
@@ -273,7 +308,8 @@ mod tests {
     fn other_indicators_are_not_taken_for_packages() {
         for file in [
             "root@192.0.2.1",
-            "ann@example.org",
+            "ann@163.com",
+            "d41d8cd98f00b204e9800998ecf8427e  1.2.sh",
             "example.org",
             "a@1.0.0\n192.0.2.1",
             "{\"type\": \"bundle\"}",
@@ -296,6 +332,24 @@ mod tests {
             (1, 4),
             "{packages:?}"
         );
+    }
+
+    #[test]
+    fn what_could_be_misread_is_unread() {
+        for file in [
+            "xz-libs-5.6.0-1.el9.x86_64",
+            "192.0.2.1",
+            "Package,Version\na,1.2.2009",
+            "Package;Version\na;45000",
+            "Package,Version,SHA256",
+            "Package,Version,Package,Version",
+            r#"{"vulns": [], "next_page_token": "a"}"#,
+        ] {
+            let mut packages = Packages::default();
+            packages.read(file.as_bytes()).unwrap();
+            assert_eq!(packages.sought, [], "{file}");
+            assert_ne!(packages.unread, [""; 0], "{file}");
+        }
     }
 
     #[test]

@@ -8,12 +8,21 @@ use values::version::Scheme;
 use super::{Limit, Packages, Range, Sought, kind_of};
 use crate::ReadError;
 
+const NEXT_PAGE: &str = "next_page_token";
+
 /// The records of one record, a list, an answer of OSV's API, or a line for each. None: the text is not JSON.
 pub(super) fn records(text: &str) -> Option<Result<Vec<Value>, ReadError>> {
     let text = values::text::skip_bom(text).trim_start();
-    let unwrap = |mut document: Value| match document.get_mut("vulns").map(Value::take).unwrap_or(document) {
-        Value::Array(records) => records,
-        record => vec![record],
+    let unwrap = |mut document: Value| match document.get_mut("vulns").map(Value::take) {
+        // What is left of an answer with a further page is read as an entry, and so is named as unread.
+        Some(Value::Array(mut records)) => {
+            records.extend(document[NEXT_PAGE].is_string().then_some(document));
+            records
+        }
+        _ => match document {
+            Value::Array(records) => records,
+            record => vec![record],
+        },
     };
     text.starts_with(['{', '[']).then(|| {
         let documents: Result<Vec<Value>, _> = serde_json::Deserializer::from_str(text).into_iter().collect();
@@ -28,6 +37,11 @@ pub(super) fn is_record(record: &Value) -> bool {
 
 pub(super) fn read(record: &Value, packages: &mut Packages) {
     let id = record["id"].as_str().unwrap_or("an entry");
+    if record[NEXT_PAGE].is_string() {
+        return packages
+            .unread
+            .push("the answer has a further page: join the records of all pages".to_owned());
+    }
     if record["withdrawn"].is_string() {
         return;
     }
