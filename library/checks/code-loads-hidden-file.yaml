@@ -7,8 +7,7 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   line != null && behaviour[0] in ["runs_temporary", "runs_hidden", "injects_code"]
-remove: >-
-  behaviour[0] != "injects_code" && integrity != "intact" && !("executable" in traits)
+remove: false
 advice: If nobody on your team wrote this line, delete it. Otherwise accept the finding.
 fires: {provenance: unowned, line: 1, traits: [], behaviour: [runs_hidden]}
 passes: {provenance: unowned, line: 1, traits: [], behaviour: [calls_address]}

@@ -55,7 +55,7 @@ pub(crate) struct Check {
     /// List every item of the hosts' own software and settings, in place of the findings.
     #[arg(long, requires = "result", conflicts_with = "suspect")]
     pub inventory: bool,
-    /// Also print the removal of the changes and related items whose place has this text.
+    /// Also print the removal of what may be your own, if its place has this text.
     #[arg(long, value_name = "PLACE", requires = "result", value_parser = clap::builder::NonEmptyStringValueParser::new())]
     pub suspect: Vec<String>,
     /// Make what this run saw the baseline of its hosts, or of the chosen ones among them.

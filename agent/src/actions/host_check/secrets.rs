@@ -10,10 +10,13 @@ const BY_HAND: &str = "The line holds a password, so no command repeats it. Edit
 pub(super) fn hide(check: &Check, found: &mut Match) {
     // The value of a variable is shown only if it is the sign.
     let is_sign = !check.lists_inventory() && !check.needs_comparison();
-    let shown = match found.table == "startup" && !is_sign && shell::only_assigns(&found.detail) {
-        true => redact_variable(&found.detail),
-        false => redact(&found.detail),
-    };
+    // A unit's command looks like an assignment.
+    let is_command = found.detail.starts_with("Exec");
+    let shown =
+        match found.table == "startup" && !is_sign && !is_command && shell::only_assigns(&found.detail) {
+            true => redact_variable(&found.detail),
+            false => redact(&found.detail),
+        };
     let is_hidden = shown != found.detail;
     found.detail = shown.into_owned();
     // A line that its table has redacted is not the line of the file.

@@ -217,6 +217,15 @@ impl<'a> Tester<'a> {
         if let Some(same) = matches.get_mut(&found.digest) {
             checks::merge(same, found);
         } else {
+            if found.remedies.is_empty()
+                && let Some(mut hostile) = check.describe_if_hostile(row, matched.excerpt.as_ref())
+            {
+                secrets::hide(check, &mut hostile);
+                self.tested
+                    .inventory
+                    .if_hostile
+                    .insert(hostile.digest, hostile.remedies);
+            }
             matches.insert(found.digest.clone(), found);
         }
         Ok(())

@@ -218,7 +218,7 @@ impl Page<'_> {
         if judged.findings.iter().any(|finding| finding.if_hostile.is_some()) {
             let command = self.source.again("--suspect PLACE");
             lines.push(format!(
-                "If a change or a related item is not your team's, get its removal: {command}"
+                "Some of this may be your own, and has no command. If it is not, get its removal: {command}"
             ));
         }
         let is_compromised =
@@ -259,7 +259,7 @@ fn signs(entry: &Entry<'_>) -> Vec<String> {
             advice,
             ..
         } = &finding.r#match;
-        if finding.if_hostile.is_some() {
+        if finding.if_hostile.is_some() && !is_sign(finding) {
             lines.push(format!(
                 "  Related, and left in place because it may be yours: {place}  {detail}"
             ));

@@ -77,8 +77,13 @@ impl Operators {
             mut warnings,
             rules,
         } = asked;
-        for host in &hosts_to_check {
-            self.check_scope(&operator, Object::Host(host.clone())).await?;
+        // `--host` fills this input, also of a playbook that then selects among all hosts.
+        let given = draft.inputs()["hosts"].as_array().into_iter().flatten();
+        let given = given
+            .filter_map(Value::as_str)
+            .filter(|_| has_scope && hosts_to_check.is_empty());
+        for host in Vec::from_iter(hosts_to_check.iter().cloned().chain(given.map(str::to_owned))) {
+            self.check_scope(&operator, Object::Host(host)).await?;
         }
         self.check_rules(&operator, &playbook_yaml, &rules).await?;
         let now = self.control.raft().now();

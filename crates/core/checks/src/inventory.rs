@@ -1,6 +1,6 @@
 //! All matches of one host, as evidence. An unchanged host gives the same bytes, which travel and are stored once.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 
 use catalogue::Json;
@@ -40,6 +40,9 @@ pub struct Inventory {
     /// The code and settings that something on the host loads, and that no check has read.
     #[serde(default)]
     pub not_watched: BTreeSet<String>,
+    /// By digest: the remedies of signs that may be the team's own. In a match, an older coordinator would advise them.
+    #[serde(default)]
+    pub if_hostile: BTreeMap<String, Vec<Remedy>>,
 }
 
 impl Inventory {
@@ -130,6 +133,10 @@ impl Inventory {
 
 /// Adds the links and remedies of another match about the same thing, such as a second process of one program.
 pub fn merge(kept: &mut Match, mut other: Match) {
+    // A check may count many files as one match. They are not one implant for that.
+    if other.table == "files" && other.place != kept.place && other.remedies.is_empty() {
+        return;
+    }
     unite(&mut kept.links, other.links);
     // Accounts that share a home share the line of a key.
     other.remedies.retain(|new| {
@@ -170,6 +177,16 @@ pub(crate) fn package_digests(package: &str) -> [String; 2] {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn files_that_count_as_one_match_are_not_linked() {
+        let check =
+            crate::Check::parse(include_str!("../../../../library/checks/backdated-file.yaml")).unwrap();
+        let [mut kept, other] = ["/a", "/b"].map(|path| check.describe(&json!({"path": path}), None));
+        assert_eq!(kept.digest, other.digest);
+        merge(&mut kept, other);
+        assert_eq!(kept.links, ["file:/a"]);
+    }
 
     #[test]
     fn inventory_stays_the_same_when_a_service_restarts() {

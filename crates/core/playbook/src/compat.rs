@@ -169,7 +169,10 @@ mod tests {
                 let (frozen, today) = (compile(text), compile(library::find(name).unwrap()));
                 assert!(frozen.format <= format_max, "{name}");
                 assert_eq!(frozen.playbook, *name);
-                assert!(frozen.inputs.keys().eq(today.inputs.keys()), "{name}");
+                // An input may be added, if nobody has to give it.
+                let kept = (today.inputs.iter())
+                    .filter(|(key, input)| frozen.inputs.contains_key(*key) || input.default.is_none());
+                assert!(frozen.inputs.keys().eq(kept.map(|(key, _)| key)), "{name}");
                 assert!(frozen.outputs.keys().eq(today.outputs.keys()), "{name}");
                 // A cluster keeps one text for each version, and today's must be publishable after the upgrade.
                 let newest = library::find(name).unwrap();

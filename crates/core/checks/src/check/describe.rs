@@ -29,6 +29,22 @@ impl Check {
         excerpt: Option<&Excerpt>,
         installer: Option<&Installer>,
     ) -> Match {
+        self.describe_as(row, excerpt, installer, false)
+    }
+
+    /// The match of a sign that `remove` spares, as it would be if a person found it hostile. None: it is no such sign.
+    pub fn describe_if_hostile(&self, row: &Value, excerpt: Option<&Excerpt>) -> Option<Match> {
+        let is_sign = !self.lists_inventory() && !self.needs_comparison();
+        (is_sign && self.document.remove.is_some()).then(|| self.describe_as(row, excerpt, None, true))
+    }
+
+    fn describe_as(
+        &self,
+        row: &Value,
+        excerpt: Option<&Excerpt>,
+        installer: Option<&Installer>,
+        is_hostile: bool,
+    ) -> Match {
         let (document, table) = (&self.document, self.table);
         // A link has not changed when the packaged file behind it has. That file is a finding of its own.
         let is_link = row["target"].is_string() && row["copy_of"].is_string();
@@ -48,6 +64,7 @@ impl Check {
             scope.bind(column, &row[column]);
         }
         let is_removed = match &document.remove {
+            _ if is_hostile => true,
             Some(Remove::When(condition)) => scope.test(condition).unwrap_or(false),
             _ => self.removes(),
         };

@@ -280,6 +280,8 @@ fn one_for_each_place(mut findings: Vec<Finding>) -> Vec<Finding> {
                 // That a thing is also in the inventory is no reason to remove more than its sign does.
                 if is_sign(kept) == is_sign(&finding) || !taken_by(&kept.r#match).is_empty() {
                     merge(&mut kept.r#match, finding.r#match);
+                    let if_hostile = kept.if_hostile.take().or(finding.if_hostile);
+                    kept.if_hostile = if_hostile.filter(|_| kept.r#match.remedies.is_empty());
                 }
             }
             Entry::Vacant(place) => {

@@ -144,6 +144,14 @@ impl Judge {
             let is_inventory = inventory.inventory_checks.contains(&found.check);
             self.weigh(host, found, is_inventory, &mut sorted);
         }
+        for sign in sorted
+            .findings
+            .iter_mut()
+            .filter(|one| is_sign(one) && one.r#match.remedies.is_empty())
+        {
+            sign.if_hostile =
+                (inventory.if_hostile.get(&sign.r#match.digest).cloned()).filter(|all| !all.is_empty());
+        }
         let applications = &inventory.applications;
         let (mut groups, others) = groups::of(sorted.findings, applications);
         let (unrelated, changes): (Vec<_>, Vec<_>) = others.into_iter().partition(is_related);

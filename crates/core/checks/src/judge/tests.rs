@@ -511,8 +511,14 @@ fn sign_without_a_remedy_gets_none_from_the_inventory() {
         file("odd-file", "/usr/a", "a"),
         file("other-program", "/usr/a", "a"),
     ];
-    let judged = judge(&[host(&[])], &[host(&rows)], false);
+    let mut inventory = host(&rows);
+    let remedies = inventory.matches[1].remedies.clone();
+    inventory
+        .if_hostile
+        .insert(inventory.matches[0].digest.clone(), remedies.clone());
+    let judged = judge(&[host(&[])], &[inventory], false);
     assert_eq!((judged.findings.len(), advice(&judged)), (1, Vec::new()));
+    assert_eq!(judged.findings[0].if_hostile, Some(remedies));
 }
 
 #[test]

@@ -70,6 +70,10 @@ impl Excerpt {
             .iter()
             .any(|extension| path.ends_with(extension))
         {
+            // Its only line may be the application's, to which the intruder has added something.
+            if excerpt.is_all_code {
+                excerpt.spare_lines.clear();
+            }
             (excerpt.is_all_code, excerpt.is_most_code) = (false, false);
         }
         // A line of JSON needs the commas around it, and a bundle would lose all its code.
@@ -288,7 +292,8 @@ mod tests {
             (found.is_all_code, found.spare_lines.len())
         };
         assert_eq!(of("/a.php", "<?php evil();"), (true, 0));
-        assert_eq!(of("/a.js", "evil();"), (false, 1));
+        assert_eq!(of("/a.js", "evil();\nsite();"), (false, 1));
+        assert_eq!(of("/a.js", "exports = {a: evil()};"), (false, 0));
         assert_eq!(of("/a.js", &"site();".repeat(500)), (false, 0));
         assert_eq!(Excerpt::of_line(2, "/a.js", b"evil();"), None);
     }

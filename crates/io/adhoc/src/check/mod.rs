@@ -8,7 +8,7 @@ pub mod words;
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::Json;
-use catalogue::findings::{Finding, JUDGE, Judged, Verdict};
+use catalogue::findings::{Finding, JUDGE, Judged, Removal, Verdict};
 use checks::judge::grouped;
 use client::view::{Run, Step};
 use client::{Client, ErrorKind, Result};
@@ -96,8 +96,8 @@ pub fn entries(judged: &Judged) -> Vec<Entry<'_>> {
     entries
 }
 
-/// Gives their remedies to the doubtful findings whose place has one of these texts. Returns a warning for each text
-/// that fits none.
+/// Gives their remedies to the doubtful findings whose place has one of these texts. Returns warnings for the person
+/// who asked.
 pub fn suspect(judged: &mut Judged, texts: &[String]) -> Vec<String> {
     let fits = |finding: &Finding, text: &String| {
         finding.if_hostile.is_some() && finding.r#match.place.contains(text)
@@ -105,9 +105,17 @@ pub fn suspect(judged: &mut Judged, texts: &[String]) -> Vec<String> {
     let unknown = texts
         .iter()
         .filter(|text| !judged.findings.iter().any(|finding| fits(finding, text)));
-    let warnings = unknown
-        .map(|text| format!("no change or related item that Cordon can remove has `{text}` in its place"));
-    let warnings = warnings.collect();
+    let warnings = unknown.map(|text| format!("no finding with `{text}` in its place has a further removal"));
+    let mut warnings = Vec::from_iter(warnings);
+    let chosen = judged
+        .findings
+        .iter()
+        .filter(|finding| texts.iter().any(|text| fits(finding, text)));
+    if (chosen.flat_map(|finding| finding.if_hostile.iter().flatten()))
+        .any(|one| one.action == Removal::Quarantine)
+    {
+        warnings.push("a quarantine takes the whole file: if the intruder has only changed a file of yours, restore it from its release instead".to_owned());
+    }
     for finding in &mut judged.findings {
         if texts.iter().any(|text| fits(finding, text)) {
             finding
