@@ -10,14 +10,15 @@
 //! | `trees` | the files of large applications, combined into few matches: [`Trees`] | hosts |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
 //! | `applications` | the application that a match belongs to | the leader, clients |
-//! | `examined` | the same for a check without a cluster: [`Examined`] | hosts, clients |
+//! | `examined` | the inventory and the gaps of a check without a cluster: [`Examined`] | hosts, clients |
 //! | `baseline` | the inventories that a person accepted: a [`Baseline`] | clients, the leader |
 //! | [`judge`] | rarity, change, groups, and the verdict of each host | the leader |
 //! | [`alerts`] | findings as OCSF events, each raised once | the leader |
 //!
 //! # Invariants
 //! - The crate is pure. The agent reads the tables, and the leader reads the evidence.
-//! - A host may lie. Nothing that it sends changes the findings of another host, except by one count towards rarity.
+//! - A host may lie. Nothing that it sends changes the findings of another host, except by one count towards rarity
+//!   or towards a deployment.
 
 pub mod alerts;
 mod applications;
