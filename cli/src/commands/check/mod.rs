@@ -8,7 +8,7 @@ use std::ops::ControlFlow;
 
 use adhoc::library::Library;
 use adhoc::{
-    check::{self, PLAYBOOK, baseline, inventories, regular},
+    check::{self, Options, PLAYBOOK, baseline, inventories, regular},
     job::Job,
 };
 use catalogue::findings::JUDGE;
@@ -65,33 +65,29 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
         args.every.map(regular::schedule).transpose()?,
     );
     with_client(global, async |client| {
-        let job = job(client, args).await?;
+        let options = options(client, args).await?;
         if let Some(schedule) = &schedule {
-            return arm(out, client, job, choice, schedule).await;
+            return arm(out, client, &options, choice, schedule).await;
         }
+        let job = options.job(Library::of(client).await?)?;
         let id = start(client, job, choice, args).await?;
         follow(out, client, id, &[]).await
     })
 }
 
-async fn job(client: &mut Client, args: &Check) -> Result<Job> {
-    let mut job = Job::library(Library::of(client).await?, PLAYBOOK)?;
-    job.set_input("since_baseline", args.since_baseline.into());
-    job.set_input("kind_label", args.kind_label.as_str().into());
-    job.set_input("alert", args.alert.into());
-    if let Some(name) = args
-        .checks
-        .as_deref()
-        .map(|name| name.trim_start_matches("ruleset://"))
-    {
+async fn options(client: &mut Client, args: &Check) -> Result<Options> {
+    let checks = (args.checks.as_deref()).map(|name| name.trim_start_matches("ruleset://"));
+    if let Some(name) = checks {
         // Otherwise each host would report a mistyped name.
         documents::fetch(client, ruleset::KIND, name.split('@').next().unwrap_or(name)).await?;
-        job.set_parameter(check::STEP, "checks", format!("ruleset://{name}").into());
     }
-    if let Some(ms) = args.wait_offline {
-        job.wait_for_hosts(ms);
-    }
-    Ok(job)
+    Ok(Options {
+        checks: checks.map(|name| format!("ruleset://{name}")),
+        kind_label: args.kind_label.clone(),
+        since_baseline: args.since_baseline,
+        alert: args.alert,
+        wait_offline_ms: args.wait_offline,
+    })
 }
 
 /// Starts the run and returns its id.
@@ -161,7 +157,7 @@ async fn accept(out: Output, client: &mut Client, id: String, chosen: &HostFlags
 async fn arm(
     out: Output,
     client: &mut Client,
-    job: Job,
+    options: &Options,
     mut choice: hosts::Choice,
     schedule: &str,
 ) -> Result<u8> {
@@ -178,7 +174,7 @@ async fn arm(
     let before = all.iter().find(|one| one.name == regular::PLAYBOOK);
     let request = PublishPlaybookRequest {
         playbook_yaml: regular::playbook(
-            job,
+            options,
             &choice.selection,
             &labels,
             schedule,

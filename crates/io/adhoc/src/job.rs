@@ -35,7 +35,7 @@ const LITERAL: [&str; 2] = [CONNECTION, "method"];
 /// A run that can be planned and started.
 #[derive(Clone, Debug)]
 pub struct Job {
-    pub(crate) playbook: Value,
+    playbook: Value,
     /// The library's text. None: the job writes `playbook` itself.
     library_text: Option<&'static str>,
     /// See [`crate::start::Request::wait_offline_ms`].
@@ -240,7 +240,7 @@ impl Job {
         }
     }
 
-    pub(crate) fn write_wait(&mut self, ms: u64) {
+    fn write_wait(&mut self, ms: u64) {
         let extend = |limit: Option<&mut Value>| {
             if let Some(limit) = limit
                 && let Some(before) = limit.as_str().and_then(|text| parse_duration(text).ok())
@@ -271,7 +271,7 @@ impl Job {
     }
 
     /// JSON is YAML.
-    pub(crate) fn written(&self) -> String {
+    fn written(&self) -> String {
         values::escape::json(&format!("{:#}", self.playbook))
     }
 

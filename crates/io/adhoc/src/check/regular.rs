@@ -1,49 +1,89 @@
-//! The regular check: the library's playbook with a schedule.
+//! Writes the playbook of the regular check.
+//!
+//! A trigger belongs to a playbook, and passes no options to its runs. So the schedule, the choice of hosts and the
+//! options need a playbook of their own. A test keeps its steps equal to those of the library's `check`.
 
 use std::collections::BTreeSet;
 
+use catalogue::findings::{CHECK, JUDGE};
+use catalogue::format_duration;
 use client::Result;
 use serde_json::json;
 
+use super::Options;
 use crate::hosts::{LabelTest, Selection};
 use crate::invalid;
-use crate::job::{Job, TARGETS};
+use crate::job::{TARGETS, WAIT_MS_DEFAULT};
 
 /// The name under which it is published.
 pub const PLAYBOOK: &str = "regular-check";
 const MINUTE_MS: u64 = 60_000;
+/// How long a run may take, besides the wait for offline hosts.
+const TIMEOUT_MS: u64 = 8 * 60 * MINUTE_MS;
 
-/// The text of a playbook that does this job on a schedule, and raises alerts. Each run chooses its hosts anew.
+/// The text of a playbook that checks on a schedule, and raises alerts. Each run chooses its hosts anew.
 /// `labels` are the names of the labels that hosts have now.
 pub fn playbook(
-    mut job: Job,
+    options: &Options,
     hosts: &Selection,
     labels: &BTreeSet<String>,
     schedule: &str,
     version: u32,
 ) -> String {
-    job.set_input("alert", true.into());
-    // A trigger has no options, so the published playbook must say how long it waits.
-    if let Some(ms) = job.wait_offline_ms {
-        job.write_wait(ms);
-    }
-    let playbook = &mut job.playbook;
-    for (name, value) in &job.inputs {
-        playbook["inputs"][name]["default"] = value.clone();
-    }
-    playbook["inputs"]["hosts"] = json!({"type": "list<host>", "default": hosts.names});
     let named = "(size(inputs.hosts) == 0 || agent.id in inputs.hosts)".to_owned();
-    let conditions = Vec::from_iter(
-        [named]
-            .into_iter()
-            .chain(hosts.tests.iter().map(|test| condition(test, labels))),
-    );
-    playbook["targets"] = json!({TARGETS: {"select": conditions.join(" && ")}});
-    playbook["playbook"] = PLAYBOOK.into();
-    playbook["version"] = version.into();
-    playbook["triggers"] = json!([{"schedule": schedule, "time_zone": "UTC", "catch_up": true}]);
-    playbook["limits"]["concurrency"] = json!({"key": PLAYBOOK, "max": 1, "on_conflict": "drop"});
-    job.written()
+    let labelled = hosts.tests.iter().map(|test| condition(test, labels));
+    let conditions = Vec::from_iter([named].into_iter().chain(labelled));
+    let mut playbook = json!({
+        "playbook": PLAYBOOK,
+        "version": version,
+        "info": {
+            "category": "threat-hunting", "impact": 10, "owner": "soc",
+            "description": "Check hosts for signs of an intruder",
+        },
+        "inputs": {
+            "hosts": {"type": "list<host>", "default": hosts.names},
+            "kind_label": {"type": "string", "default": options.kind_label},
+            "since_baseline": {"type": "bool", "default": options.since_baseline},
+            "alert": {"type": "bool", "default": true},
+        },
+        "triggers": [{"schedule": schedule, "time_zone": "UTC", "catch_up": true}],
+        "limits": {
+            "timeout": format_duration(TIMEOUT_MS.saturating_add(options.wait_offline_ms.unwrap_or(0))),
+            "concurrency": {"key": PLAYBOOK, "max": 1, "on_conflict": "drop"},
+        },
+        "targets": {TARGETS: {"select": conditions.join(" && ")}},
+        "steps": {
+            "check": {
+                "targets": TARGETS,
+                "do": CHECK,
+                "with": {"brief": true},
+                "strategy": {"max_parallel": 200, "fail_when": "failed + unknown == total"},
+                "retry": {"max": 2, "initial": "1s", "when": "error.code == \"interrupted\""},
+                "timeout": {
+                    "queue": format_duration(options.wait_offline_ms.unwrap_or(WAIT_MS_DEFAULT)),
+                    "heartbeat": "1m", "attempt": "30m",
+                },
+                "on_failure": "continue",
+            },
+            "judge": {
+                "needs": ["check.done"],
+                "do": JUDGE,
+                "with": {
+                    "step": "check", "kind_label": "${inputs.kind_label}",
+                    "since_baseline": "${inputs.since_baseline}", "alert": "${inputs.alert}",
+                },
+                "retry": {"max": 2, "initial": "5s", "when": "error.code == \"unavailable\""},
+            },
+        },
+        "outputs": {"verdict": "${steps.judge.output.verdict}", "raised": "${steps.judge.output.raised}"},
+    });
+    // An older cluster refuses an empty name.
+    if let Some(checks) = &options.checks {
+        playbook["inputs"]["checks"] = json!({"type": "string", "default": checks});
+        playbook["steps"]["check"]["with"]["checks"] = "${inputs.checks}".into();
+    }
+    // JSON is YAML.
+    values::escape::json(&format!("{playbook:#}"))
 }
 
 /// The cron line for a period.
@@ -89,6 +129,38 @@ fn condition(test: &LabelTest, labels: &BTreeSet<String>) -> String {
 mod tests {
     use super::*;
 
+    fn options(wait_offline_ms: Option<u64>) -> Options {
+        Options {
+            checks: Some("ruleset://ours".to_owned()),
+            kind_label: "role".to_owned(),
+            since_baseline: false,
+            alert: false,
+            wait_offline_ms,
+        }
+    }
+
+    #[test]
+    fn regular_check_does_what_the_library_does() {
+        for wait_ms in [None, Some(7 * 86_400_000)] {
+            let text = playbook(
+                &options(wait_ms),
+                &Selection::default(),
+                &BTreeSet::new(),
+                "0 0 * * *",
+                1,
+            );
+            let regular = playbook::compile(&text).unwrap().manifest;
+            let library = playbook::library::find(crate::check::PLAYBOOK).unwrap();
+            let mut library = playbook::compile(library).unwrap().manifest;
+            if let Some(ms) = wait_ms {
+                library.wait_for_offline_hosts(ms);
+            }
+            assert_eq!(regular.steps, library.steps);
+            assert_eq!(regular.outputs, library.outputs);
+            assert_eq!(regular.limits.timeout_ms, library.limits.timeout_ms);
+        }
+    }
+
     #[test]
     fn regular_check_chooses_hosts_by_their_labels_and_alerts() {
         let hosts = Selection {
@@ -108,7 +180,7 @@ mod tests {
         let mut fleet = playbook::Candidates::new(fleet);
         for minutes in [1, 30, 60, 360, 1440, 10_080] {
             let text = playbook(
-                Job::library(crate::library::Library::NEWEST, "check").unwrap(),
+                &options(None),
                 &hosts,
                 &BTreeSet::from(["Role".to_owned()]),
                 &schedule(minutes * MINUTE_MS).unwrap(),
