@@ -15,7 +15,7 @@ use crate::{CRITICAL, Group, HIGH, INFORMATIONAL, MEDIUM, PRODUCT, Row, Rule, at
 const PRIORITY_SCORES: [u32; 3] = [150, 100, 60];
 /// By `severity_id`. An unknown severity counts as medium.
 const SEVERITY_POINTS: [u32; 7] = [5, 0, 1, 5, 20, PRIORITY_SCORES[0], PRIORITY_SCORES[0]];
-/// Rarity counts in full once a whole day was seen. Before that, the morning's first login is rare too.
+/// The rarity of a weak rule counts in full once a whole day was seen. Before that, the morning's first login is rare too.
 const LEARNING_HOURS: u32 = 24;
 const PRODUCT_POINTS: u32 = 5;
 const TACTIC_POINTS: u32 = 5;
@@ -146,7 +146,9 @@ impl Group {
                 row.title.trim_end_matches('.'),
                 severity_name(row.severity)
             );
-            if rarity > 0 {
+            if rarity > 0 && row.is_strong() && row.rarity.of_hours < LEARNING_HOURS {
+                text += &format!(", not known to be usual ({rarity})");
+            } else if rarity > 0 {
                 text += &format!(
                     ", seen in only {} of {} hours ({rarity})",
                     row.rarity.hours, row.rarity.of_hours
@@ -346,7 +348,11 @@ impl Row {
 
     /// Two points for each bit of surprise after the first.
     fn rarity_points(&self) -> u32 {
-        let rarity = self.rarity;
+        let mut rarity = self.rarity;
+        // Nobody knows yet what is usual, and that must not excuse a strong rule.
+        if self.is_strong() && !self.is_sweep() {
+            rarity.of_hours = rarity.of_hours.max(LEARNING_HOURS);
+        }
         let half_bits = (rarity.of_hours.pow(2) / rarity.hours.pow(2).max(1))
             .max(1)
             .ilog2();

@@ -358,7 +358,7 @@ fn answer_of_a_run_raises_its_incident_at_any_time() {
         assessment.reasons[1].text,
         "threat intelligence calls 203.0.113.5 malicious"
     );
-    assert_eq!(assessment.score, 192);
+    assert_eq!(assessment.score, 199);
 }
 
 #[test]

@@ -25,6 +25,17 @@ fn weak_signs_never_outrank_a_critical_alert() {
 }
 
 #[test]
+fn strong_rule_counts_as_rare_before_a_day_was_seen() {
+    for mut site in [Site::new(), Site::settled()] {
+        site.send(2 * DAY, "web shell", 4, "web", technique("T1505"));
+        assert!(site.incidents().is_empty());
+        site.send(2 * DAY + 5, "reverse shell", 4, "web", technique("T1059"));
+        site.send(2 * DAY + 9, "new account", 3, "web", technique("T1136"));
+        assert_eq!(site.incidents().len(), 1);
+    }
+}
+
+#[test]
 fn notices_count_as_one_rule() {
     let mut site = Site::settled();
     for number in 0..50 {
