@@ -178,15 +178,16 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
             anyhow::ensure!(run.status == "succeeded", "{}", testbed::run_summary_line(&run));
             Ok(())
         };
-        let send = async |count: usize| {
+        let send_these = async |events: Vec<String>| {
             let request = proto::v1::SendEventsRequest {
-                events: Vec::from_iter((0..count).map(|_| noisy_event())),
+                events,
                 request_id: testbed::request_id(),
                 ..Default::default()
             };
             let mut api = operator.api().await.map_err(tonic::Status::unknown)?;
             api.send_events(request).await
         };
+        let send = async |count: usize| send_these((0..count).map(|_| noisy_event()).collect()).await;
         shell(is_reserve_whole).await?;
         shell(fill).await?;
         let config = cluster.operator_home().join("config.toml").display().to_string();
@@ -204,6 +205,13 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
             }
         };
         assert!(refusal.message().contains("refuses events"), "{refusal}");
+        let alert = |severity: u8| {
+            let alert =
+                json!({"class_uid": 2004, "severity_id": severity, "finding_info": {"title": "Ransomware"}});
+            vec![alert.to_string()]
+        };
+        send_these(alert(4)).await.unwrap_err();
+        send_these(alert(5)).await?;
         run("host.isolate", json!({"ttl": "1h"})).await?;
 
         node.kill().await?;
@@ -217,6 +225,15 @@ fn a_full_disk_leaves_the_log_its_reserve_for_an_isolation() {
         shell("until find raft/checkpoint.redb -newer freed | grep -q .; do sleep 0.1; done").await?;
         level("room for events", RUN_MAX, async || {
             Ok(send(1).await.map_err(|refusal| refusal.to_string()))
+        })
+        .await?;
+        level("the incident of the critical alert", RUN_MAX, async || {
+            let incidents = cordon(&config, &["incident", "list"]).unwrap();
+            Ok(if incidents.contains("Ransomware") {
+                Ok(())
+            } else {
+                Err(incidents)
+            })
         })
         .await?;
         level("a status without the full disk", RUN_MAX, async || {
