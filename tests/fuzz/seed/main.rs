@@ -50,6 +50,10 @@ fn main() -> std::io::Result<()> {
     for (number, rule) in rules.split("---\n").enumerate() {
         fs::write(corpus("rulesets")?.join(number.to_string()), format!("{rule}---\n{record}\n"))?;
     }
+    let samples = fs::read_to_string(here.join("../../crates/formats/behaviour/tests/samples.txt"))?;
+    for (number, sample) in samples.lines().enumerate() {
+        fs::write(corpus("behaviour")?.join(number.to_string()), sample)?;
+    }
     let mut words = BTreeSet::new();
     let cacao = corpus("cacao")?;
     let mut terms = BTreeSet::new();
