@@ -3,7 +3,8 @@
 use std::io::Read;
 use std::path::Path;
 
-use checks::remedy::Excerpt;
+use behaviour::{Behaviour, Language};
+use checks::remedy::{Excerpt, LINES_MAX};
 use checks::{Check, Installer};
 use host::Refusal;
 use host::confined::code_of_io;
@@ -44,14 +45,14 @@ pub(super) fn examine(query: &Query<'_>, check: &Check, row: &mut Value, gaps: &
             }
             return None;
         }
+    } else if let Some(block) = row["added_block"].as_str().filter(|_| check.judges_code()) {
+        let content = read_start(query, &path).unwrap_or_default();
+        matched.excerpt = Some(Excerpt::of_added(block, &content).unwrap_or_default());
     } else if let Some(number) = row["line"].as_u64().filter(|_| check.reads_behaviour()) {
         // Without its excerpt, a match would take the whole file. A secret file has none, and stays as it is.
         let content = read_start(query, &path).unwrap_or_default();
-        let excerpt = Excerpt::of_line(
-            number as usize,
-            row["path"].as_str().unwrap_or_default(),
-            &content,
-        );
+        let numbers = hostile_lines(check, row, number as usize, &content);
+        let excerpt = Excerpt::of_lines(&numbers, row["path"].as_str().unwrap_or_default(), &content);
         matched.excerpt = Some(excerpt.filter(|_| !content.is_empty()).unwrap_or_default());
     }
     if row["sha256"].is_null() {
@@ -60,6 +61,35 @@ pub(super) fn examine(query: &Query<'_>, check: &Check, row: &mut Value, gaps: &
         row["secret"] = is_secret.into();
     }
     Some(matched)
+}
+
+/// The numbers of the lines that must go until the check no longer holds. A row names only the `first`.
+fn hostile_lines(check: &Check, row: &Value, first: usize, content: &[u8]) -> Vec<usize> {
+    let mut numbers = vec![first];
+    let language = Language::of_name(row["filename"].as_str().unwrap_or_default());
+    let Some(language) = language.or_else(|| Language::of_start(content)) else {
+        return numbers;
+    };
+    // The table has left out what says nothing about such a file.
+    let counts = |one: &Behaviour| {
+        row["behaviour"]
+            .as_array()
+            .is_some_and(|all| all.contains(&one.as_str().into()))
+    };
+    while numbers.len() <= LINES_MAX {
+        let lines = (1..).zip(content.split(|byte| *byte == b'\n'));
+        let rest = lines.map(|(number, line)| if numbers.contains(&number) { &[][..] } else { line });
+        let rest = Vec::from_iter(rest).join(&b'\n');
+        let mut seen = behaviour::of(language, &rest);
+        seen.retain(|one, _| counts(one));
+        let mut row = row.clone();
+        row["behaviour"] = seen.keys().map(|one| one.as_str()).collect();
+        match seen.first_key_value().filter(|_| check.holds(&row) == Ok(true)) {
+            Some((_, at)) => numbers.push(rest[..rest.len().min(*at)].split(|byte| *byte == b'\n').count()),
+            None => break,
+        }
+    }
+    numbers
 }
 
 /// The program that installs the packages of the system that `query` reads.
@@ -79,4 +109,19 @@ fn read_start(query: &Query<'_>, path: &Path) -> Result<Vec<u8>, Refusal> {
         .take(SEARCHED_BYTES_MAX)
         .read_to_end(&mut start);
     read.map(|_| start).map_err(|error| code_of_io(&error))
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    #[test]
+    fn hostile_lines_are_all_those_for_which_the_check_holds() {
+        let check = Check::parse(include_str!("../../../../library/checks/backdoor-script.yaml")).unwrap();
+        let content = "<?php\neval(base64_decode($a));\nfile_get_contents('http://203.0.113.5/');\neval(base64_decode($b));\n";
+        let row = json!({"filename": "a.php", "line": 2, "behaviour": ["runs_encoded", "calls_address"]});
+        assert_eq!(hostile_lines(&check, &row, 2, content.as_bytes()), [2, 4]);
+    }
 }

@@ -5,8 +5,8 @@
 use std::collections::BTreeMap;
 
 use catalogue::findings::{Finding, Severity, Signal};
-use checks::Inventory;
-use checks::alerts::{Raised, event};
+use checks::alerts::{Gone, Raised, event};
+use checks::{Baseline, Inventory};
 use connect::{CallError, codes};
 use engine::command::incidents::{IncidentId, IncidentVerdict};
 use engine::events::Event;
@@ -56,9 +56,9 @@ pub(super) struct Alerts<'a> {
     /// By agent and check, when an incident with such a finding was last closed as a true positive.
     cleaned_at: BTreeMap<(String, String), Timestamp>,
     before: Stored,
-    raised: Raised,
+    pub raised: Raised,
     /// The findings that are gone, by host.
-    gone: Vec<(String, Vec<String>)>,
+    gone: Vec<(String, Gone)>,
     batch: Vec<Event>,
     count: u64,
     turn: Option<MutexGuard<'a, ()>>,
@@ -94,8 +94,8 @@ impl<'a> Alerts<'a> {
         }
     }
 
-    pub fn forget_gone(&mut self, host: &str, inventory: &Inventory) {
-        let gone = self.raised.gone(host, inventory);
+    pub fn forget_gone(&mut self, host: &str, inventory: &Inventory, baseline: &Baseline) {
+        let gone = self.raised.gone(host, inventory, baseline);
         if !gone.is_empty() {
             self.raised.forget(host, &gone);
             self.gone.push((host.to_owned(), gone));

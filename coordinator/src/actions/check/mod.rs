@@ -35,13 +35,15 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
         ));
     }
     let state = context.control.local(State::clone);
-    let baseline = match state.ruleset(&format!("ruleset://{}", Baseline::NAME)) {
+    let mut baseline = match state.ruleset(&format!("ruleset://{}", Baseline::NAME)) {
         Some(sha256) => {
             let text = read(context, sha256, "the baseline").await?;
             block_in_place(|| Baseline::read(&text)).map_err(|why| CallError::failed(codes::REFUSED, why))?
         }
         None => Baseline::default(),
     };
+    let mut alerts = Alerts::open(context, run, parameters.alert).await;
+    alerts.raised.withdraw_lapsed(&mut baseline);
     let mut judge = Judge::new(baseline, parameters.since_baseline);
     let hosts = block_in_place(|| answers(&state, run, &parameters, &mut judge))?;
     drop(state);
@@ -52,13 +54,12 @@ pub(super) async fn judge(context: &Context, task: &Task<'_>) -> Result<Judged, 
             .unwrap_or_else(|_| host.findings_in_answer());
         block_in_place(|| judge.count(&host.about, &inventory));
     }
-    let mut alerts = Alerts::open(context, run, parameters.alert).await;
     for host in &hosts {
         let inventory = host.load(context).await.unwrap_or_else(|error| {
             judge.add_gap(&host.about.id, &error.message, &error.code);
             host.findings_in_answer()
         });
-        alerts.forget_gone(&host.about.id, &inventory);
+        alerts.forget_gone(&host.about.id, &inventory, judge.baseline());
         let findings = block_in_place(|| judge.judge(&host.about, inventory));
         alerts.raise(&host.about.id, &findings).await?;
     }

@@ -7,62 +7,113 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::judge::{TREE_CHECK, finding_id, is_related};
-use crate::{Inventory, on_host, remedy};
+use crate::{Baseline, Inventory, on_host, remedy};
 
 /// The most findings of one host that are remembered. Beyond it, all may be raised again.
 const REMEMBERED_MAX: usize = 5_000;
 /// The bytes of the commands in an event, and of its evidences. An event has a limit, and a host chooses these texts.
 const PART_BYTES_MAX: usize = 8 << 10;
 
-/// For each host, the ids of findings, each with its check.
-type ByHost = BTreeMap<String, BTreeMap<String, String>>;
-
 /// The findings that need no further alert while they stand.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Raised {
-    raised: ByHost,
+    /// For each host, the ids of findings, each with its check.
+    raised: BTreeMap<String, BTreeMap<String, String>>,
     /// When each of those was raised, by its id. Older versions kept no time.
     #[serde(default)]
     raised_at_ms: BTreeMap<String, u64>,
-    /// The findings that only the baseline keeps from being raised.
+    /// By host, the accepted signs that have gone since. Nobody has accepted their return.
     #[serde(default)]
-    accepted: ByHost,
-    /// By host, the accepted findings that have gone since. Nobody has accepted their return.
-    #[serde(default)]
-    lapsed: BTreeMap<String, BTreeSet<String>>,
+    lapsed: BTreeMap<String, Lapsed>,
+}
+
+/// Accepted signs of one host that have gone.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Lapsed {
+    /// The version of the baseline that had accepted them.
+    version: u64,
+    digests: BTreeSet<String>,
+}
+
+/// What a check of one host no longer sees.
+#[derive(Default)]
+pub struct Gone {
+    /// The ids of findings that were raised.
+    raised: Vec<String>,
+    /// None: no further accepted sign has gone.
+    accepted: Option<Lapsed>,
+}
+
+impl Gone {
+    pub fn is_empty(&self) -> bool {
+        self.raised.is_empty() && self.accepted.is_none()
+    }
 }
 
 impl Raised {
-    /// The ids of the host's standing findings that their checks no longer see.
-    pub fn gone(&self, host: &str, inventory: &Inventory) -> Vec<String> {
-        let standing = Vec::from_iter(
-            self.raised
-                .get(host)
-                .into_iter()
-                .chain(self.accepted.get(host))
-                .flatten(),
-        );
-        if standing.is_empty() {
-            return Vec::new();
+    /// Compares what a host has now with what was raised and accepted.
+    pub fn gone(&self, host: &str, inventory: &Inventory, baseline: &Baseline) -> Gone {
+        let (standing, accepted) = (self.raised.get(host), baseline.severe(host));
+        if standing.is_none() && accepted.is_none() {
+            return Gone::default();
         }
         let present = BTreeSet::from_iter(inventory.matches.iter().map(|found| finding_id(host, found)));
-        let is_crowded = standing.len() > REMEMBERED_MAX;
-        let gone = (standing.into_iter()).filter(|(id, check)| {
+        let is_crowded = standing.is_some_and(|all| all.len() > REMEMBERED_MAX);
+        let raised = (standing.into_iter().flatten()).filter(|(id, check)| {
             is_crowded || (!present.contains(*id) && inventory.checks.contains(*check))
         });
-        gone.map(|(id, _)| id.clone()).collect()
+        let lapsed = accepted.map(|accepted| {
+            let present = BTreeSet::from_iter(inventory.matches.iter().map(|found| &found.digest));
+            let known = BTreeSet::from_iter(self.lapsed(host, baseline));
+            let gone = (accepted.checks.iter()).filter(|(digest, check)| {
+                !present.contains(digest) && !known.contains(digest) && inventory.checks.contains(*check)
+            });
+            Lapsed {
+                version: accepted.version,
+                digests: gone.map(|(digest, _)| digest.clone()).collect(),
+            }
+        });
+        Gone {
+            raised: raised.map(|(id, _)| id.clone()).collect(),
+            accepted: lapsed.filter(|lapsed| !lapsed.digests.is_empty()),
+        }
     }
 
-    /// Forgets findings that are [gone](Raised::gone), so that one that returns is raised again.
-    pub fn forget(&mut self, host: &str, gone: &[String]) {
-        for id in gone {
-            remove(&mut self.raised, host, id);
+    /// Forgets what is [gone](Raised::gone), so that it is a finding and an alert again if it returns.
+    pub fn forget(&mut self, host: &str, gone: &Gone) {
+        for id in &gone.raised {
+            self.raised.get_mut(host).and_then(|own| own.remove(id));
             self.raised_at_ms.remove(id);
-            if remove(&mut self.accepted, host, id) {
-                let lapsed = self.lapsed.entry(host.to_owned()).or_default();
-                lapsed.extend((lapsed.len() < REMEMBERED_MAX).then(|| id.clone()));
+        }
+        if self.raised.get(host).is_some_and(BTreeMap::is_empty) {
+            self.raised.remove(host);
+        }
+        if let Some(more) = &gone.accepted {
+            let lapsed = self.lapsed.entry(host.to_owned()).or_default();
+            if lapsed.version != more.version {
+                *lapsed = more.clone();
+            }
+            lapsed.digests.extend(more.digests.iter().cloned());
+        }
+    }
+
+    /// Takes the signs that have gone since their acceptance out of a baseline that is in memory.
+    pub fn withdraw_lapsed(&self, baseline: &mut Baseline) {
+        for host in self.lapsed.keys() {
+            for digest in Vec::from_iter(self.lapsed(host, baseline)) {
+                baseline.withdraw(host, digest);
             }
         }
+    }
+
+    /// The digests of the host's accepted signs that have gone. A later acceptance replaces what is known about them.
+    fn lapsed<'a>(&'a self, host: &str, baseline: &Baseline) -> impl Iterator<Item = &'a String> + use<'a> {
+        let version = baseline.severe(host).map(|accepted| accepted.version);
+        let lapsed = self
+            .lapsed
+            .get(host)
+            .filter(|lapsed| Some(lapsed.version) == version);
+        lapsed.into_iter().flat_map(|lapsed| &lapsed.digests)
     }
 
     /// Forgets the host's findings about whole trees that are not among these. No inventory shows that one is gone.
@@ -70,46 +121,28 @@ impl Raised {
         let standing = self.raised.get(host).into_iter().flatten();
         let gone =
             standing.filter(|(id, check)| *check == TREE_CHECK && findings.iter().all(|one| one.id != **id));
-        self.forget(host, &Vec::from_iter(gone.map(|(id, _)| id.clone())));
+        let gone = Gone {
+            raised: gone.map(|(id, _)| id.clone()).collect(),
+            accepted: None,
+        };
+        self.forget(host, &gone);
     }
 
     /// Remembers a finding, and returns whether it is to be raised. One that was raised before is raised again if
     /// `is_outdated` holds for the time of that alert.
     pub fn insert(&mut self, finding: &Finding, now_ms: u64, is_outdated: impl FnOnce(u64) -> bool) -> bool {
         let Finding { host, id, .. } = finding;
-        if is_related(finding) {
+        if is_related(finding) || finding.signals.contains(&Signal::Accepted) {
             return false;
         }
-        let has_returned = self.lapsed.get_mut(host).is_some_and(|lapsed| lapsed.remove(id));
-        let is_accepted = finding.signals.contains(&Signal::Accepted) && !has_returned;
-        if has_returned {
-            // It stays in the baseline, and its next return must count too.
-            let accepted = self.accepted.entry(host.clone()).or_default();
-            accepted.insert(id.clone(), finding.r#match.check.clone());
-        }
-        let list = if is_accepted {
-            &mut self.accepted
-        } else {
-            &mut self.raised
-        };
-        let before =
-            (list.entry(host.clone()).or_default()).insert(id.clone(), finding.r#match.check.clone());
-        let is_due = !is_accepted
-            && (before.is_none() || is_outdated(self.raised_at_ms.get(id).copied().unwrap_or(0)));
+        let own = self.raised.entry(host.clone()).or_default();
+        let is_due = own.insert(id.clone(), finding.r#match.check.clone()).is_none()
+            || is_outdated(self.raised_at_ms.get(id).copied().unwrap_or(0));
         if is_due {
             self.raised_at_ms.insert(id.clone(), now_ms);
         }
         is_due
     }
-}
-
-/// Returns whether the list had the finding.
-fn remove(list: &mut ByHost, host: &str, id: &str) -> bool {
-    let was_listed = list.get_mut(host).is_some_and(|own| own.remove(id).is_some());
-    if list.get(host).is_some_and(BTreeMap::is_empty) {
-        list.remove(host);
-    }
-    was_listed
 }
 
 /// The event of a finding of this run.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use catalogue::findings::Severity;
 use serde::{Deserialize, Serialize};
 
 use crate::Inventory;
@@ -17,6 +18,16 @@ type Hosts = Arc<Vec<u32>>;
 pub struct Baseline {
     numbers: BTreeMap<String, u32>,
     digests: BTreeMap<String, Hosts>,
+    severe: BTreeMap<String, Severe>,
+}
+
+/// The signs of high severity that were accepted on one host. They stay accepted only until they go.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(crate) struct Severe {
+    /// The version of the baseline that accepted them. It tells one acceptance from the next.
+    pub version: u64,
+    /// The check of each digest.
+    pub checks: BTreeMap<String, String>,
 }
 
 /// Each digest is written once, and so is each set of hosts.
@@ -25,6 +36,8 @@ struct Stored {
     baseline: u32,
     hosts: BTreeMap<String, u32>,
     shared: Vec<(Vec<u32>, Vec<String>)>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    severe: BTreeMap<String, Severe>,
 }
 
 impl Baseline {
@@ -56,6 +69,7 @@ impl Baseline {
         Ok(Baseline {
             numbers: stored.hosts,
             digests,
+            severe: stored.severe,
         })
     }
 
@@ -71,6 +85,7 @@ impl Baseline {
                 .into_iter()
                 .map(|(hosts, digests)| (hosts.to_vec(), digests))
                 .collect(),
+            severe: self.severe.clone(),
         };
         serde_json::to_string(&stored).expect("its keys are texts")
     }
@@ -86,8 +101,15 @@ impl Baseline {
         });
     }
 
-    /// Accepts all that a host has.
-    pub fn accept(&mut self, host: &str, inventory: &Inventory) {
+    /// Accepts all that a host has, for the baseline with this `version`.
+    pub fn accept(&mut self, host: &str, inventory: &Inventory, version: u64) {
+        let severe = (inventory.matches.iter())
+            .filter(|found| found.only_if.is_none() && found.severity == Severity::High);
+        let checks = BTreeMap::from_iter(severe.map(|found| (found.digest.clone(), found.check.clone())));
+        match checks.is_empty() {
+            true => self.severe.remove(host),
+            false => self.severe.insert(host.to_owned(), Severe { version, checks }),
+        };
         let next = self.numbers.len() as u32;
         let number = *self.numbers.entry(host.to_owned()).or_insert(next);
         for digest in inventory.digests() {
@@ -96,6 +118,17 @@ impl Baseline {
                 Arc::make_mut(hosts).insert(at, number);
             }
         }
+    }
+
+    /// Takes back the acceptance of one thing on one host.
+    pub(crate) fn withdraw(&mut self, host: &str, digest: &str) {
+        if let Some((number, hosts)) = self.numbers.get(host).zip(self.digests.get_mut(digest)) {
+            Arc::make_mut(hosts).retain(|other| other != number);
+        }
+    }
+
+    pub(crate) fn severe(&self, host: &str) -> Option<&Severe> {
+        self.severe.get(host)
     }
 
     pub(crate) fn has_host(&self, host: &str) -> bool {

@@ -157,6 +157,11 @@ impl Check {
         self.columns.contains("behaviour")
     }
 
+    /// Whether it is about what a row's code does, or about a change of that code.
+    pub fn judges_code(&self) -> bool {
+        self.reads_behaviour() || self.columns.contains("integrity")
+    }
+
     /// Whether its matches may get an action that removes them.
     pub fn removes(&self) -> bool {
         !matches!(self.document.remove, None | Some(Remove::Always(false)))
@@ -417,6 +422,18 @@ mod tests {
             Vec::from_iter(all.iter().filter(lacks_command).map(Check::name)),
             ["hidden-module"]
         );
+    }
+
+    #[test]
+    fn advice_is_not_to_delete_a_line_that_its_file_needs() {
+        let check = Check::parse(include_str!("../../../../library/checks/suspicious-code.yaml")).unwrap();
+        let advice = |content: &str| {
+            let excerpt = crate::remedy::Excerpt::of_lines(&[1], "/a.js", content.as_bytes());
+            let row = json!({"path": "/a.js", "provenance": "unowned"});
+            check.describe_with(&row, excerpt.as_ref(), None).advice.unwrap()
+        };
+        assert!(advice("evil();\nsite();").contains("delete it"));
+        assert!(advice("exports = {a: evil()};").contains("restore the file"));
     }
 
     #[test]

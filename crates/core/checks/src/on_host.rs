@@ -154,19 +154,34 @@ pub(crate) fn delete(table: &str, row: &Value) -> Option<String> {
         }
         "accounts" | "startup" => {
             let line = typed.spare_text().filter(|text| !text.contains('\n'))?;
-            let escaped = line.chars().flat_map(|letter| {
-                r"\/.*[]^$"
-                    .contains(letter)
-                    .then_some('\\')
-                    .into_iter()
-                    .chain([letter])
-            });
-            let script = format!(r"/^\s*{}\s*$/d", String::from_iter(escaped));
-            format!("sed -i {} {path}", shell([script]))
+            format!(
+                "sed -i {} {path}",
+                shell([format!(r"/^\s*{}\s*$/d", as_pattern(line))])
+            )
         }
         _ => return None,
     };
     Some(format!("{KEEP} {path} && {command}"))
+}
+
+/// Puts Python's `pass` in the place of a statement.
+pub(crate) fn replace_with_pass(statement: &str, row: &Value) -> Option<String> {
+    let script = format!(r"s/^\(\s*\){}\s*$/\1pass/", as_pattern(statement));
+    let path = path(row)?;
+    let command = format!("{KEEP} {path} && sed -i {} {path}", shell([script]));
+    Some(unless_redirected(command, "files", row))
+}
+
+/// The pattern of sed that matches exactly this text.
+fn as_pattern(text: &str) -> String {
+    let escape = |letter| {
+        r"\/.*[]^$"
+            .contains(letter)
+            .then_some('\\')
+            .into_iter()
+            .chain([letter])
+    };
+    text.chars().flat_map(escape).collect()
 }
 
 /// Lets a command fail if a link now leads its path elsewhere. Whoever owns a folder could point it at `/etc`.

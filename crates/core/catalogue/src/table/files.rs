@@ -62,6 +62,8 @@ super::table! {
         /// With `code`, of a library's file: whether it is `intact`, `changed` or `added` since the library was installed.
         /// Other code is `backdated` if it has the mtime of a neighbour that is older than itself.
         integrity: Option<&'static str> => ["intact", "changed", "added", "backdated"],
+        /// With `code`, of a `changed` file of pip that is not secret: the lines without which it is as it was installed.
+        added_block: Option<String>,
         /// With `code`, of code and settings from no package: what the file does, such as `runs_request`. The gravest comes first.
         /// With `traits` too, capabilities that are as good as root are `grants_access`.
         behaviour: Option<Vec<String>> => super::BEHAVIOURS,

@@ -109,12 +109,12 @@ impl Table {
     pub fn includes_for(&self, column: &str) -> Vec<&'static str> {
         let needed: &[&str] = match column {
             "sha256" | "secret" => &["hash"],
+            "line" | "added_block" if self.name == "files" => &["provenance", "code"],
             "package" | "copy_of" | "added" | "added_block" | "foreign_program" => &["provenance"],
             "foreign_libraries" => &["provenance", "libraries"],
             "behaviour" | "application" | "role" | "dependency" | "integrity" | "replaces" => {
                 &["provenance", "code"]
             }
-            "line" if self.name == "files" => &["provenance", "code"],
             other => &[other],
         };
         let offered = crate::query::INCLUDE.iter().copied();

@@ -16,6 +16,9 @@ const RESTART: &str = "A program that has read this file keeps the line until it
 /// The advice for hostile code that cannot be taken out of its file. The file's hash follows.
 const INSEPARABLE: &str = "The file has other code too, which may break without this part. Restore the file from its release. If it is no part of your application, use `file.quarantine` with sha256=";
 
+/// The same for code that may be the team's own.
+const DOUBTFUL_AND_INSEPARABLE: &str = "If nobody on your team wrote this, restore the file from its release, because it may break without this line. Otherwise accept the finding.";
+
 impl Check {
     /// Describes a row for which the check holds.
     pub fn describe(&self, row: &Value, installer: Option<&Installer>) -> Match {
@@ -94,7 +97,7 @@ impl Check {
         }
         let typed = Row::read(table.name, &row);
         // A check that removes nothing may be about a secret, which must not be shown.
-        let excerpt = excerpt.filter(|_| self.reads_behaviour() || self.removes() && row["secret"] != true);
+        let excerpt = excerpt.filter(|_| self.judges_code() || self.removes() && row["secret"] != true);
         if let Some((number, text)) = excerpt.and_then(|excerpt| excerpt.first.as_ref()) {
             let behaviour = row["behaviour"][0].as_str().filter(|_| self.reads_behaviour());
             let behaviour = behaviour.map(|name| format!(" ({name})")).unwrap_or_default();
@@ -109,12 +112,23 @@ impl Check {
         if found.remedies.iter().any(remedy::edits_settings_or_code) && is_read_at_start(&typed) {
             found.advice.get_or_insert_with(|| RESTART.to_owned());
         } else if found.remedies.is_empty() && is_removed && excerpt.is_some() && !typed.is_shared() {
-            found.advice = Some(format!(
-                "{INSEPARABLE}{}",
-                row["sha256"].as_str().unwrap_or("HASH")
-            ));
+            let statement = excerpt.and_then(|excerpt| excerpt.sole_statement.as_deref());
+            let command = statement.and_then(|statement| on_host::replace_with_pass(statement, &row));
+            found.on_host = command
+                .filter(|one| one.len() <= TEXT_BYTES_MAX)
+                .map(|one| vec![one]);
+            found.advice = Some(match found.on_host {
+                Some(_) => RESTART.to_owned(),
+                None => format!("{INSEPARABLE}{}", row["sha256"].as_str().unwrap_or("HASH")),
+            });
         } else if found.remedies.is_empty() {
             self.add_command(&mut found, &row, &scope, installer, is_removed);
+            // The check's own advice may be to delete the line.
+            if excerpt.is_some_and(|excerpt| excerpt.first.is_some() && typed.remedies_of(excerpt).is_empty())
+                && !typed.is_shared()
+            {
+                found.advice = Some(DOUBTFUL_AND_INSEPARABLE.to_owned());
+            }
         }
         found
     }

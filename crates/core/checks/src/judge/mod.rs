@@ -4,6 +4,7 @@
 
 mod census;
 mod changes;
+mod doubts;
 mod groups;
 mod hosts;
 mod summary;
@@ -105,6 +106,10 @@ impl Judge {
         }
     }
 
+    pub fn baseline(&self) -> &Baseline {
+        &self.baseline
+    }
+
     /// Counts a host among those of its kind.
     pub fn count(&mut self, host: &Host, inventory: &Inventory) {
         let has_baseline = self.baseline.has_host(&host.id);
@@ -153,6 +158,7 @@ impl Judge {
                 (inventory.if_hostile.get(&sign.r#match.digest).cloned()).filter(|all| !all.is_empty());
         }
         let applications = &inventory.applications;
+        doubts::resolve(&mut sorted.findings, applications);
         let (mut groups, others) = groups::of(sorted.findings, applications);
         let (unrelated, changes): (Vec<_>, Vec<_>) = others.into_iter().partition(is_related);
         for deployed in [true, false] {

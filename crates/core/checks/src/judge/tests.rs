@@ -1,9 +1,11 @@
+mod alerts;
+mod removal;
+
 use std::sync::LazyLock;
 
 use serde_json::Value;
 
 use super::*;
-use crate::alerts::Raised;
 use crate::{Check, remedy};
 
 /// Checks of each class. The judge never sees their conditions.
@@ -116,14 +118,19 @@ fn with_root(name: &str) -> Inventory {
 
 /// Judges the hosts `h0`, `h1` and so on.
 fn judge(accepted: &[Inventory], now: &[Inventory], since_baseline: bool) -> Judged {
+    judge_with(baseline_of(accepted, 1), now, since_baseline)
+}
+
+fn baseline_of(accepted: &[Inventory], version: u64) -> Baseline {
     let mut baseline = Baseline::default();
     for (at, inventory) in accepted.iter().enumerate() {
-        baseline.accept(&format!("h{at}"), inventory);
+        baseline.accept(&format!("h{at}"), inventory, version);
     }
-    let mut judge = Judge::new(
-        Baseline::read(baseline.to_text().as_bytes()).unwrap(),
-        since_baseline,
-    );
+    Baseline::read(baseline.to_text().as_bytes()).unwrap()
+}
+
+fn judge_with(baseline: Baseline, now: &[Inventory], since_baseline: bool) -> Judged {
+    let mut judge = Judge::new(baseline, since_baseline);
     let about = |at: usize| Host {
         id: format!("h{at}"),
         build_folders: "/srv/builds".to_owned(),
@@ -275,8 +282,8 @@ fn baseline_hides_a_high_finding_only_on_request_and_only_on_its_host() {
 #[test]
 fn baseline_is_replaced_host_by_host() {
     let (mut baseline, before) = (Baseline::default(), with_root("toor"));
-    baseline.accept("a", &before);
-    baseline.accept("b", &before);
+    baseline.accept("a", &before, 1);
+    baseline.accept("b", &before, 1);
     baseline.clear(["a"]);
     assert_eq!(
         ["a", "b"].map(|host| baseline.has(host, &before.matches[0].digest)),
@@ -400,191 +407,12 @@ fn only_a_high_sign_counts_in_a_folder_for_builds() {
 }
 
 #[test]
-fn removal_has_the_line_the_file_and_the_process() {
-    let process = json!({"exe": "/usr/x", "pid": 7, "start_ticks": 9});
-    let inventory = host(&[
-        ("other-listener", process.clone()),
-        ("other-process", process),
-        file("other-program", "/usr/x", "a"),
-        file("other-program", "/usr/unrelated", "a"),
-        line("starts-download", "cron", "/etc/crontab", "x", "/usr/x"),
-        line(
-            "startup-line",
-            "cron",
-            "/etc/crontab",
-            "the team's",
-            "/usr/unrelated",
-        ),
-    ]);
-    let judged = judge(&[], &[inventory], false);
-    assert_eq!(
-        Vec::from_iter(grouped(&judged.findings).map(<[Finding]>::len)),
-        [4]
-    );
-    assert_eq!(
-        advice(&judged),
-        [
-            "Take the line out of /etc/crontab",
-            "Quarantine /usr/x",
-            "End process 7"
-        ]
-    );
-}
-
-#[test]
-fn removal_takes_a_reference_before_its_object_and_leaves_the_file_of_that_reference() {
-    for (kind, path, text) in [
-        ("pam", "/etc/pam.d/common-session", "session required x.so"),
-        ("systemd_unit", "/etc/shop.service", "ExecStartPre=/usr/x.so"),
-    ] {
-        let reference = |check| line(check, kind, path, text, "/usr/x.so");
-        let rows = [
-            file("unowned-setuid", "/usr/x.so", "a"),
-            reference("unowned-service"),
-            reference("startup-line"),
-        ];
-        let expected = [
-            format!("Take the line out of {path}"),
-            "Quarantine /usr/x.so".to_owned(),
-        ];
-        assert_eq!(advice(&judge(&[], &[host(&rows)], false)), expected);
-    }
-}
-
-#[test]
-fn removal_does_not_spread_to_what_the_team_may_own() {
-    let unit = |program| {
-        line(
-            "unowned-service",
-            "systemd_unit",
-            "/etc/shop.service",
-            "ExecStart=a",
-            program,
-        )
-    };
-    for program in [
-        "/opt/shop/serve",
-        "/usr/local/bin/python3.13",
-        "/usr/local/bin/exporter",
-    ] {
-        let sign = line("starts-download", "cron", "/etc/crontab", "x", program);
-        let rows = [sign, unit(program), file("other-program", program, "a")];
-        assert_eq!(
-            advice(&judge(&[], &[host(&rows)], false)),
-            ["Take the line out of /etc/crontab"],
-            "{program}"
-        );
-    }
-    let loader = json!({"pid": 7, "start_ticks": 9, "exe": "/usr/a", "foreign_libraries": ["/usr/x.so", "/usr/own.so"]});
-    let rows = [
-        line(
-            "starts-download",
-            "preload",
-            "/etc/ld.so.preload",
-            "/usr/x.so",
-            "/usr/x.so",
-        ),
-        ("injected-library", loader),
-        unit("/usr/a"),
-        file("other-program", "/usr/a", "a"),
-        file("other-program", "/usr/x.so", "a"),
-        file("other-program", "/usr/own.so", "a"),
-    ];
-    let judged = judge(&[], &[host(&rows)], false);
-    assert_eq!(
-        advice(&judged),
-        ["Take the line out of /etc/ld.so.preload", "Quarantine /usr/x.so"]
-    );
-    assert_eq!(
-        judged
-            .findings
-            .iter()
-            .filter(|one| one.if_hostile.is_some())
-            .count(),
-        3
-    );
-}
-
-#[test]
-fn sign_without_a_remedy_gets_none_from_the_inventory() {
-    let rows = [
-        file("odd-file", "/usr/a", "a"),
-        file("other-program", "/usr/a", "a"),
-    ];
-    let mut inventory = host(&rows);
-    let remedies = inventory.matches[1].remedies.clone();
-    inventory
-        .if_hostile
-        .insert(inventory.matches[0].digest.clone(), remedies.clone());
-    let judged = judge(&[host(&[])], &[inventory], false);
-    assert_eq!((judged.findings.len(), advice(&judged)), (1, Vec::new()));
-    assert_eq!(judged.findings[0].if_hostile, Some(remedies));
-}
-
-#[test]
 fn judge_turns_a_malformed_match_into_a_gap_of_its_host() {
     let mut liar = with_root("a");
     liar.matches[0].title = "x".repeat(9_999);
     let judged = judge(&[], &[liar, with_root("b")], false);
     assert_eq!(lines(&judged), ["h1 [] 1/2"]);
     assert_eq!(judged.gaps[0].host, "h0");
-}
-
-#[test]
-fn alert_is_raised_again_only_after_its_finding_was_gone() {
-    let mut raised = Raised::default();
-    let days = [
-        with_root("a"),
-        with_root("a"),
-        Inventory::default(),
-        with_root("a"),
-        host(&[]),
-        with_root("a"),
-    ];
-    let counts = days.map(|inventory| {
-        raised.forget("h0", &raised.gone("h0", &inventory));
-        judge(&[], &[inventory], false)
-            .findings
-            .iter()
-            .filter(|finding| raised.insert(finding, 1, |_| false))
-            .count()
-    });
-    assert_eq!(counts, [1, 0, 0, 0, 0, 1]);
-}
-
-#[test]
-fn alert_is_raised_again_once_when_the_earlier_one_is_outdated() {
-    let (mut raised, findings) = (Raised::default(), judge(&[], &[with_root("a")], false).findings);
-    let due = [1, 3, 4].map(|now_ms| raised.insert(&findings[0], now_ms, |at_ms| at_ms < 2));
-    assert_eq!(due, [true, true, false]);
-}
-
-#[test]
-fn alert_is_raised_again_when_a_changed_tree_returns() {
-    let (mut raised, mut findings) = (Raised::default(), judge(&[], &[with_root("a")], false).findings);
-    findings[0].r#match.check = TREE_CHECK.to_owned();
-    let due = [&findings[..], &findings, &[], &findings].map(|findings| {
-        raised.forget_trees_except("h0", findings);
-        findings
-            .iter()
-            .any(|finding| raised.insert(finding, 1, |_| false))
-    });
-    assert_eq!(due, [true, false, false, true]);
-}
-
-#[test]
-fn alert_is_raised_when_an_accepted_finding_returns() {
-    let mut raised = Raised::default();
-    let counts = [true, false, true, true, false, true].map(|is_there| {
-        let inventory = if is_there { with_root("a") } else { host(&[]) };
-        raised.forget("h0", &raised.gone("h0", &inventory));
-        let findings = judge(&[with_root("a")], &[inventory], false).findings;
-        findings
-            .iter()
-            .filter(|finding| raised.insert(finding, 1, |_| false))
-            .count()
-    });
-    assert_eq!(counts, [0, 0, 1, 0, 0, 1]);
 }
 
 #[test]
@@ -604,18 +432,4 @@ fn other_systems_are_named_or_are_gaps() {
     // The folder for builds is named too.
     let judged = judge(&[], &[with_folders(NOT_SEARCHED_MAX)], false);
     assert_eq!((judged.verdict, judged.gaps_total), (Verdict::Incomplete, 1));
-}
-
-#[test]
-fn remedies_disable_a_socket_before_its_service() {
-    let unit = |check, name| line(check, "systemd_unit", &format!("/etc/{name}"), "ExecStart=a", "");
-    let judged = judge(
-        &[],
-        &[host(&[
-            unit("starts-download", "a.service"),
-            unit("unowned-service", "a.socket"),
-        ])],
-        false,
-    );
-    assert_eq!(advice(&judged)[..2], ["Disable a.socket", "Disable a.service"]);
 }

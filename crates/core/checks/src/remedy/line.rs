@@ -7,7 +7,7 @@ use catalogue::table::startup::Startup;
 use regex::bytes::Regex;
 
 /// A file with more hostile lines than this is taken for the intruder's own.
-const LINES_MAX: usize = 8;
+pub const LINES_MAX: usize = 8;
 /// A longer line of code was probably made by a minifier, and has the application's own code too.
 const WRITTEN_LINE_BYTES_MAX: usize = 2_000;
 /// Files that are never taken whole because of one line.
@@ -28,6 +28,9 @@ const NEEDED_EXTENSIONS: [&str; 14] = [
     ".htaccess",
 ];
 
+/// Of those, the files in which each line is one setting.
+const SETTINGS_EXTENSIONS: [&str; 3] = [".env", ".ini", ".htaccess"];
+
 /// The lines of a file in which a check's pattern was found.
 #[derive(Debug, Default, PartialEq, Eq)]
 pub struct Excerpt {
@@ -35,6 +38,8 @@ pub struct Excerpt {
     pub(crate) first: Option<(usize, String)>,
     /// All of them, if the file works without them. Otherwise none.
     pub(crate) spare_lines: Vec<String>,
+    /// Or the one line of Python that only `pass` can replace, because its block has no other statement.
+    pub(crate) sole_statement: Option<String>,
     /// The file has no other code.
     pub(crate) is_all_code: bool,
     /// They are the larger part of the file's code.
@@ -60,21 +65,47 @@ impl Excerpt {
         Some(Excerpt::of_blocks(&blocks, content))
     }
 
-    /// The line with this number, from 1, of the file at `path`. None: the content has no such line.
-    pub fn of_line(number: usize, path: &str, content: &[u8]) -> Option<Excerpt> {
-        let index = number.checked_sub(1)?;
-        content.split(|byte| *byte == b'\n').nth(index)?;
-        let mut excerpt = Excerpt::of_blocks(std::slice::from_ref(&(index..number)), content);
+    /// The lines that were added to a file whose earlier content is known. None: the content does not have them.
+    pub fn of_added(block: &str, content: &[u8]) -> Option<Excerpt> {
+        let (text, block) = (String::from_utf8_lossy(content), block.trim());
+        let (lines, wanted) = (
+            Vec::from_iter(text.split('\n').map(str::trim)),
+            Vec::from_iter(block.split('\n').map(str::trim)),
+        );
+        let mut places = (1..)
+            .zip(lines.windows(wanted.len()))
+            .filter(|(_, window)| *window == wanted);
+        let (number, _) = places.next()?;
+        Some(Excerpt {
+            first: Some((number, block.to_owned())),
+            // The action takes these lines out wherever they stand.
+            spare_lines: Vec::from_iter(places.next().is_none().then(|| block.to_owned())),
+            ..Excerpt::default()
+        })
+    }
+
+    /// The lines with these numbers, from 1, of the file at `path`. None: the content lacks one of them.
+    pub fn of_lines(numbers: &[usize], path: &str, content: &[u8]) -> Option<Excerpt> {
+        content
+            .split(|byte| *byte == b'\n')
+            .nth(numbers.iter().max()?.checked_sub(1)?)?;
+        let blocks = numbers.iter().map(|number| Some(number.checked_sub(1)?..*number));
+        let blocks = blocks.collect::<Option<Vec<_>>>()?;
+        let mut excerpt = Excerpt::of_blocks(&blocks, content);
+        let has_extension = |all: &[&str]| all.iter().any(|extension| path.ends_with(extension));
         // An application fails without a module or a setting, and a whole bundle may be one line.
-        if NEEDED_EXTENSIONS
-            .iter()
-            .any(|extension| path.ends_with(extension))
-        {
+        if has_extension(&NEEDED_EXTENSIONS) {
             // Its only line may be the application's, to which the intruder has added something.
-            if excerpt.is_all_code {
+            if excerpt.is_all_code && !has_extension(&SETTINGS_EXTENSIONS) {
                 excerpt.spare_lines.clear();
             }
             (excerpt.is_all_code, excerpt.is_most_code) = (false, false);
+        }
+        if let [block] = &blocks[..]
+            && path.ends_with(".py")
+            && excerpt.spare_lines.is_empty()
+        {
+            excerpt.sole_statement = sole_statement(&String::from_utf8_lossy(content), block.start);
         }
         // A line of JSON needs the commas around it, and a bundle would lose all its code.
         if path.ends_with(".json")
@@ -121,6 +152,7 @@ impl Excerpt {
             is_most_code: blocks.len() > LINES_MAX
                 || texts.iter().map(String::len).sum::<usize>() >= other_bytes,
             spare_lines: if are_spare { texts } else { Vec::new() },
+            sole_statement: None,
         }
     }
 }
@@ -221,6 +253,14 @@ fn continues(line: &str) -> bool {
         )
 }
 
+/// The line of Python with this index, if it is a whole statement that follows the head of a block.
+fn sole_statement(text: &str, index: usize) -> Option<String> {
+    let lines = Vec::from_iter(text.split('\n'));
+    let head = lines[..index].iter().rfind(|line| is_code(line))?;
+    let is_head = head.trim_end().ends_with(':') && has_closed_brackets(head);
+    (is_head && is_whole_statement(lines[index])).then(|| lines[index].trim().to_owned())
+}
+
 /// Whether the code around these lines needs a statement in their place.
 fn is_needed_by_neighbours(lines: &[&str], block: &Range<usize>) -> bool {
     let indent = |line: &str| line.len() - line.trim_start().len();
@@ -228,7 +268,8 @@ fn is_needed_by_neighbours(lines: &[&str], block: &Range<usize>) -> bool {
     let before = lines[..block.start].iter().rfind(|line| is_code(line));
     let after = lines[block.end..].iter().find(|line| is_code(line));
     // A block without braces must keep a statement.
-    let is_only_statement = before.is_some_and(|line| indent(line) < own && !line.trim_end().ends_with('{'))
+    let is_only_statement = before
+        .is_some_and(|line| indent(line) < own && !line.trim_end().ends_with(['{', '}', ';']))
         && after.is_none_or(|line| indent(line) < own);
     is_only_statement
         || before.is_some_and(|line| is_continued(line))
@@ -263,6 +304,7 @@ mod tests {
             ("function site() {\n  evil();\n}", "evil();"),
             ("def site():\r\n  evil()\r\n  return 1\r\n", "evil()"),
             ("#!/bin/sh\nsite\nevil &\n", "evil &"),
+            ("function site() {\n}\n          evil();\n", "evil();"),
         ] {
             let found = excerpt(content);
             assert_eq!(found.spare_lines, [line], "{content}");
@@ -288,14 +330,38 @@ mod tests {
     #[test]
     fn excerpt_of_a_line_takes_no_module_and_no_bundle_whole() {
         let of = |path, content: &str| {
-            let found = Excerpt::of_line(1, path, content.as_bytes()).unwrap();
+            let found = Excerpt::of_lines(&[1], path, content.as_bytes()).unwrap();
             (found.is_all_code, found.spare_lines.len())
         };
         assert_eq!(of("/a.php", "<?php evil();"), (true, 0));
         assert_eq!(of("/a.js", "evil();\nsite();"), (false, 1));
         assert_eq!(of("/a.js", "exports = {a: evil()};"), (false, 0));
+        assert_eq!(of("/.user.ini", "auto_prepend_file = a.png"), (false, 1));
         assert_eq!(of("/a.js", &"site();".repeat(500)), (false, 0));
-        assert_eq!(Excerpt::of_line(2, "/a.js", b"evil();"), None);
+        assert_eq!(Excerpt::of_lines(&[2], "/a.js", b"evil();"), None);
+    }
+
+    #[test]
+    fn excerpt_knows_the_only_statement_of_a_block_of_python() {
+        let sole = |content: &str| {
+            Excerpt::of_lines(&[2], "/a.py", content.as_bytes())
+                .unwrap()
+                .sole_statement
+        };
+        assert_eq!(sole("def site():\n  evil()\n").as_deref(), Some("evil()"));
+        assert_eq!(sole("def site():\n  evil(\n)"), None);
+        assert_eq!(sole("site = {'a':\n  evil()\n}"), None);
+    }
+
+    #[test]
+    fn excerpt_of_added_lines_is_spare_unless_they_also_stand_elsewhere() {
+        let spare = |content: &str| {
+            Excerpt::of_added("  if a:\n    b\n", content.as_bytes())
+                .unwrap()
+                .spare_lines
+        };
+        assert_eq!(spare("def c():\n  if a:\n    b\n  d\n"), ["if a:\n    b"]);
+        assert_eq!(spare("if a:\n  b\ndef c():\n  if a:\n    b\n"), [""; 0]);
     }
 
     #[test]

@@ -3,6 +3,8 @@
 mod choice;
 mod line;
 
+use std::collections::BTreeMap;
+
 use approval::secrets::covers;
 use catalogue::Json;
 use catalogue::findings::{Finding, Match, Remedy, Removal};
@@ -10,7 +12,7 @@ use catalogue::removal::{COMMAND_FILES, Trait};
 use serde_json::{Map, Value, json};
 
 pub(crate) use self::choice::Row;
-pub use self::line::Excerpt;
+pub use self::line::{Excerpt, LINES_MAX};
 
 /// Files that often belong to no package, and without which a host does not boot or lets nobody in.
 const VITAL: &[&str] = &[
@@ -148,6 +150,30 @@ pub fn of_group(group: &[Finding]) -> Vec<&Remedy> {
         )
     });
     all
+}
+
+/// Drops the quarantine of each file that loses a line in another group. After that edit, its hash would not fit.
+pub fn keep_edited_files(findings: &mut [Finding]) {
+    let mut editors = BTreeMap::new();
+    for finding in &*findings {
+        let edits = finding
+            .r#match
+            .remedies
+            .iter()
+            .filter(|remedy| remedy.text.is_some());
+        editors.extend(edits.map(|edit| ((finding.host.clone(), edit.path.clone()), finding.group.clone())));
+    }
+    for Finding {
+        host, group, r#match, ..
+    } in findings
+    {
+        r#match.remedies.retain(|remedy| {
+            let editor = editors.get(&(host.clone(), remedy.path.clone()));
+            remedy.action != Removal::Quarantine
+                || remedy.only.is_some()
+                || editor.is_none_or(|one| one == group)
+        });
+    }
 }
 
 /// The parameters of a remedy's action.

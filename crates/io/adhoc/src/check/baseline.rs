@@ -56,7 +56,7 @@ pub async fn accept(client: &mut Client, run: &Run, chosen: Option<Vec<String>>)
             Some(sha256) => Baseline::read(&download(client, sha256).await?).map_err(bare_invalid)?,
             None => Baseline::default(),
         };
-        let high = replace_hosts(client, &mut baseline, &hosts, &inventories).await?;
+        let high = replace_hosts(client, &mut baseline, &hosts, &inventories, newest.version + 1).await?;
         match publish(client, baseline.to_text(), newest.version).await {
             Ok(version) => {
                 return Ok(Accepted {
@@ -84,6 +84,7 @@ async fn replace_hosts(
     baseline: &mut Baseline,
     hosts: &[String],
     inventories: &BTreeMap<&String, String>,
+    version: u64,
 ) -> Result<u32> {
     let mut high = 0;
     baseline.clear(hosts.iter().map(String::as_str));
@@ -94,7 +95,7 @@ async fn replace_hosts(
                 "accept only the other hosts",
             )
         })?;
-        baseline.accept(host, &inventory);
+        baseline.accept(host, &inventory, version);
         let certain = inventory.matches.iter().filter(|found| found.only_if.is_none());
         high += certain.filter(|found| found.severity == Severity::High).count() as u32;
     }

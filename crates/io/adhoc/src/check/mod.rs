@@ -13,11 +13,43 @@ use checks::judge::grouped;
 use client::view::{Run, Step};
 use client::{Client, ErrorKind, Result};
 
+use crate::job::Job;
+use crate::library::Library;
 use crate::{invalid, output, parameters, refusal, results};
 
 /// The library's playbook that checks, and its step on hosts.
 pub const PLAYBOOK: &str = "check";
-pub const STEP: &str = "check";
+const STEP: &str = "check";
+
+/// How to check.
+pub struct Options {
+    /// The user's own checks, as `ruleset://NAME`.
+    pub checks: Option<String>,
+    pub kind_label: String,
+    pub since_baseline: bool,
+    pub alert: bool,
+    pub wait_offline_ms: Option<u64>,
+}
+
+impl Options {
+    /// One run of the library's playbook. It still needs its hosts.
+    ///
+    /// # Errors
+    /// The library lacks the playbook.
+    pub fn job(&self, library: Library) -> Result<Job> {
+        let mut job = Job::library(library, PLAYBOOK)?;
+        job.set_input("since_baseline", self.since_baseline.into());
+        job.set_input("kind_label", self.kind_label.as_str().into());
+        job.set_input("alert", self.alert.into());
+        if let Some(name) = &self.checks {
+            job.set_parameter(STEP, "checks", name.as_str().into());
+        }
+        if let Some(ms) = self.wait_offline_ms {
+            job.wait_for_hosts(ms);
+        }
+        Ok(job)
+    }
+}
 
 /// The step of a run that does this action.
 ///
@@ -124,5 +156,6 @@ pub fn suspect(judged: &mut Judged, texts: &[String]) -> Vec<String> {
                 .extend(finding.if_hostile.take().into_iter().flatten());
         }
     }
+    checks::remedy::keep_edited_files(&mut judged.findings);
     warnings
 }

@@ -111,6 +111,33 @@ fn code_of_python_is_compared_with_its_record() {
 }
 
 #[test]
+fn code_of_python_shows_the_lines_that_were_added_to_it() {
+    let (system, site) = (
+        with_package(&["/usr/bin/python3"]),
+        "/opt/a/lib/python3.13/site-packages",
+    );
+    let hash = base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(Sha256::digest("a\nb\nc\n"));
+    let files = [
+        ("added", "a\nb\nX\nY\nc\n"),
+        ("blank", "a\n\nb\nc\n"),
+        ("edited", "a\nB\nX\nc\n"),
+    ];
+    let record = files.map(|(name, _)| format!("b/{name}.py,sha256={hash},6\n"));
+    system.write(&format!("{site}/b-1.dist-info/RECORD"), record.concat());
+    for (name, content) in files {
+        system.write(&format!("{site}/b/{name}.py"), content);
+    }
+    assert_eq!(
+        ask(&system, "files", &["/opt"], "integrity filename added_block").0,
+        [
+            "changed added.py XnYn",
+            "intact blank.py null",
+            "changed edited.py null"
+        ]
+    );
+}
+
+#[test]
 fn code_that_was_installed_with_its_package_is_intact() {
     let system = with_package(&["/usr/bin/node"]);
     system.write("/srv/a/node_modules/@b/c/index.js", "");

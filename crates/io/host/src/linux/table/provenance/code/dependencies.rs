@@ -7,14 +7,17 @@ use std::collections::{HashMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use catalogue::table::TEXT_BYTES_MAX;
 use catalogue::table::files::File;
 use rustix::fs::FileType;
+use sha2::{Digest, Sha256};
 
 use crate::table::system::disk::{self, DATABASE_BYTES_MAX, Folder};
 use crate::table::{Gaps, Query, text};
 
 pub const INTACT: &str = "intact";
-const CHANGED: &str = "changed";
+pub const CHANGED: &str = "changed";
 const ADDED: &str = "added";
 
 /// How long an installation may go on writing to a package, in seconds.
@@ -26,6 +29,9 @@ const RECEIPTS: [&str; 4] = [
     ".modules.yaml",
     "composer/installed.json",
 ];
+/// Added lines are sought in files up to this size, and in so many places of each. Each place costs one hash of the file.
+const COMPARED_BYTES_MAX: usize = 512 << 10;
+const PLACES_TRIED_MAX: usize = 500;
 /// How many folders of packages are remembered. A search reads them one after the other.
 const REMEMBERED_MAX: usize = 8;
 
@@ -42,11 +48,18 @@ pub struct Dependencies {
 #[derive(Default)]
 struct Site {
     /// By the path as `RECORD` has it. Several packages may ship one file.
-    hashes: HashMap<String, Vec<String>>,
+    files: HashMap<String, Vec<Recorded>>,
     /// The first parts of these paths.
     tops: HashSet<String>,
     /// Whether all its packages have a `RECORD`.
     is_recorded: bool,
+}
+
+/// One line of a `RECORD`.
+struct Recorded {
+    /// Such as `sha256=...`.
+    hash: String,
+    size: Option<usize>,
 }
 
 /// A `node_modules`, or Composer's `vendor`.
@@ -80,13 +93,17 @@ pub fn of_path(path: &str) -> Option<&str> {
 }
 
 impl Dependencies {
+    /// The lines without which a file of pip is as it was installed. Ask [`Dependencies::integrity`] first.
+    pub fn added_lines<'a>(&self, path: &str, content: &'a [u8]) -> Option<&'a [u8]> {
+        let (site, relative) = path.split_at(end_of_site(path)?);
+        let all = self.sites.get(Path::new(site))?.files.get(relative)?;
+        all.iter().find_map(|recorded| recorded.find_added_lines(content))
+    }
+
     /// The cell `integrity` of a row that has its `dependency`, and its hash if the file was read.
     pub fn integrity(&mut self, query: &Query<'_>, row: &File) -> Option<&'static str> {
         let path = row.path.as_str();
-        let in_site = ["/site-packages/", "/dist-packages/"]
-            .iter()
-            .find_map(|mark| Some(path.rfind(mark)? + mark.len()));
-        match (in_site, row.dependency.as_deref()) {
+        match (end_of_site(path), row.dependency.as_deref()) {
             (Some(start), _) if !path[start..].contains("/node_modules/") => {
                 self.of_python(query, path[..start].as_ref(), &path[start..], row)
             }
@@ -127,7 +144,7 @@ impl Dependencies {
             self.sites.insert(site.to_owned(), Site::read(query, site));
         }
         let site = &self.sites[site];
-        let Some(hashes) = site.hashes.get(relative) else {
+        let Some(all) = site.files.get(relative) else {
             let top = relative.split('/').next()?;
             let is_of_tool = top.starts_with("_virtualenv.") || top == "easy-install.pth";
             let is_hook = top.ends_with(".pth") || matches!(top, "sitecustomize.py" | "usercustomize.py");
@@ -135,17 +152,12 @@ impl Dependencies {
                 site.is_recorded || site.tops.contains(top) || (is_hook && !site.tops.is_empty());
             return (is_stranger && !is_of_tool).then_some(ADDED);
         };
-        let own =
-            base64::engine::general_purpose::URL_SAFE_NO_PAD.encode(hex::decode(row.sha256.as_ref()?).ok()?);
-        let recorded = Vec::from_iter(hashes.iter().filter_map(|hash| hash.strip_prefix("sha256=")));
-        // Some tools write the hash in hex.
-        let is_own = |hash: &&str| hash.trim_end_matches('=') == own || Some(*hash) == row.sha256.as_deref();
-        (!recorded.is_empty()).then(|| {
-            if recorded.iter().any(is_own) {
-                INTACT
-            } else {
-                CHANGED
-            }
+        let own = hex::decode(row.sha256.as_ref()?).ok()?;
+        let is_intact = all.iter().any(|recorded| recorded.has_sha256(&own));
+        (all.iter().any(|recorded| recorded.hash.starts_with("sha256="))).then_some(if is_intact {
+            INTACT
+        } else {
+            CHANGED
         })
     }
 
@@ -226,16 +238,45 @@ impl Site {
     /// Each line is `PATH,ALGORITHM=HASH,SIZE`. A path with a comma has quotes.
     fn add(&mut self, record: &str) {
         for line in record.lines() {
-            let mut cells = line.rsplitn(3, ',').skip(1);
+            let mut cells = line.rsplitn(3, ',');
+            let size = cells.next().and_then(|size| size.parse().ok());
             if let Some((hash, path)) = cells.next().zip(cells.next()) {
                 let path = path.trim_matches('"');
                 self.tops.extend(path.split('/').next().map(str::to_owned));
-                self.hashes
+                let hash = hash.to_owned();
+                self.files
                     .entry(path.to_owned())
                     .or_default()
-                    .push(hash.to_owned());
+                    .push(Recorded { hash, size });
             }
         }
+    }
+}
+
+impl Recorded {
+    fn has_sha256(&self, sha256: &[u8]) -> bool {
+        // Some tools write the hash in hex.
+        (self.hash.strip_prefix("sha256=")).is_some_and(|hash| {
+            hash.trim_end_matches('=') == URL_SAFE_NO_PAD.encode(sha256) || hash == hex::encode(sha256)
+        })
+    }
+
+    /// The recorded size says how long an insertion would be, and the hash says where it is.
+    fn find_added_lines<'a>(&self, content: &'a [u8]) -> Option<&'a [u8]> {
+        let length = content.len().checked_sub(self.size?)?;
+        if length > TEXT_BYTES_MAX || content.len() > COMPARED_BYTES_MAX {
+            return None;
+        }
+        let is_between_lines = |at: usize| at == 0 || at == content.len() || content[at - 1] == b'\n';
+        let starts =
+            (0..=content.len() - length).filter(|at| is_between_lines(*at) && is_between_lines(at + length));
+        let start = starts.take(PLACES_TRIED_MAX).find(|at| {
+            let rest = Sha256::new()
+                .chain_update(&content[..*at])
+                .chain_update(&content[at + length..]);
+            self.has_sha256(&rest.finalize())
+        })?;
+        Some(&content[start..start + length])
     }
 }
 
@@ -249,6 +290,12 @@ impl Store {
             listed: read(query, &folder.join(RECEIPTS[0])),
         }
     }
+}
+
+/// The length of the part of a path that is a `site-packages`.
+fn end_of_site(path: &str) -> Option<usize> {
+    let marks = ["/site-packages/", "/dist-packages/"];
+    marks.iter().find_map(|mark| Some(path.rfind(mark)? + mark.len()))
 }
 
 fn earliest_ctime(query: &Query<'_>, package: &str) -> Option<i64> {

@@ -15,7 +15,7 @@ use crate::layout::is_system_root;
 use crate::path::bytes_of;
 use crate::table::provenance::origins::{Origins, UNKNOWN};
 use crate::table::system::disk::{self, present, shown};
-use crate::table::{Query, hash_of};
+use crate::table::{Query, hash_of, text};
 
 /// A longer file of code is only hashed, and is named as not watched.
 const READ_BYTES_MAX: u64 = 16 << 20;
@@ -113,6 +113,13 @@ pub fn describe(row: &mut File, path: &Path, is_foreign: bool, origins: &mut Ori
         row.integrity = Some("backdated");
     }
     let Some(content) = content else { return };
+    if row.integrity == Some(dependencies::CHANGED) {
+        match code.dependencies.added_lines(&row.path, &content) {
+            // The removal of added lines leaves the empty ones around them.
+            Some(added) if added.trim_ascii().is_empty() => row.integrity = Some(dependencies::INTACT),
+            added => row.added_block = added.filter(|_| row.secret != Some(true)).map(text),
+        }
+    }
     if language == Language::Shell && content.len() > shell::SCRIPT_BYTES_MAX {
         applications.skip(path);
     }
