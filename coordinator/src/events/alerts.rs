@@ -120,7 +120,8 @@ impl AlertReader {
                 }
                 if members.incident_of(&stored).is_some() {
                     triage.learn(&stored.alert);
-                } else if stored.muting.hidden_by.is_none() {
+                } else if stored.muting.hidden_by.is_none() && stored.alert.severity < triage::CRITICAL {
+                    // A critical alert without an incident came while triage was off. Its next repeat must be new.
                     triage.add(&stored.alert);
                 }
                 ControlFlow::Continue(())

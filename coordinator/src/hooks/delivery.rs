@@ -116,6 +116,7 @@ impl Hooks {
                     } else {
                         Vec::new()
                     },
+                    precedes_critical_alert: pending[length..].iter().any(crate::intake::is_critical_alert),
                 },
                 events: pending.drain(..length).collect(),
             });

@@ -73,6 +73,8 @@ pub(crate) enum Sender {
         key: Digest,
         /// The keys that the hook's mapping added to its memory.
         remembered: Vec<u64>,
+        /// A later part of the same request has a critical alert. The parts must be committed in their order.
+        precedes_critical_alert: bool,
     },
     Host {
         agent: AgentId,
@@ -197,6 +199,7 @@ impl Intake {
                 name,
                 key,
                 remembered,
+                ..
             } => {
                 let events = batch.events.len() as u32;
                 command.delivery = Some(Delivery {
@@ -252,6 +255,12 @@ impl Intake {
     }
 }
 
+/// Such an alert calls people, also if no trigger waits for it.
+pub(crate) fn is_critical_alert(Event { value, .. }: &Event) -> bool {
+    (value["class_uid"].as_u64()).is_some_and(|class| triage::CLASSES.contains(&class))
+        && triage::severity_of(value) >= Some(triage::CRITICAL)
+}
+
 impl Batch {
     /// See [`Event::with_arrival_time`].
     fn with_arrival_time(self: &Arc<Batch>, now: Timestamp) -> Arc<Batch> {
@@ -264,14 +273,15 @@ impl Batch {
         })
     }
 
-    /// Such an alert calls people, also if no trigger waits for it.
+    /// Whether a critical alert would be lost with it.
     fn has_critical_alert(&self) -> bool {
-        self.events.iter().any(|Event { value, .. }| {
-            value["class_uid"]
-                .as_u64()
-                .is_some_and(|class| triage::CLASSES.contains(&class))
-                && triage::severity_of(value) >= Some(triage::CRITICAL)
-        })
+        matches!(
+            self.sender,
+            Sender::Hook {
+                precedes_critical_alert: true,
+                ..
+            }
+        ) || self.events.iter().any(is_critical_alert)
     }
 
     /// The events that triggers and waits get. After a restore, hosts send their logs again from the positions in the

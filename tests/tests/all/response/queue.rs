@@ -208,6 +208,20 @@ fn queue_gets_what_a_mute_may_not_hide_or_no_longer_hides() {
 }
 
 #[test]
+fn queue_gets_a_critical_alert_that_began_while_triage_was_off() {
+    on_loopback(async |mut world| {
+        let (_cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;
+        let firing = [alert(0, "ransom", 5, "a")];
+        let approvers = ["ann", "ben"].map(|name| desk.appoint(name, "approver"));
+        desk.approved_by(&approvers, "alert configure --off");
+        send(&desk, &firing);
+        desk.ok("alert configure --on");
+        send(&desk, &firing);
+        listed(&desk, "incident list", "id alerts", json!([["INC-1", 1]])).await
+    });
+}
+
+#[test]
 fn queue_asks_about_a_host_just_below_the_threshold() {
     on_loopback(async |mut world| {
         let (cluster, desk) = Desk::with_cluster(&mut world, 1, "").await?;

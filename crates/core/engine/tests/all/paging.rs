@@ -94,6 +94,17 @@ fn lowered_priority_covers_only_the_alerts_that_its_chooser_saw() {
     assert_eq!(team.incident(IncidentId(1)).acknowledged_by(), None);
 }
 
+#[test]
+fn lowered_priority_ends_also_when_the_incident_has_no_row_for_a_further_host() {
+    let mut team = Team::new(4, &["chat"]);
+    for host in 0..260 {
+        team.alert(0, host, CRITICAL, None);
+    }
+    team.set_priority(IncidentId(1), 4);
+    team.alert(0, 260, CRITICAL, None);
+    assert_eq!(team.incident(IncidentId(1)).urgency(), 0);
+}
+
 #[derive(Clone, Copy, PartialEq)]
 enum Health {
     Works,

@@ -209,7 +209,10 @@ impl Incident {
     fn end_outdated_silence(&mut self, change: &Change, parts: &mut Vec<String>) {
         let is_known = |row: &Row| {
             self.rows().iter().any(|known| {
-                known.id == row.id && known.severity >= CRITICAL && known.has_others == row.has_others
+                // A row that counts many subjects does not say whether its next alert is about a further one.
+                known.id == row.id
+                    && known.severity >= CRITICAL
+                    && (!row.has_others || known.count == row.count)
             })
         };
         let mut critical = change.group.rows.iter().filter(|row| row.severity >= CRITICAL);
