@@ -5,7 +5,7 @@ technique: T1036.005
 why: It gives itself the name of a daemon, and is another program.
 table: processes
 where: >-
-  container == "" && cmdline.matches(r'^(\S*/)?(sshd|crond?|atd|r?syslogd|auditd|dbus-daemon|agetty|nginx|apache2|httpd|systemd[\w-]*)(:| |$)')
+  container == "" && exe != "" && cmdline.matches(r'^(\S*/)?(sshd|crond?|atd|r?syslogd|auditd|dbus-daemon|agetty|nginx|apache2|httpd|systemd[\w-]*)(:| |$)')
   && (provenance == "unowned" && !exe.matches('/(nginx|httpd)$') || !exe.matches('ssh|cron|atd|syslog|audit|dbus|getty|nginx|apache|httpd|systemd|udev|busybox'))
 remove: >-
   !exe.matches('/(sshd|crond?|rsyslogd|apache2)[^/]*$')

@@ -10,8 +10,10 @@ const BY_HAND: &str = "The line holds a password, so no command repeats it. Edit
 pub(super) fn hide(check: &Check, found: &mut Match) {
     // The value of a variable is shown only if it is the sign.
     let is_sign = !check.lists_inventory() && !check.needs_comparison();
-    // A unit's command looks like an assignment.
-    let is_command = found.detail.starts_with("Exec");
+    // A unit's setting looks like an assignment. The table has hidden its variables, except those beside one for the loader.
+    let is_of_unit =
+        found.place.contains("/systemd/") && !(found.detail.contains("LD_") && found.detail.contains(' '));
+    let is_command = found.detail.starts_with("Exec") || is_of_unit;
     let shown =
         match found.table == "startup" && !is_sign && !is_command && shell::only_assigns(&found.detail) {
             true => redact_variable(&found.detail),
@@ -51,6 +53,20 @@ mod tests {
                 false,
             ),
             (line, "environment", "/etc/environment", "DATABASE=hunter2", false),
+            (
+                line,
+                "systemd_dropin",
+                "/etc/systemd/system/a.d/b",
+                "Environment=LD_PRELOAD=/a.so",
+                true,
+            ),
+            (
+                line,
+                "systemd_dropin",
+                "/etc/systemd/system/a.d/b",
+                "Environment=LD_PRELOAD=/a.so DB=hunter2",
+                false,
+            ),
             (cron, "cron", "/etc/crontab", "@daily root mkdir -p /srv/a", true),
         ] {
             let row = json!({"kind": kind, "path": path, "line": 1, "text": text, "provenance": "modified"});

@@ -147,6 +147,7 @@ library![
     "traced-process",
     "tracing-bpf",
     "trusted-hosts",
+    "unit-requirement",
     "unowned-auth-module",
     "unowned-autostart",
     "unowned-boot-script",

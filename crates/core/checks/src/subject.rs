@@ -77,7 +77,9 @@ pub fn place(table: &Table, row: &Value, identity: &[String]) -> String {
 }
 
 /// What stands in that place.
-pub fn detail(table: &Table, row: &Value, identity: &[String]) -> String {
+///
+/// `is_compared`: the match counts only if it is new or rare.
+pub fn detail(table: &Table, row: &Value, identity: &[String], is_compared: bool) -> String {
     let columns: &[&str] = match table.name {
         "accounts" if row["kind"] == "sudo" => &["header", "rule_details"],
         "accounts" if row["kind"] == "group" => &["groupname", "members"],
@@ -91,7 +93,7 @@ pub fn detail(table: &Table, row: &Value, identity: &[String]) -> String {
         "startup" if is_line(identity) => &["text"],
         "startup" if row["target"].is_string() => &["target"],
         // The first line of a changed file need not be the changed one.
-        "startup" if row["provenance"] != "unowned" || row["added"] == false => &["package"],
+        "startup" if is_compared || row["provenance"] != "unowned" || row["added"] == false => &["package"],
         "startup" => &["text"],
         _ => return cells(row, shown_columns(table)),
     };
@@ -157,10 +159,16 @@ pub fn links(table: &Table, row: &Value, identity: &[String], is_removed: bool) 
     links.extend(covered.map(|pid| format!("pid:{pid}")));
     // A timer, its service and the links to them share a name.
     let unit = row["name"].as_str().filter(|_| row["per_user"].is_boolean());
-    links.extend(
-        unit.and_then(|name| name.rsplit_once('.'))
-            .map(|(stem, _)| short(&format!("unit:{stem}"))),
-    );
+    // A unit no longer starts once one that it needs is disabled.
+    let needed = (row["text"]
+        .as_str()
+        .filter(|_| unit.is_some() && is_line(identity)))
+    .and_then(|text| text.split_once('='))
+    .filter(|(key, _)| matches!(key.trim(), "Requires" | "Requisite" | "BindsTo"));
+    let units = unit
+        .into_iter()
+        .chain(needed.into_iter().flat_map(|(_, names)| names.split_whitespace()));
+    links.extend(units.filter_map(|name| Some(short(&format!("unit:{}", name.rsplit_once('.')?.0)))));
     links.into_iter().take(PARTS_MAX).collect()
 }
 

@@ -148,7 +148,12 @@ pub(crate) fn of_variable(name: &str, value: &str) -> Option<Behaviour> {
         .find_map(places::of_loaded)
         .filter(|_| !value.contains("-dir "))
     {
-        return Some(found);
+        // Tools that people install into their homes put hidden folders on the search path.
+        return Some(if name == "PATH" && found == RunsHidden {
+            InjectsCode
+        } else {
+            found
+        });
     }
     let injects = match name {
         "LD_PRELOAD" | "LD_AUDIT" => value.contains(".so") && !ALLOCATOR.is_match(value.as_bytes()),

@@ -76,7 +76,12 @@ impl Check {
             check: document.check.clone(),
             title: document.title.clone(),
             place: short(&subject::place(table, row, &document.identity)),
-            detail: short(&subject::detail(table, row, &document.identity)),
+            detail: short(&subject::detail(
+                table,
+                row,
+                &document.identity,
+                self.needs_comparison() && self.platform() != "windows",
+            )),
             why: document.why.clone(),
             technique: document.technique.clone(),
             table: table.name.to_owned(),

@@ -80,7 +80,7 @@ impl Packages {
         if text.contains('\0') {
             return Err(ReadError::Format(
                 "not text",
-                "give a list of packages or OSV records, unpacked",
+                "save a spreadsheet as CSV, and unpack an archive of OSV records",
             ));
         }
         match osv::records(&text) {

@@ -26,11 +26,13 @@ pub(crate) fn variables(text: &str) -> Entries<'_> {
     Box::new(all.map(|line| entry(&line, behaviour::redact_variable(line.written).into_owned())))
 }
 
-/// The lines that give a unit its variables and its folder, without the values that could be secret.
+/// The lines that give a unit its variables, its folder and the units that it needs, without the values that could be secret.
 pub(crate) fn unit_variables(text: &str) -> Entries<'_> {
     Box::new(unit_lines(text).filter_map(|line| {
         let text = match setting(&line.content) {
-            ("EnvironmentFile" | "WorkingDirectory", _) => line.written.to_owned(),
+            ("EnvironmentFile" | "WorkingDirectory" | "Requires" | "Requisite" | "BindsTo", _) => {
+                line.written.to_owned()
+            }
             // Those for the loader are among the unit's own rows.
             ("Environment", value) if !value.contains("LD_") => {
                 let words = lines::words(value);

@@ -170,3 +170,33 @@ fn file_that_loses_a_line_in_another_group_is_not_quarantined() {
     let counts = findings.iter().map(|one| one.r#match.remedies.len());
     assert_eq!(Vec::from_iter(counts), [1, 0]);
 }
+
+#[test]
+fn removal_of_a_unit_begins_with_the_line_that_requires_it() {
+    let path = "/etc/systemd/system/shop.service.d/a.conf";
+    let (check, mut row) = line(
+        "startup-line",
+        "service_variable",
+        path,
+        "Requires=evil.service",
+        "",
+    );
+    (row["name"], row["per_user"]) = ("shop.service".into(), false.into());
+    let rows = [
+        line(
+            "starts-download",
+            "systemd_unit",
+            "/etc/evil.service",
+            "ExecStart=a",
+            "",
+        ),
+        (check, row),
+    ];
+    assert_eq!(
+        advice(&judge(&[], &[host(&rows)], false))[..2],
+        [
+            format!("Take the line out of {path}"),
+            "Disable evil.service".to_owned()
+        ]
+    );
+}
