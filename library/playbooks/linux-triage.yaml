@@ -9,7 +9,7 @@ inputs:
   collect: {type: bool, default: true}
   logs:
     {type: list<string>, min: 1, max: 64,
-    default: ["auth.log*", "secure*", "syslog*", "messages*", "cron*", "audit/audit.log*", "wtmp*", "btmp*", "lastlog"]}
+    default: ["auth.log*", "secure*", "syslog*", "messages*", "cron*", "audit/audit.log*", "wtmp*", "btmp*", "lastlog", "journal/*/*"]}
   accept_gaps: {type: list<string>, default: [], max: 32}   # codes of gaps, such as too_large
   webhook: {type: string, default: "", pattern: "[a-z0-9-]{0,63}"}   # a connection that gets the result
 limits: {timeout: 8h}
