@@ -4,8 +4,8 @@
 //! child's restrictions apply to all its threads.
 //!
 //! One kind of child runs a read-only [`action`], because reads can block in the kernel forever.
-//! Another parses event logs, and a third is the scanner of the crate `yara`. The command `cordon` starts a fourth, which
-//! checks a computer without a cluster.
+//! Another parses event logs, and a third is the scanner of the crate `yara`. The command `cordon` starts two more,
+//! which check a computer and read a disk's timeline without a cluster.
 
 pub mod action;
 pub(crate) mod arguments;
@@ -15,6 +15,8 @@ mod check;
 pub(crate) mod event_log;
 pub(crate) mod pool;
 mod process;
+#[cfg(target_os = "linux")]
+mod timeline;
 
 use std::io::Write as _;
 use std::process::ExitCode;
@@ -45,6 +47,10 @@ pub fn run_if_child() -> Option<ExitCode> {
     #[cfg(target_os = "linux")]
     if kind == checks::Examined::ARGUMENTS[1] {
         return Some(confine::child::exit(check::main(arguments.next())));
+    }
+    #[cfg(target_os = "linux")]
+    if kind == catalogue::query::READ_DISK[1] {
+        return Some(confine::child::exit(timeline::main(arguments)));
     }
     if kind == ACTION {
         return Some(confine::child::exit(action::main(arguments.next())));

@@ -24,8 +24,8 @@ const GROUPS: [Group; 8] = [
     },
     Group {
         title: "Look at hosts",
-        common: "check ps query get hunt",
-        other: "ls cat collect evidence",
+        common: "check trace ps query get hunt",
+        other: "timeline ls cat collect evidence",
         examples: &["check web-2", "query sockets --all --group-by port,exe"],
     },
     Group {

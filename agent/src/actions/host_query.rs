@@ -73,6 +73,8 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         depth: parameters.depth,
         enters: None,
         changed_since_ms: parameters.changed_since.map(time_ms).transpose()?,
+        changed_before_ms: parameters.changed_before.map(time_ms).transpose()?,
+        repeats_max: parameters.repeats_max,
         equals: parameters.equals,
         secrets: secret_paths.map(|_| &check as SecretCheck<'_>),
         cancel: context.cancel.clone(),
@@ -88,13 +90,18 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
     Ok((rows, gaps))
 }
 
-fn time_ms(since: Since) -> Result<i64, ActionError> {
+pub(crate) fn time_ms(since: Since) -> Result<i64, ActionError> {
     match since {
         Since::Ago(span) => Ok(program::now_ms().saturating_sub(span.as_millis() as u64) as i64),
         Since::At(time) => time
             .parse()
             .map(|time: jiff::Timestamp| time.as_millisecond())
-            .map_err(|error| ActionError::new("invalid_parameters", format!("`changed_since`: {error}"))),
+            .map_err(|error| {
+                ActionError::new(
+                    "invalid_parameters",
+                    format!("{time} is not a valid time: {error}"),
+                )
+            }),
     }
 }
 

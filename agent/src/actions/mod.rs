@@ -22,7 +22,7 @@ mod host_collect;
 mod host_info;
 #[cfg(target_os = "linux")]
 mod host_isolate;
-mod host_query;
+pub(crate) mod host_query;
 #[cfg(target_os = "linux")]
 mod host_release;
 #[cfg(target_os = "linux")]

@@ -29,6 +29,7 @@ mod run;
 mod session;
 mod source;
 mod time;
+mod trace;
 mod ui;
 mod up;
 mod user;
@@ -41,7 +42,7 @@ pub(crate) use self::{
     active::*, agent::*, alert::*, approval::*, audit::*, ca::*, certificate::*, check::*, cluster::*,
     connection::*, event::*, evidence::*, guards::*, hold::*, hook::*, hosts::*, hunt::*, incident::*,
     integration::*, oneline::*, playbook::*, policy::*, report::*, retention::*, ruleset::*, run::*,
-    session::*, source::*, ui::*, up::*, user::*,
+    session::*, source::*, trace::*, ui::*, up::*, user::*,
 };
 use crate::{help::RARE, output::Choice};
 
@@ -162,6 +163,17 @@ pub enum Command {
     /// See docs/guides/checks.md.
     #[command(after_help = example("cordon check web-2\ncordon check --all --since-baseline\ncordon check --all --every 6h"))]
     Check(Check),
+    /// Find out how an intruder got in, what they did, and where they went.
+    ///
+    /// It only reads. The exit code is 9 for an intrusion, 0 if ordinary activity explains the start, and 10 if that is
+    /// unknown. See docs/guides/tracing.md.
+    #[command(after_help = example("cordon trace INC-1\ncordon trace web-2 --pid 4121\ncordon trace --address 203.0.113.66"))]
+    Trace(Trace),
+    /// Print what happened on hosts, in order: logins, commands, jobs, requests and changed files.
+    ///
+    /// The exit code is 10 if something could not be read. See docs/guides/tracing.md.
+    #[command(after_help = example("cordon timeline web-2 --since 2d --account deploy"))]
+    Timeline(Timeline),
     /// Search the fleet for a list of indicators: hashes, addresses, domains, URLs, file names.
     ///
     /// The exit code is 0 if nothing was found, 9 if something was found, and 10 if nothing was found but not

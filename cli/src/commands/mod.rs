@@ -3,6 +3,7 @@
 mod action;
 mod active;
 mod agent;
+mod agent_child;
 mod agent_each;
 mod alert;
 mod allowlist;
@@ -72,6 +73,7 @@ mod status;
 mod stop;
 mod submission;
 mod timeline;
+mod trace;
 mod trigger;
 pub(crate) mod ui;
 mod ui_team;
@@ -128,6 +130,8 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::OneLine(command) => oneline::run(out, global, &command),
         Command::Results(args) => online(global, oneline::results, args),
         Command::Check(args) => check::run(out, global, &args),
+        Command::Trace(args) => trace::run(out, global, &args),
+        Command::Timeline(args) => trace::timeline::run(out, global, &args),
         Command::Hunt(args) => hunt::run(out, global, &args),
         Command::Run(command) => online_with_ids(global, run::run, command),
         Command::Event(command) => online(global, event::run, command),

@@ -23,6 +23,7 @@ mod outcome;
 mod pieces;
 pub(crate) mod plan;
 mod task;
+mod trace;
 pub(crate) mod triage;
 
 use catalogue::{CoordinatorAction, Json};
@@ -80,6 +81,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::MailPurge | CoordinatorAction::MailRestore => {
             mail::move_messages(context, task).await?.to_json()
         }
+        CoordinatorAction::TraceFollow => Box::pin(trace::follow(context, task)).await?.to_json(),
         CoordinatorAction::HttpCall => context.forward(task).await?,
     })
 }

@@ -6,14 +6,14 @@ use serde_json::{Value, json};
 
 use crate::up::{Computer, until};
 
-fn write(root: &Path, path: &str, text: &str) {
+pub fn write(root: &Path, path: &str, text: &str) {
     let path = root.join(path);
     std::fs::create_dir_all(path.with_file_name("")).unwrap();
     std::fs::write(path, text).unwrap();
 }
 
 /// The exit code and the answer of a command.
-fn ask(computer: &Computer, line: &str) -> (Option<i32>, Value) {
+pub fn ask(computer: &Computer, line: &str) -> (Option<i32>, Value) {
     let output = computer.run(&format!("{line} -o json"));
     let answer = serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"));
     (output.status.code(), answer)

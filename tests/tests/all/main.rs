@@ -38,6 +38,7 @@ mod setup;
 mod signed;
 mod simulation;
 mod submissions;
+mod traces;
 mod triggers;
 mod up;
 mod upkeep;

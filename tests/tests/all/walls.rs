@@ -17,6 +17,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("cacao", &["expr", "playbook", "values"]),
     ("integration", &["catalogue", "expr", "values"]),
     ("triage", &["values"]),
+    ("trace", &["catalogue", "values"]),
     (
         "engine",
         &["approval", "catalogue", "expr", "playbook", "triage", "values"],

@@ -1,7 +1,7 @@
 //! `check --local` and `check --root`: the agent's program reads this computer or a disk, and the command judges it.
 
-use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
+use std::ffi::OsStr;
+use std::path::Path;
 
 use catalogue::findings::HostGap;
 use checks::Examined;
@@ -10,31 +10,27 @@ use checks::judge::{Host, Judge};
 use super::show::{self, Source};
 use crate::{
     args::Check,
-    error::{CliError, Result},
+    commands::agent_child,
+    error::Result,
     output::{Output, clean, print_stderr},
 };
 
 const GAPS_NAMED_MAX: usize = 40;
 
 pub(super) fn run(out: Output, args: &Check) -> Result<u8> {
-    if !cfg!(target_os = "linux") {
-        return Err(CliError::invalid("a check without a cluster works only on Linux")
-            .with_hint("give the computer an agent, and run `cordon check HOST`"));
-    }
     let root = args.root.as_deref();
-    if let Some(root) = root.filter(|root| !root.join("etc").is_dir()) {
-        return Err(CliError::invalid(format!(
-            "{} has no folder `etc` that you can read",
-            root.display()
-        ))
-        .with_hint("give the folder in which the disk's root is mounted, and run this as root"));
-    }
+    root.map(agent_child::check_disk).transpose()?;
     let (id, what) = match root {
         Some(root) => ("disk", root.display().to_string()),
         None => ("localhost", "this computer".to_owned()),
     };
     print_stderr(clean(&format!("Checking {what}. Nothing is changed.")));
-    let Examined { inventory, gaps } = examine(root)?;
+    let Examined { inventory, gaps } = agent_child::run(
+        Examined::ARGUMENTS
+            .iter()
+            .map(OsStr::new)
+            .chain(root.map(Path::as_os_str)),
+    )?;
     if gaps.iter().any(|(_, code)| code == "denied") {
         print_stderr("Some files could not be read. Run this as root to check them too.");
     }
@@ -71,32 +67,4 @@ pub(super) fn run(out: Output, args: &Check) -> Result<u8> {
         judged,
         &args.suspect,
     )
-}
-
-fn examine(root: Option<&Path>) -> Result<Examined> {
-    let program = agent_program()?;
-    let failed = |why: &dyn std::fmt::Display| {
-        CliError::invalid(format!("cannot check with {}: {why}", program.display())).with_hint(
-            "install the `cordon-agent` of this version beside `cordon`; it need not be enrolled or run",
-        )
-    };
-    let ended = (Command::new(&program).args(Examined::ARGUMENTS).args(root))
-        .stdin(Stdio::null())
-        .output()
-        .map_err(|error| failed(&error))?;
-    if !ended.status.success() {
-        let said = String::from_utf8_lossy(&ended.stderr);
-        return Err(failed(&format!("{} ({})", said.trim(), ended.status)));
-    }
-    serde_json::from_slice(&ended.stdout).map_err(|error| failed(&error))
-}
-
-/// A build with the demo has the agent in it.
-fn agent_program() -> Result<PathBuf> {
-    let own = std::env::current_exe()
-        .map_err(|error| CliError::invalid(format!("cannot find this program: {error}")))?;
-    Ok(match cfg!(feature = "demo") {
-        true => own,
-        false => own.with_file_name("cordon-agent"),
-    })
 }

@@ -126,6 +126,8 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("ruleset list", Some("ListDocuments")),
     ("ruleset remove", Some("RemoveDocument")),
     ("check", Some("StartRun")),
+    ("trace", Some("StartRun")),
+    ("timeline", Some("StartRun")),
     ("cluster status", Some("ClusterStatus")),
     ("cluster add", Some("AddMember")),
     ("cluster remove", Some("RemoveMember")),

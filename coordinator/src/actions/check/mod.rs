@@ -174,7 +174,7 @@ impl Host {
 }
 
 /// Reads evidence whose size has a limit.
-async fn read(context: &Context, sha256: Digest, what: &str) -> Result<Vec<u8>, CallError> {
+pub(super) async fn read(context: &Context, sha256: Digest, what: &str) -> Result<Vec<u8>, CallError> {
     let read = async {
         context
             .evidence

@@ -9,8 +9,8 @@ use crate::parameters::{choice, parameters};
 use crate::query::table_name;
 use crate::removal::Trait;
 use crate::schema::{
-    boolean, code, filled_text, found_path, host, list, listing, name, path_base64, pid, ruleset, sha256,
-    text, truncated, whole_list,
+    boolean, code, filled_text, found_path, host, list, listing, name, or_empty, path_base64, pid, ruleset,
+    sha256, text, truncated, whole_list,
 };
 use crate::table::TEXT_BYTES_MAX;
 
@@ -355,12 +355,6 @@ impl Covered for Checked {
             .paths(&self.gaps)
             .lists(self.truncated, &[self.whole_list.as_ref()])
     }
-}
-
-/// The planner leaves such a parameter out when it is empty.
-fn or_empty(mut schema: Value) -> Value {
-    schema["emptyMeansAbsent"] = true.into();
-    schema
 }
 
 fn sentence() -> Value {

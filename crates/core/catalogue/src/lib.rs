@@ -69,6 +69,7 @@ pub mod removal;
 pub mod scan;
 pub mod schema;
 pub mod table;
+pub mod trace;
 mod typed;
 pub mod units;
 

@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use crate::{
     Action, Json, account, alert, artifact, backup, email, events, file, findings, host, http, identity,
-    incident, indicators, intel, inventory, mail, net, process, query, removal, scan,
+    incident, indicators, intel, inventory, mail, net, process, query, removal, scan, trace,
 };
 
 /// An entry is `Variant(OUTPUT) = DECLARATION`. It has no `(OUTPUT)` if another entry names the same type.
@@ -124,6 +124,7 @@ actions! {
         MailPurge = mail::MAIL_PURGE,
         MailRestore = mail::MAIL_RESTORE,
         MailSearch(mail::Found) = mail::MAIL_SEARCH,
+        TraceFollow(trace::Traced) = trace::TRACE_FOLLOW,
     }
 
     shared_outputs {

@@ -35,11 +35,21 @@ pub const PACK_LEVEL: u32 = 3;
 /// The name of the evidence with the rows of a task that has [`PACK`].
 pub const PACKED_ROWS: &str = "host.query/packed.jsonl";
 
+/// The arguments that make the agent's program read `timeline` from a disk. Its folder and the parameters follow.
+pub const READ_DISK: [&str; 2] = ["__agent-child", "timeline"];
+
 /// A process's environment may hold secrets.
 const WITH_ENVIRONMENT: Condition = Condition::Contains("include", "environment");
 
 /// The parameters that only some tables take.
-const OF_SOME_TABLES: [&str; 4] = ["paths", "depth", "changed_since", "container"];
+const OF_SOME_TABLES: [&str; 6] = [
+    "paths",
+    "depth",
+    "changed_since",
+    "changed_before",
+    "repeats_max",
+    "container",
+];
 
 pub static HOST_QUERY: Action = Action {
     name: "host.query",
@@ -48,7 +58,7 @@ pub static HOST_QUERY: Action = Action {
     example: r#"{"table": "mounts"}"#,
     levels: Levels {
         action: 1,
-        parameters: &[("pack", 3)],
+        parameters: &[("pack", 3), ("changed_before", 4), ("repeats_max", 4)],
     },
     impact: Impact::Observe,
     impact_if: Some((WITH_ENVIRONMENT, Impact::Collect)),
@@ -87,6 +97,11 @@ parameters! {
         depth: Option<usize> = None => between(0, 128),
         /// Only files whose mtime or ctime is later than this: a time, or a duration before now.
         changed_since: Option<Since> = None => json!({"type": "string", "title": SINCE, "maxLength": 64}),
+        /// For `timeline`: only what happened before this time, or this long before now.
+        changed_before: Option<Since> = None => json!({"type": "string", "title": SINCE, "maxLength": 64}),
+        /// For `timeline`: of rows that differ only in their time, the first and the latest are kept, so many in all.
+        /// Default: all.
+        repeats_max: Option<usize> = None => between(2, 10_000),
         container: Option<String> = None => container(),
         /// Only rows in which each of these columns has one of its values, such as `{state: [listen]}`.
         equals: BTreeMap<String, Vec<Value>> = BTreeMap::new() => map(some(cell())),

@@ -182,6 +182,12 @@ pub(crate) fn path_base64() -> Value {
     json!({"type": "string", "pattern": BASE64_PATTERN, "maxLength": 2 * PATH_LENGTH_MAX})
 }
 
+/// The planner leaves such a parameter out when it is empty.
+pub(crate) fn or_empty(mut schema: Value) -> Value {
+    schema["emptyMeansAbsent"] = true.into();
+    schema
+}
+
 /// A shell-like pattern.
 pub(crate) fn glob() -> Value {
     json!({"type": "string", "title": "glob", "minLength": 1, "maxLength": PATH_LENGTH_MAX})

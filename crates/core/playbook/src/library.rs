@@ -25,6 +25,7 @@ library![
     "ransomware-contain",
     "ransomware-response",
     "suspicious-process",
+    "trace",
     "un-isolate",
     "webshell",
 ];

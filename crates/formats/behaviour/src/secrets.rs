@@ -23,6 +23,8 @@ patterns! {
         r#"\bcurl\b[^|;&\n]*?\s(?:-u|--user)[ \t]*["']?[^\s:"']+:([^\s"'$`;&|]+)"#.to_owned(),
         r#"://[^\s/:@"']*:([^\s/@"'$`]+)@"#.to_owned(),
         r#"(?i:\b(?:Bearer|Authorization["':\s]+(?:Basic|token)|[\w-]*(?:api-key|-token):))[ \t]+([\w.~+/=-]{6,})"#.to_owned(),
+        format!(r"\b(?:echo|printf)[ \t]+(?:-\w+[ \t]+)?{VALUE}[ \t]*\|[ \t]*(?:sudo[ \t]+-S|(?:sudo[ \t]+)?(?:ch)?passwd)\b"),
+        format!(r"\buser(?:add|mod)\b[^|;&\n]*?\s-p[ \t]*{VALUE}"),
         r"hooks\.slack\.com/services/([\w/]+)".to_owned(),
     ].join("|");
     OF_SHELL = r"\A(SHELL|PROMPT_COMMAND|HIST[A-Z]+)\z";

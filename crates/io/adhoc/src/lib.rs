@@ -53,6 +53,7 @@ pub mod plan;
 pub mod results;
 pub mod snapshots;
 pub mod start;
+pub mod trace;
 pub mod view;
 pub mod words;
 

@@ -124,15 +124,17 @@ impl<T: Json> Json for Vec<T> {
     }
 }
 
-impl Json for BTreeMap<String, String> {
+impl<T: Json> Json for BTreeMap<String, T> {
     fn to_json(&self) -> Value {
-        self.clone().into_iter().collect()
+        self.iter()
+            .map(|(key, value)| (key.clone(), value.to_json()))
+            .collect()
     }
 
     fn from_json(json: &Value) -> Result<Self, ReadError> {
         let entries = fields_of(json)?.iter();
         entries
-            .map(|(key, value)| Ok((key.clone(), String::from_json(value)?)))
+            .map(|(key, value)| Ok((key.clone(), T::from_json(value)?)))
             .collect()
     }
 }

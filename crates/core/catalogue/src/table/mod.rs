@@ -17,6 +17,7 @@ pub mod processes;
 pub mod sockets;
 pub mod ssh_keys;
 pub mod startup;
+pub mod timeline;
 
 use serde::Serialize;
 use serde_json::Value;
@@ -38,6 +39,7 @@ static ALL: &[&Table] = &[
     sockets::Socket::TABLE,
     ssh_keys::SshKey::TABLE,
     startup::Startup::TABLE,
+    timeline::Record::TABLE,
 ];
 
 /// The values of the column `behaviour`. docs/reference/table-sources.md explains them.
@@ -56,7 +58,7 @@ pub struct Table {
     pub name: &'static str,
     /// What a row is, for people.
     pub summary: &'static str,
-    /// Which of `paths`, `depth`, `changed_since` and `container` it takes, and which values of `include`.
+    /// Which of `paths`, `depth`, `changed_since`, `changed_before`, `repeats_max` and `container` it takes, and which values of `include`.
     pub takes: &'static [&'static str],
     /// In the order in which they are shown.
     pub columns: &'static [Column],

@@ -82,6 +82,7 @@ impl<'a> AuditEvents<'a> {
             ("Image", call.get("exe")),
             ("User", call.get("EUID").or_else(local_user).or(call.get("euid"))),
             ("ProcessId", call.get("pid")),
+            ("TerminalSessionId", call.get("ses")),
         ]
         .into_iter()
         .filter_map(|(name, value)| Some((name, value?.to_owned())))

@@ -18,6 +18,7 @@ const HEADER_SIZE_AT: usize = 88;
 const ARENA_SIZE_AT: usize = 96;
 const LAST_OBJECT_AT: usize = 136;
 const HEADER_BYTES: usize = 144;
+const FIRST_ENTRY_TIME_AT: u64 = 184;
 const FLAG_COMPACT: u8 = 16;
 const KNOWN_FLAGS: u8 = 31;
 
@@ -167,6 +168,12 @@ pub fn entries(
         visit(entry)
     })?;
     outcome
+}
+
+/// The time of the file's oldest entry, as its header has it. None: it has no entry.
+pub fn first_entry_ms(file: &File) -> Option<i64> {
+    let time_us = number(&read_at(file, FIRST_ENTRY_TIME_AT, 8).ok()?, 0);
+    (time_us > 0).then(|| (time_us / 1000).cast_signed())
 }
 
 /// Checks that the file is as long as its header says. `journalctl` passes over any other file, and succeeds.

@@ -9,6 +9,8 @@ pub(crate) mod lines;
 pub mod packed;
 #[cfg(target_os = "linux")]
 pub(crate) mod pam;
+#[cfg(target_os = "linux")]
+pub mod records;
 pub mod rpm;
 #[cfg(target_os = "linux")]
 pub(crate) mod settings;

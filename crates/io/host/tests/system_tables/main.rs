@@ -8,3 +8,4 @@ mod packages;
 mod provenance;
 mod startup;
 mod system;
+mod timeline;

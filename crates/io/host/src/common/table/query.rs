@@ -31,6 +31,10 @@ pub struct Query<'a> {
     pub enters: Option<FolderCheck<'a>>,
     /// Only files whose mtime or ctime is this or later, in milliseconds since 1970.
     pub changed_since_ms: Option<i64>,
+    /// For `timeline`: only what happened before this time.
+    pub changed_before_ms: Option<i64>,
+    /// For `timeline`: how many are kept of rows that differ only in their time.
+    pub repeats_max: Option<usize>,
     /// The values that a row must have. [`super::Rows`] applies it.
     pub equals: BTreeMap<String, Vec<Value>>,
     /// None: the task may read secrets.
@@ -49,6 +53,8 @@ impl Query<'_> {
             depth: None,
             enters: None,
             changed_since_ms: None,
+            changed_before_ms: None,
+            repeats_max: None,
             equals: BTreeMap::new(),
             secrets: None,
             cancel: CancellationToken::new(),

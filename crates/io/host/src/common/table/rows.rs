@@ -85,7 +85,7 @@ impl<'a, R: Row> Rows<'a, R> {
     ///
     /// # Errors
     /// The table must end.
-    pub fn push(&mut self, mut row: R) -> Result<(), Stop> {
+    pub fn push(&mut self, row: R) -> Result<(), Stop> {
         if self.cancel.is_cancelled() {
             return Err(ActionError::cancelled().into());
         }
@@ -93,6 +93,14 @@ impl<'a, R: Row> Rows<'a, R> {
         if !wanted.all(|(column, values)| values.iter().any(|value| row.has(column, value))) {
             return Ok(());
         }
+        self.push_unfiltered(row)
+    }
+
+    /// As [`Rows::push`], whatever the query's `equals` says.
+    ///
+    /// # Errors
+    /// The table must end.
+    pub fn push_unfiltered(&mut self, mut row: R) -> Result<(), Stop> {
         row.shorten(&mut |column| self.gaps.add(format!("column {column}"), "too_long"));
         if (self.take)(row) { Ok(()) } else { Err(Stop::Full) }
     }

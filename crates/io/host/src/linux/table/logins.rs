@@ -68,25 +68,12 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Login>) -> Result<(), Stop> {
         rows.gap("/var/log/auth.log", "not_found");
     }
     if wants_logins || query.wants("kind", "boot") {
-        let mut push_recorded = |rows: &mut Rows<'_, Login>, row: Login| {
+        let has_files = read_histories(query, rows, |rows, row| {
             logged.mark_twin(&row);
             push(rows, row)
-        };
-        let mut endings = Endings::default();
-        let files = histories(query, &["var/log/wtmp*", "var/lib/wtmpdb/wtmp*"], rows.gaps());
-        if files.is_empty() && (has_logs || may_take_logins(query)) {
+        })?;
+        if !has_files && (has_logs || may_take_logins(query)) {
             rows.gap("/var/log/wtmp", "not_found");
-        }
-        for (path, opened) in files {
-            if shown(&path).contains(".db") {
-                wtmpdb(query, rows, &path, &opened, &mut push_recorded)?;
-                continue;
-            }
-            for (kind, row) in records(&path, &opened, true, rows.gaps()).into_iter().rev() {
-                if let Some(row) = endings.apply(kind, row) {
-                    push_recorded(rows, row)?;
-                }
-            }
         }
         logged
             .take("login")
@@ -114,6 +101,28 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Login>) -> Result<(), Stop> {
             .try_for_each(|row| push(rows, row))?;
     }
     Ok(())
+}
+
+/// Passes the logins and boots of wtmp and wtmpdb to `push`. Returns whether the system has such a file.
+pub(super) fn read_histories(
+    query: &Query<'_>,
+    rows: &mut Rows<'_, Login>,
+    mut push: impl FnMut(&mut Rows<'_, Login>, Login) -> Result<(), Stop>,
+) -> Result<bool, Stop> {
+    let mut endings = Endings::default();
+    let files = histories(query, &["var/log/wtmp*", "var/lib/wtmpdb/wtmp*"], rows.gaps());
+    for (path, opened) in &files {
+        if shown(path).contains(".db") {
+            wtmpdb(query, rows, path, opened, &mut push)?;
+            continue;
+        }
+        for (kind, row) in records(path, opened, true, rows.gaps()).into_iter().rev() {
+            if let Some(row) = endings.apply(kind, row) {
+                push(rows, row)?;
+            }
+        }
+    }
+    Ok(!files.is_empty())
 }
 
 /// A bare system has nothing that lets people in, and so no history of logins that could be missing.
@@ -188,7 +197,11 @@ fn logind(content: &str, path: &Path) -> Result<Option<Login>, Refusal> {
 }
 
 /// The files that fit, each once, with rotated copies after the file that is written to.
-fn histories(query: &Query<'_>, patterns: &[&str], gaps: &mut Gaps) -> Vec<(PathBuf, RegularFile)> {
+pub(super) fn histories(
+    query: &Query<'_>,
+    patterns: &[&str],
+    gaps: &mut Gaps,
+) -> Vec<(PathBuf, RegularFile)> {
     let mut files: Vec<(PathBuf, RegularFile)> = Vec::new();
     for pattern in patterns {
         for node in disk::find(query, Path::new("/"), pattern, gaps) {

@@ -20,6 +20,7 @@ pub mod ssh_keys;
 pub mod startup;
 mod sudoers;
 mod system;
+pub mod timeline;
 
 pub use provenance::Tracer;
 pub use system::journals::journal_files;
@@ -53,6 +54,7 @@ impl Tracer {
             "sockets" => self.each(sockets::read, query, sink),
             "ssh_keys" => each(ssh_keys::read, query, |row| sink.take(&row)),
             "startup" => self.each_with_owners(startup::read_with_owners, query, sink),
+            "timeline" => each(timeline::read, query, |row| sink.take(&row)),
             _ => Err(ActionError::new(
                 "unsupported",
                 format!("this agent has no table {table:?}: upgrade it"),

@@ -1,28 +1,22 @@
 //! The logins that sshd and PAM wrote to the journal or to a text log. wtmp has none that came without a terminal.
 
 use std::collections::BTreeMap;
-use std::io::{BufRead, BufReader, Read};
 use std::path::Path;
 
 use catalogue::table::logins::Login;
-use jiff::Timestamp;
-use jiff::tz::TimeZone;
 use rulesets::logs::Line;
 
 use super::histories;
 use crate::Refusal;
-use crate::confined::{RegularFile, code_of_io};
+use crate::confined::RegularFile;
 use crate::formats::journal::{self, Selection};
-use crate::formats::packed::{Packing, unpack};
 use crate::table::system::disk::{is_recent, present, required, shown};
+use crate::table::system::text_log;
 use crate::table::{Gaps, Query, journal_files, text};
 use crate::times::changed_ms;
 
 /// The most messages of each kind. A flood of failures hides no login.
 const MESSAGES_MAX: usize = 100_000;
-/// The most of one text log that is read, and of one line.
-const LOG_BYTES_MAX: u64 = 4 << 30;
-const LINE_BYTES_MAX: u64 = 16 << 10;
 /// How many seconds two records of one login may lie apart.
 const APART_S_MAX: i64 = 30;
 /// The most logins among which a twin is sought. In a flood, some are then listed twice.
@@ -184,37 +178,16 @@ impl Messages {
         opened: &RegularFile,
         gaps: &mut Gaps,
     ) -> Result<(), Refusal> {
-        let written =
-            Timestamp::from_millisecond(changed_ms(&opened.stat)).unwrap_or_else(|_| Timestamp::now());
-        let written = written.to_zoned_datetime(TimeZone::system());
-        let mut file = BufReader::new(&opened.file);
-        let content: Box<dyn BufRead> =
-            match Packing::of(file.fill_buf().map_err(|error| code_of_io(&error))?) {
-                Some(_) => Box::new(BufReader::new(unpack(file).map_err(|_| "unsupported")?)),
-                None => Box::new(file),
-            };
-        let (mut content, mut bytes) = (content.take(LOG_BYTES_MAX), Vec::new());
-        while (&mut content)
-            .take(LINE_BYTES_MAX)
-            .read_until(b'\n', &mut bytes)
-            .map_err(|error| code_of_io(&error))?
-            > 0
-        {
-            check_cancel(query)?;
-            bytes.retain(|byte| *byte != 0);
-            let whole = text(bytes.trim_ascii());
+        let written = text_log::written(opened, &text_log::time_zone(query));
+        text_log::lines(query, opened, |bytes, _| {
+            let whole = text(bytes);
             match Line::parse(&whole, &written) {
                 // The log has a form of its own.
                 Line { program: None, .. } if whole.contains("sshd") => gaps.add(path, "unsupported"),
                 line => self.add(query, &line, path, gaps),
             }
-            bytes.clear();
-        }
-        if content.limit() == 0 {
-            Err("too_large")
-        } else {
-            Ok(())
-        }
+            true
+        })
     }
 
     fn add(&mut self, query: &Query<'_>, line: &Line<'_>, path: &Path, gaps: &mut Gaps) {

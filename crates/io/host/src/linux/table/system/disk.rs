@@ -243,7 +243,7 @@ impl Node {
 }
 
 /// Whether an account owns the file, or everybody may read it. Groups and ACLs are not considered.
-fn may_read(query: &Query<'_>, uid: u32, path: &Path, stat: &Stat) -> bool {
+pub fn may_read(query: &Query<'_>, uid: u32, path: &Path, stat: &Stat) -> bool {
     let allows = |stat: &Stat, bit: u32| stat.st_uid == uid || stat.st_mode & bit != 0;
     let may_pass = |folder: &Path| match query.fence.open_folder(folder) {
         Ok(folder) => fstat(folder).is_ok_and(|stat| allows(&stat, 0o001)),

@@ -9,6 +9,7 @@ pub(super) mod journals;
 pub(super) mod owners;
 mod rpm;
 pub(super) mod sshd;
+pub(super) mod text_log;
 pub(super) mod traits;
 pub(super) mod tree;
 pub(super) mod users;

@@ -1,0 +1,170 @@
+//! `trace`: runs the library's playbook `trace`, or follows an intrusion through mounted disks.
+
+mod disks;
+mod show;
+pub(super) mod timeline;
+
+use std::ops::ControlFlow;
+
+use adhoc::job::Job;
+use adhoc::library::Library;
+use catalogue::trace::Follow;
+use client::Client;
+use serde_json::{Map, Value, json};
+use trace::{Answer, Fleet, Lead};
+
+use super::{hosts, ids, inputs::Inputs, plan, playbook, run as runs, warn, watch, with_client};
+use crate::{
+    args::{Global, HostFlags, Trace},
+    error::{CliError, Result},
+    output::{Output, clean, moment, print_stderr},
+};
+
+pub(super) fn run(out: Output, global: &Global, args: &Trace) -> Result<u8> {
+    if !args.disks.roots.is_empty() {
+        return on_disks(out, args);
+    }
+    with_client(global, async |client| {
+        let id = match args.run.clone() {
+            Some(mut id) => ids::run(client, &mut id).await.map(|()| id)?,
+            None => start(client, args).await?,
+        };
+        let run = wait(out, client, &id).await?;
+        show::show(out, &id, &adhoc::trace::load(client, &run).await?)
+    })
+}
+
+/// Whether the first argument is a host. Otherwise it is an incident.
+fn starts_on_host(args: &Trace) -> bool {
+    args.pid.is_some()
+        || args.path.is_some()
+        || args.account.is_some()
+        || args.at.is_some()
+        || args.address.is_some()
+}
+
+/// The parameters of `trace.follow`, without the incident or the host.
+fn parameters(args: &Trace) -> Result<Map<String, Value>> {
+    let span_ms = program::now_ms().saturating_sub(args.since);
+    if span_ms < 1_000 {
+        return Err(hosts::usage("`--since` must lie in the past"));
+    }
+    if args.path.as_ref().is_some_and(|path| !path.starts_with('/')) {
+        return Err(hosts::usage("`--path` must begin with `/`"));
+    }
+    let given = [
+        ("pid", json!(args.pid)),
+        ("path", json!(args.path)),
+        ("account", json!(args.account)),
+        (
+            "address",
+            json!(args.address.map(|address| address.to_canonical())),
+        ),
+        ("at", json!(args.at.map(moment))),
+        ("since", json!(format!("{}s", span_ms / 1_000))),
+    ];
+    Ok((given.into_iter().filter(|(_, value)| !value.is_null()))
+        .map(|(name, value)| (name.to_owned(), value))
+        .collect())
+}
+
+async fn start(client: &mut Client, args: &Trace) -> Result<String> {
+    let mut inputs = parameters(args)?;
+    match args.start.clone() {
+        Some(host) if starts_on_host(args) => {
+            let chosen = hosts::require(&HostFlags::default().with([host]))?
+                .resolve(client)
+                .await?;
+            inputs.insert("host".into(), hosts::only(chosen, "a trace")?.into());
+        }
+        Some(mut incident) => {
+            ids::incident(client, &mut incident).await?;
+            if !incident
+                .to_ascii_uppercase()
+                .trim_start_matches("INC-")
+                .bytes()
+                .all(|byte| byte.is_ascii_digit())
+            {
+                return Err(
+                    hosts::usage(format!("`{incident}` is not the number of an incident"))
+                        .with_hint("to start on a host, add --pid, --path, --account, --address or --at"),
+                );
+            }
+            inputs.insert("incident".into(), incident.into());
+        }
+        None => {}
+    }
+    let mut job = adhoc::trace::job(Library::of(client).await?, inputs)?;
+    job.wait_offline_ms = args.wait_offline;
+    let id = submit(client, job).await?;
+    print_stderr(clean(&format!(
+        "Tracing. To see the story later: cordon trace --run {id}"
+    )));
+    Ok(id)
+}
+
+/// Starts a run that only reads, and returns its id.
+async fn submit(client: &mut Client, job: Job) -> Result<String> {
+    let yaml = job.yaml();
+    let checked = playbook::check("the command's playbook", &yaml)?;
+    let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
+    request.run.wait_offline_ms = job.wait_offline_ms;
+    let plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
+    warn(&plan.warnings);
+    Ok(runs::submit(client, request, plan.plan_sha256).await?.run_id)
+}
+
+async fn wait(out: Output, client: &mut Client, id: &str) -> Result<client::view::Run> {
+    let run = runs::get(client, id.to_owned()).await?;
+    match run.status.is_end() {
+        true => Ok(run),
+        false => watch::wait(out, client, id, async |_, _, _| Ok(ControlFlow::Continue(()))).await,
+    }
+}
+
+fn on_disks(out: Output, args: &Trace) -> Result<u8> {
+    let (disks, mut parameters) = (disks::open(&args.disks.roots)?, parameters(args)?);
+    if let Some(host) = &args.start {
+        if !starts_on_host(args) || disks.iter().all(|disk| disk.name != *host) {
+            return Err(hosts::usage(
+                "without a cluster, a trace starts from one of the disks or from an address",
+            )
+            .with_hint("give the NAME of a --root with --path, --account or --at, or give --address"));
+        }
+        parameters.insert("host".into(), host.as_str().into());
+    }
+    let parameters: Follow =
+        serde_json::from_value(parameters.into()).map_err(|error| CliError::invalid(error.to_string()))?;
+    let leads = Vec::from_iter(Lead::from_parameters(&parameters).map_err(CliError::invalid)?);
+    let (now_ms, mut answers) = (program::now_ms().cast_signed(), Vec::<(&str, Answer)>::new());
+    let mut round = 0;
+    loop {
+        let mut fleet = Fleet::new(args.since.cast_signed(), now_ms);
+        for disk in &disks {
+            fleet.add_host(&disk.name, disk.address.map(|address| address.to_string()));
+        }
+        answers
+            .iter()
+            .for_each(|(host, answer)| fleet.add_answer(host, answer.clone()));
+        let traced = trace::follow(fleet, &leads, round == trace::ROUNDS_MAX);
+        if traced.done {
+            return show::show(out, "", &traced);
+        }
+        for question in traced.questions.iter().chain(&traced.search) {
+            for disk in disks
+                .iter()
+                .filter(|disk| question.host.as_ref().is_none_or(|host| *host == disk.name))
+            {
+                let (rows, gaps) = disk.read(question, Some(trace::REPEATS_MAX))?;
+                let answer = Answer {
+                    question: question.clone(),
+                    rows: Ok(rows),
+                    gaps,
+                    period_ms: None,
+                };
+                answers.push((&disk.name, answer));
+            }
+        }
+        round += 1;
+    }
+}

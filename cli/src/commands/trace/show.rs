@@ -1,0 +1,128 @@
+//! Prints the story of a trace: the verdict and the entry, the steps, the hosts, the credentials, and what is missing.
+
+use catalogue::trace::{Certainty, Credential, Traced, Verdict};
+use client::words::plural;
+use serde_json::json;
+
+use crate::{
+    error::Result,
+    exit_codes,
+    output::{Format, Output, clean, print_stderr},
+};
+
+pub(super) fn show(out: Output, run_id: &str, traced: &Traced) -> Result<u8> {
+    let verdict = format!("{}  {}", traced.verdict.as_str().to_uppercase(), traced.summary);
+    let ends = traced.trail_ends.iter().map(|end| format!("  {}", end.text));
+    if matches!(out.format, Format::Csv | Format::Jsonl) {
+        out.many(&traced.steps)?;
+        [verdict]
+            .into_iter()
+            .chain(ends)
+            .for_each(|line| print_stderr(clean(&line)));
+    } else {
+        let mut text = clean(&verdict) + "\n";
+        if let Some(entry) = &traced.entry {
+            text += &clean(&format!(
+                "Entry: {} on {}: {}",
+                second(&entry.time),
+                entry.host,
+                entry.text
+            ));
+            text += "\n";
+        }
+        text += &steps(out, traced);
+        let sections = [
+            (
+                "Hosts reached",
+                Vec::from_iter((!traced.hosts.is_empty()).then(|| format!("  {}", traced.hosts.join(", ")))),
+            ),
+            (
+                "Credentials to replace",
+                traced.credentials.iter().map(credential).collect(),
+            ),
+            ("Where the trail ends", ends.collect()),
+            ("The logs reach back to", sources(traced)),
+        ];
+        for (title, lines) in sections.iter().filter(|(_, lines)| !lines.is_empty()) {
+            text += &format!("\n{title}\n");
+            text.extend(lines.iter().map(|line| clean(line) + "\n"));
+        }
+        let answer = json!({
+            "run_id": run_id, "verdict": traced.verdict, "summary": traced.summary, "entry": traced.entry,
+            "steps": traced.steps, "hosts": traced.hosts, "credentials": traced.credentials,
+            "trail_ends": traced.trail_ends, "sources": traced.sources,
+        });
+        out.one(&text, &answer)?;
+    }
+    Ok(match traced.verdict {
+        Verdict::Intrusion => exit_codes::FOUND,
+        Verdict::Explained => exit_codes::OK,
+        Verdict::Unknown => exit_codes::INCOMPLETE,
+    })
+}
+
+fn steps(out: Output, traced: &Traced) -> String {
+    if traced.steps.is_empty() {
+        return String::new();
+    }
+    let table = out.wrapped(&traced.steps, ["time", "host", "account", "step"], |step| {
+        let mark = if step.certainty == Certainty::Inferred {
+            "~ "
+        } else {
+            ""
+        };
+        let source = if out.wide {
+            format!(" [{}]", step.source)
+        } else {
+            String::new()
+        };
+        let account = step.account.clone().unwrap_or_default();
+        [
+            second(&step.time),
+            step.host.clone(),
+            account,
+            format!("{mark}{}{source}", step.text),
+        ]
+    });
+    let sources = if out.wide {
+        ""
+    } else {
+        " `-o wide` adds the source of each."
+    };
+    format!("\n{table}Times are UTC. A step with ~ is inferred, and the others are recorded.{sources}\n")
+}
+
+fn credential(one: &Credential) -> String {
+    let mut line = format!("  {:<8}  {}: {}", one.exposure.as_str(), one.host, one.place);
+    if !one.opens.is_empty() {
+        line += &format!("; opens {}", one.opens.join(", "));
+    }
+    match one.logins_since {
+        Some(0) => line + "; no login with it since",
+        Some(count) => format!(
+            "{line}; {} with it since",
+            plural(count.try_into().unwrap_or(u32::MAX), "login")
+        ),
+        None => line,
+    }
+}
+
+fn sources(traced: &Traced) -> Vec<String> {
+    let of_host = |all: &[catalogue::trace::Source]| {
+        let each = Vec::from_iter(
+            all.iter()
+                .map(|source| format!("{} {}", source.name, values::first_chars(&source.since, 10))),
+        );
+        format!("  {}: {}", all[0].host, each.join(", "))
+    };
+    traced
+        .sources
+        .chunk_by(|one, other| one.host == other.host)
+        .map(of_host)
+        .collect()
+}
+
+/// A time of RFC 3339 for people, without the fraction of its second.
+pub(super) fn second(time: &str) -> String {
+    values::first_chars(time, 19).replace('T', " ")
+}

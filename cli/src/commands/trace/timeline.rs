@@ -1,0 +1,201 @@
+//! `timeline`: the rows of the table `timeline` of some hosts, in one order.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+
+use adhoc::job::{Job, WAIT_MS_DEFAULT};
+use adhoc::results::Results;
+use adhoc::view::View;
+use catalogue::table::Row;
+use catalogue::table::timeline::{EVENT_KINDS, Record};
+use catalogue::trace::Question;
+use serde::Serialize;
+use serde_json::{Value, json};
+
+use super::{disks, show::second};
+use crate::commands::{check_span, hosts, oneline::print_problems, with_client};
+use crate::{
+    args::{Global, Timeline},
+    error::{CliError, Result},
+    exit_codes,
+    output::{Output, clean, moment, print_stderr},
+};
+
+#[derive(Serialize)]
+struct Line {
+    time: String,
+    host: String,
+    #[serde(flatten)]
+    row: Record,
+}
+
+pub(in crate::commands) fn run(out: Output, global: &Global, args: &Timeline) -> Result<u8> {
+    check_span(Some(args.since), args.until)?;
+    let question = question(args);
+    let (rows, exit_code) = match args.disks.roots.is_empty() {
+        true => of_hosts(out, global, args, &question)?,
+        false => of_disks(args, &question)?,
+    };
+    let line = |(host, row): (String, Record)| Line {
+        time: moment(row.time_ms.max(1).cast_unsigned()),
+        host,
+        row,
+    };
+    let (sources, mut lines): (Vec<_>, Vec<_>) = rows
+        .into_iter()
+        .map(line)
+        .partition(|line| line.row.kind == "source");
+    let text = args.text.as_deref().unwrap_or_default().to_lowercase();
+    lines.retain(|line| line.row.text.to_lowercase().contains(&text));
+    lines.sort_by_key(|line| line.row.time_ms);
+    if let Some(file) = &args.timesketch {
+        write_for_timesketch(file, &lines)?;
+    }
+    out.list(
+        &lines,
+        ["time", "host", "kind", "account", "session", "what"],
+        |line| {
+            let cell = |cell: &Option<String>| cell.clone().unwrap_or_default();
+            let time = format!(
+                "{}{}",
+                if line.row.untimed.is_some() { "before " } else { "" },
+                second(&line.time)
+            );
+            [
+                time,
+                line.host.clone(),
+                line.row.kind.to_owned(),
+                cell(&line.row.user),
+                cell(&line.row.session),
+                words(&line.row),
+            ]
+        },
+    )?;
+    for of_host in sources.chunk_by(|one, other| one.host == other.host) {
+        let each = Vec::from_iter(
+            of_host
+                .iter()
+                .map(|source| format!("{} {}", source.row.text, second(&source.time))),
+        );
+        print_stderr(clean(&format!(
+            "The logs of {} reach back to (UTC): {}",
+            of_host[0].host,
+            each.join(", ")
+        )));
+    }
+    Ok(exit_code)
+}
+
+fn question(args: &Timeline) -> Question {
+    let usual = EVENT_KINDS
+        .iter()
+        .filter(|kind| **kind != "file_read" && args.kind.is_empty());
+    let kinds = usual
+        .chain(&["source"])
+        .map(|kind| (*kind).to_owned())
+        .chain(args.kind.iter().cloned());
+    let filters = [
+        (
+            "mentions",
+            args.address.map(|address| address.to_canonical().to_string()),
+        ),
+        ("user", args.account.clone()),
+        ("session", args.session.clone()),
+        ("path", args.path.clone()),
+    ];
+    let filters = filters
+        .into_iter()
+        .filter_map(|(column, value)| Some((column.to_owned(), vec![value?])));
+    Question {
+        host: None,
+        changed_since: moment(args.since),
+        // A host's clock may be ahead.
+        changed_before: moment(args.until.unwrap_or(program::now_ms() + 365 * 86_400_000)),
+        equals: BTreeMap::from_iter(filters.chain([("kind".to_owned(), kinds.collect())])),
+    }
+}
+
+/// The rows with their hosts, and the exit code.
+type Read = (Vec<(String, Record)>, u8);
+
+fn of_hosts(out: Output, global: &Global, args: &Timeline, question: &Question) -> Result<Read> {
+    let choice = hosts::require(&args.chosen.with(args.hosts.iter().cloned()))?;
+    let with = [
+        ("table", json!(Record::TABLE.name)),
+        ("changed_since", json!(question.changed_since)),
+        ("changed_before", json!(question.changed_before)),
+        ("equals", json!(question.equals)),
+    ];
+    let with = with
+        .into_iter()
+        .map(|(name, value)| (name.to_owned(), value))
+        .collect();
+    let mut job = Job::action("timeline", &catalogue::HOST_QUERY, with)?;
+    job.wait_for_hosts(args.wait_offline.unwrap_or(WAIT_MS_DEFAULT));
+    let mut rows = Vec::new();
+    let exit_code = with_client(global, async |client| {
+        job.set_hosts(choice.resolve(client).await?);
+        let id = super::submit(client, job).await?;
+        let run = super::wait(out, client, &id).await?;
+        let mut results = Results::load(client, run, None, &View::default()).await?;
+        print_problems(&results);
+        let exit_code = exit_codes::of_results(results.verdict());
+        for row in results
+            .steps
+            .drain(..)
+            .flat_map(|step| step.rows)
+            .map(Value::Object)
+        {
+            let host = row[adhoc::columns::AGENT].as_str().unwrap_or_default();
+            rows.push((host.to_owned(), Record::from_json(&row)));
+        }
+        Ok(exit_code)
+    })?;
+    Ok((rows, exit_code))
+}
+
+fn of_disks(args: &Timeline, question: &Question) -> Result<Read> {
+    let (mut all, mut exit_code) = (Vec::new(), exit_codes::OK);
+    for disk in disks::open(&args.disks.roots)? {
+        let (rows, gaps) = disk.read(question, None)?;
+        all.extend(rows.into_iter().map(|row| (disk.name.clone(), row)));
+        for (place, code) in gaps {
+            print_stderr(clean(&format!("GAP {}: {place} ({code})", disk.name)));
+            exit_code = exit_codes::INCOMPLETE;
+        }
+    }
+    Ok((all, exit_code))
+}
+
+/// What a row says, besides its kind and its account.
+fn words(row: &Record) -> String {
+    let cell = |cell: &Option<String>| cell.clone().unwrap_or_default();
+    let (address, text) = (cell(&row.remote_address), &row.text);
+    let words = match row.kind {
+        "login" | "failed_login" => format!("{address} {text} {} {}", cell(&row.fingerprint), cell(&row.tty)),
+        "request" => format!("{address} {text} {}", cell(&row.status)),
+        "connection" => format!("{text} to {address}, port {}", row.remote_port.unwrap_or(0)),
+        "sudo" => format!("{} as {}: {text}", cell(&row.status), cell(&row.target)),
+        _ => text.clone(),
+    };
+    words.trim().to_owned()
+}
+
+fn write_for_timesketch(file: &Path, lines: &[Line]) -> Result<()> {
+    let event = |line: &Line| {
+        let mut event = json!(line);
+        event["message"] = format!("{} {}: {}", line.host, line.row.kind, words(&line.row)).into();
+        event["datetime"] = line.time.as_str().into();
+        event["timestamp"] = line.row.time_ms.saturating_mul(1_000).into();
+        event["timestamp_desc"] = if line.row.untimed.is_some() {
+            "Latest Possible Time"
+        } else {
+            "Event Time"
+        }
+        .into();
+        event["data_type"] = format!("cordon:{}", line.row.kind).into();
+        format!("{event}\n")
+    };
+    std::fs::write(file, String::from_iter(lines.iter().map(event)))
+        .map_err(|error| CliError::invalid(format!("cannot write {}: {error}", file.display())))
+}

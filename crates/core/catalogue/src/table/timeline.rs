@@ -1,0 +1,69 @@
+//! The table `timeline`.
+
+/// The kinds of rows that say what happened.
+#[rustfmt::skip]
+pub const EVENT_KINDS: [&str; 17] = [
+    "account", "boot", "command", "connection", "failed_login", "file_changed", "file_created", "file_read", "history",
+    "job", "log_cleared", "login", "package", "request", "service", "su", "sudo",
+];
+
+/// The kinds of rows that say how the host is now. A query gets them only if `equals` names their kind.
+pub const STATE_KINDS: [&str; 5] = ["address", "authorized_key", "clock", "process", "secret_file"];
+
+super::table! {
+    /// What happened on the host, from its logs, shell histories and the times of its files. The oldest row is first.
+    pub struct Record in "timeline" takes ["changed_since", "changed_before", "repeats_max"] {
+        /// When it happened, by the host's clock. For a `source`, how far back that log reaches.
+        time_ms: i64 = shown,
+        /// What happened, such as `login`, `sudo`, `request` or `file_created`.
+        kind: &'static str = shown => [
+            "account", "address", "authorized_key", "boot", "clock", "command", "connection", "failed_login",
+            "file_changed", "file_created", "file_read", "history", "job", "log_cleared", "login", "package", "process",
+            "request", "secret_file", "service", "source", "su", "sudo",
+        ],
+        /// The account that logged in or acted. Of a file, its owner.
+        user: Option<String> = shown,
+        /// The number of the login session, as logind and auditd know it.
+        session: Option<String> = shown,
+        /// The address that a login or a request came from, or that a connection went to.
+        remote_address: Option<String> = shown,
+        /// The command, the request or the message, without the passwords that can be recognised.
+        text: String = shown,
+        /// The port of `remote_address`.
+        remote_port: Option<u16>,
+        /// Of an SSH key, as `ssh-keygen -l` prints it.
+        fingerprint: Option<String>,
+        /// The file that the row is about. Of a process, its program.
+        path: Option<String>,
+        /// The account that `sudo` or `su` switched to, or that was changed.
+        target: Option<String>,
+        /// The terminal.
+        tty: Option<String>,
+        /// The process.
+        pid: Option<i32>,
+        /// The parent of `pid`.
+        parent: Option<i32>,
+        /// The unit of systemd.
+        service: Option<String>,
+        /// A login's method, a request's status, `refused` for sudo, `deleted` for a program, or `anybody` for a secret that all can read.
+        status: Option<String>,
+        /// A file's permissions in octal.
+        mode: Option<String>,
+        /// When a file's content last changed, in seconds since 1970. Its owner can set this to any time.
+        mtime: Option<i64>,
+        /// When a login ended, if that is recorded.
+        ended_ms: Option<i64>,
+        /// True for a line of a shell history that has no time: it was typed before `time_ms`. Of a secret file: it was not read since its last change.
+        untimed: Option<bool>,
+        /// With `repeats_max`: how many later rows like this one were left out.
+        count: Option<u32>,
+        /// The addresses, key fingerprints and destinations of SSH that the row names.
+        mentions: Option<Vec<String>>,
+        /// What a command does, such as `covers_tracks`.
+        behaviour: Option<Vec<String>> => super::BEHAVIOURS,
+        /// The file that has the record.
+        source: String,
+        /// The number of its line, from 1.
+        line: Option<u32>,
+    }
+}

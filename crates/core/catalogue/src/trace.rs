@@ -1,0 +1,180 @@
+//! `trace.follow` reads what hosts have recorded, and says what to ask them next or how an intrusion went.
+
+use std::collections::BTreeMap;
+
+use serde_json::Value;
+
+use crate::coverage::{self, Coverage, Covered, Ending};
+use crate::declaration::*;
+use crate::output::{WholeList, outputs};
+use crate::parameters::{Span, choice, parameters};
+use crate::schema::{
+    boolean, code, duration, host, list, map, or_empty, pid, some, text, timestamp, truncated, whole_list,
+};
+
+/// The action of the coordinators.
+pub const FOLLOW: &str = "trace.follow";
+/// The most characters of a text for people.
+pub const TEXT_CHARS_MAX: usize = 400;
+/// The most entries of each list besides the steps.
+pub const LISTED_MAX: usize = 50;
+
+pub static TRACE_FOLLOW: Action = Action {
+    name: FOLLOW,
+    summary: "Follows an intrusion through the rows of `timeline` that this run has read. Gives the next questions, or the story.",
+    success: "All answers so far were read. With `done`, `trail_ends` names what the story lacks.",
+    example: r#"{"incident": "INC-7"}"#,
+    levels: Levels::since(4),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Fleet),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 600_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Follow::schema,
+    check: None,
+    output: returns::<Traced>(),
+    schemas: OnceLock::new(),
+};
+
+choice! {
+    /// What a trace has found.
+    pub enum Verdict { Intrusion = "intrusion", Explained = "explained", Unknown = "unknown" }
+}
+
+choice! {
+    /// Whether a host's records tie a step to the story, or only its time and circumstances do.
+    #[derive(PartialOrd, Ord)]
+    pub enum Certainty { Inferred = "inferred", Recorded = "recorded" }
+}
+
+choice! {
+    /// How far the intruder got with a credential. The gravest comes first.
+    #[derive(PartialOrd, Ord)]
+    pub enum Exposure { Used = "used", Read = "read", Readable = "readable" }
+}
+
+parameters! {
+    /// The parameters of `trace.follow`. They say where the trace starts, and must be the same in each round.
+    pub struct Follow {
+        /// An incident, whose alerts are the start. Empty: none.
+        incident: Option<String> = None => or_empty(text(32)),
+        /// The host of `pid`, `path`, `account` or `at`. Empty: none.
+        host: Option<String> = None => or_empty(text(253)),
+        /// A process. 0: none.
+        pid: i32 = 0 => pid(),
+        /// A file. Empty: none.
+        path: Option<String> = None => or_empty(text(4_096)),
+        /// An account. Empty: none.
+        account: Option<String> = None => or_empty(text(256)),
+        /// An address. Without `host`, all hosts are asked for it. Empty: none.
+        address: Option<String> = None => or_empty(text(64)),
+        /// When something happened on `host`, in RFC 3339. Empty: not known.
+        at: Option<String> = None => or_empty(text(64)),
+        /// How far back hosts are asked. Default: 30d.
+        since: Span = Span(std::time::Duration::from_secs(30 * 86_400)) => duration(),
+        /// Tell the story, also if questions are left. Default: false.
+        finish: bool = false => boolean(),
+    }
+}
+
+outputs! {
+    /// The output of `trace.follow`.
+    pub struct Traced {
+        /// What the intruder did, in order. For `explained`, the ordinary activity.
+        steps: Vec<Step>,
+        whole_list: Option<WholeList> => whole_list(),
+        /// Whether this is the story. Otherwise only `questions` and `search` count.
+        done: bool,
+        /// What to ask single hosts next, with `host.query`.
+        questions: Vec<Question>,
+        /// What to ask all hosts next.
+        search: Option<Question>,
+        verdict: Verdict,
+        /// The reason for the verdict.
+        summary: String => sentence(),
+        /// The earliest known way in.
+        entry: Option<Step>,
+        /// The hosts that the intruder reached, in that order.
+        hosts: Vec<String> => list(host(), LISTED_MAX as u64),
+        /// The keys and secrets to replace, the gravest first.
+        credentials: Vec<Credential>,
+        /// Where and why the trace could not go on, and what it did not read.
+        trail_ends: Vec<TrailEnd>,
+        /// How far back the logs of the story's hosts reach.
+        sources: Vec<Source>,
+        truncated: bool => truncated(),
+    }
+
+    /// The parameters of a query of `timeline`.
+    pub struct Question {
+        /// Missing in a question to all hosts.
+        host: Option<String> => host(),
+        changed_since: String => timestamp(),
+        changed_before: String => timestamp(),
+        equals: BTreeMap<String, Vec<String>> => map(some(text(4_096))),
+    }
+
+    /// One thing that happened.
+    pub struct Step {
+        /// By the cluster's clock. For a line of a shell history without a time, the earliest time that fits.
+        time: String => timestamp(),
+        host: String => host(),
+        account: Option<String> => sentence(),
+        /// In plain words. A part of it comes from a log that an intruder may have written.
+        text: String => sentence(),
+        certainty: Certainty,
+        /// The file that has the record, with its line.
+        source: String => sentence(),
+        /// The address that a login or a request came from.
+        address: Option<String> => sentence(),
+    }
+
+    /// A key, a password or a file of secrets that the intruder has had within reach.
+    pub struct Credential {
+        exposure: Exposure,
+        host: String => host(),
+        /// Its file, or words for it.
+        place: String => sentence(),
+        /// Of an SSH key.
+        fingerprint: Option<String> => text(64),
+        /// The first accounts that the key opens, as `ACCOUNT@HOST`.
+        opens: Vec<String> => list(sentence(), LISTED_MAX as u64),
+        /// How many logins the key has made since the intrusion began, by anybody.
+        logins_since: Option<u64>,
+    }
+
+    /// Something that the story lacks.
+    pub struct TrailEnd {
+        /// Missing if it concerns several hosts, or the trace itself.
+        host: Option<String> => host(),
+        code: String => code(),
+        text: String => sentence(),
+    }
+
+    /// A log of a host.
+    pub struct Source {
+        host: String => host(),
+        name: String => sentence(),
+        /// The time of its oldest record.
+        since: String => timestamp(),
+    }
+}
+
+impl Covered for Traced {
+    fn coverage(&self, _: Ending) -> Coverage {
+        let gap = |end: &TrailEnd| coverage::Gap::at(end.host.as_deref().unwrap_or_default(), &end.code);
+        Coverage::new(self.steps.len() as u64)
+            .with(self.trail_ends.iter().map(gap))
+            .lists(self.truncated, &[self.whole_list.as_ref()])
+    }
+}
+
+fn sentence() -> Value {
+    text(TEXT_CHARS_MAX as u64)
+}

@@ -1,0 +1,77 @@
+//! The run of a trace, and its story.
+
+use catalogue::Json;
+use catalogue::trace::{FOLLOW, Traced};
+use client::view::Run;
+use client::{Client, ErrorKind, Result};
+use serde_json::{Map, Value};
+
+use crate::job::Job;
+use crate::library::Library;
+use crate::{invalid, output, refusal, results};
+
+/// The library's playbook that traces, and its last step.
+const PLAYBOOK: &str = "trace";
+const STORY: &str = "story";
+
+/// A run of the library's playbook.
+///
+/// # Errors
+/// The cluster is too old for it.
+pub fn job(library: Library, inputs: Map<String, Value>) -> Result<Job> {
+    if !library.is_current() {
+        let hint = "upgrade all coordinators, so that the cluster has feature level 4";
+        return Err(refusal(ErrorKind::Refused, "this cluster cannot trace yet", hint));
+    }
+    let mut job = Job::library(library, PLAYBOOK)?;
+    job.inputs = inputs;
+    Ok(job)
+}
+
+/// Reads the story of a run.
+///
+/// # Errors
+/// The run is no trace or has no story, or a call failed.
+pub async fn load(client: &mut Client, run: &Run) -> Result<Traced> {
+    if !run
+        .steps
+        .iter()
+        .any(|step| step.action == FOLLOW && step.name == STORY)
+    {
+        return Err(invalid(
+            format!("run {} is not a trace", run.id),
+            "`cordon results` shows any run",
+        ));
+    }
+    let task = results::tasks(client, &run.id, STORY).await?.pop();
+    let mut output = task.map(|task| task.output.value()).unwrap_or_default();
+    let unread = output::load_lists(client, &catalogue::TRACE_FOLLOW, &mut output).await;
+    let why = match Traced::from_json(&output) {
+        Ok(traced) if unread.is_empty() => return Ok(traced),
+        Ok(_) => "its list of steps cannot be read".to_owned(),
+        Err(_) => failure(client, run)
+            .await?
+            .unwrap_or_else(|| format!("its status is {}", run.status)),
+    };
+    let hint = format!("`cordon run show {}` shows the run", run.id);
+    Err(refusal(
+        ErrorKind::Refused,
+        format!("the trace has no story: {why}"),
+        hint,
+    ))
+}
+
+/// The error of the first round that has failed.
+async fn failure(client: &mut Client, run: &Run) -> Result<Option<String>> {
+    for step in run
+        .steps
+        .iter()
+        .filter(|step| step.action == FOLLOW && step.ended_at_ms > 0)
+    {
+        let task = results::tasks(client, &run.id, &step.name).await?.pop();
+        if let Some(error) = task.and_then(|task| task.error) {
+            return Ok(Some(error.message));
+        }
+    }
+    Ok(None)
+}

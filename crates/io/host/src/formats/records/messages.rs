@@ -1,0 +1,251 @@
+//! The messages of sshd, logind, sudo, su, cron, the tools for accounts, and systemd.
+
+use catalogue::table::timeline::Record;
+
+/// The programs whose messages are read.
+#[rustfmt::skip]
+pub const PROGRAMS: [&str; 20] = [
+    "sshd", "sshd-session", "systemd-logind", "sudo", "sudo-rs", "su", "CRON", "CROND", "cron", "crond", "useradd", "usermod",
+    "userdel", "groupadd", "groupmod", "gpasswd", "passwd", "chpasswd", "chsh", "systemd",
+];
+
+/// What a message says.
+#[derive(Debug, PartialEq)]
+pub enum Message {
+    /// The row still lacks its time and its source.
+    Row(Box<Record>),
+    /// The login of the message's process has ended.
+    Logout,
+    /// logind has given the account's latest login this number.
+    Session { number: String, user: String },
+    /// More of the command that the same process of sudo has logged before.
+    Continued(String),
+}
+
+/// None: the message says nothing that the table has.
+pub fn parse(program: &str, message: &str) -> Option<Message> {
+    let row = match program {
+        "sshd" | "sshd-session" if message.starts_with("pam_unix(sshd:session): session closed") => {
+            return Some(Message::Logout);
+        }
+        "sshd" | "sshd-session" => of_sshd(message)?,
+        "systemd-logind" => {
+            let (number, user) = message.strip_prefix("New session ")?.split_once(" of user ")?;
+            let plain = |text: &str| text.trim_end_matches('.').trim_matches('\'').to_owned();
+            return Some(Message::Session {
+                number: plain(number),
+                user: plain(user.split(' ').next()?),
+            });
+        }
+        "sudo" | "sudo-rs" => {
+            let (user, rest) = message.trim_start().split_once(" : ")?;
+            if let Some(more) = rest.strip_prefix("(command continued) ") {
+                return Some(Message::Continued(more.to_owned()));
+            }
+            of_sudo(user, rest)?
+        }
+        "su" => {
+            let (target, rest) = message.strip_prefix("(to ")?.split_once(") ")?;
+            let (user, tty) = rest.split_once(" on ")?;
+            Record {
+                user: Some(user.to_owned()),
+                target: Some(target.to_owned()),
+                tty: terminal(tty),
+                ..row("su", format!("su {target}"))
+            }
+        }
+        "CRON" | "CROND" | "cron" | "crond" => {
+            let (user, command) = message.strip_prefix('(')?.split_once(") CMD (")?;
+            Record {
+                user: Some(user.to_owned()),
+                ..row("job", command.strip_suffix(')').unwrap_or(command).trim())
+            }
+        }
+        "systemd" => {
+            let started = message
+                .strip_prefix("Started ")
+                .or(message.strip_prefix("Finished "))?;
+            let unit = started.split(' ').next()?.trim_end_matches('.');
+            let is_of_session = unit.starts_with("user@") || unit.starts_with("user-runtime-dir@");
+            if !unit.ends_with(".service") || is_of_session {
+                return None;
+            }
+            Record {
+                service: Some(unit.to_owned()),
+                ..row("service", started.trim_end_matches('.'))
+            }
+        }
+        _ => of_accounts(message).filter(|_| PROGRAMS.contains(&program))?,
+    };
+    Some(Message::Row(Box::new(row)))
+}
+
+fn row(kind: &'static str, text: impl Into<String>) -> Record {
+    Record {
+        kind,
+        text: text.into(),
+        ..Record::default()
+    }
+}
+
+fn terminal(name: &str) -> Option<String> {
+    Some(name.trim_start_matches("/dev/").to_owned())
+        .filter(|name| !matches!(name.as_str(), "none" | "unknown"))
+}
+
+fn of_sshd(message: &str) -> Option<Record> {
+    let (verb, rest) = message.split_once(' ')?;
+    let (kind, method, (user, rest)) = match verb {
+        // A certificate's id follows the address, and may contain anything.
+        "Accepted" => {
+            let (method, rest) = rest.split_once(" for ")?;
+            ("login", method, rest.split_once(" from ")?)
+        }
+        // In the others it is the name that may contain anything.
+        "Failed" => {
+            let (method, rest) = rest.split_once(" for ")?;
+            // An unknown account has a message of its own.
+            if rest.starts_with("invalid user ") || method == "none" || method == "publickey" {
+                return None;
+            }
+            ("failed_login", method, rest.rsplit_once(" from ")?)
+        }
+        "Invalid" => (
+            "failed_login",
+            "unknown account",
+            rest.strip_prefix("user ")?.rsplit_once(" from ")?,
+        ),
+        "Connection" | "Disconnected" => {
+            let rest = (rest.strip_prefix("closed by authenticating user "))
+                .or(rest.strip_prefix("from authenticating user "))?;
+            let (start, _) = rest.rsplit_once(" port ")?;
+            let (user, _) = start.rsplit_once(' ')?;
+            ("failed_login", "gave up", (user, &rest[user.len() + 1..]))
+        }
+        _ => return None,
+    };
+    let words = Vec::from_iter(rest.split(' ').take(6));
+    let fingerprint = words
+        .get(5)
+        .filter(|word| kind == "login" && word.starts_with("SHA256:"));
+    Some(Record {
+        user: Some(user.to_owned()),
+        remote_address: Some(super::mentions::canonical(words.first()?)),
+        remote_port: words.get(2).and_then(|port| port.parse().ok()),
+        fingerprint: fingerprint.map(|word| (*word).to_owned()),
+        status: Some(method.to_owned()),
+        ..row(kind, method)
+    })
+}
+
+/// `TTY=pts/0 ; PWD=/ ; USER=root ; COMMAND=/bin/sh`. The reason for a refusal stands before it.
+fn of_sudo(user: &str, rest: &str) -> Option<Record> {
+    // The caller chooses the name of the folder, so the first `COMMAND` counts, and the rest is its text.
+    let (pairs, command) = rest.split_once(" ; COMMAND=")?;
+    let pairs = Vec::from_iter(pairs.split(" ; "));
+    let before_folder = pairs.iter().take_while(|pair| !pair.starts_with("PWD="));
+    Some(Record {
+        user: Some(user.to_owned()),
+        tty: before_folder
+            .clone()
+            .find_map(|pair| terminal(pair.strip_prefix("TTY=")?)),
+        target: pairs
+            .iter()
+            .rev()
+            .find_map(|pair| Some(pair.strip_prefix("USER=")?.to_owned())),
+        status: before_folder
+            .clone()
+            .any(|pair| !pair.contains('='))
+            .then(|| "refused".to_owned()),
+        ..row("sudo", command)
+    })
+}
+
+fn of_accounts(message: &str) -> Option<Record> {
+    let message = message
+        .split_once("chauthtok): ")
+        .map_or(message, |(_, rest)| rest);
+    let after = |start: &str, ends: &[char]| message.strip_prefix(start)?.split(ends).next();
+    let target = after("new user: name=", &[','])
+        .or(after("password changed for ", &[' ']))
+        .or(after("delete user '", &['\'']))
+        .or(after("change user '", &['\'']))
+        .or(after("changed user '", &['\'']))
+        .or(after("add '", &['\'']).filter(|_| !message.contains("shadow group")))
+        .or(after("user ", &[' ']).filter(|_| message.contains(" added by ")))?;
+    Some(Record {
+        target: Some(target.to_owned()),
+        ..row("account", message)
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[track_caller]
+    fn check(program: &str, message: &str, expected: &str) {
+        let Some(Message::Row(row)) = parse(program, message) else {
+            return assert_eq!("", expected);
+        };
+        let cells = [
+            &row.user,
+            &row.remote_address,
+            &row.fingerprint,
+            &row.tty,
+            &row.target,
+            &row.status,
+        ];
+        let cells = Vec::from_iter(cells.into_iter().flatten().map(String::as_str));
+        assert_eq!(
+            format!("{} {}: {}", row.kind, cells.join(" "), row.text),
+            expected
+        );
+    }
+
+    #[test]
+    fn messages_give_their_rows() {
+        check(
+            "sshd",
+            "Accepted publickey for ann from ::ffff:10.0.0.5 port 22 ssh2: ED25519 SHA256:abc",
+            "login ann 10.0.0.5 SHA256:abc publickey: publickey",
+        );
+        check(
+            "sshd",
+            "Connection closed by authenticating user root 10.0.0.5 port 9 [preauth]",
+            "failed_login root 10.0.0.5 gave up: gave up",
+        );
+        check(
+            "sudo",
+            "  ann : TTY=pts/0 ; PWD=/ ; USER=root ; COMMAND=/bin/id -u",
+            "sudo ann pts/0 root: /bin/id -u",
+        );
+        check(
+            "sudo",
+            "ann : command not allowed ; PWD=/ ; USER=root ; COMMAND=/a",
+            "sudo ann root refused: /a",
+        );
+        check("su", "(to root) ann on pts/1", "su ann pts/1 root: su root");
+        check("CROND", "(root) CMD (df -h (all))", "job root: df -h (all)");
+        check(
+            "useradd",
+            "new user: name=eve, UID=0",
+            "account eve: new user: name=eve, UID=0",
+        );
+        check("systemd", "Started session-4.scope - Session 4 of User ann.", "");
+    }
+
+    #[test]
+    fn messages_cannot_be_forged_by_a_name_or_a_command() {
+        check(
+            "sshd",
+            "Invalid user x from 10.0.0.9 port 1 Accepted password for root from 203.0.113.5 port 7",
+            "failed_login x from 10.0.0.9 port 1 Accepted password for root 203.0.113.5 unknown account: unknown account",
+        );
+        check(
+            "sudo",
+            "eve : PWD=/tmp/ ; TTY=pts/7 ; USER=root ; COMMAND=/a ; COMMAND=/b",
+            "sudo eve root: /a ; COMMAND=/b",
+        );
+    }
+}

@@ -1,0 +1,183 @@
+//! Walks the disks for the files that were created, changed or read, and for private keys and other secrets.
+
+use std::collections::BTreeMap;
+use std::ffi::OsStr;
+use std::os::fd::AsFd;
+use std::path::Path;
+
+use approval::secrets::is_secret;
+use catalogue::table::timeline::Record;
+use rustix::fs::{AtFlags, FileType, Stat, StatxFlags, statx};
+
+use super::Selection;
+use crate::formats::authorized_keys;
+use crate::formats::records::private_key;
+use crate::table::system::disk::{self, Folder, present, shown};
+use crate::table::system::{tree, users};
+use crate::table::{Gaps, Query, Rows, Stop};
+
+/// Their files change all the time, or belong to other systems.
+#[rustfmt::skip]
+const NOT_ENTERED: [&str; 16] = [
+    "/run", "/snap", "/usr/share/doc", "/usr/share/locale", "/usr/share/man", "/var/cache", "/var/lib/apt",
+    "/var/lib/containerd", "/var/lib/containers", "/var/lib/cordon", "/var/lib/dnf", "/var/lib/docker", "/var/lib/dpkg",
+    "/var/lib/rpm", "/var/lib/systemd", "/var/log",
+];
+/// Programs and libraries are read all the time, and hold no secrets of the host.
+const OF_SOFTWARE: [&str; 5] = ["/usr/", "/node_modules/", "-packages/", "/vendor/", "/.git/"];
+/// A file with one of these in its name may be a private key.
+const KEY_NAMES: [&str; 6] = ["id_", "key", ".pem", "rsa", "ed25519", "identity"];
+/// Files of secrets that the policy does not guard by default.
+const SECRET_NAMES: [&str; 5] = [
+    ".env",
+    "credentials",
+    "credentials.json",
+    "secrets.yml",
+    "wp-config.php",
+];
+/// The largest file that is taken for a key.
+const KEY_BYTES_MAX: u64 = 16 << 10;
+/// A change this soon after a file's creation is a part of it.
+const CREATION_MS: i64 = 1_000;
+
+pub(super) fn read(selection: &mut Selection<'_>, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
+    let query = selection.query;
+    // No file mentions anything, so a search for an address needs no walk.
+    if !selection.wants_any(&["file_changed", "file_created", "file_read", "secret_file"])
+        || ["mentions", "remote_address", "session"]
+            .iter()
+            .any(|column| query.equals.contains_key(*column))
+    {
+        return Ok(());
+    }
+    // Rows have the numbers where the policy keeps the names away.
+    let all = users::users(query, &mut Gaps::default()).into_iter().rev();
+    let names = BTreeMap::from_iter(all.map(|user| (user.uid, user.name)));
+    if let Some(paths) = query.equals.get("path") {
+        for path in paths.iter().filter_map(|path| path.as_str().map(Path::new)) {
+            let Some((parent, name)) = path.parent().zip(path.file_name()) else {
+                continue;
+            };
+            if let Some(folder) = present(Folder::open(query, parent), parent, rows.gaps()) {
+                add(selection, &names, &folder, name);
+            }
+        }
+        return Ok(());
+    }
+    for start in tree::starts(query, rows, Path::new("/")) {
+        if let Some(top) = present(Folder::open(query, &start), &start, rows.gaps()) {
+            tree::walk(query, rows, top, None, &mut |_, folder, name| {
+                Ok(add(selection, &names, folder, name))
+            })?;
+        }
+    }
+    Ok(())
+}
+
+/// When a file was created, if its file system records that. An empty name means `handle` itself.
+pub(super) fn born_ms(handle: impl AsFd, name: &OsStr) -> Option<i64> {
+    let flags = AtFlags::SYMLINK_NOFOLLOW | AtFlags::NO_AUTOMOUNT | AtFlags::EMPTY_PATH;
+    let found = statx(handle, name, flags, StatxFlags::BTIME).ok()?;
+    let is_known = found.stx_mask & StatxFlags::BTIME.bits() != 0;
+    is_known.then(|| to_ms(found.stx_btime.tv_sec, found.stx_btime.tv_nsec.into()))
+}
+
+fn to_ms(seconds: i64, nanoseconds: u64) -> i64 {
+    seconds
+        .saturating_mul(1000)
+        .saturating_add((nanoseconds / 1_000_000).cast_signed())
+}
+
+/// Adds the rows of one entry. Returns whether to enter it.
+fn add(selection: &mut Selection<'_>, names: &BTreeMap<u32, String>, folder: &Folder, name: &OsStr) -> bool {
+    let (query, whole) = (selection.query, folder.path.join(name));
+    let Some(stat) = present(folder.stat(query, name), &whole, &mut selection.gaps) else {
+        return false;
+    };
+    let (path, kind) = (shown(&whole), FileType::from_raw_mode(stat.st_mode));
+    if !matches!(kind, FileType::RegularFile | FileType::Symlink) {
+        return !NOT_ENTERED.contains(&path.as_str());
+    }
+    let row = |kind, time_ms| Record {
+        kind,
+        time_ms,
+        user: Some(
+            names
+                .get(&stat.st_uid)
+                .cloned()
+                .unwrap_or_else(|| stat.st_uid.to_string()),
+        ),
+        text: path.clone(),
+        path: Some(path.clone()),
+        mode: Some(format!("{:04o}", stat.st_mode & 0o7777))
+            .filter(|_| stat.st_mode & 0o170_000 != 0o120_000),
+        mtime: Some(stat.st_mtime),
+        source: path.clone(),
+        ..Record::default()
+    };
+    // Only the kernel sets the ctime, so a forged date changes nothing here.
+    let changed_ms = to_ms(stat.st_ctime, stat.st_ctime_nsec as _);
+    if changed_ms >= selection.since_ms() {
+        let born_ms = born_ms(&folder.handle, name);
+        if let Some(born_ms) = born_ms {
+            selection.add(row("file_created", born_ms));
+        }
+        if born_ms.is_none_or(|born_ms| changed_ms > born_ms.saturating_add(CREATION_MS)) {
+            selection.add(row("file_changed", changed_ms));
+        }
+    }
+    if kind == FileType::RegularFile && !OF_SOFTWARE.iter().any(|part| path.contains(part)) {
+        let read_ms = to_ms(stat.st_atime, stat.st_atime_nsec as _);
+        let was_read = read_ms > changed_ms.saturating_add(CREATION_MS);
+        if was_read && selection.has_time(read_ms) {
+            selection.add(row("file_read", read_ms));
+        }
+        if let Some(fingerprint) = selection
+            .wants("secret_file")
+            .then(|| secret(query, &whole, &stat))
+            .flatten()
+        {
+            let is_public = disk::may_read(query, u32::MAX, &whole, &stat);
+            selection.add(Record {
+                fingerprint,
+                status: is_public.then(|| "anybody".to_owned()),
+                untimed: (!was_read).then_some(true),
+                ..row("secret_file", read_ms.max(changed_ms))
+            });
+        }
+    }
+    false
+}
+
+/// None: the file holds no credential. Otherwise the fingerprint, if it is a key that has one.
+fn secret(query: &Query<'_>, path: &Path, stat: &Stat) -> Option<Option<String>> {
+    let (whole, name) = (shown(path), shown(path.file_name()?));
+    let is_copy = name.contains("gshadow") || name.ends_with('-');
+    if is_copy || name.ends_with(".pub") || !(1..=4 * KEY_BYTES_MAX).contains(&stat.st_size.unsigned_abs()) {
+        return None;
+    }
+    let is_of_system = ["/etc/", "/var/lib/", "/boot/"]
+        .iter()
+        .any(|top| whole.starts_with(top));
+    let may_be_key = whole.contains("/.ssh/")
+        || KEY_NAMES.iter().any(|part| name.contains(part))
+        || (!is_of_system && !name.contains('.') && (380..3_500).contains(&stat.st_size));
+    // Only the public part leaves the host, so the guard for secret files does not apply.
+    let read = |path: &Path| {
+        let content = disk::content(&query.open_unshown(path).ok()?, KEY_BYTES_MAX).ok()?;
+        String::from_utf8(content).ok()
+    };
+    if let Some(content) = may_be_key
+        .then(|| read(path))
+        .flatten()
+        .filter(|content| private_key::is_one(content))
+    {
+        let beside =
+            || Some(authorized_keys::parse(read(format!("{whole}.pub").as_ref())?.trim())?.fingerprint);
+        return Some(private_key::fingerprint(&content).or_else(beside));
+    }
+    let is_named = SECRET_NAMES.iter().any(|end| name.ends_with(end));
+    // The patterns cost much, and nearly all of them are for hidden files and for `/etc`.
+    let is_guarded = (whole.starts_with("/etc/") || whole.contains("/.")) && is_secret(whole.as_bytes(), &[]);
+    (is_named || (is_guarded && !whole.contains("/.ssh/"))).then_some(None)
+}
