@@ -12,6 +12,7 @@ fakes:
   check: {output: {findings: []}}
   judge: {output: {verdict: clean, findings: []}}
   connections: {output: {table: sockets, rows: [], complete: true}}
+  logs: {output: {table: timeline, rows: [], complete: true}}
   programs: {output: {table: processes, rows: [], complete: true}}
   files: {output: {matches: [], visited: 9}}
   spread: {output: {uid: b}}
@@ -31,6 +32,13 @@ cases:
         - {step: spread, with: {host: b2, severity: high}}
         - {step: spread, with: {host: c3, severity: medium}}
 
+  the address is only in the log of another host:
+    fakes:
+      logs: {host: b2, output: {table: timeline, rows: [{kind: request, remote_address: 203.0.113.5}], complete: true}}
+    expect:
+      run: succeeded
+      asked: [{step: logs, with: {changed_since: 7d}}, {step: spread, with: {host: b2, severity: medium}}]
+
   an incident without agents or indicators asks nobody:
     event:
       class_uid: 2005
@@ -48,7 +56,7 @@ cases:
 
   what did not answer is named:
     config: *providers
-    fakes: {intel: {error: broken}, check: {error: io}, connections: {error: io}, programs: {error: io}, files: {error: io}}
+    fakes: {intel: {error: broken}, check: {error: io}, connections: {error: io}, logs: {error: io}, programs: {error: io}, files: {error: io}}
     expect:
       run: succeeded
       asked:
@@ -56,7 +64,7 @@ cases:
           with:
             note: >-
               Looked up 0 of 2 indicators. Checked 0 of 1 hosts: unknown. Indicators on other hosts: 0, on more than ten: 0.
-              Missing or partial answers: 6.
+              Missing or partial answers: 8.
 
   a check that cannot be judged still leaves a note:
     fakes: {judge: {error: broken}}

@@ -23,10 +23,12 @@ targets:
 let:
   indicators: inputs.addresses + inputs.hashes
   malicious: steps.intel.ok.map(i, i.output.verdict == "malicious", i.output.value)
+  log_days: coalesce(config.enrich_log_days, 7)
   sightings: >-
-    (steps.connections.all.rows + steps.programs.all.rows + steps.files.all.matches)
+    (steps.connections.all.rows + steps.logs.all.rows + steps.programs.all.rows + steps.files.all.matches)
     .groupBy(r, coalesce(r.remote_address, r.sha256)).filter(s, s.key in indicators)
   elsewhere: 'sightings.map(s, {"value": s.key, "bad": s.key in malicious, "hosts": s.items.hosts().take(11)})'
+  missed: steps.connections.missed() + steps.logs.missed() + steps.programs.missed() + steps.files.missed(["nothing_read"])
   checked_total: 'inputs.hosts_total > 0 ? inputs.hosts_total : size(inputs.hosts)'
   unsearched: 'size(coalesce(steps.judge.output.not_searched, [])) > 0 ? ", without the files of containers, snaps and snapshots" : ""'
 defaults:
@@ -57,6 +59,11 @@ steps:
     do: host.query
     with: {table: sockets, equals: {remote_address: "${inputs.addresses}"}}
     timeout: {attempt: 5m}
+  logs:                       # the host where an intruder got in often has no connection to them any more
+    targets: others
+    when: size(inputs.addresses) > 0 && log_days > 0
+    do: host.query
+    with: {table: timeline, changed_since: "${log_days}d", equals: {kind: [login, request], mentions: "${inputs.addresses}"}, repeats_max: 2}
   programs:
     targets: others
     when: size(inputs.hashes) > 0
@@ -68,7 +75,7 @@ steps:
     do: file.find
     with: {roots: "${coalesce(config.enrich_roots, ['/tmp', '/var/tmp', '/dev/shm'])}", sha256: "${inputs.hashes}", max_matches: 50, missing: allow}
   spread:                     # what more than ten hosts have is common, unless it is known to be malicious
-    needs: [intel.done, connections.done, programs.done, files.done]
+    needs: [intel.done, connections.done, logs.done, programs.done, files.done]
     foreach:
       as: item
       in: 'elsewhere.map(e, e.bad || size(e.hosts) <= 10, e.hosts.map(h, {"host": h, "value": e.value, "bad": e.bad})).flatten().take(100)'
@@ -80,7 +87,7 @@ steps:
       indicator: ${item.value}
       malicious: ${item.bad}
   note:
-    needs: [intel.done, judge.done, connections.done, programs.done, files.done]
+    needs: [intel.done, judge.done, connections.done, logs.done, programs.done, files.done]
     when: inputs.incident != ""
     do: incident.update
     with:
@@ -89,4 +96,4 @@ steps:
         Looked up ${size(steps.intel.ok)} of ${size(indicators)} indicators.
         Checked ${size(steps.check.ok)} of ${checked_total} hosts: ${coalesce(steps.judge.output.verdict, "unknown")}${unsearched}.
         Indicators on other hosts: ${size(elsewhere)}, on more than ten: ${size(elsewhere.filter(e, size(e.hosts) > 10))}.
-        Missing or partial answers: ${size(steps.connections.missed() + steps.programs.missed() + steps.files.missed(["nothing_read"]))}.
+        Missing or partial answers: ${size(missed)}.

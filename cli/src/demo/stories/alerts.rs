@@ -114,6 +114,7 @@ async fn set_up(world: &mut World, stage: &Stage<'_>) -> Result<Vec<AgentProcess
         .await?;
     // The hosts share this computer's files, and have only their processes to themselves.
     stage.set("enrich_tables", r#"["processes"]"#).await?;
+    stage.set("enrich_log_days", "0").await?;
     stage.publish("library:enrich-incident").await?;
     Ok(agents)
 }
