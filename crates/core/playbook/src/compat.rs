@@ -190,9 +190,10 @@ mod tests {
         for (name, text) in library::all() {
             let at = |level| library::for_level(text, level).unwrap();
             assert_eq!(at(4), *text);
-            // A playbook that judges checks is of no use without them, so it has no older text.
+            // A playbook that judges checks or traces is of no use without those actions, so it has no older text.
             let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();
-            assert_eq!(reads_coverage, at(3).contains(JUDGE), "{name}");
+            let needs_its_level = at(3).contains(JUDGE) || at(3).contains(catalogue::trace::FOLLOW);
+            assert_eq!(reads_coverage, needs_its_level, "{name}");
             // A copy that was saved before an upgrade is made older if need be, but never newer.
             assert_eq!(library::for_level(at(3), 0), Some(at(2)));
             assert_eq!(library::for_level(at(3), 4), Some(at(3)));
