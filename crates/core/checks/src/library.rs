@@ -50,6 +50,7 @@ library![
     "hook-command",
     "immutable-file",
     "injected-library",
+    "job-runs-installer",
     "kernel-helper",
     "key-in-odd-file",
     "key-of-root",
