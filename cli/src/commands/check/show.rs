@@ -143,7 +143,7 @@ impl Page<'_> {
             let (found, how) = (&change.r#match, words::change(change));
             let detail = values::shorten(&found.detail, DETAIL_CHARS_MAX);
             lines.push(
-                format!("  {how:<9}  {}  {detail}", found.place)
+                format!("  {how:<13}  {}  {detail}", found.place)
                     .trim_end()
                     .to_owned(),
             );

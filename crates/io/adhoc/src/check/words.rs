@@ -53,8 +53,8 @@ pub fn verdict(verdict: HostVerdict) -> &'static str {
 /// Why a finding that is no sign stands out.
 pub fn change(finding: &Finding) -> &'static str {
     match [Signal::New, Signal::Rare].map(|signal| finding.signals.contains(&signal)) {
-        [true, true] => "new, rare",
-        [true, false] => "new",
+        [true, true] => "changed, rare",
+        [true, false] => "changed",
         [false, true] => "rare",
         [false, false] => "related",
     }
@@ -212,7 +212,7 @@ pub fn signals(finding: &Finding) -> String {
             (Signal::Provenance, Some("missing")) => "has no file",
             (Signal::Provenance, _) => "from no package",
             (Signal::Rare, _) => "rare",
-            (Signal::New, _) => "new since the baseline",
+            (Signal::New, _) => "new or changed since the baseline",
             (Signal::Accepted, _) => "in the baseline",
             (Signal::Related, _) => "related",
         });
