@@ -66,8 +66,7 @@ pub(super) fn examine(query: &Query<'_>, check: &Check, row: &mut Value, gaps: &
 /// The numbers of the lines that must go until the check no longer holds. A row names only the `first`.
 fn hostile_lines(check: &Check, row: &Value, first: usize, content: &[u8]) -> Vec<usize> {
     let mut numbers = vec![first];
-    let language = Language::of_name(row["filename"].as_str().unwrap_or_default());
-    let Some(language) = language.or_else(|| Language::of_start(content)) else {
+    let Some(language) = language_of(row, content) else {
         return numbers;
     };
     // The table has left out what says nothing about such a file.
@@ -90,6 +89,28 @@ fn hostile_lines(check: &Check, row: &Value, first: usize, content: &[u8]) -> Ve
         }
     }
     numbers
+}
+
+/// The offset of the lines that pip's record shows as added to a file, or else of the file's gravest behaviour.
+pub(super) fn locate(row: &Value, content: &[u8]) -> Option<usize> {
+    if let Some(block) = row["added_block"].as_str() {
+        return str::from_utf8(content).ok()?.find(block);
+    }
+    let mut seen = behaviour::of(language_of(row, content)?, content).into_iter();
+    seen.find_map(|(one, at)| (row["behaviour"][0] == one.as_str()).then_some(at))
+}
+
+fn language_of(row: &Value, content: &[u8]) -> Option<Language> {
+    Language::of_name(row["filename"].as_str().unwrap_or_default()).or_else(|| Language::of_start(content))
+}
+
+/// None: the file is secret, gone or too long, or the task was cancelled.
+pub(super) fn read_whole(query: &Query<'_>, path: &str) -> Option<Vec<u8>> {
+    if query.cancel.is_cancelled() {
+        return None;
+    }
+    let content = read_start(query, path.as_ref()).ok()?;
+    ((content.len() as u64) < SEARCHED_BYTES_MAX).then_some(content)
 }
 
 /// The program that installs the packages of the system that `query` reads.

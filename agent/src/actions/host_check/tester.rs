@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use catalogue::findings::Match;
-use checks::{Check, Installer, Inventory, Search, Source, Trees};
+use checks::{Check, Installer, Inventory, Search, Source, Survey, Trees};
 use host::table::{Gaps, Query, Sink, Tracer};
 use host::{ActionError, Refusal};
 use serde::Serialize;
@@ -37,6 +37,7 @@ struct Tester<'a> {
     matches: BTreeMap<&'a str, BTreeMap<String, Match>>,
     /// By check: the matches among the files of applications.
     trees: BTreeMap<&'a str, Trees>,
+    survey: Survey,
     tested: Tested,
 }
 
@@ -56,6 +57,7 @@ pub fn test(
         checks: Vec::new(),
         matches: BTreeMap::new(),
         trees: BTreeMap::new(),
+        survey: Survey::default(),
         tested: Tested::default(),
     };
     let runtimes = host::layout::container_stores(&base.fence);
@@ -116,7 +118,13 @@ pub fn test(
         let matches = tester.matches.entry(check.name()).or_default();
         matches.extend(combined.into_iter().map(|found| (found.digest.clone(), found)));
     }
+    let unread = tester.tested.gaps.all.iter().map(|gap| gap.path.as_path());
+    let unread = Vec::from_iter(unread.chain(tester.tested.inventory.not_searched.iter().map(Path::new)));
+    let originals = tester
+        .survey
+        .finish(&unread, |path| content::read_whole(base, path), content::locate);
     tester.tested.inventory = Inventory {
+        originals,
         not_watched: tracer.not_watched(),
         checks: checks.iter().map(|check| check.name().to_owned()).collect(),
         inventory_checks: (checks.iter().filter(|check| check.lists_inventory()))
@@ -176,6 +184,7 @@ impl Sink for Tester<'_> {
                     self.tested.gaps.add(format!("check {}", check.name()), code);
                 }
             }
+            self.survey.add(&row);
         }
         true
     }
@@ -214,13 +223,15 @@ impl<'a> Tester<'a> {
             return Ok(());
         }
         let (found, matches) = (describe(), self.matches.entry(check.name()).or_default());
+        let mut hostile = check.describe_if_hostile(row, matched.excerpt.as_ref());
+        if let Some(hostile) = &mut hostile {
+            secrets::hide(check, hostile);
+            self.survey.add_sign(check, row, hostile);
+        }
         if let Some(same) = matches.get_mut(&found.digest) {
             checks::merge(same, found);
         } else {
-            if found.remedies.is_empty()
-                && let Some(mut hostile) = check.describe_if_hostile(row, matched.excerpt.as_ref())
-            {
-                secrets::hide(check, &mut hostile);
+            if let Some(hostile) = hostile.filter(|_| found.remedies.is_empty()) {
                 self.tested
                     .inventory
                     .if_hostile

@@ -112,7 +112,11 @@ impl Baseline {
         };
         let next = self.numbers.len() as u32;
         let number = *self.numbers.entry(host.to_owned()).or_insert(next);
-        for digest in inventory.digests() {
+        for digest in inventory
+            .digests()
+            .into_iter()
+            .chain(inventory.originals.digests.iter().cloned())
+        {
             let hosts = self.digests.entry(digest).or_default();
             if let Err(at) = hosts.binary_search(&number) {
                 Arc::make_mut(hosts).insert(at, number);

@@ -11,7 +11,7 @@ use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::{digest, on_host};
+use crate::{Originals, digest, on_host};
 
 /// The most bytes of an inventory's JSON.
 const UNPACKED_BYTES_MAX: u64 = 32 << 20;
@@ -43,6 +43,8 @@ pub struct Inventory {
     /// By digest: the remedies of signs that may be the team's own. In a match, an older coordinator would advise them.
     #[serde(default)]
     pub if_hostile: BTreeMap<String, Vec<Remedy>>,
+    #[serde(default)]
+    pub originals: Originals,
 }
 
 impl Inventory {
@@ -152,7 +154,7 @@ pub fn merge(kept: &mut Match, mut other: Match) {
         .take_if(|text| text == on_host::GENERAL && has_command);
 }
 
-fn unite<T: PartialEq>(kept: &mut Vec<T>, other: Vec<T>) {
+pub(crate) fn unite<T: PartialEq>(kept: &mut Vec<T>, other: Vec<T>) {
     for item in other {
         if kept.len() < PARTS_MAX && !kept.contains(&item) {
             kept.push(item);

@@ -8,6 +8,7 @@
 //! | [`on_host`] | the commands that a person runs on the host instead | hosts, clients |
 //! | `places` | the folders that a [`Search`] for files reads | hosts |
 //! | `trees` | the files of large applications, combined into few matches: [`Trees`] | hosts |
+//! | `originals` | what a file with a sign may have been before: a [`Survey`] finds the [`Originals`] | hosts, the leader |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
 //! | `applications` | the application that a match belongs to | the leader, clients |
 //! | `examined` | the inventory and the gaps of a check without a cluster: [`Examined`] | hosts, clients |
@@ -29,6 +30,7 @@ mod inventory;
 pub mod judge;
 pub mod library;
 pub mod on_host;
+mod originals;
 mod places;
 pub mod remedy;
 mod subject;
@@ -42,6 +44,7 @@ pub use self::check::{Check, Source};
 pub use self::examined::Examined;
 pub use self::inventory::{Inventory, merge};
 pub use self::on_host::{INSTALLERS, Installer};
+pub use self::originals::{Originals, Survey};
 pub use self::places::Search;
 pub use self::trees::Trees;
 

@@ -7,6 +7,7 @@ use serde::Deserialize;
 use serde_json::Value;
 use values::escape::shell;
 
+use crate::originals::Cut;
 use crate::remedy;
 
 /// The advice for a match that has no command.
@@ -172,6 +173,46 @@ pub(crate) fn replace_with_pass(statement: &str, row: &Value) -> Option<String> 
     Some(unless_redirected(command, "files", row))
 }
 
+/// Takes a range of bytes out of a file. It writes only a result that has the expected hash, and can be repeated.
+///
+/// The result replaces the file in one step, so neither a full disk nor a request meets half a file.
+pub(crate) fn cut(path: &str, cut: &Cut) -> String {
+    let file = shell([format!("../{}", path.rsplit('/').next().unwrap_or(path))]);
+    let (path, start, next) = (shell([path]), cut.bytes.start, cut.bytes.end.saturating_add(1));
+    let steps = [
+        is_direct(&path),
+        format!("{KEEP} {path}"),
+        // The owner of the file's folder can put links into it at any time, but not into a folder of root's.
+        format!(r#"d=$(mktemp -d {path}.XXXXXX) && cd -P "$d" && [ "$PWD" = "$d" ] && [ -O . ]"#),
+        r#"trap 'rm -f new; rmdir "$d"' EXIT"#.to_owned(),
+        format!("{{ head -c {start} {file} && tail -c +{next} {file}; }} >new"),
+        has_hash("new", &cut.sha256),
+        format!("cp -a --attributes-only --no-preserve=timestamps {file} new && mv -fT new {file}"),
+    ];
+    format!("{} || ({})", has_hash(&path, &cut.sha256), steps.join(" && "))
+}
+
+/// Deletes a file if all the `expected` paths have their hashes.
+pub(crate) fn delete_if(path: &str, expected: &[(&str, &str)]) -> String {
+    let tests = expected
+        .iter()
+        .map(|(path, sha256)| has_hash(&shell([path]), sha256) + " && ");
+    let (tests, path) = (String::from_iter(tests), shell([path]));
+    format!("{} && {tests}{KEEP} {path} && rm -f {path}", is_direct(&path))
+}
+
+fn has_hash(word: &str, sha256: &str) -> String {
+    format!(
+        "[ \"$(sha256sum <{word})\" = {} ]",
+        shell([format!("{sha256}  -")])
+    )
+}
+
+/// The test that a path is absolute and passes no link.
+fn is_direct(word: &str) -> String {
+    format!("[ \"$(realpath {word})\" = {word} ]")
+}
+
 /// The pattern of sed that matches exactly this text.
 fn as_pattern(text: &str) -> String {
     let escape = |letter| {
@@ -200,7 +241,7 @@ pub(crate) fn unless_redirected(command: String, table: &str, row: &Value) -> St
         _ if row["path"].as_str().is_some_and(is_of_system) => return command,
         _ => format!("\"$(dirname {path})\""),
     };
-    format!("[ \"$(realpath {word})\" = {word} ] && {command}")
+    format!("{} && {command}", is_direct(&word))
 }
 
 impl Installer {
@@ -320,6 +361,40 @@ mod tests {
             };
             let row = json!({"path": "/\\xff", "path_base64": "L/8="});
             assert_eq!(command.fill(&scope, &row).as_deref(), expected);
+        }
+    }
+
+    #[test]
+    #[cfg(target_os = "linux")]
+    fn command_cuts_only_if_the_rest_has_the_expected_hash() {
+        use sha2::{Digest as _, Sha256};
+        let sha256 = hex::encode(Sha256::digest("a();"));
+        let command = cut(
+            "/TOP/a.js",
+            &Cut {
+                bytes: 2..6,
+                sha256,
+                proofs: Vec::new(),
+                remedy: None,
+            },
+        );
+        let command = command
+            .replace("/TOP", "\"$top\"")
+            .replace("/root/cordon-kept.tar", "kept");
+        for (content, expected) in [
+            ("a(evil);", "0 a(); 640 a.js kept\n"),
+            ("a();", "0 a(); 640 a.js\n"),
+            ("b(evil);", "1 b(evil); 640 a.js kept\n"),
+        ] {
+            let script = format!(
+                r#"top=$(mktemp -d) && cd -P "$top" || exit; top=$PWD; printf '{content}' >a.js; chmod 640 a.js
+                {command}; echo $? $(cat a.js) $(stat -c %a a.js) *; rm -r "$top""#
+            );
+            let output = std::process::Command::new("bash")
+                .args(["-c", &script])
+                .output()
+                .unwrap();
+            assert_eq!(String::from_utf8_lossy(&output.stdout), expected);
         }
     }
 

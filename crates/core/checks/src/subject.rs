@@ -1,14 +1,29 @@
 //! What a row of each table is about.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::LazyLock;
 
 use catalogue::findings::PARTS_MAX;
 use catalogue::table::Table;
 use regex::Regex;
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::short;
+
+const FILE_COLUMNS: [&str; 4] = ["path", "mode", "target", "sha256"];
+
+/// The digest of a thing with these cells.
+pub fn digest(table: &str, identity: &BTreeMap<&str, Value>) -> String {
+    crate::digest(&json!([table, identity]).to_string())
+}
+
+/// The digest by which the inventory knows a regular file.
+pub fn file_digest(row: &Value) -> String {
+    digest(
+        "files",
+        &FILE_COLUMNS.map(|column| (column, row[column].clone())).into(),
+    )
+}
 
 /// The columns that are the same on every host and every day, while the thing is unchanged.
 pub fn stable_columns(table: &Table) -> Vec<String> {
@@ -25,7 +40,7 @@ pub fn stable_columns(table: &Table) -> Vec<String> {
             "rule_details",
         ],
         "containers" => &["image"],
-        "files" => &["path", "mode", "target", "sha256"],
+        "files" => &FILE_COLUMNS,
         "kernel" => &["kind", "name"],
         "package_changes" => &["path", "changes", "sha256"],
         "processes" => &["exe", "user", "cmdline"],

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use catalogue::findings::Match;
 use catalogue::table::TEXT_BYTES_MAX;
 use expr::eval::Scope;
-use serde_json::{Value, json};
+use serde_json::Value;
 
 use super::{Check, Remove};
 use crate::remedy::{Excerpt, Row};
-use crate::{Installer, digest, on_host, remedy, short, subject};
+use crate::{Installer, on_host, remedy, short, subject};
 
 /// The advice for a line of settings or code.
 const RESTART: &str = "A program that has read this file keeps the line until it starts again. Restart its service, for a unit after `systemctl daemon-reload`.";
@@ -57,8 +57,8 @@ impl Check {
             .filter(|column| !is_link || *column != "sha256")
             .map(
                 |column| match self.platform() == "windows" && self.needs_comparison() {
-                    true => (column, subject::without_host_parts(column, &row[column])),
-                    false => (column, row[column].clone()),
+                    true => (column.as_str(), subject::without_host_parts(column, &row[column])),
+                    false => (column.as_str(), row[column].clone()),
                 },
             )
             .collect();
@@ -85,7 +85,7 @@ impl Check {
             why: document.why.clone(),
             technique: document.technique.clone(),
             table: table.name.to_owned(),
-            digest: digest(&json!([table.name, identity]).to_string()),
+            digest: subject::digest(table.name, &identity),
             provenance: row["provenance"].as_str().map(short),
             package: subject::package(table, row, &document.identity),
             only_if: document.only_if.clone(),

@@ -12,7 +12,7 @@ use crate::{digest, short};
 /// The name in place of a check's, for a finding that stands for many files.
 pub(crate) const TREE_CHECK: &str = "changed-tree";
 /// So many files of one application are listed one by one.
-const FILES_LISTED_MAX: usize = 5;
+pub(super) const FILES_LISTED_MAX: usize = 5;
 
 /// One group without remedies, or none if nothing has changed.
 pub fn group(changes: Vec<Finding>, applications: &BTreeSet<String>) -> Option<Vec<Finding>> {

@@ -11,13 +11,9 @@ const ADVICE: &str = "Your own software can cause this too. It gets a removal be
 
 /// On a compromised host, gives their remedies to the doubtful signs that have appeared since the baseline.
 ///
-/// The files of applications are left out. Each release makes them new, also if their doubtful line is an old one.
+/// The files of applications are left to `restoration`. Each release makes them new, also if their doubtful line is an old one.
 pub fn resolve(findings: &mut [Finding], applications: &BTreeSet<String>) {
-    let is_new_sign = |one: &Finding| is_sign(one) && one.signals.contains(&Signal::New) && !is_shared(one);
-    if !findings
-        .iter()
-        .any(|one| is_new_sign(one) && one.severity == Severity::High)
-    {
+    if !is_compromised(findings) {
         return;
     }
     for sign in findings.iter_mut().filter(|one| is_new_sign(one)) {
@@ -29,4 +25,15 @@ pub fn resolve(findings: &mut [Finding], applications: &BTreeSet<String>) {
             found.advice = Some(ADVICE.to_owned());
         }
     }
+}
+
+/// Whether the host has got a sign of high severity since the baseline.
+pub fn is_compromised(findings: &[Finding]) -> bool {
+    findings
+        .iter()
+        .any(|one| is_new_sign(one) && one.severity == Severity::High)
+}
+
+pub fn is_new_sign(finding: &Finding) -> bool {
+    is_sign(finding) && finding.signals.contains(&Signal::New) && !is_shared(finding)
 }

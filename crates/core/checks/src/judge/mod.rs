@@ -7,6 +7,7 @@ mod changes;
 mod doubts;
 mod groups;
 mod hosts;
+mod restoration;
 mod summary;
 #[cfg(test)]
 mod tests;
@@ -26,6 +27,7 @@ pub(crate) use self::changes::TREE_CHECK;
 pub use self::changes::is_tree;
 pub use self::groups::{is_related, is_sign};
 use self::hosts::Hosts;
+use self::restoration::Proven;
 use self::summary::Summary;
 use crate::applications::{file_of, linked_files};
 use crate::inventory::{check_digest, package_digests};
@@ -145,7 +147,16 @@ impl Judge {
         }
         self.name_left_out(host, &inventory);
         let mut sorted = Sorted::default();
-        for found in std::mem::take(&mut inventory.matches) {
+        let matches = std::mem::take(&mut inventory.matches);
+        let proven = Proven::new(&inventory, &matches, |digest| self.baseline.has(&host.id, digest));
+        for found in matches {
+            if found.severity != Severity::High
+                && found.only_if.is_none()
+                && proven.refuted.contains(&found.digest)
+            {
+                self.accepted += 1;
+                continue;
+            }
             let is_inventory = inventory.inventory_checks.contains(&found.check);
             self.weigh(host, found, is_inventory, &mut sorted);
         }
@@ -159,6 +170,7 @@ impl Judge {
         }
         let applications = &inventory.applications;
         doubts::resolve(&mut sorted.findings, applications);
+        proven.advise(&mut sorted.findings);
         let (mut groups, others) = groups::of(sorted.findings, applications);
         let (unrelated, changes): (Vec<_>, Vec<_>) = others.into_iter().partition(is_related);
         for deployed in [true, false] {

@@ -1,5 +1,6 @@
 mod alerts;
 mod removal;
+mod restoration;
 
 use std::sync::LazyLock;
 
