@@ -152,6 +152,7 @@ async fn start(client: &mut Client, args: &Hunt, choice: Option<Choice>, list: L
     if let Some(ms) = args.wait_offline {
         job.wait_for_hosts(ms);
     }
+    warn(&job.warnings);
     let yaml = job.yaml();
     let mut inputs = Inputs::from(job.inputs);
     inputs.set_indicators("indicators", &list)?;

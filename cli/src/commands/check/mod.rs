@@ -93,6 +93,7 @@ async fn options(client: &mut Client, args: &Check) -> Result<Options> {
 /// Starts the run and returns its id.
 async fn start(client: &mut Client, mut job: Job, choice: hosts::Choice, args: &Check) -> Result<String> {
     job.set_hosts(choice.resolve(client).await?);
+    warn(&job.warnings);
     let yaml = job.yaml();
     let checked = playbook::check(PLAYBOOK, &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;

@@ -1,19 +1,21 @@
 //! The playbook and inputs of a run: one action, or a playbook of the library.
 //!
 //! A playbook of the library is sent as it is, and everything else is an input or an option of the run. A job writes a
-//! playbook only for one action. For a cluster below feature level 4, which has no such inputs and options, it also
-//! writes one from the library's frozen text.
+//! playbook only for one action.
 
 use catalogue::{
-    Action, CONNECTION, Impact, RunsOn, format_duration, parse_duration,
+    Action, CONNECTION, Impact, RunsOn,
     query::{PACK, PACK_LEVEL},
 };
 use client::{Client, ErrorKind, Result};
+use playbook::manifest::Kind;
 use serde_json::{Map, Value, json};
 
 use crate::{
     columns::{self, Columns},
+    compat,
     library::Library,
+    one_action::OneAction,
     parameters::{self, misfit},
     refusal,
     view::{Filter, View},
@@ -35,14 +37,25 @@ const LITERAL: [&str; 2] = [CONNECTION, "method"];
 /// A run that can be planned and started.
 #[derive(Clone, Debug)]
 pub struct Job {
-    playbook: Value,
-    /// The library's text. None: the job writes `playbook` itself.
-    library_text: Option<&'static str>,
+    source: Source,
+    is_on_hosts: bool,
+    impact: Impact,
     /// See [`crate::start::Request::wait_offline_ms`].
     pub wait_offline_ms: Option<u64>,
     pub inputs: Map<String, Value>,
-    /// Notes on values that were given defanged, or look mistyped.
+    /// Notes on values that were given defanged, or look mistyped, and on what an older cluster cannot do.
     pub warnings: Vec<String>,
+}
+
+/// Where a job's playbook comes from.
+#[derive(Clone, Debug)]
+enum Source {
+    Action(OneAction),
+    Library {
+        text: &'static str,
+        /// The text's wait for offline hosts, if the cluster is too old to take another.
+        fixed_wait_ms: Option<u64>,
+    },
 }
 
 impl Job {
@@ -111,9 +124,7 @@ impl Job {
     /// # Errors
     /// There is no such playbook.
     pub fn library(library: Library, name: &str) -> Result<Job> {
-        let text = library.find(name);
-        let tree = text.and_then(|text| expr::yaml::read(text).ok());
-        let tree = tree.ok_or_else(|| {
+        let text = library.find(name).ok_or_else(|| {
             let what = format!("there is no `{name}` in the library");
             refusal(
                 ErrorKind::NotFound,
@@ -121,13 +132,29 @@ impl Job {
                 "`cordon playbook list` names its playbooks",
             )
         })?;
-        Ok(Job {
-            playbook: tree.to_json(),
-            library_text: text.filter(|_| library.is_current()),
+        Ok(Job::of_text(library, text))
+    }
+
+    pub(crate) fn of_text(library: Library, text: &'static str) -> Job {
+        let manifest = playbook::compile(text)
+            .expect("the library's texts compile")
+            .manifest;
+        let impacts = manifest.steps.iter().filter_map(|step| match &step.kind {
+            Kind::Do { action, .. } => Some(catalogue::find(action)?.impact),
+            _ => None,
+        });
+        let wait_ms = manifest.steps.iter().find_map(|step| step.timeout.queue_ms);
+        Job {
+            source: Source::Library {
+                text,
+                fixed_wait_ms: wait_ms.filter(|_| !library.is_current()),
+            },
+            is_on_hosts: !manifest.targets.is_empty(),
+            impact: impacts.fold(Impact::Observe, Impact::max),
             wait_offline_ms: None,
             inputs: Map::new(),
             warnings: Vec::new(),
-        })
+        }
     }
 
     /// The library's playbook that isolates hosts for this long. The addresses in `allow` stay reachable.
@@ -139,7 +166,10 @@ impl Job {
         let mut with = Map::from_iter([("ttl".to_owned(), json!(ttl))]);
         with.extend((!allow.is_empty()).then(|| ("allow".to_owned(), json!(allow))));
         Job::action("isolate", parameters::action("host.isolate")?, with)?;
-        let mut job = Job::library(library, "isolate")?;
+        let mut job = match library.is_current() {
+            true => Job::library(library, "isolate")?,
+            false => Job::of_text(library, compat::ISOLATE),
+        };
         job.set_input("reason", "no reason was given".into());
         job.set_input("ttl", json!(ttl));
         job.set_input("allow", json!(allow));
@@ -159,33 +189,17 @@ impl Job {
 
     /// Whether it needs hosts. Otherwise the coordinators carry it out.
     pub fn is_on_hosts(&self) -> bool {
-        self.playbook.get("targets").is_some()
+        self.is_on_hosts
     }
 
     /// The greatest impact of its actions.
     pub fn impact(&self) -> Impact {
-        let steps = self.playbook["steps"].as_object().into_iter().flatten();
-        let actions = steps.filter_map(|(_, step)| catalogue::find(step["do"].as_str()?));
-        actions.fold(Impact::Observe, |impact, action| impact.max(action.impact))
+        self.impact
     }
 
     /// Makes exactly these hosts the targets. The cluster refuses one that is unknown or outside the scope.
     pub fn set_hosts(&mut self, hosts: Vec<String>) {
         self.inputs.insert("hosts".into(), hosts.into());
-        if self.library_text.is_some() {
-            return;
-        }
-        self.playbook["inputs"]["hosts"] = json!({"type": "list<host>", "min": 1, "distinct": true});
-        let steps = ["steps", "finally"]
-            .into_iter()
-            .filter_map(|part| self.playbook[part].as_object());
-        let used = steps
-            .flat_map(Map::values)
-            .filter_map(|step| step["targets"].as_str());
-        let mut sets =
-            Map::from_iter(used.map(|set| (set.to_owned(), self.playbook["targets"][set].clone())));
-        sets.insert(TARGETS.to_owned(), json!({"hosts": "${inputs.hosts}"}));
-        self.playbook["targets"] = sets.into();
     }
 
     /// Lets a query of many hosts pack its rows, if the cluster can. Returns whether it does.
@@ -195,12 +209,12 @@ impl Job {
     pub async fn pack_rows(&mut self, client: &mut Client, hosts: usize) -> Result<bool> {
         const STEP: &str = "host_query";
         let is_packed = hosts >= PACK_HOSTS_MIN
-            && self.playbook["steps"][STEP].is_object()
+            && matches!(&self.source, Source::Action(one) if one.step_name() == STEP)
             && !self.inputs.contains_key(PACK)
             // The action refuses to pack secrets.
             && !self.inputs.contains_key("secrets")
             && !self.inputs.get("include").is_some_and(catalogue::query::copies_secrets)
-            && crate::compat::feature_level(client).await? >= PACK_LEVEL;
+            && compat::feature_level(client).await? >= PACK_LEVEL;
         if is_packed {
             self.set_parameter(STEP, PACK, true.into());
         }
@@ -209,109 +223,89 @@ impl Job {
 
     /// Sets an input. A playbook that the job writes gets its declaration.
     pub fn set_input(&mut self, name: &str, value: Value) {
-        if self.library_text.is_none() && self.playbook["inputs"].get(name).is_none() {
-            let kind = if value.is_string() { "string" } else { "json" };
-            self.playbook["inputs"][name] = json!({"type": kind});
-        }
         self.inputs.insert(name.to_owned(), value);
     }
 
     /// Sets the input that a step passes on as its parameter of the same name.
     pub fn set_parameter(&mut self, step: &str, name: &str, value: Value) {
         self.set_input(name, value);
-        if self.library_text.is_none() {
-            self.playbook["steps"][step]["with"][name] = format!("${{inputs.{name}}}").into();
+        if let Source::Action(one) = &mut self.source
+            && one.step_name() == step
+        {
+            one.with.insert(name.into(), format!("${{inputs.{name}}}").into());
         }
     }
 
     /// Gives each host its own value of a parameter. The keys of `values` are the ids of the hosts.
+    ///
+    /// # Panics
+    /// The job is a playbook of the library.
     pub fn set_for_each_host(&mut self, name: &str, values: Map<String, Value>) {
         self.set_input(name, values.into());
-        for (_, step) in self.playbook["steps"].as_object_mut().into_iter().flatten() {
-            step["with"][name] = format!("${{inputs.{name}[target.id]}}").into();
-        }
+        let template = format!("${{inputs.{name}[target.id]}}");
+        self.one_action().with.insert(name.into(), template.into());
     }
 
-    /// Lets each task wait this long for its host. The limits that include the wait grow by it.
+    /// Lets each task wait this long for its host. If the cluster is too old for that, the job gets a warning.
     pub fn wait_for_hosts(&mut self, ms: u64) {
-        match self.library_text {
-            Some(_) => self.wait_offline_ms = Some(ms),
-            None => self.write_wait(ms),
-        }
-    }
-
-    fn write_wait(&mut self, ms: u64) {
-        let extend = |limit: Option<&mut Value>| {
-            if let Some(limit) = limit
-                && let Some(before) = limit.as_str().and_then(|text| parse_duration(text).ok())
-            {
-                *limit = format_duration(before.saturating_add(ms)).into();
-            }
-        };
-        extend(self.playbook.pointer_mut("/limits/timeout"));
-        let steps = self.playbook["steps"].as_object_mut().into_iter().flatten();
-        for (_, step) in steps.filter(|(_, step)| step.get("targets").is_some()) {
-            step["timeout"]["queue"] = format_duration(ms).into();
-            extend(step.pointer_mut("/timeout/total"));
+        match &mut self.source {
+            Source::Action(one) => one.wait_ms = ms,
+            Source::Library { fixed_wait_ms, .. } => match *fixed_wait_ms {
+                None => self.wait_offline_ms = Some(ms),
+                Some(fixed_ms) if fixed_ms == ms => {}
+                Some(fixed_ms) => self.warnings.push(compat::fixed_wait_warning(fixed_ms, ms)),
+            },
         }
     }
 
     /// Lets the cluster end each task after this long, whether its host has answered or not. A run that is held up
     /// otherwise is cancelled after twice as long.
+    ///
+    /// # Panics
+    /// The job is a playbook of the library.
     pub fn end_tasks_within(&mut self, ms: u64) {
-        self.playbook["limits"]["timeout"] = format_duration(ms.saturating_mul(2)).into();
-        for (_, step) in self.playbook["steps"].as_object_mut().into_iter().flatten() {
-            step["timeout"] = json!({"total": format_duration(ms)});
-        }
+        self.one_action().total_ms = Some(ms);
     }
 
     /// The playbook's text.
     pub fn yaml(&self) -> String {
-        self.library_text.map_or_else(|| self.written(), str::to_owned)
+        match &self.source {
+            Source::Action(one) => one.write(&self.inputs, self.is_on_hosts, self.impact),
+            Source::Library { text, .. } => (*text).to_owned(),
+        }
     }
 
-    /// JSON is YAML.
-    fn written(&self) -> String {
-        values::escape::json(&format!("{:#}", self.playbook))
+    fn one_action(&mut self) -> &mut OneAction {
+        match &mut self.source {
+            Source::Action(one) => one,
+            Source::Library { .. } => panic!("a playbook of the library is sent as it is"),
+        }
     }
 
     fn unchecked(name: &str, action: &Action, with: &Value) -> Job {
-        let name = name.replace(['.', '_'], "-");
-        let mut job = Job {
-            playbook: json!({"playbook": name, "version": 1}),
-            library_text: None,
-            wait_offline_ms: None,
-            inputs: Map::new(),
-            warnings: Vec::new(),
-        };
-        job.playbook["inputs"] = json!({});
-        let mut step = json!({"do": action.name, "with": {}});
+        let (mut one, mut inputs) = (OneAction::new(name, action, WAIT_MS_DEFAULT), Map::new());
         for (key, value) in with.as_object().into_iter().flatten() {
             let is_condition =
                 catalogue::schema::is_condition(&action.parameters_schema()["properties"][key]);
-            step["with"][key] = match value.as_str() {
-                Some(text) if is_condition || LITERAL.contains(&key.as_str()) => {
-                    text.replace("${", "$${").into()
-                }
+            let template = match value.as_str() {
+                Some(text) if is_condition || LITERAL.contains(&key.as_str()) => text.replace("${", "$${"),
                 _ => {
-                    job.set_input(key, value.clone());
-                    format!("${{inputs.{key}}}").into()
+                    inputs.insert(key.clone(), value.clone());
+                    format!("${{inputs.{key}}}")
                 }
             };
+            one.with.insert(key.clone(), template.into());
         }
-        if !action.is_call(with.get(CONNECTION).is_some()) {
-            job.set_hosts(Vec::new());
-            step["targets"] = TARGETS.into();
-            // One host's failure must not keep the others from being asked.
-            step["strategy"] = json!({"fail_when": "ok + failed + unknown == total && ok < total"});
-            step["timeout"] = json!({"queue": format_duration(WAIT_MS_DEFAULT)});
-            if action.impact <= Impact::Collect {
-                step["timeout"]["heartbeat"] = "1m".into();
-                step["retry"] = json!({"max": 2, "initial": "1s", "when": "error.code == \"interrupted\""});
-            }
+        let is_on_hosts = !action.is_call(with.get(CONNECTION).is_some());
+        inputs.extend(is_on_hosts.then(|| ("hosts".to_owned(), json!([]))));
+        Job {
+            source: Source::Action(one),
+            is_on_hosts,
+            impact: action.impact,
+            wait_offline_ms: None,
+            inputs,
+            warnings: Vec::new(),
         }
-        job.playbook["steps"] = json!({action.name.replace('.', "_"): step});
-        job
     }
 }
 
@@ -332,7 +326,7 @@ fn misplaced(action: &Action, with: &Value) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use playbook::manifest::{Kind, Manifest, Template};
+    use playbook::manifest::{Manifest, Template};
 
     use super::*;
 
@@ -410,6 +404,36 @@ mod tests {
     }
 
     #[test]
+    fn job_for_an_older_cluster_keeps_its_text_and_warns_of_another_wait() {
+        let library = Library { level: 3 };
+        let check = |checks: Option<&str>| crate::check::Options {
+            checks: checks.map(str::to_owned),
+            kind_label: "role".into(),
+            since_baseline: false,
+            alert: false,
+            wait_offline_ms: None,
+        };
+        for (job, fixed_ms) in [
+            (Job::isolate(library, "1h", &[]), WAIT_MS_DEFAULT),
+            (Job::release(library), 600_000),
+            (Job::library(library, "hunt"), WAIT_MS_DEFAULT),
+            (check(None).job(library), WAIT_MS_DEFAULT),
+            (check(Some("ruleset://own")).job(library), WAIT_MS_DEFAULT),
+        ] {
+            let mut job = job.unwrap();
+            let (text, manifest) = (job.yaml(), compile(&job));
+            job.set_hosts(vec!["web-1".into()]);
+            assert!(!manifest.needs_level_4());
+            assert!(job.inputs.keys().all(|name| manifest.inputs.contains_key(name)));
+            job.wait_for_hosts(fixed_ms);
+            assert!(job.warnings.is_empty());
+            job.wait_for_hosts(7 * 86_400_000);
+            assert!(job.warnings[0].contains("instead of 7d"), "{:?}", job.warnings);
+            assert_eq!((job.yaml(), job.wait_offline_ms), (text, None));
+        }
+    }
+
+    #[test]
     fn job_waits_for_hosts_within_longer_limits() {
         for name in ["hunt", "isolate"] {
             let mut job = Job::library(Library::NEWEST, name).unwrap();
@@ -418,8 +442,6 @@ mod tests {
             assert_eq!(Some(job.yaml().as_str()), playbook::library::find(name));
             let mut manifest = compile(&job);
             manifest.wait_for_offline_hosts(job.wait_offline_ms.unwrap());
-            job.write_wait(7 * 86_400_000);
-            assert_eq!(playbook::compile(&job.written()).unwrap().manifest, manifest);
             let timeout = &manifest.steps[0].timeout;
             assert_eq!(timeout.queue_ms, Some(7 * 86_400_000));
             assert!(manifest.limits.timeout_ms > timeout.queue_ms);

@@ -15,6 +15,7 @@
 //! | [`output`] | the parts of one task's output: rows and long lists |
 //! | [`packed`] | the rows of many hosts, with each equal row once |
 //! | [`gaps`] | the gaps of a whole run |
+//! | `one_action` | writes the playbook of a job that does one action |
 //! | `compat` | what only older clusters need |
 //! | [`columns`] | the columns of an action's rows |
 //! | [`view`] | conditions on rows |
@@ -46,6 +47,7 @@ pub mod job;
 pub mod library;
 pub mod lift;
 pub mod lists;
+mod one_action;
 pub mod output;
 pub mod packed;
 pub mod parameters;

@@ -13,7 +13,7 @@ const NO_COVERAGE: &str = "until all coordinators are upgraded (feature level 3)
 /// The library of one cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Library {
-    level: u32,
+    pub(crate) level: u32,
 }
 
 impl Library {

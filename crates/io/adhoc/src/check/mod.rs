@@ -37,7 +37,10 @@ impl Options {
     /// # Errors
     /// The library lacks the playbook.
     pub fn job(&self, library: Library) -> Result<Job> {
-        let mut job = Job::library(library, PLAYBOOK)?;
+        let mut job = match self.checks.is_some() && !library.is_current() {
+            true => Job::of_text(library, crate::compat::CHECK_OWN),
+            false => Job::library(library, PLAYBOOK)?,
+        };
         job.set_input("since_baseline", self.since_baseline.into());
         job.set_input("kind_label", self.kind_label.as_str().into());
         job.set_input("alert", self.alert.into());
