@@ -42,6 +42,9 @@ struct Sent {
     /// The cluster has taken events.
     #[serde(skip)]
     answered: bool,
+    /// Events were refused that can be sent again later.
+    #[serde(skip)]
+    was_disk_full: bool,
     taken: u64,
     refused: u64,
     matched: u64,
@@ -98,7 +101,7 @@ async fn send(out: Output, client: &mut Client, args: SendEvents) -> Result<u8> 
         sent.answered |= !reply.events.is_empty();
         let open = &batch[reply.events.len()..];
         sent.count(&batch, reply);
-        posted.map_err(|error| batch::with_resume_line(error, open, sent.answered))?;
+        sent.was_disk_full |= posted.map_err(|error| batch::with_resume_line(error, open, sent.answered))?;
         sent.runs.poll(client).await;
     }
     sent.ignored = reader
@@ -182,6 +185,8 @@ impl Sent {
         out.one(&text, &self)?;
         Ok(if refused == 0 {
             self.runs.exit_code()
+        } else if self.was_disk_full {
+            exit_codes::CONNECTION
         } else {
             exit_codes::INVALID
         })

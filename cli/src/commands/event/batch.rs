@@ -21,7 +21,7 @@ const FULL_PATIENCE: Duration = Duration::from_secs(600);
 
 /// Sends a batch, in halves if the cluster has no room or time for it. `all` sums the answers, also after an error.
 ///
-/// A cluster that has `answered` before is waited for.
+/// A cluster that has `answered` before is waited for. Returns whether events were refused because of a full disk.
 pub(super) async fn post(
     mut send: impl AsyncFnMut(SendEventsRequest) -> Result<SendEventsReply>,
     args: &SendEvents,
@@ -29,8 +29,9 @@ pub(super) async fn post(
     answered: bool,
     all: &mut SendEventsReply,
     runs: &mut Runs,
-) -> Result<()> {
+) -> Result<bool> {
     let mut rest = batch;
+    let mut is_disk_full = false;
     let mut many = batch.len();
     let mut id = request_id();
     let mut give_up = Instant::now() + FULL_PATIENCE;
@@ -71,6 +72,15 @@ pub(super) async fn post(
                     rest = &rest[1..];
                     id = request_id();
                 }
+                // Waiting or ending here would hold back the critical alerts further on, which the cluster still takes.
+                Some("disk_full") => {
+                    let refused = EventTaken {
+                        problem: error.what,
+                        ..EventTaken::default()
+                    };
+                    all.events.extend(std::iter::repeat_n(refused, now.len()));
+                    (rest, id, is_disk_full) = (&rest[now.len()..], request_id(), true);
+                }
                 // The id stays, so events whose answer was lost are not taken twice.
                 _ if error.exit_code == exit_codes::CONNECTION
                     && (answered || !all.events.is_empty())
@@ -83,7 +93,7 @@ pub(super) async fn post(
             },
         }
     }
-    Ok(())
+    Ok(is_disk_full)
 }
 
 /// Adds to an error the line from which to send again. `open` are the events without an answer.
@@ -104,6 +114,26 @@ pub(super) fn with_resume_line(error: CliError, open: &[(u64, String)], answered
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn full_disk_refuses_a_batch_without_ending_or_holding_up_the_input() {
+        let (batch, mut tries) = ([(1, String::new()), (2, String::new())], 0);
+        let send = async |_: SendEventsRequest| {
+            tries += 1;
+            assert_eq!(tries, 1);
+            Err(CliError {
+                server_code: Some("disk_full".to_owned()),
+                ..CliError::new(exit_codes::CONNECTION, "no room")
+            })
+        };
+        let (args, mut reply) = (SendEvents::default(), SendEventsReply::default());
+        let posted = post(send, &args, &batch, true, &mut reply, &mut Runs::default()).await;
+        assert!(posted.expect("the next batch may follow"));
+        assert_eq!(
+            Vec::from_iter(reply.events.iter().map(|event| event.problem.as_str())),
+            ["no room"; 2]
+        );
+    }
 
     #[tokio::test]
     async fn what_takes_too_long_is_sent_in_halves_and_one_that_does_alone_is_reported() {

@@ -207,7 +207,8 @@ impl Client {
                     Ok(Err(status)) if !is_transient(&status) => return Err(status.into()),
                     Ok(Err(status)) => {
                         let error = Error::of_call(&self.tls, status);
-                        hope |= error.kind != ErrorKind::Denied;
+                        // Another coordinator may have room, but a full disk stays full for longer than a call waits.
+                        hope |= error.kind != ErrorKind::Denied && error.code.as_deref() != Some("disk_full");
                         error.at(self.endpoint())
                     }
                     Err(_) => {
