@@ -151,6 +151,7 @@ impl AlertReader {
         visit: Visit<'_>,
     ) -> Result<(), Error> {
         let inventory = std::cell::LazyCell::new(|| self.state.inventory());
+        let cleanups = std::cell::LazyCell::new(|| self.state.incidents().cleanups());
         let order = |length: usize| (0..length).map(move |at| if is_reversed { length - 1 - at } else { at });
         for range in order(ranges.len()).map(|at| &ranges[at]) {
             let records = self.store.records(range)?;
@@ -173,6 +174,7 @@ impl AlertReader {
                         let value: Value = serde_json::from_str(event.json).ok()?;
                         let mut alert = Alert::read(&value, event.time_ms.min(record.at_ms), &*inventory)?;
                         (alert.position, alert.senders) = (position, senders.clone());
+                        cleanups.apply(&mut alert, Timestamp(record.at_ms));
                         Some(StoredAlert {
                             muting: self.state.apply_mutes(&mut alert, Timestamp(record.at_ms)),
                             alert,

@@ -15,7 +15,7 @@ use crate::time::Timestamp;
 /// The calls to one contact that are under way at once. Each contact has its own, so a dead one holds up no other.
 const CALLS_PER_CONTACT_MAX: usize = 8;
 /// When a call is not delivered this long after it became due, the next contact is called too.
-pub const PATIENCE_MS: u64 = 10_000;
+pub const PATIENCE_MS: u64 = 5_000;
 /// The pause after a failed call. It doubles up to the maximum.
 const RETRY_MS: u64 = 2_000;
 pub const RETRY_MS_MAX: u64 = 30_000;
@@ -59,8 +59,10 @@ impl Pager {
         for incident in state.incidents().open() {
             let contacts = state.contacts_of(incident, approvers);
             let known = |to: &str| before.get(&(incident.id, to.to_owned())).copied();
+            // A contact that hangs must not hold the next one up for longer than a contact that works.
+            let patience_ms = PATIENCE_MS.min(state.triage().settings.acknowledge_ms[incident.urgency()]);
             let is_failing = |to: &str| {
-                known(to).is_some_and(|one| one.failures > 0 || one.due_since.plus_ms(PATIENCE_MS) <= now)
+                known(to).is_some_and(|one| one.failures > 0 || one.due_since.plus_ms(patience_ms) <= now)
             };
             for call in state.due_calls(incident, contacts, is_failing, now) {
                 let to = &contacts[call.contact];

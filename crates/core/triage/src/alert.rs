@@ -8,7 +8,7 @@ use serde_json::Value;
 use values::first_bytes;
 
 use crate::attack::{self, Technique};
-use crate::{CRITICAL, GroupId, Rule, common, extend_distinct, key_of};
+use crate::{CRITICAL, GroupId, HIGH, Rule, common, extend_distinct, key_of};
 
 /// The OCSF classes of alerts: security, detection, incident and data security findings.
 pub const CLASSES: [u64; 4] = [2001, 2004, 2005, 2006];
@@ -18,6 +18,7 @@ pub const PRODUCT: &str = "Cordon";
 /// Entities, agents or tactics of one alert or row.
 pub(crate) const LIST_MAX: usize = 8;
 const TITLE_BYTES_MAX: usize = 200;
+const UNTITLED: &str = "An alert without a title";
 const NAME_BYTES_MAX: usize = 80;
 /// The `finding_info.types` of findings that describe the state of a host, and no attack on it.
 const NO_ATTACK_TYPES: [&str; 3] = ["vulnerability", "compliance", "health"];
@@ -98,6 +99,8 @@ pub struct Alert {
     pub(crate) is_no_attack: bool,
     /// It shows that somebody knocked, and not that they got in: a scan, a guessed password, an attempt to exploit.
     pub(crate) is_probe: bool,
+    /// It is a probe, but its product says that it worked.
+    pub(crate) is_success: bool,
     /// The address or host that the activity came from.
     pub(crate) source: Option<Entity>,
     /// The victim, if the subject is the source.
@@ -120,6 +123,10 @@ pub struct Alert {
     pub(crate) occurrence: u64,
     /// Its product updates it, so its id alone identifies it.
     pub(crate) is_updatable: bool,
+    /// Its product says that it is over.
+    pub(crate) is_resolved: bool,
+    /// See [`Alert::follow_cleanup`]. 0: it follows none.
+    pub(crate) cleaned_at_ms: u64,
 }
 
 impl Entity {
@@ -176,10 +183,15 @@ impl Alert {
             .unwrap_or(&Value::Null);
         let (analytic, product) = (&info["analytic"], &event["metadata"]["product"]);
         let title = first_text(
-            [&info["title"], &analytic["name"], &event["message"]],
+            [
+                &info["title"],
+                &analytic["name"],
+                &event["message"],
+                &info["desc"],
+            ],
             TITLE_BYTES_MAX,
         );
-        let title = title.unwrap_or_else(|| "An alert without a title".to_owned());
+        let title = title.unwrap_or_else(|| UNTITLED.to_owned());
         let rule = Rule {
             product: first_text([&product["name"], &product["vendor_name"]], NAME_BYTES_MAX)
                 .unwrap_or_default(),
@@ -216,6 +228,7 @@ impl Alert {
             category: technique.category,
             is_no_attack,
             is_probe: technique.is_probe,
+            is_success: false,
             source: None,
             target: None,
             indicator: indicator(event),
@@ -231,8 +244,18 @@ impl Alert {
             is_updatable: event["class_uid"] == 2005
                 || matches!(event["activity_id"].as_u64(), Some(2 | 3))
                 || !info["modified_time"].is_null(),
+            // OCSF's activity 3 closes a finding. The statuses from 4 on are resolved, closed or archived, and deleted.
+            is_resolved: event["activity_id"] == 3 || matches!(event["status_id"].as_u64(), Some(4..=6)),
+            cleaned_at_ms: 0,
         };
         alert.read_entities(event, inventory);
+        // Without a technique, a lesser alert that names a success is usually a login.
+        alert.is_success = (technique.is_probe || (alert.is_probe && severity >= HIGH))
+            && alert.category.as_deref() != Some(attack::RECONNAISSANCE)
+            && attack::names_success(&alert.title);
+        if alert.rule.id == UNTITLED && severity >= CRITICAL {
+            alert.rule.id = alert.untitled_rule();
+        }
         alert.is_on_critical_host = alert.agents.iter().any(|agent| inventory.is_critical(agent));
         alert.audience = key_of(&[&inventory.audience(&alert.agents)]);
         alert.fingerprint = alert.uid.as_ref().map(|uid| key_of(&[&alert.rule.product, uid]));
@@ -265,6 +288,15 @@ impl Alert {
         self.source
             .as_ref()
             .or_else(|| self.entities.iter().find(is_account))
+    }
+
+    /// Nothing shows that two critical alerts without a rule have one cause. As one rule they would be one outbreak,
+    /// and the second would call nobody.
+    fn untitled_rule(&self) -> String {
+        let about = self.subject.as_ref().map(Entity::name).or(self.uid.as_deref());
+        let parts = [Some(UNTITLED), self.category.as_deref(), about];
+        let id = Vec::from_iter(parts.into_iter().flatten()).join(", ");
+        first_bytes(&id, TITLE_BYTES_MAX).to_owned()
     }
 
     fn read_entities(&mut self, event: &Value, inventory: &dyn Inventory) {

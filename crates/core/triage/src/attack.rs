@@ -45,6 +45,17 @@ const CATEGORIES: [(u16, &str); 4] = [
 /// Besides reconnaissance: scans of services, guessed passwords, and exploits. Their rules fire on failures too.
 const PROBES: [u16; 4] = [1046, 1110, 1190, 1210];
 const SCAN_WORDS: [&str; 5] = ["scan", "scans", "scanner", "scanning", "portscan"];
+const SUCCESS_WORDS: [&str; 4] = ["success", "successful", "successfully", "succeeded"];
+/// A title with one of these denies the success, or reports that of a defence.
+const DENIAL_WORDS: [&str; 7] = [
+    "no",
+    "not",
+    "without",
+    "blocked",
+    "prevented",
+    "denied",
+    "mitigated",
+];
 /// A title with one of these is about a scan of files.
 #[rustfmt::skip]
 const MALWARE_WORDS: [&str; 12] = [
@@ -111,10 +122,18 @@ fn given_tactic(attack: &Value) -> Option<&'static str> {
 
 fn names_network_scan(title: &str) -> bool {
     let title = title.to_ascii_lowercase();
-    title
-        .split(|c: char| !c.is_ascii_alphanumeric())
-        .any(|word| SCAN_WORDS.contains(&word))
-        && !MALWARE_WORDS.iter().any(|word| title.contains(word))
+    has_word(&title, &SCAN_WORDS) && !MALWARE_WORDS.iter().any(|word| title.contains(word))
+}
+
+/// Whether a title says that an attempt worked. OCSF's findings have no field for that, and a status of 200 alone does
+/// not show it: servers give that answer to most exploits that they ignore.
+pub(crate) fn names_success(title: &str) -> bool {
+    has_word(title, &SUCCESS_WORDS) && !has_word(title, &DENIAL_WORDS)
+}
+
+fn has_word(title: &str, words: &[&str]) -> bool {
+    let mut all = title.split(|c: char| !c.is_ascii_alphanumeric());
+    all.any(|one| words.iter().any(|word| word.eq_ignore_ascii_case(one)))
 }
 
 /// Whether alerts of this category fire also when the attacker fails.

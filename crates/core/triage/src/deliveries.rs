@@ -15,6 +15,7 @@ pub(crate) struct Deliveries(Recent<Vec<Version>, FINGERPRINTS_MAX>);
 #[derive(Clone, Copy, Debug)]
 struct Version {
     occurrence: u64,
+    cleaned_at_ms: u64,
     /// The key of all that it names.
     names: u32,
     severity: u8,
@@ -36,11 +37,14 @@ impl Deliveries {
         let names = Vec::from_iter(alert.subject.iter().chain(&alert.entities).map(Entity::name));
         let new = Version {
             occurrence: alert.occurrence,
+            cleaned_at_ms: alert.cleaned_at_ms,
             names: key_of(&names) as u32,
             severity: alert.severity,
         };
         let versions = self.0.entry(fingerprint);
-        let is_same = |old: &&Version| alert.is_updatable || old.occurrence == new.occurrence;
+        let is_same = |old: &&Version| {
+            (alert.is_updatable || old.occurrence == new.occurrence) && old.cleaned_at_ms >= new.cleaned_at_ms
+        };
         let mut delivery = Delivery::First;
         for old in versions.iter().filter(is_same) {
             if old.severity >= new.severity && old.names == new.names {

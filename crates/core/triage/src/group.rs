@@ -227,7 +227,13 @@ impl Row {
     }
 
     pub(crate) fn is_attempt(&self) -> bool {
-        self.category.as_deref().is_some_and(attack::is_attempt)
+        self.category.as_deref().is_some_and(attack::is_attempt) && !self.is_success()
+    }
+
+    /// Its product says that an attempt worked, and says so neither all the time nor of host after host.
+    pub(crate) fn is_success(&self) -> bool {
+        let is_marked = |row_key: &u64| self.ties.contains(&success_key(*row_key));
+        !self.is_sweep() && !self.is_frequent() && self.ties.first().is_some_and(is_marked)
     }
 
     /// The same for all names of its subject.
@@ -252,4 +258,9 @@ impl Row {
 /// The tie that records an entity as the target of a row's subject.
 pub(crate) fn target_key(entity: &Entity) -> u64 {
     key_of(&["target", entity.name()])
+}
+
+/// The tie that records a success in the row whose first tie is `row_key`.
+pub(crate) fn success_key(row_key: u64) -> u64 {
+    !row_key
 }

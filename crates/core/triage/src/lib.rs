@@ -17,7 +17,7 @@
 //! | `story` | a group as people and programs see it |
 //! | `attack` | the tactics of ATT&CK |
 //! | `selector` | chooses alerts for mutes, splits and lists |
-//! | `mute` | makes the repeat of an alert new when its mute has ended |
+//! | `silence` | makes the repeat of an alert new after a mute or a cleanup |
 //!
 //! The same alerts in the same order give the same groups. All is bounded except the number of incidents.
 //!
@@ -32,11 +32,11 @@ mod group;
 mod habits;
 mod hosts;
 mod memory;
-mod mute;
 mod queue;
 mod recent;
 mod score;
 mod selector;
+mod silence;
 mod story;
 mod sweeps;
 #[cfg(test)]
@@ -47,7 +47,7 @@ pub use alert::{Alert, CLASSES, Entity, Inventory, NoInventory, PRODUCT, inciden
 pub use group::{Group, GroupId, Row, Rule};
 pub use habits::MEMORY_MS;
 pub use queue::{Change, Placement, Suspect, THRESHOLD_DEFAULT, Triage};
-pub use score::{Assessment, Reason};
+pub use score::{Assessment, P1_SCORE, Reason};
 pub use selector::Selector;
 pub use story::{Story, StoryRow};
 

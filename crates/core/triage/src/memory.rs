@@ -1,7 +1,7 @@
 //! Judges an alert by the earlier ones, and gives it the ties by which it finds its group.
 
 use crate::deliveries::{Deliveries, Delivery};
-use crate::group::{Rarity, target_key};
+use crate::group::{Rarity, success_key, target_key};
 use crate::habits::{FREQUENT_HOURS, Habits, SUBJECTS_MAX, Usage};
 use crate::hosts::Hosts;
 use crate::sweeps::{self, Parties, Sweep, Sweeps};
@@ -139,11 +139,15 @@ impl Memory {
         }
 
         let mut row = Row::new(alert, rarity);
+        let success = (alert.is_success && sweep.is_none()).then(|| success_key(alert.row_key()));
+        row.ties
+            .extend(success.into_iter().flat_map(|key| [alert.row_key(), key]));
         row.add(alert, &[], false);
         let mut ties = match &sweep {
             Some(sweep) => sweep_ties(alert, sweep, actor.filter(|_| !is_actor_usual)),
             None => self.subject_ties(alert, &names, as_source.is_some_and(is_gateway), row.is_grave()),
         };
+        ties.extend(success.map(|key| Tie::new(key, Strength::Label)));
         if sweep.is_some() && row.is_destructive() {
             ties.extend(names.iter().map(|key| Tie::new(*key, Strength::Brief)));
         }
@@ -156,7 +160,8 @@ impl Memory {
             let sweeping = actor
                 .map(sweeps::tie_of)
                 .filter(|tie| self.sweeps.is_active(*tie, time_ms));
-            if let Some(tie) = sweeping.filter(|_| sweep.is_none() && (alert.is_probe || !row.is_strong())) {
+            let may_sweep = !row.is_success() && (alert.is_probe || !row.is_strong());
+            if let Some(tie) = sweeping.filter(|_| sweep.is_none() && may_sweep) {
                 of_entities
                     .iter_mut()
                     .for_each(|tie| tie.strength = Strength::Label);
@@ -284,7 +289,7 @@ fn sweep_ties(alert: &Alert, sweep: &Sweep, unusual_actor: Option<u64>) -> Vec<T
 fn is_routine(alert: &Alert, here: Usage) -> bool {
     let may_be_routine = match alert.severity {
         CRITICAL.. => false,
-        HIGH => here.age_hours >= 24,
+        HIGH => here.age_hours >= 24 && !alert.has_returned(),
         _ => true,
     };
     may_be_routine && here.hours > FREQUENT_HOURS && alert.indicator.is_none() && !alert.is_finding()

@@ -202,9 +202,9 @@ impl Triage {
                 may_open = true;
             }
         }
-        if may_open && !self.incidents.contains(&id) {
+        if (may_open || alert.has_returned()) && !self.incidents.contains(&id) {
             let score = self.groups[&id].assess().score;
-            if alert.severity >= CRITICAL || score >= self.threshold {
+            if alert.severity >= CRITICAL || alert.has_returned() || score >= self.threshold {
                 self.combine(&[id], true);
             } else {
                 self.note_lower_score(id, score);

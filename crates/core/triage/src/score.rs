@@ -11,8 +11,10 @@ use serde::{Deserialize, Serialize};
 use crate::habits::FREQUENT_HOURS;
 use crate::{CRITICAL, Group, HIGH, INFORMATIONAL, MEDIUM, PRODUCT, Row, Rule, attack, severity_name};
 
+/// The lowest score of a P1.
+pub const P1_SCORE: u32 = 150;
 /// The lowest scores of P1, P2 and P3.
-const PRIORITY_SCORES: [u32; 3] = [150, 100, 60];
+const PRIORITY_SCORES: [u32; 3] = [P1_SCORE, 100, 60];
 /// By `severity_id`. An unknown severity counts as medium.
 const SEVERITY_POINTS: [u32; 7] = [5, 0, 1, 5, 20, PRIORITY_SCORES[0], PRIORITY_SCORES[0]];
 /// The rarity of a weak rule counts in full once a whole day was seen. Before that, the morning's first login is rare too.
@@ -235,15 +237,33 @@ impl Group {
             .iter()
             .filter(|row| row.is_inside())
             .find_map(|row| self.attempt_before(row));
+        let reported = self
+            .rows
+            .iter()
+            .filter(|row| row.is_success())
+            .max_by_key(|row| row.severity);
+        let success = match reported {
+            Some(row) => Some(format!(
+                "an alert says that an attempt on {} succeeded",
+                row.place()
+            )),
+            None => success.map(|row| {
+                format!(
+                    "an attempt on {} may have succeeded: activity inside the host followed it",
+                    row.place()
+                )
+            }),
+        };
+        // A severe success is an incident by itself.
+        let is_confirmed = reported.is_some_and(Row::is_strong);
         let reasons = [
             (
-                SUCCESS_POINTS,
-                success.map(|row| {
-                    format!(
-                        "an attempt on {} may have succeeded: activity inside the host followed it",
-                        row.place()
-                    )
-                }),
+                if is_confirmed {
+                    CONFIRMED_POINTS
+                } else {
+                    SUCCESS_POINTS
+                },
+                success,
             ),
             (
                 CONFIRMED_POINTS,

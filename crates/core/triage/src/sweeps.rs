@@ -98,7 +98,8 @@ impl Sweeps {
         };
         let mut causes = Vec::new();
         if let Some(actor) = parties.actor {
-            if alert.is_probe && alert.source.is_some() {
+            // A success is part of a scan only if its own rule fires on host after host.
+            if alert.is_probe && !alert.is_success && alert.source.is_some() {
                 causes.push((Cause::Scanner, actor, tie_of(actor), !parties.is_actor_usual));
             }
             let key = actor ^ parties.rule;

@@ -131,7 +131,7 @@ impl Row {
             (true, true) => Step::Sweep,
             (true, false) if self.severity >= CRITICAL => Step::Critical,
             (true, false) => Step::Strong,
-            (false, _) if self.is_inside() => Step::Inside,
+            (false, _) if self.is_inside() || self.is_success() => Step::Inside,
             (false, _) => Step::Other,
         }
     }

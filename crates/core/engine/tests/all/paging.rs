@@ -63,6 +63,38 @@ fn paging_passes_a_hanging_contact_however_many_incidents_wait_for_it() {
 }
 
 #[test]
+fn paging_waits_for_hanging_contacts_do_not_add_up() {
+    for hanging in 1..4 {
+        let mut team = Team::new(4, &CONTACTS);
+        for contact in &CONTACTS[..hanging] {
+            team.set_health(contact, Health::Hangs);
+        }
+        team.alert(0, 0, CRITICAL, None);
+        team.wait(2 * PATIENCE_MS + SECOND_MS);
+        assert!(team.has_reached(IncidentId(1), CONTACTS[hanging]));
+        assert_eq!(team.has_reached(IncidentId(1), "phone"), hanging > 1);
+    }
+}
+
+#[test]
+fn alert_that_still_fires_returns_only_after_a_true_positive() {
+    for severity in [4, CRITICAL] {
+        let mut team = Team::new(4, &["chat"]);
+        team.alert(0, 0, severity, None);
+        team.alert(1, 0, CRITICAL, None);
+        for (id, verdict) in [(1, "true_positive"), (2, "true_positive"), (3, "benign")] {
+            team.wait(2 * SECOND_MS);
+            assert!(team.has_reached(IncidentId(id), "chat"));
+            team.world
+                .line(&format!(r#"incident-change {id} {{"verdict":"{verdict}"}}"#));
+            team.wait(SECOND_MS);
+            team.arrive(0);
+        }
+        assert_eq!(team.world.state.incidents().open().count(), 0);
+    }
+}
+
+#[test]
 fn paging_goes_on_across_an_upgrade_without_repeats() {
     let mut team = Team::new(3, &["chat", "pager", "mail"]);
     team.set_health("chat", Health::Refuses);
@@ -260,6 +292,7 @@ impl Team {
         let open = state.incidents().open().filter_map(|one| one.alerts.as_ref());
         self.triage
             .set_incidents(open.map(|alerts| (&alerts.group, &alerts.assessment)));
+        state.incidents().cleanups().apply(&mut alert, Timestamp(now));
         if state.apply_mutes(&mut alert, Timestamp(now)).hidden_by.is_none() {
             self.triage.add(&alert);
         }
@@ -344,7 +377,7 @@ impl Team {
         self.pager.end(page, arrives, Timestamp(self.world.now));
     }
 
-    /// Each broken contact before the first working one may cost [`PATIENCE_MS`], and nothing else may cost time.
+    /// The first two broken contacts may each cost [`PATIENCE_MS`], and nothing else may cost time.
     fn check_owed(&mut self) {
         let (now, broken) = (
             self.world.now,
@@ -362,7 +395,7 @@ impl Team {
             }
             if let Some(broken) = broken {
                 let calm_since = owed.since.max(self.disturbed_at + TIMEOUT_MS + RETRY_MS_MAX);
-                let deadline = calm_since + broken as u64 * (PATIENCE_MS + SECOND_MS) + SLACK_MS;
+                let deadline = calm_since + broken.min(2) as u64 * (PATIENCE_MS + SECOND_MS) + SLACK_MS;
                 assert!(
                     now <= deadline,
                     "nobody has heard of {} in {incident}",

@@ -20,6 +20,7 @@ impl Triage {
             .unwrap_or_else(|| Vec::from_iter(sighting.actor));
         let is_from_scanner = |row: &Row| {
             alert.is_probe
+                && !row.is_success()
                 && (row.is_attempt() || row.tactics.is_empty())
                 && sighting.actor.is_some_and(|actor| row.ties.contains(&actor))
         };

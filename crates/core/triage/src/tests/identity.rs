@@ -150,3 +150,34 @@ fn alerts_that_only_share_an_id_are_two() {
     }
     assert_eq!(site.group_with("one").count(), 2);
 }
+
+#[test]
+fn critical_alerts_without_a_title_are_no_outbreak() {
+    let mut site = Site::new();
+    for host in ["web", "mail", "web"] {
+        site.send(0, "", 5, host, json!({}));
+    }
+    assert_eq!(Vec::from_iter(site.incidents().iter().map(Group::count)), [2, 1]);
+}
+
+#[test]
+fn cleanup_ends_routine_and_repetition_but_not_for_a_resolved_alert() {
+    let mut triage = Triage::new(THRESHOLD_DEFAULT);
+    let mut send = |hour: u64, status: u8, cleaned_at_ms: u64| {
+        let event = json!({
+            "class_uid": 2004, "severity_id": 4, "status_id": status, "device": {"hostname": "web"},
+            "finding_info": {"uid": hour, "title": "beacon"},
+        });
+        let mut alert = Alert::read(&event, hour * HOUR_MS, &Fleet).unwrap();
+        alert.position = hour;
+        alert.follow_cleanup(cleaned_at_ms);
+        triage.add(&alert)
+    };
+    for hour in 0..30 {
+        send(hour, 1, 0);
+    }
+    assert_eq!(send(30, 1, 0), Placement::Routine);
+    assert_eq!(send(30, 4, 1), Placement::Repeated);
+    assert_eq!(send(30, 1, 1), Placement::Row(30));
+    assert_eq!(send(30, 1, 1), Placement::Repeated);
+}

@@ -185,3 +185,52 @@ fn ransomware_takes_in_what_else_happens_on_its_hosts() {
         assert_eq!(site.titles(), ["ransom on h0 and 99 more"]);
     }
 }
+
+/// A scan of 40 hosts, with one further alert from the scanner on each of the `victims`.
+fn scan_with(title: &str, severity: u8, victims: std::ops::Range<u64>) -> Site {
+    let mut site = Site::settled();
+    for host in 0..40 {
+        let further = victims.contains(&host).then_some((title, severity, "T1190"));
+        for (rule, severity, uid) in SCAN.into_iter().chain(further) {
+            site.send(
+                2 * DAY + host,
+                rule,
+                severity,
+                &format!("h{host}"),
+                from("203.0.113.9", uid),
+            );
+        }
+    }
+    site
+}
+
+#[test]
+fn scan_does_not_take_in_the_request_that_succeeded() {
+    let title = "Web attack succeeded";
+    // Before any rule is a sweep, before the source is a scanner, and after both.
+    for victim in [1, 9, 30] {
+        for severity in [2, 4] {
+            let site = scan_with(title, severity, victim..victim + 1);
+            let group = site.group_with(title);
+            let found = group.assess();
+            assert!(
+                found.title.starts_with(&format!("{title} on h{victim}")),
+                "{found:?}"
+            );
+            assert!(group.count() < 20, "{victim} {found:?}");
+            assert!(found.score >= THRESHOLD_DEFAULT * 2 / 3, "{found:?}");
+            assert!(severity < 4 || site.incidents().len() == 2, "{found:?}");
+        }
+    }
+}
+
+#[test]
+fn scan_keeps_a_denied_success_and_one_on_every_host() {
+    for (title, victims) in [
+        ("Exploit successfully blocked", 30..31),
+        ("Web attack succeeded", 0..40),
+    ] {
+        let site = scan_with(title, 4, victims);
+        assert_eq!(site.incidents(), [site.group_with(title).clone()]);
+    }
+}

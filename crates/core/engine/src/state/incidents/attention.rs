@@ -17,6 +17,8 @@ use crate::time::Timestamp;
 
 /// Each new host or critical rule is an event up to this many. Beyond it, each doubling is.
 const EXTENT_EXACT: usize = 8;
+/// After so many failing contacts, all further ones are called at once. Otherwise the waits for them would add up.
+const FAILING_MAX: usize = 2;
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Attention {
@@ -143,13 +145,16 @@ impl State {
         );
         // Below this level, the state can record only the call to the next contact in the list.
         let can_pass_over = self.feature_level() >= SILENCE_LEVEL;
-        let mut has_turn = true;
+        let (mut has_turn, mut failing) = (true, 0);
         for (contact, to) in contacts.iter().enumerate() {
             let told = attention.heard_by(contact, to);
             let is_due = told.map_or(has_turn, |told| told.round < round);
             due.extend(is_due.then_some(Call { round, contact }));
+            let is_passed_over = is_due && can_pass_over && is_failing(to);
+            failing += usize::from(is_passed_over);
             has_turn = told.is_some_and(|told| told.since.plus_ms(wait_ms) <= now)
-                || (is_due && can_pass_over && is_failing(to));
+                || is_passed_over
+                || failing >= FAILING_MAX;
         }
         due
     }

@@ -1,12 +1,13 @@
 //! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
 //! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
-//! have the commands of triage.
+//! have the commands of triage. `cleanups` finds the alerts that outlast a verdict.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
 
 mod apply;
 mod attention;
+mod cleanups;
 mod decisions;
 mod incident;
 mod mutes;
@@ -27,6 +28,7 @@ use crate::command::incidents::{IncidentId, IncidentVerdict, OpenIncident, Store
 use crate::id::RunId;
 
 pub use attention::Attention;
+pub use cleanups::Cleanups;
 pub use decisions::Alerts;
 pub use incident::{Closure, Incident, IncidentTask, Mirror, TimelineEntry};
 pub use mutes::{Mute, Muting};

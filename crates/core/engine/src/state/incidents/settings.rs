@@ -66,6 +66,25 @@ impl TriageSettings {
             }),
         }
     }
+
+    /// What the new settings would silence, in words for approvers.
+    fn silenced_by(&self, new: &TriageSettings) -> Option<String> {
+        if !new.is_on {
+            return Some("turn triage off, so that no alert becomes an incident".to_owned());
+        }
+        if new.threshold > self.threshold.max(triage::P1_SCORE) {
+            return Some("raise the threshold of triage above the score of a P1".to_owned());
+        }
+        let is_put_off = |to: &&String| new.turn_ms(to).is_none_or(|ms| Some(ms) > self.turn_ms(to));
+        let to = self.contacts.iter().find(is_put_off)?;
+        Some(format!("let triage tell {to} of critical alerts later or never"))
+    }
+
+    /// How long a P1 is unacknowledged before this contact is told. None: it is not a contact.
+    fn turn_ms(&self, to: &str) -> Option<u64> {
+        let place = self.contacts.iter().position(|one| one == to)?;
+        Some(self.acknowledge_ms[0].saturating_mul(place as u64))
+    }
 }
 
 impl TriageState {
@@ -113,11 +132,11 @@ impl State {
         if new.threshold == 0 {
             return Err(Refusal::Invalid("the threshold must be at least 1".into()));
         }
-        if old.is_on && !new.is_on && self.silence_needs_approvers() {
-            let text = format!(
-                "turn triage off, so that no alert becomes an incident; its settings become {}",
-                json!(new)
-            );
+        if old.is_on
+            && self.silence_needs_approvers()
+            && let Some(what) = old.silenced_by(&new)
+        {
+            let text = format!("{what}; its settings become {}", json!(new));
             return self.ask_for_change(Change::Triage(change.clone()), text, ctx);
         }
         self.store_triage_settings(change, ctx);

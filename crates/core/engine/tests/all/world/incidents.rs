@@ -98,10 +98,15 @@ impl World {
             // triage [on|off]: also shows whether it is on then
             "triage" => {
                 if let Some(word) = plain.first() {
-                    let change = SettingsChange {
-                        is_on: Some(*word == "on"),
-                        ..SettingsChange::default()
-                    };
+                    let mut change = SettingsChange::default();
+                    match *word {
+                        "contacts" => {
+                            change.contacts = Some(plain[1..].iter().map(|to| (*to).to_owned()).collect())
+                        }
+                        "threshold" => change.threshold = Some(plain[1].parse().expect("a score")),
+                        "ack" => change.acknowledge_ms[0] = Some(plain[1].parse().expect("milliseconds")),
+                        _ => change.is_on = Some(*word == "on"),
+                    }
                     self.ask(self.actor.clone(), TriageCommand::Configure(change).into());
                 }
                 return self.show_incidents(words);

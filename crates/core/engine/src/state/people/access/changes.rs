@@ -58,7 +58,7 @@ pub enum Change {
     DeleteEvidence(Deletion),
     /// A mute that hides critical alerts, or a whole product.
     Mute(NewMute),
-    /// Settings that turn triage off.
+    /// Settings that turn triage off, or silence it in part.
     Triage(SettingsChange),
 }
 
