@@ -52,6 +52,10 @@ pub struct Installer {
     /// hosts. A host that lists its own logs keeps them.
     #[arg(long)]
     pub allow_logs: bool,
+    /// Let auditd record programs and connections, so that `cordon trace` also shows short-lived ones. It also works
+    /// on enrolled hosts. A host's own audit rules and settings stay.
+    #[arg(long)]
+    pub audit_rules: bool,
     /// A key of the hosts' restic repository, as in `[backup.NAME]` of agent.toml. Paths are those on the host, and
     /// `{host}` stands for its host name. Can be repeated. A host that names its own repository keeps it.
     #[arg(long, value_name = "KEY=VALUE")]

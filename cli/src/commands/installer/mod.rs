@@ -47,6 +47,7 @@ const BESIDE_PROGRAM: [(&str, &str); 2] = [
     ),
     ("config", include_str!("../../../../packaging/agent.toml")),
 ];
+const AUDIT_RULES: &str = include_str!("../../../../packaging/audit.rules");
 /// The keys of `[sources]` for `--allow-logs`. A host sends a log only when a log source asks for it.
 const USUAL_LOGS: &str = r#"journal = ["sshd", "sshd-session", "sshd-auth", "sudo", "su"]
 files = [
@@ -75,6 +76,7 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     };
     let mut included = read_included(if is_for_windows { &[] } else { &paths })?;
     included.extend(args.allow_logs.then(|| ("logs", USUAL_LOGS.into())));
+    included.extend(args.audit_rules.then(|| ("audit", AUDIT_RULES.into())));
     if !args.backup.is_empty() {
         included.extend(backup_files(&args.backup)?);
     }

@@ -97,6 +97,43 @@ name_backup() {
   start=restart
 }
 
+# Prints why further audit rules would be useless or harmful on this host.
+audit_obstacle() {
+  if ! has auditctl; then
+    echo "auditd is not installed. Install it"
+  elif ! auditctl -s >"$files/audit-state" 2>/dev/null || grep -Eqx '(pid|enabled) 0' "$files/audit-state"; then
+    echo "auditd does not record. Start it"
+  elif grep -qx 'enabled 2' "$files/audit-state"; then
+    echo "the rules are immutable. Boot once without the rule \`-e 2\`"
+  elif auditctl -l | grep -Eqx -- '-a (never,task|task,never) *'; then
+    echo "the rule \`-a never,task\` turns the auditing of system calls off. Delete it from /etc/audit/rules.d, reboot"
+  elif grep -qx 'failure 2' "$files/audit-state" ||
+    grep -Eiqs '^ *(max_log_file_action *= *(keep_logs|ignore|syslog|suspend)|[a-z_]*(left|full)_action *= *(halt|single))' /etc/audit/auditd.conf; then
+    echo "more records could fill the disk or halt this host. Let auditd rotate its logs without halting"
+  elif ! grep -qs 'generated from /etc/audit/rules.d' /etc/audit/audit.rules; then
+    echo "/etc/audit/audit.rules is not made by augenrules, which would overwrite it. Move its rules to /etc/audit/rules.d, run augenrules"
+  fi
+}
+
+# The first rule that matches counts, so these come last, and the host's own keys and exceptions stay in force.
+add_audit_rules() {
+  [ -f "$files/audit" ] || return 0
+  obstacle=$(audit_obstacle)
+  if [ -n "$obstacle" ]; then
+    say "NO audit rules were added: $obstacle, and run this script again"
+    return 0
+  fi
+  # Loading all of rules.d would drop the rules that other programs have added.
+  auditctl -D -k cordon-trace >/dev/null || say "cannot delete the audit rules of an earlier installation"
+  agent=$(readlink -f "$(command -v cordon-agent)")
+  # Only rules that the kernel takes are kept: at boot, a refused rule would stop the loading.
+  sed "/^#/d; s|/usr/bin/cordon-agent|$agent|" "$files/audit" | while read -r rule; do
+    if echo "$rule" | xargs auditctl >&2; then echo "$rule"; else say "this host does not support the audit rule $rule"; fi
+  done >"$files/audit-loaded"
+  install -D -m 640 "$files/audit-loaded" /etc/audit/rules.d/zz-cordon.rules
+  say "$(wc -l <"$files/audit-loaded") audit rules are in force, and in /etc/audit/rules.d/zz-cordon.rules"
+}
+
 # Takes the text from standard input. The argument is the table that it adds.
 replace_config() {
   cp -p $config $config.new
@@ -146,6 +183,7 @@ main() {
   fi
   allow_logs
   name_backup
+  add_audit_rules
   # This warns of what the agent cannot do here, such as isolating without nftables.
   name=$(cordon-agent check | sed 's|.*"agent":"[^"]*/\([^"]*\)".*|\1|')
   [ -n "$name" ] || exit 1

@@ -9,5 +9,7 @@ cordon_agent_wait_seconds: 120
 # These count when a host enrols.
 cordon_agent_labels: {}
 cordon_agent_allow_logs: true
+# Let auditd record programs and connections on the hosts that this role enrols.
+cordon_agent_audit_rules: false
 # A host chooses its id from its host name. The role confirms that id only if it is this one.
 cordon_agent_id: "{{ inventory_hostname_short | lower }}"

@@ -13,6 +13,7 @@
         argv: >-
           {{ cordon_agent_command
           + ['agent', 'installer', '--no-agent', '--uses', '1', '--ttl', '1h', '--to', cordon_agent_folder.path ~ '/enrol.sh']
+          + (['--audit-rules'] if cordon_agent_audit_rules | bool else [])
           + (['--allow-logs'] if cordon_agent_allow_logs | bool else [])
           + cordon_agent_labels.items() | map('join', '=') | map('regex_replace', '^', '--label=') | list }}
       delegate_to: localhost
