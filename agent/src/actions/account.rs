@@ -267,7 +267,8 @@ impl Account {
 
 /// The fields of a user's line: at least three.
 fn entry(file: &str, user: &str) -> Result<Option<Vec<String>>, ActionError> {
-    let bytes = std::fs::read(file).map_err(|error| ActionError::io(&format!("reading {file}"), &error))?;
+    let bytes =
+        host::files::read(file).map_err(|error| ActionError::io(&format!("reading {file}"), &error))?;
     let text = String::from_utf8_lossy(&bytes);
     let line = text
         .lines()

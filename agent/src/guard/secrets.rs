@@ -7,7 +7,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
-use std::fs;
 use std::path::{Path, PathBuf};
 
 use approval::secrets::{default_patterns, is_secret, name_fits};
@@ -111,8 +110,9 @@ impl Secrets {
                 return true;
             };
             let id = host::metadata::id(&found);
-            let is_it =
-                |link: PathBuf| fs::symlink_metadata(link).is_ok_and(|link| host::metadata::id(&link) == id);
+            let is_it = |link: PathBuf| {
+                std::fs::symlink_metadata(link).is_ok_and(|link| host::metadata::id(&link) == id)
+            };
             let mut links = self
                 .names
                 .iter()
@@ -180,12 +180,14 @@ fn expand(pattern: &Path, mut is_folder: impl FnMut(&PathBuf) -> bool) -> Vec<Pa
 
 /// The agent cannot copy from a folder that it cannot list, so errors are ignored.
 fn entries(folder: &Path) -> Vec<PathBuf> {
-    let entries = fs::read_dir(folder).into_iter().flatten().flatten();
-    entries.take(SECRET_FILES_MAX).map(|entry| entry.path()).collect()
+    let entries = host::files::list(folder).into_iter().flatten().flatten();
+    entries.take(SECRET_FILES_MAX).collect()
 }
 
 #[cfg(test)]
 mod tests {
+    use std::fs;
+
     use super::*;
 
     #[test]

@@ -65,8 +65,8 @@ pub fn resolvers() -> BTreeSet<IpAddr> {
     // If the host runs systemd-resolved, the second file lists its upstream servers.
     ["/etc/resolv.conf", "/run/systemd/resolve/resolv.conf"]
         .iter()
-        .filter_map(|path| std::fs::read_to_string(path).ok())
-        .flat_map(|text| parse_resolvers(&text))
+        .filter_map(|path| host::files::read(path).ok())
+        .flat_map(|bytes| parse_resolvers(&String::from_utf8_lossy(&bytes)))
         .collect()
 }
 

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
-use std::fs::{self, Metadata};
+use std::fs::Metadata;
 use std::io::{self, ErrorKind};
 use std::path::{Path, PathBuf};
 use std::time::UNIX_EPOCH;
@@ -221,9 +221,16 @@ impl Finder {
         let read = || -> io::Result<Vec<_>> {
             let responds = self.fence.mounts().check(folder);
             responds.map_err(|code| io::Error::other(code.replace('_', " ")))?;
-            let named =
-                |entry: fs::DirEntry| (entry.file_name().to_string_lossy().into_owned(), entry.path());
-            fs::read_dir(folder)?.map(|entry| entry.map(named)).collect()
+            let named = |path: PathBuf| {
+                (
+                    path.file_name()
+                        .unwrap_or_default()
+                        .to_string_lossy()
+                        .into_owned(),
+                    path,
+                )
+            };
+            host::files::list(folder)?.map(|entry| entry.map(named)).collect()
         };
         read().unwrap_or_else(|error| {
             if !matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) {

@@ -545,3 +545,22 @@ fn lines_that_end_in_cr_alone_are_a_problem_until_one_ends() {
     host.write("log", "\n");
     host.check(&["one\rtwo"], 0);
 }
+
+#[test]
+fn follower_leaves_access_times() {
+    let mut host = Host::new("");
+    host.write("log", "a line\n");
+    let paths = [host.path(""), host.path("log")];
+    for path in &paths {
+        File::open(path)
+            .unwrap()
+            .set_times(fs::FileTimes::new().set_accessed(UNIX_EPOCH))
+            .unwrap();
+    }
+    host.drain();
+    assert_eq!(host.lines, ["a line"]);
+    assert_eq!(
+        paths.map(|path| path.metadata().unwrap().accessed().unwrap()),
+        [UNIX_EPOCH; 2]
+    );
+}

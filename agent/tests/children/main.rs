@@ -7,6 +7,8 @@ mod needs;
 #[path = "../support/mod.rs"]
 mod support;
 
+#[cfg(feature = "yara")]
+mod access_times;
 mod dead_share;
 #[cfg(feature = "yara")]
 mod event_logs;
@@ -31,6 +33,8 @@ fn main() -> ExitCode {
     // Some tests look at all children of this process.
     arguments.test_threads = Some(1);
     let modules = [
+        #[cfg(feature = "yara")]
+        access_times::TESTS,
         dead_share::TESTS,
         read_only::TESTS,
         #[cfg(feature = "yara")]

@@ -211,15 +211,14 @@ fn check_covered(fence: &Fence, path: &Path, pieces: &[Piece]) -> Result<(), Act
                 .file_name()
                 .is_some_and(|name| !name.as_encoded_bytes().starts_with(b"."))
             && fence.open_folder(entry).is_ok()
-            && entry.read_dir().is_ok_and(|mut entries| entries.next().is_some())
+            && host::files::list(entry).is_ok_and(|mut entries| entries.next().is_some())
     };
     let left_out = between
         .iter()
         .filter(|folder| {
             !folder.ancestors().any(|above| inner.contains(above)) && fence.open_folder(folder).is_ok()
         })
-        .flat_map(|folder| folder.read_dir().into_iter().flatten().flatten())
-        .map(|entry| entry.path())
+        .flat_map(|folder| host::files::list(folder).into_iter().flatten().flatten())
         .find(is_left_out);
     match left_out.or(inner.is_empty().then(|| path.to_owned())) {
         None => Ok(()),

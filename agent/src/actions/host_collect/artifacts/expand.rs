@@ -145,7 +145,7 @@ impl<'a> Expander<'a> {
     }
 
     fn list(&self, folder: &Path, found: &mut Expanded) -> Vec<PathBuf> {
-        let entries = found.keep(fs::read_dir(folder).map_err(|error| code_of_io(&error)));
+        let entries = found.keep(host::files::list(folder).map_err(|error| code_of_io(&error)));
         let mut paths = Vec::new();
         for entry in entries.into_iter().flatten() {
             found.visited += 1;
@@ -153,13 +153,7 @@ impl<'a> Expander<'a> {
                 found.problems.insert("over_limit");
                 break;
             }
-            paths.extend(
-                found.keep(
-                    entry
-                        .map(|entry| entry.path())
-                        .map_err(|error| code_of_io(&error)),
-                ),
-            );
+            paths.extend(found.keep(entry.map_err(|error| code_of_io(&error))));
         }
         paths
     }

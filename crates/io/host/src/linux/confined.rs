@@ -318,12 +318,7 @@ pub(super) fn regular(handle: OwnedFd) -> Result<RegularFile, Refusal> {
     // The kernel's own name of the handle: no path is walked again, so nothing can be swapped in between.
     let link = format!("/proc/self/fd/{}", handle.as_raw_fd());
     let flags = OFlags::RDONLY | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
-    // Looking at evidence should not change its access time; only the file's owner and root may ask that.
-    let opened =
-        rustix::fs::open(&link, flags | OFlags::NOATIME, Mode::empty()).or_else(|error| match error {
-            Errno::PERM => rustix::fs::open(&link, flags, Mode::empty()),
-            other => Err(other),
-        });
+    let opened = resolve::keeping_access_time(flags, |flags| rustix::fs::open(&link, flags, Mode::empty()));
     let file = File::from(opened.map_err(code)?);
     Ok(RegularFile { file, stat })
 }

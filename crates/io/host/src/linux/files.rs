@@ -1,20 +1,49 @@
-//! Sizes, holes and identities of files.
+//! Sizes, holes and identities of files, and reading them outside a fence.
 
+use std::ffi::OsStr;
 use std::fs::{self, File};
-use std::io;
+use std::io::{self, Read};
 use std::ops::Range;
+use std::os::fd::OwnedFd;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::MetadataExt;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 pub use rustix::fs::Stat;
-use rustix::fs::{Advice, FallocateFlags, SeekFrom, fadvise, fallocate, fstat, seek};
+use rustix::fs::{Advice, Dir, FallocateFlags, Mode, OFlags, SeekFrom, fadvise, fallocate, fstat, seek};
 use rustix::io::Errno;
 
 use super::confined::Fence;
+use super::resolve::keeping_access_time;
 use super::symlinks::target_of;
 
 /// The most extents that are kept in memory. Later holes count as data.
 const EXTENTS_MAX: usize = 1 << 18;
+
+/// As [`fs::read`], but the file keeps its access time.
+pub fn read(path: impl AsRef<Path>) -> io::Result<Vec<u8>> {
+    let mut bytes = Vec::new();
+    File::from(open(path.as_ref(), OFlags::empty())?).read_to_end(&mut bytes)?;
+    Ok(bytes)
+}
+
+/// The paths of a folder's entries. Unlike with [`fs::read_dir`], the folder keeps its access time.
+pub fn list(folder: &Path) -> io::Result<impl Iterator<Item = io::Result<PathBuf>>> {
+    let entries = Dir::new(open(folder, OFlags::DIRECTORY)?)?;
+    Ok(entries
+        .filter(|entry| {
+            !entry
+                .as_ref()
+                .is_ok_and(|entry| [c".", c".."].contains(&entry.file_name()))
+        })
+        .map(|entry| Ok(folder.join(OsStr::from_bytes(entry?.file_name().to_bytes())))))
+}
+
+pub(super) fn open(path: &Path, flags: OFlags) -> Result<OwnedFd, Errno> {
+    keeping_access_time(flags | OFlags::RDONLY | OFlags::CLOEXEC, |flags| {
+        rustix::fs::open(path, flags, Mode::empty())
+    })
+}
 
 /// The ranges with data. Everything is data where the file system does not report holes.
 pub fn extents(file: &File, length: u64) -> Vec<Range<u64>> {

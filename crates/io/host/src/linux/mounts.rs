@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
-use rustix::fs::{Mode, OFlags};
+use rustix::fs::OFlags;
 
 use super::symlinks::target_beneath;
 use crate::error::Refusal;
@@ -164,8 +164,7 @@ pub fn sizes(points: impl IntoIterator<Item = PathBuf>) -> Vec<Option<(u64, u64)
 fn responds(point: &Path) -> bool {
     let point = point.to_owned();
     let look = move || {
-        let flags = OFlags::RDONLY | OFlags::DIRECTORY | OFlags::CLOEXEC;
-        if let Ok(folder) = rustix::fs::open(&point, flags, Mode::empty()) {
+        if let Ok(folder) = super::files::open(&point, OFlags::DIRECTORY) {
             let _ = rustix::fs::fstatfs(&folder);
             let _ = rustix::fs::Dir::new(folder).map(|mut folder| folder.next());
         }

@@ -14,7 +14,7 @@ pub struct Owners {
 impl Owners {
     /// Without the file, every user is known by number.
     pub fn read() -> Owners {
-        Owners::parse(&std::fs::read("/etc/passwd").unwrap_or_default())
+        Owners::parse(&super::files::read("/etc/passwd").unwrap_or_default())
     }
 
     pub(crate) fn parse(passwd: &[u8]) -> Owners {

@@ -47,8 +47,25 @@ pub(crate) fn open_beneath(
         Mounts::Cross => STRICT,
         Mounts::Stay => STRICT | ResolveFlags::NO_XDEV,
     };
-    match openat2(folder, path, flags, Mode::empty(), strict) {
-        Err(error) if is_unavailable(error) => open_by_component(folder, path, flags, mounts),
+    keeping_access_time(flags, |flags| {
+        match openat2(folder, path, flags, Mode::empty(), strict) {
+            Err(error) if is_unavailable(error) => open_by_component(folder, path, flags, mounts),
+            opened => opened,
+        }
+    })
+}
+
+/// Opens a file or a folder so that reading leaves its access time, which is evidence. The kernel grants that only to
+/// the owner and to root. Others get an ordinary handle.
+pub(crate) fn keeping_access_time(
+    flags: OFlags,
+    open: impl Fn(OFlags) -> Result<OwnedFd, Errno>,
+) -> Result<OwnedFd, Errno> {
+    if flags.contains(OFlags::PATH) {
+        return open(flags);
+    }
+    match open(flags | OFlags::NOATIME) {
+        Err(Errno::PERM) => open(flags),
         opened => opened,
     }
 }

@@ -5,7 +5,7 @@ use std::io;
 use std::ops::Range;
 use std::os::windows::fs::OpenOptionsExt as _;
 use std::os::windows::io::AsRawHandle as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::ptr::null_mut;
 
 use os::ffi::{check, wide};
@@ -19,6 +19,11 @@ use super::confined::Fence;
 /// Windows counts time from 1601, in steps of 100 ns.
 const STEPS_TO_1970: i64 = 116_444_736_000_000_000;
 pub(super) const STEPS_PER_MS: i64 = 10_000;
+
+/// The paths of a folder's entries.
+pub fn list(folder: &Path) -> io::Result<impl Iterator<Item = io::Result<PathBuf>>> {
+    Ok(fs::read_dir(folder)?.map(|entry| Ok(entry?.path())))
+}
 
 /// What Windows says about a file, under the names of POSIX.
 #[derive(Clone, Copy, Debug)]

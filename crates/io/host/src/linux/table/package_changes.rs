@@ -13,7 +13,6 @@ use std::path::{Path, PathBuf};
 use catalogue::table::package_changes::PackageChange;
 use catalogue::table::packages::Package;
 use rustix::fs::{FileType, Mode, OFlags, Stat, openat, readlinkat};
-use rustix::io::Errno;
 
 use super::system::disk::{Folder, HASHED_BYTES_MAX, is_recent, path_of, required};
 use super::system::installed::{self, Algorithm, Files, Shipped};
@@ -21,6 +20,7 @@ use super::system::users;
 use super::{Gaps, Query, Rows, Stop, text};
 use crate::confined::{code, code_of_io, open_file_in};
 use crate::hashing::{HASH_BYTES_MAX, hash};
+use crate::linux::resolve::keeping_access_time;
 use crate::times::changed_ms;
 use crate::{ActionError, ExactPath, Refusal};
 
@@ -228,10 +228,7 @@ impl Verifier<'_> {
             return Err("too_large");
         }
         let flags = OFlags::RDONLY | OFlags::NOFOLLOW | OFlags::NONBLOCK | OFlags::NOCTTY | OFlags::CLOEXEC;
-        let opened = match openat(&folder.handle, name, flags | OFlags::NOATIME, Mode::empty()) {
-            Err(Errno::PERM) => openat(&folder.handle, name, flags, Mode::empty()),
-            opened => opened,
-        };
+        let opened = keeping_access_time(flags, |flags| openat(&folder.handle, name, flags, Mode::empty()));
         let mut file = File::from(opened.map_err(code)?);
         let mut hasher = algorithm.hasher();
         while left > 0 && !self.query.cancel.is_cancelled() {

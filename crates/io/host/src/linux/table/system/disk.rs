@@ -9,7 +9,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Component, Path, PathBuf};
 
 use approval::secrets::name_fits;
-use rustix::fs::{AtFlags, Dir, FileType, OFlags, Stat, fcntl_setfl, fstat, statat};
+use rustix::fs::{AtFlags, Dir, FileType, Stat, fstat, statat};
 
 use crate::Refusal;
 use crate::confined::{RegularFile, code, code_of_io};
@@ -142,8 +142,6 @@ impl Folder {
 }
 
 fn list(folder: BorrowedFd<'_>, entries: &mut Vec<(OsString, FileType)>) -> Result<(), Refusal> {
-    // Listing should not change a folder's access time. Only its owner and root may ask that.
-    let _ = fcntl_setfl(folder, OFlags::NOATIME);
     let handle = folder.try_clone_to_owned().map_err(|error| code_of_io(&error))?;
     for entry in Dir::new(handle).map_err(code)? {
         let entry = entry.map_err(code)?;
