@@ -19,7 +19,8 @@ use crate::actions::host_query::time_ms;
 /// A large disk takes long, and the person at the terminal can end it.
 const CPU_S_MAX: u64 = 3_600;
 
-/// The arguments are the disk's folder, and the parameters of `host.query` as JSON.
+/// The arguments are the disk's folder, the parameters of `host.query` as JSON, and the folder of UAC's collection if the
+/// disk is a part of one.
 ///
 /// # Errors
 /// The folder cannot be opened, or the child cannot be confined.
@@ -33,8 +34,11 @@ pub(crate) fn main(mut arguments: impl Iterator<Item = OsString>) -> anyhow::Res
         .zip(arguments.next())
         .context("the folder or the question is missing")?;
     let parameters: catalogue::query::Query = serde_json::from_slice(parameters.as_encoded_bytes())?;
-    let fence = Fence::beneath(Path::new(&root))
-        .map_err(|code| anyhow!("cannot open {} ({code})", root.display()))?;
+    let open = |folder: OsString| {
+        Fence::beneath(Path::new(&folder))
+            .map_err(|code| anyhow!("cannot open {} ({code})", folder.display()))
+    };
+    let (fence, collection) = (open(root)?, arguments.next().map(open).transpose()?);
     let query = Query {
         changed_since_ms: parameters.changed_since.map(time_ms).transpose()?,
         changed_before_ms: parameters.changed_before.map(time_ms).transpose()?,
@@ -42,7 +46,10 @@ pub(crate) fn main(mut arguments: impl Iterator<Item = OsString>) -> anyhow::Res
         equals: parameters.equals,
         ..Query::new(fence)
     };
-    let (rows, gaps) = collect(timeline::read, &query)?;
+    let (rows, gaps) = collect(
+        |query, rows| timeline::read_disk(query, rows, collection.as_ref()),
+        &query,
+    )?;
     let answer = Rows {
         table: parameters.table,
         rows: rows.iter().map(serde_json::to_value).collect::<Result<_, _>>()?,

@@ -19,6 +19,7 @@ fuzz_target!(|bytes: &[u8]| {
     let wanted = Selection {
         fields: &["MESSAGE"],
         any_of: &[],
+        message: Some(&|message| message.len() % 2 == 0),
         since_ms: 0,
     };
     let _ = journal::entries(&common::file(bytes), &wanted, |_| Ok(()));

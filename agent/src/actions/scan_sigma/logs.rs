@@ -197,6 +197,7 @@ fn search_journal(
     let wanted = journal::Selection {
         fields: JOURNAL_FIELDS,
         any_of: &[],
+        message: None,
         since_ms: search.since_ms,
     };
     entries(&opened.file, &wanted, |entry| {

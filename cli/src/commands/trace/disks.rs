@@ -23,8 +23,8 @@ pub(super) struct Disk {
     pub name: String,
     pub address: Option<IpAddr>,
     root: PathBuf,
-    /// Its files are copies, whose times say when they were unpacked.
-    is_copy: bool,
+    /// The unpacked collection of UAC that `root` is a part of.
+    collection: Option<PathBuf>,
 }
 
 /// A place that was not read, and the code of the reason.
@@ -41,14 +41,18 @@ pub(super) fn open(given: &[args::Disk]) -> Result<Vec<Disk>> {
         if disks.iter().any(|known| known.name == name) {
             return Err(CliError::invalid(format!("two disks have the name {name}")));
         }
-        let is_copy = folder.join(UAC_ROOT).is_dir();
-        let root = if is_copy { folder.join(UAC_ROOT) } else { folder };
+        let collection = folder.join(UAC_ROOT).is_dir().then(|| folder.clone());
+        let root = if collection.is_some() {
+            folder.join(UAC_ROOT)
+        } else {
+            folder
+        };
         agent_child::check_disk(&root)?;
         disks.push(Disk {
             name,
             address,
             root,
-            is_copy,
+            collection,
         });
     }
     Ok(disks)
@@ -56,13 +60,12 @@ pub(super) fn open(given: &[args::Disk]) -> Result<Vec<Disk>> {
 
 impl Disk {
     pub fn read(&self, question: &Question, repeats_max: Option<usize>) -> Result<(Vec<Record>, Vec<Gap>)> {
-        let (mut equals, mut gaps) = (question.equals.clone(), Vec::new());
+        let mut equals = question.equals.clone();
         // These would describe the computer that reads the disk.
-        equals.entry("kind".to_owned()).or_default().retain(|kind| {
-            let is_unknown = self.is_copy && kind.starts_with("file_");
-            gaps.extend(is_unknown.then(|| ("the times of files".to_owned(), "not_on_a_disk".to_owned())));
-            !is_unknown && kind != "process" && kind != "clock"
-        });
+        equals
+            .entry("kind".to_owned())
+            .or_default()
+            .retain(|kind| kind != "process" && kind != "clock");
         let parameters = json!({
             "table": Record::TABLE.name, "changed_since": question.changed_since,
             "changed_before": question.changed_before, "equals": equals, "repeats_max": repeats_max,
@@ -71,10 +74,10 @@ impl Disk {
         let arguments = READ_DISK
             .iter()
             .map(OsStr::new)
-            .chain([self.root.as_os_str(), parameters.as_ref()]);
+            .chain([self.root.as_os_str(), parameters.as_ref()])
+            .chain(self.collection.iter().map(|folder| folder.as_os_str()));
         let answer: Rows = agent_child::run(arguments)?;
-        gaps.extend(answer.gaps.into_iter().map(|gap| (gap.path.path, gap.code)));
-        gaps.dedup();
+        let gaps = Vec::from_iter(answer.gaps.into_iter().map(|gap| (gap.path.path, gap.code)));
         Ok((answer.rows.iter().map(Record::from_json).collect(), gaps))
     }
 }

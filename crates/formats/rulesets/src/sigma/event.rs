@@ -129,6 +129,12 @@ impl Event {
         self.field(name).map(|value| value.exact.as_str())
     }
 
+    /// The first other value of a field, see [`Event::add_alias`].
+    pub fn alias(&self, name: &str) -> Option<&str> {
+        let found = self.aliases.iter().find(|(own, _)| own == name);
+        found.map(|(_, value)| value.exact.as_str())
+    }
+
     pub(super) fn field(&self, name: &str) -> Option<&Value> {
         let found = self.fields.iter().find(|(own, _)| own == name);
         found.map(|(_, value)| value)

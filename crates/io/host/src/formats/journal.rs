@@ -19,6 +19,7 @@ const ARENA_SIZE_AT: usize = 96;
 const LAST_OBJECT_AT: usize = 136;
 const HEADER_BYTES: usize = 144;
 const FIRST_ENTRY_TIME_AT: u64 = 184;
+const LAST_ENTRY_TIME_AT: u64 = 192;
 const FLAG_COMPACT: u8 = 16;
 const KNOWN_FLAGS: u8 = 31;
 
@@ -31,8 +32,8 @@ const LZ4: u8 = 2;
 const REALTIME_AT: usize = 8;
 const ITEMS_AT: usize = 48;
 
-/// The longest name of a field, with its `=`.
-const NAME_BYTES_MAX: u64 = 65;
+/// How much of each field is read to select entries. A longer message passes every test.
+const START_BYTES_MAX: u64 = 4 << 10;
 /// The most bytes of the wanted fields of one entry.
 const ENTRY_BYTES_MAX: u64 = 1 << 20;
 /// The most wanted fields of one file. A file of journald's usual size has room for less than half as many.
@@ -46,8 +47,13 @@ pub struct Selection<'a> {
     pub fields: &'a [&'a str],
     /// An entry must have one of these, such as `_UID=0`. Their names are among `fields`. Empty: any entry.
     pub any_of: &'a [&'a str],
+    /// An entry's `MESSAGE` must pass this test. Each different message is tested once.
+    pub message: Option<MessageTest<'a>>,
     pub since_ms: u64,
 }
+
+/// Takes the text of a message.
+pub type MessageTest<'a> = &'a dyn Fn(&[u8]) -> bool;
 
 /// A record of the journal.
 pub struct Entry {
@@ -106,8 +112,8 @@ pub fn entries(
     wanted: &Selection<'_>,
     mut visit: impl FnMut(Entry) -> Result<(), Refusal>,
 ) -> Result<(), Refusal> {
-    // Both are sorted by offset. A field stands before the entries that have it.
-    let (mut fields, mut marks) = (Vec::<Field>::new(), Vec::new());
+    // All are sorted by offset. A field stands before the entries that have it.
+    let (mut fields, mut marks, mut messages) = (Vec::<Field>::new(), Vec::new(), Vec::new());
     let (mut outcome, mut bytes) = (Ok(()), Vec::new());
     objects(&mut BufReader::with_capacity(64 << 10, file), |object, body| {
         bytes.clear();
@@ -115,7 +121,13 @@ pub fn entries(
             Object::Entry { item_bytes } => item_bytes,
             Object::Field(_) if fields.len() == FIELDS_MAX => return Err("too_large"),
             Object::Field(field) => {
-                outcome = outcome.and(field.read_start(body, NAME_BYTES_MAX, &mut bytes));
+                outcome = outcome.and(field.read_start(body, START_BYTES_MAX, &mut bytes));
+                if let Some((passes, message)) = wanted.message.zip(value_of(&bytes, "MESSAGE")) {
+                    if (bytes.len() as u64) < START_BYTES_MAX && !passes(message) {
+                        return Ok(());
+                    }
+                    messages.push(field.offset);
+                }
                 if wanted.fields.iter().any(|name| value_of(&bytes, name).is_some()) {
                     fields.push(field);
                     marks.extend(
@@ -135,9 +147,11 @@ pub fn entries(
         let (start, items) = bytes.split_at_checked(ITEMS_AT).ok_or(DAMAGED)?;
         let offsets = || items.chunks_exact(item_bytes).map(|item| number(item, 0));
         let at_ms = number(start, REALTIME_AT) / 1000;
-        let is_marked =
-            wanted.any_of.is_empty() || offsets().any(|offset| marks.binary_search(&offset).is_ok());
-        if at_ms < wanted.since_ms || !is_marked {
+        let has_any = |sorted: &[u64]| offsets().any(|offset| sorted.binary_search(&offset).is_ok());
+        if at_ms < wanted.since_ms
+            || !(wanted.any_of.is_empty() || has_any(&marks))
+            || !(wanted.message.is_none() || has_any(&messages))
+        {
             return Ok(());
         }
         let (mut entry, mut room) = (
@@ -172,7 +186,16 @@ pub fn entries(
 
 /// The time of the file's oldest entry, as its header has it. None: it has no entry.
 pub fn first_entry_ms(file: &File) -> Option<i64> {
-    let time_us = number(&read_at(file, FIRST_ENTRY_TIME_AT, 8).ok()?, 0);
+    time_at(file, FIRST_ENTRY_TIME_AT)
+}
+
+/// As [`first_entry_ms`], of the newest entry.
+pub fn last_entry_ms(file: &File) -> Option<i64> {
+    time_at(file, LAST_ENTRY_TIME_AT)
+}
+
+fn time_at(file: &File, at: u64) -> Option<i64> {
+    let time_us = number(&read_at(file, at, 8).ok()?, 0);
     (time_us > 0).then(|| (time_us / 1000).cast_signed())
 }
 

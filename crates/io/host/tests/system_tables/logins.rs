@@ -3,7 +3,7 @@ use host::table::logins::read;
 use crate::system::{System, ask, cells};
 
 /// A record of wtmp.
-fn session(user: &str, time: u32) -> Vec<u8> {
+pub fn session(user: &str, time: u32) -> Vec<u8> {
     let (size, time_at) = if cfg!(target_arch = "aarch64") {
         (400, 344)
     } else {
@@ -23,7 +23,7 @@ fn session(user: &str, time: u32) -> Vec<u8> {
 }
 
 /// A journal as systemd wrote it before version 246, with LZ4. A message of sshd has its second, uid and pid.
-fn journal(messages: &[(u64, u32, u32, &str)]) -> Vec<u8> {
+pub fn journal(messages: &[(u64, u32, u32, &str)]) -> Vec<u8> {
     let mut file = b"LPKSHHRH".to_vec();
     file.resize(240, 0);
     file[88] = 240;

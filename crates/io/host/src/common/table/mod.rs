@@ -49,7 +49,7 @@ pub fn each<R: catalogue::table::Row>(
 /// # Errors
 /// As [`each`].
 pub fn collect<R: catalogue::table::Row>(
-    reader: Reader<R>,
+    reader: impl FnOnce(&Query<'_>, &mut Rows<'_, R>) -> Result<(), Stop>,
     query: &Query<'_>,
 ) -> Result<(Vec<R>, Gaps), ActionError> {
     let mut rows = Vec::new();

@@ -14,6 +14,24 @@ pub fn canonical(text: &str) -> String {
     (text.parse::<IpAddr>()).map_or_else(|_| text.to_owned(), |address| address.to_canonical().to_string())
 }
 
+/// Words of which a line has one, however a server spells this address in it. Any other text stays.
+pub fn spellings(text: &str) -> Vec<String> {
+    let Ok(IpAddr::V6(address)) = text.parse() else {
+        return vec![text.to_owned()];
+    };
+    // Programs differ in the zeros that they leave out. The first group is the same for much of the internet.
+    match address
+        .segments()
+        .into_iter()
+        .skip(1)
+        .max()
+        .filter(|group| *group > 0)
+    {
+        Some(group) => vec![format!("{group:x}"), format!("{group:X}")],
+        None => vec![":".to_owned()],
+    }
+}
+
 /// The addresses, the fingerprints of public keys, and the words that could be the destination of an SSH client.
 pub fn of_command(command: &str) -> BTreeSet<String> {
     let words = command.split(|letter: char| letter.is_whitespace() || "'\"`;|&()<>".contains(letter));

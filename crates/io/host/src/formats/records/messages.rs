@@ -9,6 +9,21 @@ pub const PROGRAMS: [&str; 20] = [
     "userdel", "groupadd", "groupmod", "gpasswd", "passwd", "chpasswd", "chsh", "systemd",
 ];
 
+/// The start of the message that ends a login.
+pub const LOGOUT: &str = "pam_unix(sshd:session): session closed";
+
+/// For each kind of row, words of which each of its messages has one. Other lines are never parsed.
+#[rustfmt::skip]
+pub const WORDS: [(&str, &[&str]); 7] = [
+    ("account", &["new user: ", "password changed", " user '", "add '", " added by "]),
+    ("failed_login", &["Failed ", "Invalid user ", "authenticating user "]),
+    ("job", &["CMD ("]),
+    ("login", &["Accepted ", "New session ", LOGOUT]),
+    ("service", &["Started ", "Finished "]),
+    ("su", &["(to "]),
+    ("sudo", &["COMMAND=", "(command continued)"]),
+];
+
 /// What a message says.
 #[derive(Debug, PartialEq)]
 pub enum Message {
@@ -25,10 +40,16 @@ pub enum Message {
 /// None: the message says nothing that the table has.
 pub fn parse(program: &str, message: &str) -> Option<Message> {
     let row = match program {
-        "sshd" | "sshd-session" if message.starts_with("pam_unix(sshd:session): session closed") => {
+        "sshd" | "sshd-session" if message.starts_with(LOGOUT) => {
             return Some(Message::Logout);
         }
-        "sshd" | "sshd-session" => of_sshd(message)?,
+        "sshd" | "sshd-session" => match repeated(message) {
+            Some((times, message)) => Record {
+                count: times.checked_sub(1),
+                ..of_sshd(message)?
+            },
+            None => of_sshd(message)?,
+        },
         "systemd-logind" => {
             let (number, user) = message.strip_prefix("New session ")?.split_once(" of user ")?;
             let plain = |text: &str| text.trim_end_matches('.').trim_matches('\'').to_owned();
@@ -93,6 +114,14 @@ fn terminal(name: &str) -> Option<String> {
         .filter(|name| !matches!(name.as_str(), "none" | "unknown"))
 }
 
+/// Ubuntu's rsyslog writes `message repeated 5 times: [ MESSAGE]` in place of the repeats.
+pub fn repeated(message: &str) -> Option<(u32, &str)> {
+    let (times, message) = message
+        .strip_prefix("message repeated ")?
+        .split_once(" times: [ ")?;
+    Some((times.parse().ok()?, message.strip_suffix(']')?))
+}
+
 fn of_sshd(message: &str) -> Option<Record> {
     let (verb, rest) = message.split_once(' ')?;
     let (kind, method, (user, rest)) = match verb {
@@ -128,7 +157,12 @@ fn of_sshd(message: &str) -> Option<Record> {
     let fingerprint = words
         .get(5)
         .filter(|word| kind == "login" && word.starts_with("SHA256:"));
+    // `ED25519-CERT SHA256:key ID ann (serial 1) CA ED25519 SHA256:authority`
+    let authority = fingerprint
+        .filter(|_| words[4].ends_with("-CERT"))
+        .and_then(|_| rest.rsplit_once(") CA ")?.1.split([' ', ',']).nth(1));
     Some(Record {
+        mentions: authority.map(|authority| vec![authority.to_owned()]),
         user: Some(user.to_owned()),
         remote_address: Some(super::mentions::canonical(words.first()?)),
         remote_port: words.get(2).and_then(|port| port.parse().ok()),
@@ -188,6 +222,8 @@ mod tests {
         let Some(Message::Row(row)) = parse(program, message) else {
             return assert_eq!("", expected);
         };
+        let (_, words) = WORDS.iter().find(|(kind, _)| *kind == row.kind).unwrap();
+        assert!(words.iter().any(|word| message.contains(word)));
         let cells = [
             &row.user,
             &row.remote_address,
@@ -224,6 +260,11 @@ mod tests {
             "sudo",
             "ann : command not allowed ; PWD=/ ; USER=root ; COMMAND=/a",
             "sudo ann root refused: /a",
+        );
+        check(
+            "sshd",
+            "message repeated 5 times: [ Failed password for root from 10.0.0.5 port 9 ssh2]",
+            "failed_login root 10.0.0.5 password: password",
         );
         check("su", "(to root) ann on pts/1", "su ann pts/1 root: su root");
         check("CROND", "(root) CMD (df -h (all))", "job root: df -h (all)");

@@ -4,6 +4,7 @@ use std::net::IpAddr;
 
 use catalogue::table::timeline::Record;
 use jiff::Timestamp;
+use serde::Deserialize;
 use serde_json::Value;
 
 /// The most bytes of a request that are kept.
@@ -70,6 +71,26 @@ impl Request<'_> {
     }
 }
 
+/// Words of which each request of this period has one, in any time zone. None: the period is too long for that to help.
+pub fn words_of_period(from_ms: i64, to_ms: i64) -> Option<Vec<String>> {
+    const HOUR_MS: i64 = 3_600_000;
+    const DAY_MS: i64 = 24 * HOUR_MS;
+    let (first, last) = (
+        from_ms.checked_sub(12 * HOUR_MS)? / DAY_MS,
+        to_ms.checked_add(14 * HOUR_MS)? / DAY_MS,
+    );
+    let date = |day| {
+        Some(
+            Timestamp::from_millisecond(day * DAY_MS)
+                .ok()?
+                .strftime("[%d/%b/%Y:")
+                .to_string(),
+        )
+    };
+    let of_caddy = Some(r#""request""#.to_owned());
+    (last - first < 16).then(|| (first..=last).map(date).chain([of_caddy]).collect())?
+}
+
 /// The parts between the quotes that no backslash escapes.
 fn quoted_fields(text: &str) -> impl Iterator<Item = &str> {
     let mut is_escaped = false;
@@ -80,22 +101,42 @@ fn quoted_fields(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
+#[derive(Deserialize)]
+struct CaddyEntry {
+    ts: Value,
+    request: CaddyRequest,
+    status: u16,
+}
+
+#[derive(Deserialize)]
+struct CaddyRequest {
+    client_ip: Option<String>,
+    remote_ip: Option<String>,
+    method: String,
+    uri: String,
+}
+
 fn of_caddy(line: &str) -> Option<Request<'static>> {
-    let entry: Value = serde_json::from_str(line).ok()?;
-    let text = |name: &str| entry["request"][name].as_str();
-    let time_ms = match &entry["ts"] {
+    let CaddyEntry { ts, request, status } = serde_json::from_str(line).ok()?;
+    let time_ms = match ts {
         Value::String(time) => time.parse::<Timestamp>().ok()?.as_millisecond(),
-        seconds => (seconds.as_f64()? * 1000.0) as i64,
+        // `time_format` chooses seconds, milliseconds or nanoseconds.
+        number => match number.as_f64()? {
+            seconds @ ..1e11 => (seconds * 1e3) as i64,
+            milliseconds @ ..1e14 => milliseconds as i64,
+            nanoseconds => (nanoseconds / 1e6) as i64,
+        },
     };
     Some(Request {
         time_ms,
-        client: text("client_ip")
-            .or(text("remote_ip"))?
+        client: request
+            .client_ip
+            .or(request.remote_ip)?
             .parse::<IpAddr>()
             .ok()?
             .to_canonical(),
-        request: format!("{} {}", text("method")?, text("uri")?).into(),
-        status: entry["status"].as_u64()?.try_into().ok()?,
+        request: format!("{} {}", request.method, request.uri).into(),
+        status,
     })
 }
 

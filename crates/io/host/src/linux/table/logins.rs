@@ -5,6 +5,7 @@ mod logged;
 use std::collections::{BTreeMap, BTreeSet};
 use std::io::{BufRead, BufReader, Read, Seek, SeekFrom};
 use std::ops::ControlFlow;
+use std::os::unix::fs::FileExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::table::logins::Login;
@@ -123,6 +124,28 @@ pub(super) fn read_histories(
         }
     }
     Ok(!files.is_empty())
+}
+
+/// The time of a wtmp's first record in seconds, and whether that record is the logout from a pseudo-terminal.
+pub(super) fn first_record(wtmp: &RegularFile) -> Option<(i64, bool)> {
+    let mut record = [0; RECORD_BYTES];
+    wtmp.file.read_exact_at(&mut record, 0).ok()?;
+    let (kind, row) = parse(&record, Path::new("")).ok()?;
+    Some((row.time, kind == DEAD_PROCESS && row.tty.starts_with("pts/")))
+}
+
+/// The time in seconds of an account's last login, if that had a pseudo-terminal. lastlog has a record for each id: the
+/// time, 32 bytes for the terminal, and 256 for the host.
+pub(super) fn last_login(lastlog: &RegularFile, uid: u32) -> Option<i64> {
+    const TIME_BYTES: usize = if HAS_WIDE_TIMES { 8 } else { 4 };
+    let mut record = [0; TIME_BYTES + 32 + 256];
+    let at = u64::from(uid) * record.len() as u64;
+    lastlog.file.read_exact_at(&mut record, at).ok()?;
+    let time = match HAS_WIDE_TIMES {
+        true => i64::from_ne_bytes(array(&record, 0).ok()?),
+        false => u32::from_ne_bytes(array(&record, 0).ok()?).into(),
+    };
+    record[TIME_BYTES..].starts_with(b"pts/").then_some(time)
 }
 
 /// A bare system has nothing that lets people in, and so no history of logins that could be missing.

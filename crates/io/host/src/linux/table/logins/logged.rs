@@ -152,6 +152,7 @@ impl Messages {
                 "SYSLOG_IDENTIFIER=sshd",
                 "SYSLOG_IDENTIFIER=sshd-session",
             ],
+            message: None,
             since_ms: 0,
         };
         check_cancel(query)?;
@@ -178,7 +179,7 @@ impl Messages {
         opened: &RegularFile,
         gaps: &mut Gaps,
     ) -> Result<(), Refusal> {
-        let written = text_log::written(opened, &text_log::time_zone(query));
+        let written = text_log::written(changed_ms(&opened.stat), &text_log::time_zone(query));
         text_log::lines(query, opened, |bytes, _| {
             let whole = text(bytes);
             match Line::parse(&whole, &written) {
@@ -186,7 +187,7 @@ impl Messages {
                 Line { program: None, .. } if whole.contains("sshd") => gaps.add(path, "unsupported"),
                 line => self.add(query, &line, path, gaps),
             }
-            true
+            &text_log::Prefilter::All
         })
     }
 

@@ -7,14 +7,18 @@ use std::path::Path;
 
 use approval::secrets::is_secret;
 use catalogue::table::timeline::Record;
-use rustix::fs::{AtFlags, FileType, Stat, StatxFlags, statx};
+use rustix::fs::{AtFlags, FileType, StatxFlags, statx};
 
 use super::Selection;
-use crate::formats::authorized_keys;
+use crate::Refusal;
+use crate::confined::Fence;
+use crate::formats::records::body_file::{self, Inode};
 use crate::formats::records::private_key;
-use crate::table::system::disk::{self, Folder, present, shown};
+use crate::formats::{MALFORMED, authorized_keys};
+use crate::table::system::disk::{self, Folder, present, required, shown};
+use crate::table::system::text_log::{self, Prefilter};
 use crate::table::system::{tree, users};
-use crate::table::{Gaps, Query, Rows, Stop};
+use crate::table::{Gaps, Query, Rows, Stop, text};
 
 /// Their files change all the time, or belong to other systems.
 #[rustfmt::skip]
@@ -35,12 +39,18 @@ const SECRET_NAMES: [&str; 5] = [
     "secrets.yml",
     "wp-config.php",
 ];
+/// Where a collection of UAC lists the files of its host.
+const BODY_FILE: &str = "bodyfile/bodyfile.txt";
 /// The largest file that is taken for a key.
 const KEY_BYTES_MAX: u64 = 16 << 10;
 /// A change this soon after a file's creation is a part of it.
 const CREATION_MS: i64 = 1_000;
 
-pub(super) fn read(selection: &mut Selection<'_>, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
+pub(super) fn read(
+    selection: &mut Selection<'_>,
+    rows: &mut Rows<'_, Record>,
+    collection: Option<&Fence>,
+) -> Result<(), Stop> {
     let query = selection.query;
     // No file mentions anything, so a search for an address needs no walk.
     if !selection.wants_any(&["file_changed", "file_created", "file_read", "secret_file"])
@@ -53,6 +63,11 @@ pub(super) fn read(selection: &mut Selection<'_>, rows: &mut Rows<'_, Record>) -
     // Rows have the numbers where the policy keeps the names away.
     let all = users::users(query, &mut Gaps::default()).into_iter().rev();
     let names = BTreeMap::from_iter(all.map(|user| (user.uid, user.name)));
+    if let Some(collection) = collection {
+        let read = read_body_file(selection, &names, collection);
+        required(read, BODY_FILE.as_ref(), &mut selection.gaps);
+        return Ok(());
+    }
     if let Some(paths) = query.equals.get("path") {
         for path in paths.iter().filter_map(|path| path.as_str().map(Path::new)) {
             let Some((parent, name)) = path.parent().zip(path.file_name()) else {
@@ -94,66 +109,109 @@ fn add(selection: &mut Selection<'_>, names: &BTreeMap<u32, String>, folder: &Fo
     let Some(stat) = present(folder.stat(query, name), &whole, &mut selection.gaps) else {
         return false;
     };
-    let (path, kind) = (shown(&whole), FileType::from_raw_mode(stat.st_mode));
+    let kind = FileType::from_raw_mode(stat.st_mode);
     if !matches!(kind, FileType::RegularFile | FileType::Symlink) {
-        return !NOT_ENTERED.contains(&path.as_str());
+        return !NOT_ENTERED.contains(&shown(&whole).as_str());
     }
+    // Only the kernel sets the ctime, so a forged date changes nothing here.
+    let changed_ms = to_ms(stat.st_ctime, stat.st_ctime_nsec as _);
+    let inode = Inode {
+        uid: stat.st_uid,
+        permissions: (kind == FileType::RegularFile).then_some(stat.st_mode & 0o7777),
+        size_bytes: stat.st_size.unsigned_abs(),
+        read_ms: to_ms(stat.st_atime, stat.st_atime_nsec as _),
+        mtime: stat.st_mtime,
+        changed_ms,
+        born_ms: (changed_ms >= selection.since_ms())
+            .then(|| born_ms(&folder.handle, name))
+            .flatten(),
+    };
+    add_rows(selection, names, &whole, &inode, || {
+        disk::may_read(query, u32::MAX, &whole, &stat)
+    });
+    false
+}
+
+fn read_body_file(
+    selection: &mut Selection<'_>,
+    names: &BTreeMap<u32, String>,
+    collection: &Fence,
+) -> Result<(), Refusal> {
+    let opened = collection.open_file(&Path::new("/").join(BODY_FILE))?;
+    let is_named = selection.query.equals.contains_key("path");
+    text_log::lines(selection.query, &opened, |line, _| {
+        match body_file::parse(&text(line)) {
+            Some((path, Some(inode)))
+                if is_named || !NOT_ENTERED.iter().any(|top| Path::new(path).starts_with(top)) =>
+            {
+                let is_public = inode.permissions.is_some_and(|bits| bits & 0o004 != 0);
+                add_rows(selection, names, path.as_ref(), &inode, || is_public);
+            }
+            Some(_) => {}
+            None => selection.gaps.add(BODY_FILE, MALFORMED),
+        }
+        &Prefilter::All
+    })
+}
+
+fn add_rows(
+    selection: &mut Selection<'_>,
+    names: &BTreeMap<u32, String>,
+    whole: &Path,
+    inode: &Inode,
+    is_public: impl Fn() -> bool,
+) {
+    let (path, changed_ms, read_ms) = (shown(whole), inode.changed_ms, inode.read_ms);
     let row = |kind, time_ms| Record {
         kind,
         time_ms,
         user: Some(
             names
-                .get(&stat.st_uid)
+                .get(&inode.uid)
                 .cloned()
-                .unwrap_or_else(|| stat.st_uid.to_string()),
+                .unwrap_or_else(|| inode.uid.to_string()),
         ),
         text: path.clone(),
         path: Some(path.clone()),
-        mode: Some(format!("{:04o}", stat.st_mode & 0o7777))
-            .filter(|_| stat.st_mode & 0o170_000 != 0o120_000),
-        mtime: Some(stat.st_mtime),
+        mode: inode.permissions.map(|bits| format!("{bits:04o}")),
+        mtime: Some(inode.mtime),
         source: path.clone(),
         ..Record::default()
     };
-    // Only the kernel sets the ctime, so a forged date changes nothing here.
-    let changed_ms = to_ms(stat.st_ctime, stat.st_ctime_nsec as _);
     if changed_ms >= selection.since_ms() {
-        let born_ms = born_ms(&folder.handle, name);
-        if let Some(born_ms) = born_ms {
+        if let Some(born_ms) = inode.born_ms {
             selection.add(row("file_created", born_ms));
         }
-        if born_ms.is_none_or(|born_ms| changed_ms > born_ms.saturating_add(CREATION_MS)) {
+        if inode
+            .born_ms
+            .is_none_or(|born_ms| changed_ms > born_ms.saturating_add(CREATION_MS))
+        {
             selection.add(row("file_changed", changed_ms));
         }
     }
-    if kind == FileType::RegularFile && !OF_SOFTWARE.iter().any(|part| path.contains(part)) {
-        let read_ms = to_ms(stat.st_atime, stat.st_atime_nsec as _);
+    if inode.permissions.is_some() && !OF_SOFTWARE.iter().any(|part| path.contains(part)) {
         let was_read = read_ms > changed_ms.saturating_add(CREATION_MS);
         if was_read && selection.has_time(read_ms) {
             selection.add(row("file_read", read_ms));
         }
-        if let Some(fingerprint) = selection
-            .wants("secret_file")
-            .then(|| secret(query, &whole, &stat))
-            .flatten()
+        if selection.wants("secret_file")
+            && let Some(fingerprint) = secret(selection.query, whole, inode.size_bytes)
         {
-            let is_public = disk::may_read(query, u32::MAX, &whole, &stat);
             selection.add(Record {
                 fingerprint,
-                status: is_public.then(|| "anybody".to_owned()),
+                status: is_public().then(|| "anybody".to_owned()),
                 untimed: (!was_read).then_some(true),
                 ..row("secret_file", read_ms.max(changed_ms))
             });
         }
     }
-    false
 }
 
 /// None: the file holds no credential. Otherwise the fingerprint, if it is a key that has one.
-fn secret(query: &Query<'_>, path: &Path, stat: &Stat) -> Option<Option<String>> {
+fn secret(query: &Query<'_>, path: &Path, size_bytes: u64) -> Option<Option<String>> {
     let (whole, name) = (shown(path), shown(path.file_name()?));
     let is_copy = name.contains("gshadow") || name.ends_with('-');
-    if is_copy || name.ends_with(".pub") || !(1..=4 * KEY_BYTES_MAX).contains(&stat.st_size.unsigned_abs()) {
+    if is_copy || name.ends_with(".pub") || !(1..=4 * KEY_BYTES_MAX).contains(&size_bytes) {
         return None;
     }
     let is_of_system = ["/etc/", "/var/lib/", "/boot/"]
@@ -161,7 +219,7 @@ fn secret(query: &Query<'_>, path: &Path, stat: &Stat) -> Option<Option<String>>
         .any(|top| whole.starts_with(top));
     let may_be_key = whole.contains("/.ssh/")
         || KEY_NAMES.iter().any(|part| name.contains(part))
-        || (!is_of_system && !name.contains('.') && (380..3_500).contains(&stat.st_size));
+        || (!is_of_system && !name.contains('.') && (380..3_500).contains(&size_bytes));
     // Only the public part leaves the host, so the guard for secret files does not apply.
     let read = |path: &Path| {
         let content = disk::content(&query.open_unshown(path).ok()?, KEY_BYTES_MAX).ok()?;

@@ -6,7 +6,7 @@ use std::path::Path;
 use catalogue::table::logins::Login;
 use catalogue::table::timeline::Record;
 
-use super::Selection;
+use super::{Selection, wtmp};
 use crate::formats::records::mentions;
 use crate::table::system::disk::shown;
 use crate::table::{Gaps, Query, Rows, Stop, each, logins};
@@ -67,6 +67,11 @@ impl Logged {
         }
     }
 
+    /// Whether a login that began before this time has no logout yet.
+    pub fn has_open_login(&self, before_ms: i64) -> bool {
+        (self.logins.iter()).any(|login| login.time_ms < before_ms && end_of(login, &self.logouts).is_none())
+    }
+
     /// Gives each login its session and its end.
     fn complete(&mut self) {
         self.logins.sort_by_key(|login| login.time_ms);
@@ -85,9 +90,7 @@ impl Logged {
                     break;
                 }
             }
-            let logout =
-                (login.pid).and_then(|pid| self.logouts.range((pid, time_ms)..=(pid, i64::MAX)).next());
-            login.ended_ms = logout.map(|(_, ended_ms)| *ended_ms);
+            login.ended_ms = end_of(login, &self.logouts);
         }
     }
 
@@ -119,6 +122,14 @@ impl Logged {
     }
 }
 
+/// A login ends with the next logout of its process.
+fn end_of(login: &Record, logouts: &BTreeSet<(i32, i64)>) -> Option<i64> {
+    let (_, ended_ms) = logouts
+        .range((login.pid?, login.time_ms)..=(login.pid?, i64::MAX))
+        .next()?;
+    Some(*ended_ms)
+}
+
 pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<(), Stop> {
     if !selection.wants_any(&["boot", "log_cleared", "login", "source"]) {
         return Ok(());
@@ -132,7 +143,9 @@ pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<
     let read = |query: &Query<'_>, rows: &mut Rows<'_, Login>| {
         logins::read_histories(query, rows, |rows, row| rows.push(row)).map(drop)
     };
+    let mut recorded = wtmp::Recorded::default();
     let mut gaps = each(read, &all, |login: Login| {
+        recorded.add(&login);
         let row = row_of(login);
         logged.note_oldest("wtmp", row.source.as_ref(), row.time_ms);
         if row.kind == "boot" {
@@ -160,6 +173,9 @@ pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<
     }
     for row in cleared_logs(&logged, &only_recorded, &boots) {
         selection.add(row);
+    }
+    if selection.wants("log_cleared") {
+        recorded.check(selection, &logged.logins);
     }
     for mut login in logged.logins.into_iter().chain(only_recorded) {
         // No session outlasts its boot.

@@ -9,11 +9,13 @@ use rulesets::logs::Line;
 
 use super::Selection;
 use super::logins::Logged;
-use super::logs::Log;
+use super::logs::{Log, begins_later};
 use crate::formats::journal;
-use crate::formats::records::messages::{self, Message, PROGRAMS};
+use crate::formats::records::mentions;
+use crate::formats::records::messages::{self, LOGOUT, Message, PROGRAMS, WORDS};
 use crate::table::system::disk::{present, shown};
-use crate::table::system::{text_log, users};
+use crate::table::system::text_log::{self, Prefilter};
+use crate::table::system::users;
 use crate::table::{Gaps, journal_files, text};
 
 const KINDS: [&str; 9] = [
@@ -31,6 +33,7 @@ const KINDS: [&str; 9] = [
 const LOGIN_MS_MAX: i64 = 86_400_000;
 /// The most messages of the journal that are recognised in a text log.
 const KNOWN_MAX: usize = 2_000_000;
+const JOURNAL_STOPPED: &str = "Journal stopped";
 /// The logs of syslog, by the name of their source.
 const LOGS: [(&str, &[&str]); 3] = [
     ("auth log", &["var/log/auth.log*", "var/log/secure*"]),
@@ -74,10 +77,27 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Logged {
         hasher: RandomState::new(),
     };
     if is_wanted {
-        reader.read_journals();
-        reader.read_texts();
+        let filter = prefilter(reader.selection);
+        reader.read_journals(&filter);
+        reader.read_texts(&filter);
     }
     reader.logged
+}
+
+/// Passes the messages of the wanted kinds. A search narrows only the failed logins, which come in floods: a job also
+/// mentions what its script names, and logins are matched with sessions in their order.
+fn prefilter(selection: &Selection<'_>) -> Prefilter {
+    let seeks_cleared = selection.wants("log_cleared");
+    let mut all = Vec::from_iter(seeks_cleared.then(|| JOURNAL_STOPPED.to_owned()));
+    for (kind, words) in WORDS {
+        if selection.wants(kind) || (kind == "login" && seeks_cleared) {
+            match selection.sought("mentions").filter(|_| kind == "failed_login") {
+                Some(terms) => all.extend(terms.into_iter().flat_map(mentions::spellings)),
+                None => all.extend(words.iter().map(|word| (*word).to_owned())),
+            }
+        }
+    }
+    Prefilter::any_of(all)
 }
 
 impl Reader<'_, '_> {
@@ -85,7 +105,17 @@ impl Reader<'_, '_> {
         self.selection.since_ms().saturating_sub(LOGIN_MS_MAX)
     }
 
-    fn read_journals(&mut self) {
+    /// A file that begins after the wanted time can only say when a login of that time ended.
+    fn later_prefilter(&self) -> Prefilter {
+        let before_ms = self.selection.query.changed_before_ms;
+        Prefilter::any_of(
+            before_ms
+                .filter(|before_ms| self.logged.has_open_login(*before_ms))
+                .map(|_| LOGOUT),
+        )
+    }
+
+    fn read_journals(&mut self, filter: &Prefilter) {
         let query = self.selection.query;
         let names = users::users(query, &mut Gaps::default()).into_iter();
         let names = HashMap::<_, _>::from_iter(names.map(|user| (user.uid.to_string(), user.name)));
@@ -105,8 +135,10 @@ impl Reader<'_, '_> {
                 "_SYSTEMD_SESSION",
                 "_AUDIT_SESSION",
                 "LEADER",
+                "UNIT",
             ],
             any_of: &marks,
+            message: None,
             since_ms: self.since_ms().try_into().unwrap_or(0),
         };
         let mut files = journal_files(query, &mut self.selection.gaps);
@@ -116,18 +148,33 @@ impl Reader<'_, '_> {
             let Some(opened) = present(query.open(path), path, &mut self.selection.gaps) else {
                 continue;
             };
-            if let Some(first_ms) = journal::first_entry_ms(&opened.file) {
+            let first_ms = journal::first_entry_ms(&opened.file);
+            if let Some(first_ms) = first_ms {
                 self.logged.note_oldest("journal", path, first_ms);
             }
-            if *changed_ms < self.since_ms() {
+            let is_later =
+                first_ms.is_some_and(|first_ms| begins_later(&opened, first_ms, self.selection.horizon_ms()));
+            let filter = if is_later { &self.later_prefilter() } else { filter };
+            // A copy has a new ctime, so the header counts too. journald updates it with each entry.
+            let last_ms = journal::last_entry_ms(&opened.file).unwrap_or(i64::MAX);
+            let written_ms = last_ms
+                .max(opened.stat.st_mtime.saturating_mul(1000))
+                .min(*changed_ms);
+            if written_ms < self.since_ms() || matches!(filter, Prefilter::Nothing) {
                 continue;
             }
+            let passes = |message: &[u8]| filter.passes(message);
+            let wanted = journal::Selection {
+                message: Some(&passes),
+                ..wanted
+            };
             let read = journal::entries(&opened.file, &wanted, |entry| {
                 let (program, message) = (entry.get("SYSLOG_IDENTIFIER"), entry.get("MESSAGE"));
                 let (uid, time_ms) = (entry.get("_UID").unwrap_or_default(), entry.at_ms.cast_signed());
-                if uid == "0" && message.as_deref() == Some("Journal stopped") {
+                if uid == "0" && message.as_deref() == Some(JOURNAL_STOPPED) {
                     stops.insert(time_ms, path);
                 }
+                let message = message.map(|message| with_unit(message, entry.get("UNIT")));
                 self.add(Logging {
                     time_ms,
                     program: program.as_deref().unwrap_or_default(),
@@ -153,20 +200,20 @@ impl Reader<'_, '_> {
         self.logged.journal_stopped_ms = stops.first_key_value().map(|(time_ms, _)| *time_ms);
     }
 
-    fn read_texts(&mut self) {
+    fn read_texts(&mut self, filter: &Prefilter) {
         let (query, zone, since_ms) = (self.selection.query, self.selection.zone.clone(), self.since_ms());
         for (name, patterns) in LOGS {
-            for (log, path, opened) in Log::open(self.selection, patterns, since_ms) {
-                let written = text_log::written(&opened, &zone);
+            for log in Log::open(self.selection, patterns, since_ms) {
+                let (path, later) = (&log.path, self.later_prefilter());
+                let written = text_log::written(self.selection.changed_ms(&log.opened.stat), &zone);
                 let mut is_unread = false;
-                let read = text_log::lines(query, &opened, |bytes, number| {
+                let (first_ms, read) = log.read(query, filter, &later, |bytes, number| {
                     let whole = text(bytes);
                     let line = Line::parse(&whole, &written);
                     let Some((time_ms, program)) = line.at_ms.map(u64::cast_signed).zip(line.program) else {
                         is_unread |= whole.contains("sshd[");
-                        return true;
+                        return None;
                     };
-                    self.logged.note_oldest(name, &path, time_ms);
                     self.add(Logging {
                         time_ms,
                         program,
@@ -175,21 +222,25 @@ impl Reader<'_, '_> {
                         sender: None,
                         session: None,
                         leader: None,
-                        path: &path,
+                        path,
                         line: Some(number),
                     });
-                    log == Log::Whole
+                    Some(time_ms)
                 });
+                if let Some(first_ms) = first_ms {
+                    self.logged.note_oldest(name, path, first_ms);
+                }
                 // The log has a form of its own.
                 let read = read.and(if is_unread { Err("unsupported") } else { Ok(()) });
-                present(read, &path, &mut self.selection.gaps);
+                present(read, path, &mut self.selection.gaps);
                 self.end_sudo();
             }
         }
     }
 
     fn add(&mut self, logging: Logging<'_>) {
-        let is_in_time = logging.time_ms >= self.since_ms();
+        let is_in_time = logging.time_ms >= self.since_ms()
+            && (logging.time_ms <= self.selection.horizon_ms() || logging.message.starts_with(LOGOUT));
         let Some(message) = is_in_time
             .then(|| messages::parse(logging.program, logging.message))
             .flatten()
@@ -248,7 +299,9 @@ impl Reader<'_, '_> {
         let second = logging.time_ms / 1000;
         // sudo names its process only to the journal.
         let pid = logging.pid.filter(|_| !logging.program.starts_with("su"));
-        let hash = |second: i64| self.hasher.hash_one((second, pid, logging.message.trim()));
+        let message = messages::repeated(logging.message).map_or(logging.message, |(_, message)| message);
+        let message = self.hasher.hash_one((pid, message.trim()));
+        let hash = |second: i64| message.wrapping_add_signed(second);
         let file = self.hasher.hash_one(logging.path);
         let is_elsewhere = |second: i64| self.known.get(&hash(second)).is_some_and(|other| *other != file);
         let is_copy = logging.line.is_some() && (second - 1..=second + 1).any(is_elsewhere);
@@ -262,5 +315,15 @@ impl Reader<'_, '_> {
         if let Some(row) = self.sudo.take() {
             self.selection.add(row);
         }
+    }
+}
+
+/// On RHEL 9 and Ubuntu 22.04, systemd says `Started DESCRIPTION`, and only the journal has the unit's name.
+fn with_unit(message: String, unit: Option<String>) -> String {
+    match unit.zip(message.split_once(' ')) {
+        Some((unit, (verb @ ("Started" | "Finished"), rest))) if !rest.starts_with(&unit) => {
+            format!("{verb} {unit} - {rest}")
+        }
+        _ => message,
     }
 }

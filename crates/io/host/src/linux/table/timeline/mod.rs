@@ -4,35 +4,59 @@
 //! |---|---|
 //! | `messages` | the journal and the logs of syslog |
 //! | `logins` | joins their logins with those of wtmp, and notices a journal that was deleted |
-//! | `logs` | the logs of web servers, auditd and package managers, and shell histories |
+//! | `wtmp` | notices a wtmp that was emptied and written again |
+//! | `requests`, `audit`, `packages`, `histories` | the logs of web servers, auditd and package managers, and shell histories |
+//! | `logs` | chooses the files and lines of a text log that a query needs |
 //! | `files` | the times of files, and where secrets lie |
 //! | `state` | processes, authorised keys and the names of other hosts |
 //! | `selection` | keeps the rows that the query wants, within a limit |
 
+mod audit;
 mod files;
+mod histories;
 mod logins;
 mod logs;
 mod messages;
+mod packages;
+mod requests;
 mod selection;
 mod state;
+mod wtmp;
 
 use catalogue::table::timeline::Record;
 
 use self::selection::Selection;
 use super::{Query, Rows, Stop};
+use crate::confined::Fence;
 
 /// Reads the table.
 ///
 /// # Errors
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
+    read_disk(query, rows, None)
+}
+
+/// As [`read`]. With `collection`, the query's files are copies in this unpacked collection of UAC, whose body file has
+/// their true times.
+///
+/// # Errors
+/// See [`Stop`].
+pub fn read_disk(
+    query: &Query<'_>,
+    rows: &mut Rows<'_, Record>,
+    collection: Option<&Fence>,
+) -> Result<(), Stop> {
     let began_ms = jiff::Timestamp::now().as_millisecond();
-    let mut selection = Selection::new(query);
+    let mut selection = Selection::new(query, collection.is_some());
     state::read(&mut selection)?;
     let logged = messages::read(&mut selection);
     logins::read(&mut selection, logged)?;
-    logs::read(&mut selection);
-    files::read(&mut selection, rows)?;
+    requests::read(&mut selection);
+    packages::read(&mut selection);
+    audit::read(&mut selection);
+    histories::read(&mut selection);
+    files::read(&mut selection, rows, collection)?;
     selection.add(Record {
         kind: "clock",
         time_ms: began_ms,

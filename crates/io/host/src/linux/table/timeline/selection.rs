@@ -7,6 +7,7 @@ use catalogue::schema::LISTING_LENGTH_MAX;
 use catalogue::table::timeline::{EVENT_KINDS, Record, STATE_KINDS};
 use catalogue::table::{Row, TEXT_BYTES_MAX};
 use jiff::tz::TimeZone;
+use rustix::fs::Stat;
 
 use crate::formats::records::mentions;
 use crate::table::system::{disk, text_log};
@@ -17,6 +18,9 @@ const REPEATED_MAX: usize = 50_000;
 /// The most scripts of jobs that are read, and the largest.
 const SCRIPTS_MAX: usize = 200;
 const SCRIPT_BYTES_MAX: u64 = 64 << 10;
+/// How much older than the first records of its file a record may be. Apache logs a request when it ends, with the time
+/// of its start, and clocks are set back.
+const DISORDER_MS_MAX: i64 = 86_400_000;
 const SHELLS: [&str; 3] = ["bash", "dash", "sh"];
 /// The kinds whose text is a command line.
 const COMMANDS: [&str; 5] = ["command", "history", "job", "process", "sudo"];
@@ -28,6 +32,8 @@ pub(super) struct Selection<'a> {
     pub query: &'a Query<'a>,
     pub gaps: Gaps,
     pub zone: TimeZone,
+    /// The files were unpacked from an archive, which keeps only their mtime.
+    pub is_copy: bool,
     /// By kind, so that a flood of one kind pushes out only its own oldest rows.
     kept: BTreeMap<&'static str, BTreeMap<Place, Record>>,
     arrived: u64,
@@ -46,11 +52,12 @@ struct Repeats {
 }
 
 impl<'a> Selection<'a> {
-    pub fn new(query: &'a Query<'a>) -> Self {
+    pub fn new(query: &'a Query<'a>, is_copy: bool) -> Self {
         Selection {
             query,
             gaps: Gaps::default(),
             zone: text_log::time_zone(query),
+            is_copy,
             kept: BTreeMap::new(),
             arrived: 0,
             repeats: HashMap::new(),
@@ -70,6 +77,25 @@ impl<'a> Selection<'a> {
 
     pub fn since_ms(&self) -> i64 {
         self.query.changed_since_ms.unwrap_or(i64::MIN)
+    }
+
+    /// A log that begins after this has nothing of the wanted time.
+    pub fn horizon_ms(&self) -> i64 {
+        (self.query.changed_before_ms).map_or(i64::MAX, |before_ms| before_ms.saturating_add(DISORDER_MS_MAX))
+    }
+
+    /// The values of which a row must have one in this column. None: any.
+    pub fn sought(&self, column: &str) -> Option<Vec<&'a str>> {
+        let values = self.query.equals.get(column)?;
+        Some(values.iter().filter_map(|value| value.as_str()).collect())
+    }
+
+    /// When a file last changed on its host.
+    pub fn changed_ms(&self, stat: &Stat) -> i64 {
+        match self.is_copy {
+            true => stat.st_mtime.saturating_mul(1000).saturating_add(999),
+            false => crate::times::changed_ms(stat),
+        }
     }
 
     pub fn has_time(&self, time_ms: i64) -> bool {
@@ -94,6 +120,7 @@ impl<'a> Selection<'a> {
         row.text
             .truncate(row.text.floor_char_boundary(TEXT_BYTES_MAX / 2));
         let mut named = BTreeSet::from_iter(row.remote_address.iter().chain(&row.fingerprint).cloned());
+        named.extend(row.mentions.take().into_iter().flatten());
         if COMMANDS.contains(&row.kind) {
             named.extend(mentions::of_command(&row.text));
         }
@@ -131,7 +158,7 @@ impl<'a> Selection<'a> {
         for repeats in self.repeats.values().filter(|repeats| repeats.left_out > 0) {
             let first = self.kept.get_mut(repeats.kind).zip(repeats.places.first());
             if let Some(row) = first.and_then(|(of_kind, place)| of_kind.get_mut(place)) {
-                row.count = Some(repeats.left_out);
+                row.count = Some(repeats.left_out.saturating_add(row.count.unwrap_or(0)));
             }
         }
         rows.gaps().all.append(&mut self.gaps.all);
