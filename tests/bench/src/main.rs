@@ -10,6 +10,7 @@ mod deployment;
 mod door;
 mod failover;
 mod fanout;
+mod logs;
 mod memory;
 mod outbreak;
 mod peers;
@@ -45,6 +46,8 @@ enum Bench {
         #[arg(long, default_value_t = 5)]
         rounds: usize,
     },
+    /// A trace of one disk with many logs, against reading them once with journalctl and zgrep.
+    Logs(logs::Options),
     /// Resident memory of an idle agent.
     Memory {
         /// How long the agent rests before it is looked at.
@@ -83,6 +86,7 @@ fn main() -> anyhow::Result<ExitCode> {
         match bench {
             Bench::Compare(options) => Box::pin(compare::run(options)).await,
             Bench::Fanout { agents, rounds } => Box::pin(fanout::run(&agents, rounds)).await,
+            Bench::Logs(options) => logs::run(&options),
             Bench::Memory { settle_s, agent } => {
                 Box::pin(memory::run(Duration::from_secs(settle_s), agent)).await
             }
