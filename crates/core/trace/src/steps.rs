@@ -255,13 +255,17 @@ impl Fleet {
             }
             // auditd also records sudo itself, the shell of a login, and all that their scripts start.
             "command" => {
-                let is_child = row.parent.is_some_and(|parent| {
-                    near.clone().any(|other| {
-                        other.kind == "command" && other.pid == Some(parent) && other.text.contains(' ')
-                    })
-                });
-                let is_of_login = matches!(actor.who, Who::Session(login) if row.time_ms - rows[login].time_ms < SECOND && rows[login].tty.is_some());
-                !self.signs_of_row(actor, id).is_empty() && commands.next().is_none()
+                // A process can run several programs in turn: `bash -c sh` becomes `sh`, which reads its commands.
+                let parent = (near.clone())
+                    .filter(|other| other.kind == "command" && other.pid.is_some() && other.pid == row.parent)
+                    .filter(|other| other.time_ms <= row.time_ms)
+                    .max_by_key(|other| (other.time_ms, other.line));
+                let is_child = parent
+                    .is_some_and(|parent| words(&parent.text).skip(1).any(|word| !word.starts_with('-')));
+                let is_of_login = matches!(actor.who, Who::Session(login) if sets_up(&rows[login], row));
+                let is_notable =
+                    !self.signs_of_row(actor, id).is_empty() || row.path.as_deref().is_some_and(is_temporary);
+                is_notable && commands.next().is_none()
                     || !(is_trivial || is_child || is_of_login || commands.next().is_some())
             }
             "account" | "package" => {
@@ -353,4 +357,10 @@ fn quoted(text: &str) -> String {
             .to_string()
             .replace('`', "'")
     )
+}
+
+/// Whether a command is a part of logging in: the profile of a shell, or what PAM runs as root, such as the message of the day.
+fn sets_up(login: &Record, command: &Record) -> bool {
+    let is_of_pam = login.pid.is_some() && command.parent == login.pid && command.user != login.user;
+    is_of_pam || (login.tty.is_some() && command.time_ms - login.time_ms < SECOND)
 }

@@ -214,6 +214,29 @@ fn outcome(traced: &Traced) -> (Verdict, Option<&str>, String) {
 }
 
 #[test]
+fn trace_tells_the_audited_commands_that_no_other_step_explains() {
+    let mut site = Site::new();
+    let session = site.login("web", (-9, 9), "ann", STRANGER, "ann");
+    site.rows.last_mut().unwrap().1.pid = Some(1);
+    for (parent, pid, user, text) in [
+        (1, 2, "root", "run-parts /etc/update-motd.d"),
+        (3, 4, "ann", "bash -c sh"),
+        (3, 4, "ann", "sh"),
+        (4, 5, "ann", "make all"),
+        (5, 6, "ann", "cc a.c"),
+        (5, 7, "ann", "/tmp/a"),
+    ] {
+        let row = site.add("web", -5, "command", user, text);
+        (row.parent, row.pid, row.session) = (Some(parent), Some(pid), Some(session.clone()));
+        row.path = text.starts_with('/').then(|| text.to_owned());
+    }
+    let steps = steps(&site.trace("web", STRANGER));
+    let mut ran = Vec::from_iter(steps.iter().filter_map(|step| step.strip_prefix("web: ran ")));
+    ran.sort_unstable();
+    assert_eq!(ran, ["`/tmp/a`", "`bash -c sh`", "`make all`", "`sh`"]);
+}
+
+#[test]
 fn trace_tells_an_intruder_from_the_admin_whose_account_it_uses() {
     let traced = Site::with_stolen_key().trace("db", "198.51.100.7");
     assert_eq!(
