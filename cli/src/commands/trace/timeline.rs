@@ -185,7 +185,11 @@ fn write_for_timesketch(file: &Path, lines: &[Line]) -> Result<()> {
     let event = |line: &Line| {
         let mut event = json!(line);
         event["message"] = format!("{} {}: {}", line.host, line.row.kind, words(&line.row)).into();
-        event["datetime"] = line.time.as_str().into();
+        // Timesketch sorts by this field, so it needs the milliseconds.
+        let exact = jiff::Timestamp::from_millisecond(line.row.time_ms);
+        event["datetime"] = exact
+            .map_or_else(|_| line.time.clone(), |time| format!("{time:.3}"))
+            .into();
         event["timestamp"] = line.row.time_ms.saturating_mul(1_000).into();
         event["timestamp_desc"] = if line.row.untimed.is_some() {
             "Latest Possible Time"
