@@ -169,8 +169,10 @@ fn was_absent(path: &str, suspect: &Suspect, matches: &[Match], is_accepted: imp
     let is_library = ["/node_modules/", "-packages/"]
         .iter()
         .any(|part| path.contains(part));
-    let starts_it =
-        |one: &Match| one.table != "files" && one.detail.contains(name) && is_accepted(&one.digest);
+    // The detail of a process also names its shared objects, which its digest does not cover.
+    let is_command =
+        |one: &Match| one.table == "startup" || (one.table == "processes" && !name.contains(".so"));
+    let starts_it = |one: &Match| is_command(one) && one.detail.contains(name) && is_accepted(&one.digest);
     suspect.fills_folder && (is_library || !(is_entry_point(path) || matches.iter().any(starts_it)))
 }
 

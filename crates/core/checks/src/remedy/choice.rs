@@ -138,6 +138,8 @@ impl Row {
                 is_needed(item.provenance, &item.path)
                     || item.package_name.is_some()
                     || item.added.is_some()
+                    // Such a row is one line of a file that a server or a script loads.
+                    || matches!(item.kind, "server_setting" | "service_variable" | "sourced")
                     || (matches!(item.kind, "pam" | "server_module") && item.target.is_none())
             }
             _ => true,

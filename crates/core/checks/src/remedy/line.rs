@@ -179,10 +179,22 @@ pub(super) fn spare_text(item: &Startup) -> Option<&str> {
             true
         }
         "git" | "log_hook" | "server_module" | "tool_config" => is_whole_statement(text),
+        "server_setting" => is_spare_directive(&item.path, text.trim()),
         "python" => !text.starts_with([' ', '\t']) && is_whole_statement(text),
         _ => !text.starts_with([' ', '\t']) && !is_part_of_shell_block(text) && has_closed_brackets(text),
     };
     is_spare.then(|| text.trim())
+}
+
+/// Whether a line of a server's configuration is a whole directive, to which no other one refers.
+fn is_spare_directive(path: &str, text: &str) -> bool {
+    // A directive of nginx goes on until its semicolon.
+    let is_ended = !path.contains("/nginx/") || text.ends_with([';', '}']);
+    // Without its rule, the conditions of a rewrite would apply to the next one.
+    let is_needed = ["log_format", "map ", "set ", "upstream ", "Rewrite"]
+        .iter()
+        .any(|name| text.starts_with(name));
+    text.starts_with(char::is_alphabetic) && is_whole_statement(text) && is_ended && !is_needed
 }
 
 /// Without one of its ordinary lines, PAM may let in anybody or nobody.

@@ -371,6 +371,23 @@ mod tests {
     }
 
     #[test]
+    fn remedy_takes_a_directive_and_never_the_site() {
+        let texts = |text: &str| {
+            let row = json!({"kind": "server_setting", "path": "/etc/nginx/a", "target": "b", "text": text});
+            Vec::from_iter(of_row("startup", &row).into_iter().map(|remedy| remedy.text))
+        };
+        assert_eq!(texts("    alias /;"), [Some("alias /;".to_owned())]);
+        for text in [
+            "  location /a { alias /;",
+            "sub_filter a",
+            "  '$request_body';",
+            "log_format a $b;",
+        ] {
+            assert!(texts(text).is_empty(), "{text}");
+        }
+    }
+
+    #[test]
     fn remedy_leaves_what_the_host_needs() {
         check(
             "startup",
