@@ -5,6 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::table::timeline::Record;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
+use crate::classify::{
+    SCRIPT_ENDINGS, is_in_home_or_temporary, is_odd_for_service, is_packaged, is_write, opens_shell,
+    requested_name,
+};
 use crate::erased::is_erased;
 use crate::fleet::{Fleet, HostId, Topic};
 use crate::host::{Host, RowId, file_name, names_file, program, words};
@@ -24,9 +28,6 @@ const EFFECT_MS: i64 = 3 * SECOND;
 const LOGGING_MS: i64 = 100;
 /// The most bursts of a client's requests around which a host is asked.
 const BURSTS_MAX: usize = 6;
-const SCRIPT_ENDINGS: [&str; 9] = [
-    ".php", ".phtml", ".jsp", ".jspx", ".cgi", ".pl", ".py", ".sh", ".aspx",
-];
 const ACCOUNT_FILES: [&str; 6] = [
     "/etc/group",
     "/etc/gshadow",
@@ -414,72 +415,4 @@ impl Fleet {
 
 fn job_of(host: &Host, run: &Record) -> Who {
     Who::Job(host.runs_like(run).next().map_or(0, |(id, _)| id))
-}
-
-pub(crate) fn opens_shell(row: &Record) -> bool {
-    let mut words = words(&row.text);
-    let is_shell = words
-        .next()
-        .map(file_name)
-        .is_some_and(|program| matches!(program, "bash" | "dash" | "sh" | "su" | "zsh"));
-    row.status.is_none() && is_shell && words.all(|word| word != "-c")
-}
-
-pub(crate) fn is_write(request: &Record) -> bool {
-    request.text.starts_with("POST ") || request.text.starts_with("PUT ")
-}
-
-/// The last part of a request's path.
-pub(crate) fn requested_name(request: &Record) -> &str {
-    file_name(request.text.split('?').next().unwrap_or_default())
-}
-
-pub(crate) fn is_temporary(path: &str) -> bool {
-    ["/tmp/", "/var/tmp/", "/dev/shm/"]
-        .iter()
-        .any(|folder| path.starts_with(folder))
-}
-
-fn is_packaged(path: &str) -> bool {
-    ["/boot/", "/opt/", "/usr/", "/var/lib/"]
-        .iter()
-        .any(|folder| path.starts_with(folder))
-        && !path.starts_with("/usr/local/")
-}
-
-fn is_in_home_or_temporary(path: &str) -> bool {
-    is_temporary(path) || path.starts_with("/home/") || path.starts_with("/root/")
-}
-
-/// Whether a file can run, or makes something run.
-pub(crate) fn is_code(file: &Record) -> bool {
-    let is_executable = file
-        .mode
-        .iter()
-        .any(|mode| mode.bytes().skip(1).any(|digit| digit % 2 == 1));
-    is_executable
-        || SCRIPT_ENDINGS.iter().any(|ending| file.text.ends_with(ending))
-        || ["/cron", "/.ssh/", "/systemd/"]
-            .iter()
-            .any(|part| file.text.contains(part))
-}
-
-pub(crate) fn is_odd_for_service(row: &Record) -> bool {
-    let is_odd_program = row.path.as_deref().is_some_and(is_temporary)
-        || row.behaviour.iter().flatten().any(|one| one != "detaches");
-    match row.kind {
-        "file_changed" | "file_created" => is_code(row),
-        "command" => {
-            is_odd_program
-                || words(&row.text).next().map(file_name).is_some_and(|program| {
-                    matches!(
-                        program,
-                        "id" | "whoami" | "curl" | "wget" | "ssh" | "scp" | "nc" | "chmod" | "crontab"
-                    )
-                })
-        }
-        "process" => is_odd_program,
-        "connection" => false,
-        _ => true,
-    }
 }

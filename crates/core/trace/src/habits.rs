@@ -5,9 +5,9 @@ use std::collections::BTreeSet;
 use catalogue::table::timeline::Record;
 
 use crate::actors::Who;
+use crate::classify::is_public;
 use crate::fleet::{Fleet, HostId};
 use crate::host::{RowId, program};
-use crate::origin::is_public;
 use crate::{DAY, MINUTE, SECOND};
 
 /// An account's logins from one address are a habit once they began so long ago, and came on so many days.

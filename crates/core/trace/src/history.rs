@@ -10,6 +10,7 @@ use catalogue::table::timeline::Record;
 
 use crate::SECOND;
 use crate::actors::Who;
+use crate::classify::opens_shell;
 use crate::fleet::{Fleet, HostId};
 use crate::host::{RowId, file_name, mentions, names_file, words};
 
@@ -169,7 +170,7 @@ impl Fleet {
                 && sudo
                     .iter()
                     .map(|switch| &host.rows[*switch])
-                    .any(|switch| switch.target == line.user && crate::actors::opens_shell(switch));
+                    .any(|switch| switch.target == line.user && opens_shell(switch));
             if is_own || is_guest {
                 writers.push(Writer {
                     login,

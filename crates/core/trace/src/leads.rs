@@ -7,10 +7,10 @@ use catalogue::table::timeline::Record;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::Follow;
 
-use crate::actors::{Actor, Who, is_odd_for_service};
+use crate::actors::{Actor, Who};
+use crate::classify::{is_odd_for_service, is_public};
 use crate::fleet::{Fleet, HostId, Topic};
 use crate::host::{RowId, mentions, names_file, words};
-use crate::origin::is_public;
 use crate::{HOUR, MINUTE, SECOND};
 
 /// The most actors that are followed for one lead.

@@ -7,6 +7,7 @@
 //! |---|---|
 //! | `fleet` | What have the hosts answered, and what must they still be asked? |
 //! | `host` | Which rows does one host have, by kind and time? |
+//! | `classify` | What kind of file, request or address is this? |
 //! | `erased` | Which logins are missing from logs that were cleared? |
 //! | `actors` | Which session, job, client or service has caused a row? |
 //! | `history` | Which session has typed a line of a shell history, which has no times? |
@@ -24,6 +25,7 @@
 //! - What was not found or not read is never taken for innocent.
 
 mod actors;
+mod classify;
 mod credentials;
 mod erased;
 mod fleet;

@@ -1,12 +1,12 @@
 //! Walks back from an actor to the one that started it.
 
 use std::collections::BTreeSet;
-use std::net::IpAddr;
 
 use catalogue::table::timeline::Record;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
-use crate::actors::{Actor, Who, is_code};
+use crate::actors::{Actor, Who};
+use crate::classify::{is_code, is_odd_for_service, is_system_program, requested_name};
 use crate::fleet::{Fleet, HostId, Topic};
 use crate::host::{RowId, mentions, names_file};
 use crate::{DAY, HOUR, MINUTE, SECOND};
@@ -87,9 +87,8 @@ impl Fleet {
                         began_ms,
                     )
                     .into_iter();
-                let earlier = earlier.filter(|(_, row)| {
-                    row.user.as_ref() == Some(account) && crate::actors::is_odd_for_service(row)
-                });
+                let earlier =
+                    earlier.filter(|(_, row)| row.user.as_ref() == Some(account) && is_odd_for_service(row));
                 let mut actors = earlier.filter_map(|(id, _)| self.actor_of(actor.host, id));
                 actors
                     .find(|(other, _)| matches!(other.who, Who::Client(_)))
@@ -152,7 +151,7 @@ impl Fleet {
                 .into_iter()
                 .rev();
             let mut authors = rows
-                .filter(|(_, row)| crate::actors::is_odd_for_service(row))
+                .filter(|(_, row)| is_odd_for_service(row))
                 .filter_map(|(id, _)| self.author(source, id));
             authors
                 .find(|tie| matches!(tie.who, Who::Client(_) | Who::Service(_)))
@@ -303,7 +302,7 @@ impl Fleet {
             self.author(client.host, *id)
                 .is_some_and(|tie| tie.who == client.who)
         });
-        let names = BTreeSet::from_iter(own.map(|(_, request)| crate::actors::requested_name(request)));
+        let names = BTreeSet::from_iter(own.map(|(_, request)| requested_name(request)));
         let earlier = host.between("file_created", i64::MIN, self.span(client).0).rev();
         let mut scripts =
             earlier.filter(|(_, file)| is_code(file) && names.contains(crate::host::file_name(&file.text)));
@@ -339,30 +338,5 @@ impl Fleet {
             .remote_address
             .iter()
             .any(|address| self.has_address(address))
-    }
-}
-
-/// Whether a path or a command line begins with a program that packages install and update.
-fn is_system_program(text: &str) -> bool {
-    ["/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/"]
-        .iter()
-        .any(|folder| text.starts_with(folder))
-}
-
-/// Whether an address belongs to the internet.
-pub(crate) fn is_public(address: &str) -> bool {
-    match address.parse() {
-        Ok(IpAddr::V4(address)) => {
-            let is_shared = address.octets()[0] == 100 && (64..128).contains(&address.octets()[1]);
-            !(address.is_private()
-                || address.is_loopback()
-                || address.is_link_local()
-                || address.is_multicast()
-                || is_shared)
-        }
-        Ok(IpAddr::V6(address)) => {
-            !(address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local())
-        }
-        Err(_) => false,
     }
 }

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 
 use catalogue::table::timeline::Record;
 
-use crate::actors::{Actor, Who, is_code, is_odd_for_service, is_temporary};
+use crate::actors::{Actor, Who};
+use crate::classify::{is_code, is_odd_for_service, is_public, is_temporary};
 use crate::fleet::Fleet;
 use crate::host::{RowId, file_name, mentions, words};
-use crate::origin::is_public;
 
 /// So many failures before a login mean that its password was guessed.
 const GUESSES: u64 = 8;

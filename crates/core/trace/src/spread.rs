@@ -8,9 +8,10 @@ use catalogue::trace::Exposure;
 
 use crate::MINUTE;
 use crate::actors::{Actor, Who};
+use crate::classify::{is_code, is_odd_for_service, is_public};
 use crate::fleet::{Fleet, HostId, Topic};
 use crate::host::{mentions, names_file};
-use crate::origin::{Chain, Origin, is_public};
+use crate::origin::{Chain, Origin};
 use crate::signs::are_convincing;
 
 /// The most sessions, jobs and clients of one intrusion.
@@ -280,9 +281,7 @@ impl Fleet {
         for (id, job) in host.between("job", began_ms, i64::MAX) {
             let is_planted = mentions(job).any(|word| marks.addresses.contains_key(word))
                 || deeds.iter().any(|deed| match deed.kind {
-                    "file_changed" | "file_created" => {
-                        crate::actors::is_code(deed) && names_file(&job.text, &deed.text)
-                    }
+                    "file_changed" | "file_created" => is_code(deed) && names_file(&job.text, &deed.text),
                     _ => job.text.len() > 8 && deed.text.contains(&job.text) && deed.text.contains("cron"),
                 });
             let runs = self
@@ -292,7 +291,7 @@ impl Fleet {
         }
         for deed in deeds
             .iter()
-            .filter(|deed| matches!(actor.who, Who::Client(_)) && crate::actors::is_odd_for_service(deed))
+            .filter(|deed| matches!(actor.who, Who::Client(_)) && is_odd_for_service(deed))
         {
             let account = deed
                 .user

@@ -6,7 +6,8 @@ use catalogue::table::timeline::Record;
 use catalogue::trace::Certainty::{self, Inferred};
 use catalogue::trace::Step;
 
-use crate::actors::{Actor, Who, is_code, is_odd_for_service, is_temporary, is_write};
+use crate::actors::{Actor, Who};
+use crate::classify::{is_code, is_odd_for_service, is_temporary, is_write};
 use crate::erased::is_erased;
 use crate::fleet::{Fleet, HostId, moment};
 use crate::history::is_same_command;

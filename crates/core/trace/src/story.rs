@@ -7,8 +7,9 @@ use catalogue::trace::{
 };
 
 use crate::actors::{Actor, Who};
+use crate::classify::{is_code, is_public};
 use crate::fleet::{Fleet, HostId, moment};
-use crate::origin::{Origin, is_public};
+use crate::origin::Origin;
 use crate::verdict::Judgement;
 use crate::{Lead, ROUNDS_MAX};
 

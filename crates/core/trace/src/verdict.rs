@@ -8,10 +8,10 @@ use std::collections::BTreeSet;
 use catalogue::trace::Verdict;
 
 use crate::actors::{Actor, Who};
+use crate::classify::is_public;
 use crate::fleet::Fleet;
 use crate::host::{file_name, words};
 use crate::leads::{Candidate, Lead};
-use crate::origin::is_public;
 use crate::signs::{Sign, are_convincing};
 use crate::spread::Intrusion;
 use crate::{MINUTE, SECOND};
