@@ -117,58 +117,69 @@ impl Fleet {
             let found = others.find_map(|other| self.command_behind(*other, target, login));
             return found.map_or(Origin::Outside, |(actor, _)| Origin::Actor(actor, Inferred));
         };
-        let (host, time_ms) = (self.examine(source), login.time_ms);
+        let time_ms = login.time_ms;
+        self.examine(source);
         self.need(source, Topic::Details, time_ms - CONNECT_MS, time_ms);
         self.need(source, Topic::Files, time_ms - HOUR, time_ms);
         if let Some((actor, certainty)) = self.command_behind(source, target, login) {
             return Origin::Actor(actor, certainty);
         }
-        let sessions = Vec::from_iter(
-            host.sessions_at(time_ms)
-                .filter(|(other, _)| (source, *other) != (target, id)),
-        );
-        let session = |(id, _): &(RowId, &Record)| Who::Session(*id);
-        // `ssh -J` logs in to the jump host just before.
-        let jump = (sessions.iter()).find(|(_, open)| {
-            let is_same_key = open.fingerprint.is_some() && open.fingerprint == login.fingerprint;
-            open.tty.is_none()
-                && (is_same_key
-                    || time_ms - open.time_ms < 3 * SECOND && self.deeds_are_unknown(source, open))
-        });
+        match self.likeliest_source(source, target, id) {
+            Some(who) => Origin::Actor(Actor { host: source, who }, Inferred),
+            None => Origin::Lost(source),
+        }
+    }
+
+    /// Who on `source` has most likely made a login that no command explains. The strongest evidence is tried first.
+    fn likeliest_source(&self, source: HostId, target: HostId, id: RowId) -> Option<Who> {
+        let (host, login) = (&self.hosts[source], &self.hosts[target].rows[id]);
+        let time_ms = login.time_ms;
+        // A request at that moment that looks like an attack.
         let client = self.client_at(source, time_ms);
-        let odd_client = client.clone().filter(|(_, weight)| *weight >= 3);
-        let job = (host.between("job", time_ms - 10 * SECOND, time_ms).next_back()).filter(|(_, job)| {
-            !is_system_program(&job.text) && login.tty.is_none() && self.is_usual(target, id)
-        });
-        let unusual = || sessions.iter().find(|(open, _)| !self.is_usual(source, *open));
-        let service = || {
-            let rows = host
-                .timed(
-                    &["command", "file_created", "process", "sudo"],
-                    time_ms - HOUR,
-                    time_ms,
-                )
-                .into_iter()
-                .rev();
-            let mut authors = rows
-                .filter(|(_, row)| is_odd_for_service(row))
-                .filter_map(|(id, _)| self.author(source, id));
-            authors
-                .find(|tie| matches!(tie.who, Who::Client(_) | Who::Service(_)))
-                .map(|tie| tie.who.clone())
+        if let Some((address, 3..)) = client {
+            return Some(Who::Client(address));
+        }
+        // `ssh -J` logs in to the jump host just before.
+        let sessions = host
+            .sessions_at(time_ms)
+            .filter(|(other, _)| (source, *other) != (target, id));
+        let is_jump = |open: &Record| {
+            let is_same_key = open.fingerprint.is_some() && open.fingerprint == login.fingerprint;
+            let is_just_before = time_ms - open.time_ms < 3 * SECOND && self.deeds_are_unknown(source, open);
+            open.tty.is_none() && (is_same_key || is_just_before)
         };
-        let who = (odd_client.map(|(address, _)| Who::Client(address)))
-            .or(jump.map(session))
-            .or_else(|| Some(self.author(source, job?.0)?.who.clone()))
-            .or_else(|| unusual().map(session))
-            .or_else(service)
-            .or(sessions.first().filter(|_| sessions.len() == 1).map(session))
-            .or(client
-                .filter(|(_, weight)| *weight >= 1)
-                .map(|(address, _)| Who::Client(address)));
-        who.map_or(Origin::Lost(source), |who| {
-            Origin::Actor(Actor { host: source, who }, Inferred)
-        })
+        if let Some((jump, _)) = sessions.clone().find(|(_, open)| is_jump(open)) {
+            return Some(Who::Session(jump));
+        }
+        // A script of cron that makes this login regularly.
+        if let Some((run, job)) = host.between("job", time_ms - 10 * SECOND, time_ms).next_back()
+            && !is_system_program(&job.text)
+            && login.tty.is_none()
+            && self.is_usual(target, id)
+        {
+            return Some(self.author(source, run)?.who.clone());
+        }
+        // Somebody who has come an unusual way, and is still there.
+        if let Some((unusual, _)) = sessions.clone().find(|(open, _)| !self.is_usual(source, *open)) {
+            return Some(Who::Session(unusual));
+        }
+        // A service that has lately done what services do not.
+        let rows = host.timed(
+            &["command", "file_created", "process", "sudo"],
+            time_ms - HOUR,
+            time_ms,
+        );
+        let odd = rows.into_iter().rev().filter(|(_, row)| is_odd_for_service(row));
+        let mut authors = odd.filter_map(|(id, _)| self.author(source, id));
+        if let Some(tie) = authors.find(|tie| matches!(tie.who, Who::Client(_) | Who::Service(_))) {
+            return Some(tie.who.clone());
+        }
+        // The only person there, or else the only request for a script.
+        match (&Vec::from_iter(sessions)[..], client) {
+            ([(only, _)], _) => Some(Who::Session(*only)),
+            (_, Some((address, 1..))) => Some(Who::Client(address)),
+            _ => None,
+        }
     }
 
     /// Whether sudo has recorded nothing in a session, as in one that only forwards a connection.
