@@ -15,7 +15,7 @@ use crate::{
 };
 
 /// The prefix of a library playbook's name.
-pub(super) const LIBRARY: &str = "library:";
+pub(super) const LIBRARY: &str = playbook::library::PREFIX;
 
 /// The suffix of a playbook's file name.
 pub(super) const PLAYBOOK: &str = ".yaml";

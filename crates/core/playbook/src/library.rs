@@ -30,6 +30,9 @@ library![
     "webshell",
 ];
 
+/// What stands before a name to mean the library's playbook.
+pub const PREFIX: &str = "library:";
+
 /// Every playbook of the library: (name, text), sorted by name.
 pub fn all() -> &'static [(&'static str, &'static str)] {
     PLAYBOOKS

@@ -6,7 +6,7 @@
 //! attempt's child run and it succeeded, this attempt reuses its result, so no work is done twice.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::sync::Arc;
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use catalogue::Impact;
 use playbook::manifest::{Kind, Manifest, TriggerOn};
@@ -230,6 +230,9 @@ fn failed(code: &str, why: String) -> Box<Outcome> {
 /// Finds the playbook that a step names, by default its newest version. A reference to the run's own playbook and
 /// version uses the run's manifest, published or not.
 pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Option<u32>) -> Option<Source> {
+    if let Some(own) = name.strip_prefix(playbook::library::PREFIX) {
+        return of_library(own).map(Source::Manifest);
+    }
     let published = state.playbooks().get(name, version);
     let asked = version.or(published.map(|published| published.version));
     let is_own = |own: &Manifest| own.playbook == name && asked.is_none_or(|asked| asked == own.version);
@@ -245,6 +248,14 @@ pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Opti
         Some(manifest) => stored(manifest, published.manifest_hash),
         None => Source::Text(published.text.clone()),
     })
+}
+
+/// A playbook of the library. Each plan of its parent reads it several times, so it is compiled only once.
+fn of_library(name: &str) -> Option<HashedManifest> {
+    static COMPILED: LazyLock<BTreeMap<&str, OnceLock<Option<HashedManifest>>>> =
+        LazyLock::new(|| (playbook::library::all().iter()).map(|(name, _)| (*name, OnceLock::new())).collect());
+    let compile = || Some(HashedManifest::from(playbook::compile(playbook::library::find(name)?).ok()?.manifest));
+    COMPILED.get(name)?.get_or_init(compile).clone()
 }
 
 /// The worst-case impact of a named playbook. An unknown playbook has the highest impact.

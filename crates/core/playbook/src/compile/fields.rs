@@ -262,7 +262,7 @@ expr::constructs! {
         "expires": "How long to wait for the event." => refer("duration"),
     }
     SUB_PLAYBOOK, sub_playbook, required ["name"] {
-        "name": "The name of the playbook to run." => pattern(PLAYBOOK_NAME),
+        "name": "The name of a published playbook, or `library:NAME`." => pattern("^(library:)?[a-z0-9-]{1,63}$"),
         "version": "The version to run. Default: the newest." => count(u32::MAX),
         "wait": "Whether this step waits for the child run to end. Default: true." => flag(),
         "max_depth": "The maximum nesting depth of playbooks." => count(crate::manifest::DEPTH_MAX),

@@ -424,7 +424,13 @@ impl Compiler {
         };
         let place = name.place;
         let name = self.text(name, "the name of a playbook")?;
-        if !super::top::is_playbook_name(&name) {
+        if let Some(own) = name.strip_prefix(crate::library::PREFIX) {
+            self.needs_level_4 = true;
+            if crate::library::find(own).is_none() {
+                let what = format!("the library has no playbook `{own}`");
+                self.problem("E0108", place, what, "`cordon playbook list` names its playbooks");
+            }
+        } else if !super::top::is_playbook_name(&name) {
             self.problem(
                 "E0108",
                 place,

@@ -17,7 +17,7 @@ pub struct Source(String);
 impl Source {
     pub async fn text(self, session: &mut Session) -> Result<String> {
         let given = self.0.trim();
-        if let Some(name) = given.strip_prefix("library:") {
+        if let Some(name) = given.strip_prefix(playbook::library::PREFIX) {
             let missing = || {
                 refusal(
                     ErrorKind::NotFound,

@@ -182,7 +182,8 @@ impl State {
             return Err(Refusal::Invalid("the step begins no run".into()));
         };
         let manifest = self.manifest_of(start)?;
-        if manifest.playbook != *name || version.is_some_and(|version| version != manifest.version) {
+        let asked = name.strip_prefix(playbook::library::PREFIX).unwrap_or(name);
+        if manifest.playbook != asked || version.is_some_and(|version| version != manifest.version) {
             return Err(Refusal::Invalid(format!(
                 "the step asks for the playbook {name}, not for {} version {}",
                 manifest.playbook, manifest.version
