@@ -43,7 +43,8 @@ pub struct GetIncident {
 
 impl Tool for GetIncident {
     const NAME: &str = "get_incident";
-    const ABOUT: &str = "Shows one incident: its hosts, indicators, tasks, notes, runs and evidence.";
+    const ABOUT: &str = "Shows one incident: its hosts, indicators, tasks, notes, runs and evidence. \
+        If it was traced, `attack` has the story.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
         let request = v1::GetIncidentRequest { id: self.id };

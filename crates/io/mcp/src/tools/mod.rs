@@ -5,6 +5,7 @@ mod hosts;
 mod incidents;
 mod playbooks;
 mod runs;
+mod traces;
 
 use client::{Client, Error, ErrorKind, Result};
 use futures::future::BoxFuture;
@@ -51,6 +52,8 @@ pub(crate) fn all(allow_start: bool) -> Vec<Entry> {
         entry::<hosts::ListInForce>(),
         entry::<incidents::ListIncidents>(),
         entry::<incidents::GetIncident>(),
+        entry::<traces::GetTrace>(),
+        entry::<traces::GetTimeline>(),
         entry::<runs::ListRuns>(),
         entry::<runs::GetRun>(),
         entry::<runs::ListTasks>(),
