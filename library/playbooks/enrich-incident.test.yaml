@@ -7,6 +7,8 @@ inputs:
   addresses: [203.0.113.5]
   hashes: [&hash "1111111111111111111111111111111111111111111111111111111111111111"]
 fakes:
+  trace: {output: {verdict: unknown}}
+  not_traced: {output: {id: INC-7, status: open}}
   intel: {output: {type: ip, value: 203.0.113.5, sha256: *hash, verdict: malicious, score: 90}}
   listed: {output: {uid: a}}
   check: {output: {findings: []}}
@@ -69,3 +71,7 @@ cases:
   a check that cannot be judged still leaves a note:
     fakes: {judge: {error: broken}}
     expect: {run: succeeded, steps: {intel: skipped, note: succeeded}}
+
+  a trace that fails is named:
+    fakes: {trace: {error: run_failed}}
+    expect: {run: succeeded, steps: {not_traced: succeeded}}

@@ -1,4 +1,4 @@
-# Looks an incident's indicators up, checks its hosts, and asks the fleet who else has them. It only observes.
+# Traces an incident, checks its hosts, looks its indicators up, and asks the fleet who else has them. It only observes.
 # What it finds becomes alerts of the incident, and changes the score. It also checks hosts whose alerts fall just short of an incident.
 playbook: enrich-incident
 version: 2
@@ -24,6 +24,7 @@ let:
   indicators: inputs.addresses + inputs.hashes
   malicious: steps.intel.ok.map(i, i.output.verdict == "malicious", i.output.value)
   log_days: coalesce(config.enrich_log_days, 7)
+  trace_days: coalesce(config.enrich_trace_days, 30)
   sightings: >-
     (steps.connections.all.rows + steps.logs.all.rows + steps.programs.all.rows + steps.files.all.matches)
     .groupBy(r, coalesce(r.remote_address, r.sha256)).filter(s, s.key in indicators)
@@ -34,6 +35,11 @@ let:
 defaults:
   on_hosts: {strategy: {max_parallel: 200, fail_when: failed + unknown == total}, timeout: {queue: 1m, attempt: 15m}, on_failure: continue}
 steps:
+  trace:
+    when: inputs.incident != "" && log_days > 0 && trace_days > 0
+    playbook: {name: "library:trace"}
+    with: {incident: "${inputs.incident}", since: "${trace_days}d"}
+    on_failure: continue
   intel:
     when: has(config.intel_providers)
     foreach: {in: indicators, as: item, max_parallel: 4}
@@ -97,3 +103,7 @@ steps:
         Checked ${size(steps.check.ok)} of ${checked_total} hosts: ${coalesce(steps.judge.output.verdict, "unknown")}${unsearched}.
         Indicators on other hosts: ${size(elsewhere)}, on more than ten: ${size(elsewhere.filter(e, size(e.hosts) > 10))}.
         Missing or partial answers: ${size(missed)}.
+  not_traced:
+    needs: [trace.failed]
+    do: incident.update
+    with: {incident: "${inputs.incident}", note: "The trace failed. `cordon trace ${inputs.incident}` tries again."}

@@ -5,8 +5,17 @@ inputs: {incident: INC-1}
 fakes:
   rounds_1_follow: {output: {done: true}}
   story: {output: {done: true, verdict: explained}}
+  keep: {output: {}}
 
 cases:
+  the story is told also if its incident cannot keep it:
+    fakes: {keep: {error: refused}}
+    expect: {run: succeeded, outputs: {verdict: explained}}
+
+  a trace from an address changes no incident:
+    inputs: {incident: "", address: 203.0.113.5}
+    expect: {run: succeeded, steps: {keep: skipped}}
+
   no host is asked if there is no question:
     expect:
       run: succeeded

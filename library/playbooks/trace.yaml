@@ -66,6 +66,13 @@ steps:
     do: trace.follow
     with: {<<: *start, finish: true}
     retry: *again
+  keep:
+    needs: [story]
+    when: inputs.incident != ""
+    do: trace.keep
+    with: {incident: "${inputs.incident}", step: story}
+    retry: *again
+    on_failure: continue
 outputs:
   verdict: ${steps.story.output.verdict}
   summary: ${steps.story.output.summary}

@@ -172,6 +172,7 @@ fn describe(out: Output, incident: Overview) -> String {
         ("seen by", incident.acknowledged_by.unwrap_or_default()),
         ("owner", incident.owner.unwrap_or_default()),
         ("hosts", hosts.join(", ")),
+        ("attack", attack_in_words(&incident.attack)),
         ("opened", moment(incident.opened_at_ms)),
         ("closed", moment(incident.closed_at_ms.unwrap_or(0))),
         (
@@ -234,6 +235,18 @@ fn describe(out: Output, incident: Overview) -> String {
     });
     table(incident.timeline.is_empty(), timeline);
     text + &offer
+}
+
+fn attack_in_words(attack: &report::Attack) -> String {
+    let summary = match (&attack.story, &attack.unread) {
+        (Some(story), _) => story.summary.clone(),
+        (None, Some(why)) => format!("Its story could not be read: {why}."),
+        (None, None) => return String::new(),
+    };
+    let command = attack
+        .run
+        .map(|run| format!(" `cordon trace --run {run}` shows the steps."));
+    summary + &command.unwrap_or_default()
 }
 
 /// Changes an incident by the parameters of `incident.update` that are not null.

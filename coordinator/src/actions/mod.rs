@@ -82,6 +82,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
             mail::move_messages(context, task).await?.to_json()
         }
         CoordinatorAction::TraceFollow => Box::pin(trace::follow(context, task)).await?.to_json(),
+        CoordinatorAction::TraceKeep => Box::pin(trace::keep(context, task)).await?.to_json(),
         CoordinatorAction::HttpCall => context.forward(task).await?,
     })
 }

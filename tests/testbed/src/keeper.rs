@@ -67,6 +67,14 @@ pub(crate) fn become_child(args: &[String]) -> ExitCode {
     let Some((program, rest)) = args.split_first() else {
         return fail("nothing to become");
     };
+    if let Some(root) = std::env::var_os(crate::own_root::VARIABLE)
+        && let Err(error) = std::os::unix::fs::chroot(&root).and_then(|()| std::env::set_current_dir("/"))
+    {
+        return fail(&format!(
+            "cannot make {} the root folder: {error}",
+            root.display()
+        ));
+    }
     let error = std::process::Command::new(program).args(rest).exec();
     fail(&format!("cannot execute {program}: {error}"))
 }

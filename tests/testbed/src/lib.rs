@@ -14,6 +14,7 @@
 //! Everything ends with the world: a keeper ends when its input does, in whatever way its world ended,
 //! and takes its processes along. Nothing here uses the computer's own network or firewall.
 
+pub mod intrusion;
 pub mod namespace;
 pub mod servers;
 
@@ -27,6 +28,7 @@ mod mounts;
 mod network;
 mod nft;
 mod operator;
+mod own_root;
 mod protocol;
 mod receiver;
 mod shell;

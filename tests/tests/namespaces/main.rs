@@ -10,6 +10,7 @@ mod disk_full;
 mod export;
 mod hooks;
 mod hunt;
+mod intrusions;
 mod inventory;
 mod isolation;
 mod library;
@@ -30,6 +31,7 @@ fn main() -> std::process::ExitCode {
         hooks::credentials::TESTS,
         hooks::delivery::TESTS,
         hunt::TESTS,
+        intrusions::TESTS,
         inventory::TESTS,
         isolation::TESTS,
         library::TESTS,

@@ -30,6 +30,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Trace) -> Result<u8> {
             None => start(client, args).await?,
         };
         let run = wait(out, client, &id).await?;
+        warn(adhoc::trace::why_not_kept(client, &run).await?.as_slice());
         show::show(out, &id, &adhoc::trace::load(client, &run).await?)
     })
 }

@@ -50,7 +50,8 @@ pub(super) fn show(out: Output, run_id: &str, traced: &Traced) -> Result<u8> {
         let answer = json!({
             "run_id": run_id, "verdict": traced.verdict, "summary": traced.summary, "entry": traced.entry,
             "steps": traced.steps, "hosts": traced.hosts, "credentials": traced.credentials,
-            "trail_ends": traced.trail_ends, "sources": traced.sources,
+            "trail_ends": traced.trail_ends, "sources": traced.sources, "visits": traced.visits,
+            "indicators": traced.indicators,
         });
         out.one(&text, &answer)?;
     }

@@ -10,7 +10,8 @@ use engine::command::incidents::{IncidentCommand, StoredRecord};
 use engine::id::{Digest, RunId};
 use engine::state::Run;
 use futures::{StreamExt, TryStreamExt};
-use report::{Format, Report, RunRecord, Section};
+use report::{Attack, Format, Report, RunRecord, Section};
+use serde::de::DeserializeOwned;
 
 use crate::actions::Context;
 use crate::error::ApiError;
@@ -25,7 +26,7 @@ const CONCURRENT_RECORDS: usize = 4;
 const READ_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// How a file is listed among the evidence.
-pub(super) struct File {
+pub(in crate::actions) struct File {
     pub submission: &'static str,
     pub stem: String,
     pub format: Format,
@@ -40,6 +41,7 @@ pub(crate) async fn add_runs(
     state: State,
     mut report: Report,
 ) -> Result<(State, Report), ApiError> {
+    add_story(context, report.attack_mut()).await;
     for id in report.runs() {
         let run = state.run(&id).expect("a report names only runs of its state");
         let record = record_of(context, &state, run).await;
@@ -132,7 +134,17 @@ async fn record_of(context: &Context, state: &State, run: &Run) -> RunRecord {
     RunRecord::fullest(state, run, stored)
 }
 
-async fn read(context: &Context, sha256: Digest) -> Result<RunRecord, String> {
+/// Reads the story of an attack, or notes why that failed.
+pub(crate) async fn add_story(context: &Context, attack: &mut Attack) {
+    if let Some(sha256) = attack.sha256 {
+        match read(context, sha256).await {
+            Ok(story) => attack.story = Some(story),
+            Err(why) => attack.unread = Some(why),
+        }
+    }
+}
+
+async fn read<T: DeserializeOwned + Send + 'static>(context: &Context, sha256: Digest) -> Result<T, String> {
     let chunks = async {
         context
             .evidence
@@ -150,7 +162,11 @@ async fn read(context: &Context, sha256: Digest) -> Result<RunRecord, String> {
 }
 
 /// Stores a file as evidence. The same content again adds nothing.
-pub(super) async fn store(context: &Context, file: File, content: Vec<u8>) -> Result<Digest, CallError> {
+pub(in crate::actions) async fn store(
+    context: &Context,
+    file: File,
+    content: Vec<u8>,
+) -> Result<Digest, CallError> {
     let (extension, media) = file.format.file_type();
     let storing = async {
         let mut handing = context.evidence.begin_submission(u64::MAX).await?;

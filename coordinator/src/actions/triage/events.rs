@@ -6,7 +6,7 @@ use catalogue::alert::{Raise, Raised, SEVERITIES};
 use connect::{CallError, codes};
 use engine::State;
 use engine::command::triage::TriageCommand;
-use engine::id::RequestId;
+use engine::id::{RequestId, RunId};
 use engine::state::incidents::Incident;
 use serde_json::{Value, json};
 use tokio::time::sleep;
@@ -45,24 +45,29 @@ pub(super) async fn keep_announced(context: &Context) {
 
 /// `alert.raise`.
 pub(in crate::actions) async fn raise(context: &Context, task: &Task<'_>) -> Result<Raised, CallError> {
+    if !context.view_for(task, |_, _, view| view.is_whole_fleet())? {
+        let why = "an alert can start playbooks on any host, so a person with a scope cannot raise one";
+        return Err(CallError::failed(codes::DENIED, why));
+    }
+    let request = request_id_of(&task.idempotency_key);
+    raise_for_run(context, task.assignment.key.task.run, task.parse()?, request).await
+}
+
+/// Raises an alert that joins the incident of a run.
+pub(in crate::actions) async fn raise_for_run(
+    context: &Context,
+    run: RunId,
+    alert: Raise,
+    request: RequestId,
+) -> Result<Raised, CallError> {
     let Raise {
         title,
         severity,
         host,
         indicator,
         malicious,
-    } = task.parse()?;
-    let run = task.assignment.key.task.run;
-    let people = context.view_for(task, |state, _, view| {
-        view.is_whole_fleet().then(|| state.people_behind_run(run))
-    })?;
-    let people = people.ok_or_else(|| {
-        CallError::failed(
-            codes::DENIED,
-            "an alert can start playbooks on any host, so a person with a scope cannot raise one",
-        )
-    })?;
-    let request = request_id_of(&task.idempotency_key);
+    } = alert;
+    let people = context.control.local(|state| state.people_behind_run(run));
     let evidence = indicator
         .as_ref()
         .map(|value| match value.parse::<std::net::IpAddr>() {

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use super::hosts::LookupPurpose;
 use super::scope::Object;
 use super::{Operators, fill, is_filled, not_found, page, parse, parse_json};
-use crate::actions::incident::records::write_report;
+use crate::actions::incident::records::{add_story, write_report};
 use crate::error::{ApiError, invalid};
 
 /// The hosts that a person names when opening an incident.
@@ -93,7 +93,8 @@ impl Operators {
         let (id, history) = (asked.id.parse()?, self.history());
         let mut state = history.with_incident(history.current().await?, id).await?;
         state.hide_foreign_runs(&operator, id);
-        let overview = Overview::of(&state, incident_for(&state, &operator, id)?, Some(&operator));
+        let mut overview = Overview::of(&state, incident_for(&state, &operator, id)?, Some(&operator));
+        Box::pin(add_story(&self.actions, &mut overview.attack)).await;
         Ok(v1::GetIncidentReply {
             incident_json: json!(overview).to_string(),
         })

@@ -125,6 +125,7 @@ actions! {
         MailRestore = mail::MAIL_RESTORE,
         MailSearch(mail::Found) = mail::MAIL_SEARCH,
         TraceFollow(trace::Traced) = trace::TRACE_FOLLOW,
+        TraceKeep(trace::Kept) = trace::TRACE_KEEP,
     }
 
     shared_outputs {

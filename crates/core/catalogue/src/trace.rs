@@ -1,4 +1,5 @@
 //! `trace.follow` reads what hosts have recorded, and says what to ask them next or how an intrusion went.
+//! `trace.keep` gives that story to an incident.
 
 use std::collections::BTreeMap;
 
@@ -9,7 +10,8 @@ use crate::declaration::*;
 use crate::output::{WholeList, outputs};
 use crate::parameters::{Span, choice, parameters};
 use crate::schema::{
-    boolean, code, duration, host, list, map, or_empty, pid, some, text, timestamp, truncated, whole_list,
+    boolean, code, duration, filled_text, host, list, map, or_empty, pid, sha256, some, text, timestamp,
+    truncated, whole_list,
 };
 
 /// The action of the coordinators.
@@ -41,6 +43,35 @@ pub static TRACE_FOLLOW: Action = Action {
     output: returns::<Traced>(),
     schemas: OnceLock::new(),
 };
+
+pub static TRACE_KEEP: Action = Action {
+    name: "trace.keep",
+    summary: "Gives the story of a trace to an incident. An intrusion adds its hosts, raises the score, and joins incidents.",
+    success: "The incident has this story, or keeps a fuller one.",
+    example: r#"{"incident": "INC-7", "step": "story"}"#,
+    levels: Levels::since(4),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 60_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Keep::schema,
+    check: None,
+    output: returns_without_gaps::<Kept>(),
+    schemas: OnceLock::new(),
+};
+
+choice! {
+    /// What an indicator is.
+    #[derive(PartialOrd, Ord)]
+    pub enum IndicatorKind { Address = "address", Account = "account", File = "file" }
+}
 
 choice! {
     /// What a trace has found.
@@ -81,6 +112,14 @@ parameters! {
         /// Tell the story, also if questions are left. Default: false.
         finish: bool = false => boolean(),
     }
+
+    /// The parameters of `trace.keep`.
+    pub struct Keep {
+        /// The incident that was traced.
+        incident: String => filled_text(32),
+        /// The step of this run in which `trace.follow` told the story.
+        step: String => filled_text(256),
+    }
 }
 
 outputs! {
@@ -102,6 +141,10 @@ outputs! {
         entry: Option<Step>,
         /// The hosts that the intruder reached, in that order.
         hosts: Vec<String> => list(host(), LISTED_MAX as u64),
+        /// The first of the intruder's ways into these hosts, in order.
+        visits: Vec<Visit>,
+        /// The first of the intruder's outside addresses, and of the accounts and programs that they have added.
+        indicators: Vec<Indicator>,
         /// The keys and secrets to replace, the gravest first.
         credentials: Vec<Credential>,
         /// Where and why the trace could not go on, and what it did not read.
@@ -109,6 +152,35 @@ outputs! {
         /// How far back the logs of the story's hosts reach.
         sources: Vec<Source>,
         truncated: bool => truncated(),
+    }
+
+    /// The output of `trace.keep`.
+    pub struct Kept {
+        /// The evidence that has the story. Missing if the incident keeps an earlier story, which found more.
+        story: Option<String> => sha256(),
+    }
+
+    /// The intruder's time on one host, as one account and from one place.
+    pub struct Visit {
+        host: String => host(),
+        account: Option<String> => sentence(),
+        /// The address that they came from. Missing for a job or a service.
+        address: Option<String> => sentence(),
+        /// The host that they came from, if it is one of the fleet.
+        from_host: Option<String> => host(),
+        began: String => timestamp(),
+        /// For a session that still lasts, the time of the trace.
+        ended: String => timestamp(),
+        certainty: Certainty,
+    }
+
+    /// Something by which the intruder can be recognised.
+    #[derive(Eq, PartialOrd, Ord)]
+    pub struct Indicator {
+        kind: IndicatorKind,
+        value: String => sentence(),
+        /// Of an account or a file.
+        host: Option<String> => host(),
     }
 
     /// The parameters of a query of `timeline`.
@@ -122,6 +194,8 @@ outputs! {
 
     /// One thing that happened.
     pub struct Step {
+        /// It stays the same in later traces.
+        id: String => text(16),
         /// By the cluster's clock. For a line of a shell history without a time, the earliest time that fits.
         time: String => timestamp(),
         host: String => host(),
@@ -131,8 +205,12 @@ outputs! {
         certainty: Certainty,
         /// The file that has the record, with its line.
         source: String => sentence(),
+        /// What that record says, without passwords.
+        record: String => sentence(),
         /// The address that a login or a request came from.
         address: Option<String> => sentence(),
+        /// What speaks for an intruder in it, such as `reads_secrets`, `collects_data` or `calls_outside`.
+        signs: Vec<String> => list(code(), 16),
     }
 
     /// A key, a password or a file of secrets that the intruder has had within reach.

@@ -15,6 +15,7 @@ use crate::time::{SetBack, Timestamp};
 
 mod access;
 mod archive;
+pub mod attack;
 mod decision;
 mod documents;
 mod event_log;

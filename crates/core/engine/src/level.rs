@@ -12,6 +12,7 @@
 //! | 4 | routes through an EDR; the platform of a host |
 //! | 4 | playbooks with named values, defaults, narrowed target sets, or lists and gaps across hosts |
 //! | 4 | approvers for mutes; contacts that were told, by name; priorities that give way to worse alerts |
+//! | 4 | the stories of incidents |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -47,6 +48,8 @@ const LANGUAGE_LEVEL: u32 = 4;
 pub(crate) const SILENCE_LEVEL: u32 = 4;
 /// From this level on, a rule set's list of versions can only grow.
 pub(crate) const VERSIONS_LEVEL: u32 = 4;
+/// From this level on, an incident keeps what is known about its attack.
+const ATTACK_LEVEL: u32 = 4;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -59,6 +62,7 @@ impl Command {
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) => match &**command {
                 IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,
+                IncidentCommand::Attack(..) => ATTACK_LEVEL,
                 IncidentCommand::Triage(_) => TRIAGE_LEVEL,
                 _ => FIRST_LEVEL,
             },

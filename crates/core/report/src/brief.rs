@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::measure::Kind;
+use catalogue::trace::Verdict;
 use engine::command::incidents::IncidentVerdict;
 
 use crate::markup::Markup;
@@ -16,11 +17,12 @@ const ENDLESS: u64 = u64::MAX;
 impl Report {
     pub(crate) fn brief(&self, markup: Markup) -> String {
         let mut page = markup.facts(&self.facts()) + &markup.heading("What happened");
-        for text in [
+        let response = [
             self.beginning(),
             self.hosts() + words(" ") + self.accounts(),
             self.ending(),
-        ] {
+        ];
+        for text in self.attack().into_iter().chain(response) {
             page += &markup.paragraph(&markup.line(&text));
         }
         let mut done = Vec::from_iter(self.story.deeds.iter().map(|deed| {
@@ -116,6 +118,23 @@ impl Report {
         facts.extend(incident.owner.as_ref().map(|owner| ("Owner", name(owner))));
         facts.extend(incident.ticket.as_ref().map(|ticket| ("Ticket", name(ticket))));
         facts
+    }
+
+    fn attack(&self) -> Option<Text> {
+        let attack = &self.incident.attack;
+        if let Some(why) = &attack.unread {
+            return Some(say("The story of its trace could not be read: {}.", [quote(why)]));
+        }
+        let story = attack.story.as_ref()?;
+        let mut text = say(
+            "The trace says: {}.",
+            [quote(story.summary.trim_end_matches('.'))],
+        );
+        if story.verdict == Verdict::Intrusion {
+            let hosts = list_of(story.hosts.len(), story.hosts.iter().map(|host| name(host)));
+            text += say(" The intruder reached {}.", [hosts]);
+        }
+        Some(text)
     }
 
     fn beginning(&self) -> Text {

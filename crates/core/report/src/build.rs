@@ -57,6 +57,11 @@ pub(crate) struct Totals {
 }
 
 impl Report {
+    /// For the caller to add the story, which is evidence.
+    pub fn attack_mut(&mut self) -> &mut crate::Attack {
+        &mut self.incident.attack
+    }
+
     /// Begins the report with the incident's own data, as `reader` may see it.
     pub fn new(state: &State, incident: &Incident, reader: Option<&str>) -> Report {
         let overview = Overview::of(state, incident, reader);

@@ -36,7 +36,7 @@ mod time;
 mod timeline;
 
 pub use build::Report;
-pub use overview::{OfferedRun, Overview};
+pub use overview::{Attack, OfferedRun, Overview};
 pub use record::RunRecord;
 pub use render::Format;
 pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line};

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use catalogue::trace::Traced;
 use engine::State;
 use engine::command::incidents::{IncidentVerdict, Observable, Severity};
 use engine::id::{AgentId, Digest, RunId};
@@ -55,6 +56,22 @@ pub struct Overview {
     /// None: it has no alerts.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub story: Option<triage::Story>,
+    #[serde(default)]
+    pub attack: Attack,
+}
+
+/// What is known about the attack behind an incident.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Attack {
+    /// The trace that told the story. None: the incident was not traced.
+    pub run: Option<RunId>,
+    /// The evidence that has the story.
+    pub sha256: Option<Digest>,
+    /// Whoever has the evidence sets this, or else `unread`.
+    pub story: Option<Traced>,
+    /// Why the story could not be read.
+    pub unread: Option<String>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -163,6 +180,11 @@ impl Overview {
             evidence_total: evidence().count(),
             tasks: tasks.collect(),
             timeline: timeline.collect(),
+            attack: Attack {
+                run: incident.attack.story.as_ref().map(|story| story.run),
+                sha256: incident.attack.story.as_ref().map(|story| story.sha256),
+                ..Attack::default()
+            },
             acknowledged_by: incident.acknowledged_by().cloned(),
             story: incident
                 .alerts

@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use catalogue::coverage::{Coverage, Ending};
+use catalogue::trace::FOLLOW;
 use catalogue::{Impact, Json, Output, net::Blocked};
 use engine::Timestamp;
 use engine::id::Digest;
@@ -65,7 +66,20 @@ impl RunRows<'_> {
                 &format!("{} {}", record.verb, record.detail),
             );
         }
-        steps.for_each(|step| self.step(step));
+        // The rounds of a trace read thousands of rows. Its story sums them up, and names what they lacked.
+        let last_follow = steps
+            .clone()
+            .enumerate()
+            .filter(|(_, step)| step.action == FOLLOW)
+            .last();
+        let story_at = last_follow
+            .filter(|(_, step)| step.status == StepStatus::Succeeded)
+            .map_or(0, |(at, _)| at);
+        for (at, step) in steps.enumerate() {
+            if at >= story_at || step.impact > Impact::Observe {
+                self.step(step);
+            }
+        }
         run.files
             .iter()
             .for_each(|file| self.report.push(Section::Evidence, json!(file)));

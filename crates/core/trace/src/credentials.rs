@@ -9,7 +9,7 @@ use crate::SECOND;
 use crate::actors::{Actor, COMMANDS, Who};
 use crate::erased::is_erased;
 use crate::fleet::Fleet;
-use crate::host::{RowId, file_name, names_file, words};
+use crate::host::{RowId, file_name, mentions, names_file, words};
 use crate::spread::Intrusion;
 use crate::story::sentence;
 
@@ -26,7 +26,8 @@ impl Fleet {
             _ => None,
         }));
         let is_used = |fingerprint: &Option<String>| {
-            fingerprint.is_some() && logins.iter().any(|(_, login)| login.fingerprint == *fingerprint)
+            // A login with a certificate also mentions the key of its authority.
+            (logins.iter()).any(|(_, login)| mentions(login).any(|word| fingerprint.as_deref() == Some(word)))
         };
         let mut all = BTreeMap::new();
         for actor in intrusion.actors.keys() {
@@ -65,7 +66,12 @@ impl Fleet {
                 .all("authorized_key")
                 .map(|(_, key)| key)
                 .filter(|key| key.user == login.user);
+            let authority = mentions(login)
+                .find(|word| word.starts_with("SHA256:") && login.fingerprint.as_deref() != Some(word));
             let place = match (&login.fingerprint, login.status.as_deref()) {
+                (Some(_), _) if let Some(authority) = authority => {
+                    format!("a certificate for {user}, or its authority {authority}")
+                }
                 (Some(_), _) if all.keys().any(|(.., known)| *known == login.fingerprint) => continue,
                 (Some(_), _) => {
                     match keys.find(|key| key.fingerprint == login.fingerprint && !key.text.is_empty()) {

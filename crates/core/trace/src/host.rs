@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::table::timeline::Record;
 use catalogue::trace::Question;
+use sha2::{Digest as _, Sha256};
 
 use crate::actors::Tie;
 use crate::history::Typed;
@@ -147,12 +148,31 @@ impl Host {
         Some((failures.next()?.0, count))
     }
 
+    /// The id of a row's step. Rotation changes a row's file and line, so these do not count.
+    pub fn step_id(&self, id: RowId) -> String {
+        let row = &self.rows[id];
+        let second = (row.untimed.is_none()).then(|| (row.time_ms + self.clock_offset_ms) / SECOND);
+        let second = second.unwrap_or(0).to_string();
+        let [user, address] =
+            [&row.user, &row.remote_address].map(|cell| cell.as_deref().unwrap_or_default());
+        step_id(&[&self.id, row.kind, &second, user, address, &row.text])
+    }
+
     /// Whether a word is its name, with or without a domain, or one of its addresses.
     pub fn is_named(&self, word: &str) -> bool {
         let short = |name: &str| name.split('.').next().unwrap_or(name).to_ascii_lowercase();
         self.addresses.contains(word)
             || (!word.starts_with(char::is_numeric) && short(word) == short(&self.id))
     }
+}
+
+/// A hash, so that an intruder cannot give their own step the id of another.
+pub(crate) fn step_id(parts: &[&str]) -> String {
+    let digest = Sha256::digest(parts.join("\0"));
+    format!(
+        "{:016x}",
+        u64::from_be_bytes(std::array::from_fn(|at| digest[at]))
+    )
 }
 
 /// What a row names.

@@ -16,7 +16,7 @@ use crate::{HOUR, MINUTE, SECOND};
 /// The most actors that are followed for one lead.
 const CANDIDATES_MAX: usize = 12;
 /// How long before an alert its cause may have ended.
-const DELAY_MS: i64 = 10 * MINUTE;
+pub(crate) const DELAY_MS: i64 = 10 * MINUTE;
 /// The kinds of rows that can name an address.
 const NAMING: [&str; 8] = [
     "command",

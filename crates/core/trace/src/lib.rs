@@ -17,6 +17,7 @@
 //! | `spread` | Which other actors are the same intruder? |
 //! | `signs` | Does an actor behave like an intruder? |
 //! | `verdict` | Is it an intrusion? |
+//! | `extent` | Where has the intruder been, what have they left, and which other alerts are theirs? |
 //! | `steps`, `credentials`, `story` | How is that told? |
 //!
 //! # Invariants
@@ -28,6 +29,7 @@ mod actors;
 mod classify;
 mod credentials;
 mod erased;
+mod extent;
 mod fleet;
 mod habits;
 mod history;
@@ -44,6 +46,7 @@ mod verdict;
 
 use catalogue::trace::Traced;
 
+pub use self::extent::accounts_for;
 pub use self::fleet::{Answer, Fleet};
 pub use self::leads::Lead;
 

@@ -64,6 +64,24 @@ impl Sign {
         words(title).any(|word| stems.iter().any(|stem| word.starts_with(stem)))
     }
 
+    /// Its name in the output.
+    pub fn code(self) -> &'static str {
+        match self {
+            Sign::ClearsLogs => "clears_logs",
+            Sign::RunsImplant => "runs_implant",
+            Sign::GuessesPassword => "guesses_password",
+            Sign::ControlsService => "controls_service",
+            Sign::AddsAccess => "adds_access",
+            Sign::AddsStartup => "adds_startup",
+            Sign::ReadsSecrets => "reads_secrets",
+            Sign::CollectsData => "collects_data",
+            Sign::CallsOutside => "calls_outside",
+            Sign::MisusesAccount => "misuses_account",
+            Sign::UsesSeveralAccounts => "uses_several_accounts",
+            Sign::IsInTwoPlaces => "is_in_two_places",
+        }
+    }
+
     pub fn words(self) -> &'static str {
         match self {
             Sign::ClearsLogs => "cleared a log or a history",

@@ -98,7 +98,11 @@ impl Fleet {
             }
             for id in ids.into_iter().take(count_max) {
                 let own = self.author(actor.host, id).map_or(Inferred, |tie| tie.certainty);
-                steps.push(self.step(actor.host, id, self.deed(actor.host, id), own.min(certainty)));
+                let signs = self.signs_of_row(actor, id).into_iter();
+                steps.push(Step {
+                    signs: signs.map(|sign| sign.code().to_owned()).collect(),
+                    ..self.step(actor.host, id, self.deed(actor.host, id), own.min(certainty))
+                });
             }
         }
         let cleared = self.cleared_during(actor).into_iter();
@@ -123,16 +127,12 @@ impl Fleet {
             }
         }
         // Root's files and the logs do not say as whom the actor came.
-        let account = match &actor.who {
-            Who::Session(id) | Who::Job(id) => host.rows[*id].user.clone(),
-            Who::Service(account) => Some(account.clone()),
-            Who::Client(_) => deeds.iter().find_map(|id| host.rows[*id].user.clone()),
-        };
+        let account = self.account_of(actor);
         for step in steps
             .iter_mut()
             .filter(|step| step.address.is_none() || matches!(actor.who, Who::Session(_)))
         {
-            step.account = account.as_deref().map(sentence);
+            step.account = account.map(sentence);
         }
         steps
     }
@@ -140,7 +140,25 @@ impl Fleet {
     fn step(&self, host: HostId, id: RowId, text: String, certainty: Certainty) -> Step {
         let row = &self.hosts[host].rows[id];
         let line = row.line.map(|line| format!(":{line}")).unwrap_or_default();
+        let cells = [
+            ("user", &row.user),
+            ("as", &row.target),
+            ("address", &row.remote_address),
+            ("key", &row.fingerprint),
+            ("session", &row.session),
+            ("tty", &row.tty),
+            ("status", &row.status),
+        ];
+        let cells = cells.map(|(name, cell)| cell.as_ref().map(|cell| format!(" {name}={cell}")));
         Step {
+            id: self.hosts[host].step_id(id),
+            record: sentence(&format!(
+                "{}{}: {}",
+                row.kind,
+                String::from_iter(cells.into_iter().flatten()),
+                row.text
+            )),
+            signs: Vec::new(),
             time: moment(self.time_of(host, id)),
             host: self.hosts[host].id.clone(),
             account: None,

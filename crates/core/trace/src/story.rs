@@ -7,7 +7,7 @@ use catalogue::trace::{
 };
 
 use crate::actors::{Actor, Who};
-use crate::classify::{is_code, is_public};
+use crate::classify::is_public;
 use crate::fleet::{Fleet, HostId, moment};
 use crate::origin::Origin;
 use crate::verdict::Judgement;
@@ -36,6 +36,8 @@ pub(crate) fn ask(questions: Vec<Question>, search: Option<Question>) -> Traced 
         summary: "The trace goes on.".to_owned(),
         entry: None,
         hosts: Vec::new(),
+        visits: Vec::new(),
+        indicators: Vec::new(),
         credentials: Vec::new(),
         trail_ends: Vec::new(),
         sources: Vec::new(),
@@ -105,20 +107,27 @@ pub(crate) fn tell(fleet: &Fleet, leads: &[Lead], judgement: &Judgement) -> Trac
     );
     steps.sort_by(|one, other| one.time.cmp(&other.time));
     steps.dedup();
-    let mut credentials = if is_hostile {
-        fleet.credentials(intrusion)
-    } else {
-        Vec::new()
+    let (mut credentials, mut visits, mut indicators) = match is_hostile {
+        true => (
+            fleet.credentials(intrusion),
+            fleet.visits(intrusion, inside.iter().map(|(actor, _)| *actor)),
+            fleet.indicators(intrusion),
+        ),
+        false => Default::default(),
     };
     for (count, count_max, what) in [
         (steps.len(), STEPS_MAX, "steps"),
         (credentials.len(), CREDENTIALS_MAX, "credentials"),
+        (visits.len(), LISTED_MAX, "visits"),
+        (indicators.len(), LISTED_MAX, "indicators"),
     ] {
         if count > count_max {
             fleet.reach_limit(format!("only {count_max} of {count} {what} are listed"));
         }
     }
     steps.truncate(STEPS_MAX);
+    visits.truncate(LISTED_MAX);
+    indicators.truncate(LISTED_MAX);
     credentials.truncate(CREDENTIALS_MAX);
     let of_leads = leads
         .iter()
@@ -157,6 +166,8 @@ pub(crate) fn tell(fleet: &Fleet, leads: &[Lead], judgement: &Judgement) -> Trac
         hosts: (hosts.iter().filter(|_| is_hostile).take(LISTED_MAX))
             .map(|id| fleet.hosts[*id].id.clone())
             .collect(),
+        visits,
+        indicators,
         steps,
         credentials,
         trail_ends,
@@ -211,11 +222,15 @@ fn alert(fleet: &Fleet, lead: &Lead) -> Option<Step> {
     } else {
         format!(" ({})", others.join(", "))
     };
+    let (time, title) = (moment(lead.time_ms?), lead.title.as_ref()?);
     Some(Step {
-        time: moment(lead.time_ms?),
+        id: crate::host::step_id(&[&host.id, &time, title]),
+        record: sentence(title),
+        signs: Vec::new(),
+        time,
         host: host.id.clone(),
         account: None,
-        text: sentence(&format!("alert: {}{naming}", lead.title.as_ref()?)),
+        text: sentence(&format!("alert: {title}{naming}")),
         certainty: Certainty::Recorded,
         source: "the alert".to_owned(),
         address: None,

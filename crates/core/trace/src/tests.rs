@@ -272,9 +272,10 @@ fn trace_tells_an_intruder_from_the_admin_whose_account_it_uses() {
 #[test]
 fn trace_corrects_a_clock_that_is_off() {
     let mut site = Site::with_stolen_key();
-    let expected = site.trace("db", "198.51.100.7");
+    let timed = |traced: Traced| Vec::from_iter(traced.steps.into_iter().map(|step| (step.time, step.text, step.certainty)));
+    let expected = timed(site.trace("db", "198.51.100.7"));
     site.clocks.insert("web", -3 * HOUR);
-    assert_eq!(site.trace("db", "198.51.100.7").steps, expected.steps);
+    assert_eq!(timed(site.trace("db", "198.51.100.7")), expected);
 }
 
 #[test]
@@ -471,4 +472,22 @@ fn stranger_who_goes_from_account_to_account_is_an_intruder() {
         outcome(&traced),
         (Verdict::Intrusion, Some(STRANGER), "web db".into())
     );
+}
+
+#[test]
+fn story_accounts_only_for_alerts_that_its_intruder_could_have_caused() {
+    let traced = Site::with_stolen_key().trace("db", "198.51.100.7");
+    let ways = (traced.visits.iter()).map(|visit| (visit.from_host.as_deref(), visit.host.as_str()));
+    assert_eq!(Vec::from_iter(ways), [(None, "web"), (Some("web"), "db")]);
+    let alert = |host: &str, second: i64, address: &str| Lead {
+        host: Some(host.to_owned()),
+        time_ms: Some(ALERT_MS + second * SECOND),
+        addresses: vec![address.to_owned()],
+        ..Lead::default()
+    };
+    assert!(accounts_for(&traced, &[alert("web", -490, LAPTOP)]));
+    assert!(accounts_for(&traced, &[alert("web", -86_400, STRANGER)]));
+    assert!(!accounts_for(&traced, &[alert("web", -86_400, LAPTOP)]));
+    let sweep = [alert("web", -490, LAPTOP), alert("app", -490, LAPTOP)];
+    assert!(!accounts_for(&traced, &sweep) && !accounts_for(&traced, &[]));
 }

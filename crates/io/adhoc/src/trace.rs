@@ -1,7 +1,7 @@
 //! The run of a trace, and its story.
 
 use catalogue::Json;
-use catalogue::trace::{FOLLOW, Traced};
+use catalogue::trace::{FOLLOW, Kept, Traced};
 use client::view::Run;
 use client::{Client, ErrorKind, Result};
 use serde_json::{Map, Value};
@@ -10,7 +10,7 @@ use crate::job::Job;
 use crate::library::Library;
 use crate::{invalid, output, refusal, results};
 
-/// The library's playbook that traces, and its last step.
+/// The library's playbook that traces, and the step that tells its story.
 const PLAYBOOK: &str = "trace";
 const STORY: &str = "story";
 
@@ -59,6 +59,31 @@ pub async fn load(client: &mut Client, run: &Run) -> Result<Traced> {
         format!("the trace has no story: {why}"),
         hint,
     ))
+}
+
+/// Why the incident of a trace does not have its story. None: it has, or no incident was traced.
+///
+/// # Errors
+/// A call failed.
+pub async fn why_not_kept(client: &mut Client, run: &Run) -> Result<Option<String>> {
+    let Some(step) = run
+        .steps
+        .iter()
+        .find(|step| step.action == catalogue::TRACE_KEEP.name)
+    else {
+        return Ok(None);
+    };
+    let task = results::tasks(client, &run.id, &step.name).await?.pop();
+    Ok(task.and_then(|task| match Kept::from_json(&task.output.value()) {
+        Ok(Kept { story: Some(_) }) => None,
+        Ok(Kept { story: None }) => {
+            Some("the incident keeps its earlier story, which has hosts that this one lacks".to_owned())
+        }
+        Err(_) => Some(format!(
+            "the incident may lack this story: {}",
+            task.error?.message
+        )),
+    }))
 }
 
 /// The error of the first round that has failed.

@@ -8,6 +8,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 use values::first_chars;
 
+use super::attack::AttackCommand;
 use super::triage::TriageCommand;
 use crate::access::Permission;
 use crate::error::Refusal;
@@ -35,6 +36,7 @@ pub enum IncidentCommand {
     #[serde(rename = "archived")]
     Recorded(RunId, StoredRecord),
     Triage(TriageCommand),
+    Attack(IncidentId, AttackCommand),
 }
 
 /// The number of an incident, from 1. It is written `INC-7`, and never given twice.
@@ -173,6 +175,7 @@ impl IncidentCommand {
             IncidentCommand::Attach(id, _) => ("incident.attach", id.to_string()),
             IncidentCommand::Recorded(run, _) => ("incident.update", run.to_string()),
             IncidentCommand::Update(id, ..)
+            | IncidentCommand::Attack(id, _)
             | IncidentCommand::Change(id, _)
             | IncidentCommand::Mirrored(id, _)
             | IncidentCommand::MirrorFailed(id, _) => ("incident.update", id.to_string()),

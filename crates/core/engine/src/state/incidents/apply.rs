@@ -29,6 +29,7 @@ impl State {
     ) -> Result<Reply, Refusal> {
         match command {
             IncidentCommand::Triage(command) => return self.apply_triage(command, ctx),
+            IncidentCommand::Attack(id, command) => self.apply_attack(*id, command, ctx)?,
             IncidentCommand::Open(open) => self.open_incident(open, ctx)?,
             IncidentCommand::Update(id, task, change) => self.update_incident(*id, *task, change, ctx)?,
             IncidentCommand::Create(new) => return self.create_incident(new, ctx).map(Reply::IncidentOpened),
@@ -319,12 +320,22 @@ impl State {
     /// Stores an incident with an entry in its timeline and in the audit. An empty text gives neither.
     pub(super) fn store_noted(
         &mut self,
+        incident: Incident,
+        verb: &'static str,
+        text: String,
+        ctx: &ApplyContext<'_>,
+    ) {
+        self.store_noted_by(author(ctx), incident, verb, text, ctx);
+    }
+
+    pub(super) fn store_noted_by(
+        &mut self,
+        by: String,
         mut incident: Incident,
         verb: &'static str,
         text: String,
         ctx: &ApplyContext<'_>,
     ) {
-        let by = author(ctx);
         let record = (!text.is_empty()).then(|| {
             (
                 verb,

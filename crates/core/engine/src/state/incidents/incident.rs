@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::decisions::Field;
-use super::{Alerts, Attention};
+use super::{Alerts, Attack, Attention};
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict, Observable, Severity, Ticket};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
@@ -69,6 +69,8 @@ pub struct Incident {
     /// The fields that a person or `incident.update` has set. Triage leaves them alone.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) chosen: BTreeSet<Field>,
+    #[serde(default, skip_serializing_if = "Attack::is_unknown")]
+    pub attack: Attack,
 }
 
 /// How an incident ended.

@@ -1,11 +1,12 @@
 //! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
 //! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
-//! have the commands of triage. `cleanups` finds the alerts that outlast a verdict.
+//! have the commands of triage. `cleanups` finds the alerts that outlast a verdict. `attack` has what traces have found.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
 
 mod apply;
+mod attack;
 mod attention;
 mod cleanups;
 mod decisions;
@@ -27,6 +28,7 @@ use super::{Run, State};
 use crate::command::incidents::{IncidentId, IncidentVerdict, OpenIncident, StoredRecord};
 use crate::id::RunId;
 
+pub use attack::Attack;
 pub use attention::Attention;
 pub use cleanups::Cleanups;
 pub use decisions::Alerts;

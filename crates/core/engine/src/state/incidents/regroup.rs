@@ -230,6 +230,7 @@ impl Incident {
         self.hosts.extend(other.hosts.iter().cloned());
         self.playbooks.extend(other.playbooks.iter().cloned());
         self.evidence.extend(&other.evidence);
+        self.attack.absorb(&other.attack);
         let tasks = Vec::from_iter(
             other
                 .tasks

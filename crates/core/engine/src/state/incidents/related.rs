@@ -13,6 +13,10 @@ use crate::state::{Run, State, TaskStatus};
 use crate::time::Timestamp;
 
 impl Run {
+    fn is_trace(&self) -> bool {
+        (0..self.manifest().step_count()).any(|step| self.kind(step).1 == Some(catalogue::trace::FOLLOW))
+    }
+
     /// Its targets, perhaps more than once. A selected set from which all steps pick their hosts only limits where the
     /// run may go, so only the picked hosts count.
     pub fn involved_hosts(&self) -> Vec<&AgentId> {
@@ -65,13 +69,13 @@ impl Incident {
 }
 
 impl State {
-    /// The hosts that the incident or its alerts name, and those that its runs involve. A run that its own event has
-    /// triggered may ask the whole fleet, and does not count.
+    /// The hosts that the incident, its alerts or its story name, and those that its runs involve. A trace, and a run
+    /// that its own event has triggered, may ask the whole fleet and do not count.
     pub fn hosts_of_incident<'a>(&'a self, incident: &'a Incident) -> BTreeSet<&'a AgentId> {
         let runs = self
             .with_descendants(&incident.runs)
             .into_iter()
-            .filter(|run| triage::incident_of_event(&run.event).is_none());
+            .filter(|run| triage::incident_of_event(&run.event).is_none() && !run.is_trace());
         let targets = runs.flat_map(Run::involved_hosts);
         let alerted = incident
             .rows()
@@ -80,6 +84,7 @@ impl State {
             .filter_map(|id| self.agent_with_id(id));
         targets
             .chain(&incident.hosts)
+            .chain(incident.attack.hosts())
             .chain(alerted.map(|agent| &agent.id))
             .collect()
     }

@@ -61,6 +61,7 @@ impl State {
         {
             closure.reason.clear();
         }
+        incident.attack.story.take_if(|story| is_foreign(story.run));
         let hidden = incident.runs.extract_if(.., |run| is_foreign(*run)).count();
         for entry in &mut incident.timeline {
             if is_foreign_author(&entry.by) {

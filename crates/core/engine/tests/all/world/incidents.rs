@@ -2,6 +2,7 @@
 
 use std::fmt::Write as _;
 
+use engine::command::attack::{AttackCommand, Story};
 use engine::command::incidents::{IncidentCommand, IncidentId, NewIncident, OpenIncident, StoredRecord};
 use engine::command::triage::{NewMute, SettingsChange, TriageCommand};
 use engine::id::{RunId, TaskKey};
@@ -64,6 +65,22 @@ impl World {
             }
             // incident-change ID JSON
             "incident-change" => (self.actor.clone(), IncidentCommand::Change(id(0), change(1))),
+            // traced RUN ID [HOST...] [joins=ID]
+            "traced" => {
+                let story = Story {
+                    run: run(),
+                    sha256: digest(plain[0]),
+                    verdict: catalogue::trace::Verdict::Intrusion,
+                    hosts: plain[2..].iter().map(|host| agent(host)).collect(),
+                };
+                let traced = AttackCommand::Traced {
+                    story,
+                    summary: plain[2..].join(" "),
+                    indicators: Vec::new(),
+                    joins: Vec::from_iter(words.named.get("joins").map(|id| id.parse().expect("a number"))),
+                };
+                (Actor::Leader, IncidentCommand::Attack(id(1), traced))
+            }
             "archived" => {
                 let revision = self.state.run(&run()).expect("a run").revision;
                 (
@@ -135,6 +152,16 @@ impl World {
                 Ok(incident) => incident.timeline.iter().map(|entry| entry.text.clone()).collect(),
                 Err(why) => vec![why.to_string()],
             },
+            "incident-hosts" => {
+                let (id, mut state) = (words.plain[0].parse().expect("a number"), self.state.clone());
+                state.hide_foreign_runs(person, id);
+                let incident = state.incident_for(Some(person), id).expect("an incident");
+                state
+                    .hosts_of_incident(incident)
+                    .iter()
+                    .map(ToString::to_string)
+                    .collect()
+            }
             "incident-runs" | "offered" => {
                 let id = words.plain[0].parse().expect("a number");
                 let incident = self.state.incident_for(Some(person), id).expect("an incident");

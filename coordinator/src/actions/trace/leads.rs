@@ -1,0 +1,76 @@
+//! Where a trace starts.
+
+use catalogue::trace::Follow;
+use connect::{CallError, codes};
+use engine::State;
+use engine::id::AgentId;
+use engine::state::Run;
+use engine::state::incidents::Incident;
+use engine::state::people::access::View;
+use trace::Lead;
+use triage::Entity;
+
+/// What the parameters name, and the alerts of their incident.
+pub(super) fn of_trace(
+    state: &State,
+    run: &Run,
+    view: &View<'_>,
+    parameters: &Follow,
+) -> Result<Vec<Lead>, CallError> {
+    let invalid = |message: String| CallError::failed(codes::PARAMETERS, message);
+    let given = Lead::from_parameters(parameters).map_err(invalid)?;
+    let Some(id) = &parameters.incident else {
+        return given
+            .map(|lead| vec![lead])
+            .ok_or_else(|| invalid("give an `incident`, a `host` or an `address`".to_owned()));
+    };
+    let incident = incident_for(state, run, view, id)?;
+    let mut leads = of_alerts(incident);
+    // A person or a playbook may have opened it without an alert.
+    if leads.is_empty() {
+        let of_host = |host: &AgentId| Lead {
+            host: Some(host.to_string()),
+            time_ms: Some(incident.opened_at.0.cast_signed()),
+            ..Lead::default()
+        };
+        let hosts = state.hosts_of_incident(incident).into_iter();
+        leads.extend(hosts.filter(|host| view.has_host(host)).map(of_host));
+    }
+    Ok(given.into_iter().chain(leads).collect())
+}
+
+/// An incident that the person behind a step may work on.
+pub(super) fn incident_for<'a>(
+    state: &'a State,
+    run: &Run,
+    view: &View<'_>,
+    id: &str,
+) -> Result<&'a Incident, CallError> {
+    let reader = (!view.is_whole_fleet()).then_some(run.requester.as_str());
+    let incident = id.parse().and_then(|id| state.incident_in_queue_of(reader, id));
+    incident.map_err(|refusal| CallError::failed(codes::NOT_FOUND, refusal.to_string()))
+}
+
+/// The most severe first. What the incident's own runs have found would lead a trace in a circle.
+pub(super) fn of_alerts(incident: &Incident) -> Vec<Lead> {
+    let mut rows = Vec::from_iter(incident.rows().iter().filter(|row| !row.is_answer));
+    rows.sort_by_key(|row| (std::cmp::Reverse(row.severity), row.first_ms));
+    rows.into_iter().map(of_alert).collect()
+}
+
+fn of_alert(row: &triage::Row) -> Lead {
+    let names = |kind: &str| {
+        let entities = row.subject.iter().chain(&row.entities);
+        let of_kind = entities.filter(|entity| entity.kind() == kind);
+        of_kind.map(|entity| entity.name().to_owned()).collect()
+    };
+    let named = (row.subject.as_ref()).filter(|subject| matches!(subject, Entity::Host(_)));
+    Lead {
+        host: (row.agents.first().cloned()).or(named.map(|host| host.name().to_owned())),
+        time_ms: Some(row.first_ms.cast_signed()),
+        title: Some(row.title.clone()),
+        addresses: names("address"),
+        accounts: names("account"),
+        ..Lead::default()
+    }
+}

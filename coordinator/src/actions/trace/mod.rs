@@ -1,0 +1,64 @@
+//! `trace.follow` gives the rows of `timeline` that a run has read to [`trace::follow`]. `keep` has `trace.keep`.
+
+mod answers;
+mod keep;
+mod leads;
+
+use catalogue::trace::{Follow, Traced};
+use connect::{CallError, codes};
+use engine::State;
+use engine::state::Run;
+use serde::Deserialize;
+use tokio::task::block_in_place;
+use trace::{Fleet, Lead};
+
+pub(super) use self::keep::keep;
+use super::{Context, Task};
+
+/// The part of a host's facts that a trace needs.
+#[derive(Default, Deserialize)]
+struct Facts {
+    addresses: Vec<String>,
+}
+
+pub(super) async fn follow(context: &Context, task: &Task<'_>) -> Result<Traced, CallError> {
+    let parameters: Follow = task.parse()?;
+    let (fleet, leads) = gather(context, task, &parameters).await?;
+    Ok(block_in_place(|| trace::follow(fleet, &leads, parameters.finish)))
+}
+
+/// The hosts with their answers in this run, and where the trace starts.
+async fn gather(
+    context: &Context,
+    task: &Task<'_>,
+    parameters: &Follow,
+) -> Result<(Fleet, Vec<Lead>), CallError> {
+    let state = Box::new(context.control.local(State::clone));
+    let run = run_of(&state, task)?;
+    let view = state.view_of_step(run, task.assignment.key.task.step);
+    let leads = leads::of_trace(&state, run, &view, parameters)?;
+    let answers = answers::of_run(context, &state, run).await?;
+    // The run's start is the same for every round and every leader.
+    let now_ms = run.created_at.0;
+    let mut fleet = Fleet::new(
+        now_ms.saturating_sub(parameters.since.ms()).cast_signed(),
+        now_ms.cast_signed(),
+    );
+    block_in_place(|| {
+        let agents = (state.agents()).filter(|agent| agent.revoked.is_none() && view.has_host(&agent.id));
+        for agent in agents.filter(|agent| agent.enrolled_at <= run.created_at) {
+            // A host that has never attached has no facts.
+            let facts: Facts = serde_json::from_str(&agent.facts).unwrap_or_default();
+            fleet.add_host(agent.id.as_str(), facts.addresses);
+        }
+        for (host, answer) in answers {
+            fleet.add_answer(host.as_str(), answer);
+        }
+    });
+    Ok((fleet, leads))
+}
+
+fn run_of<'a>(state: &'a State, task: &Task<'_>) -> Result<&'a Run, CallError> {
+    (state.run(&task.assignment.key.task.run))
+        .ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the run no longer exists"))
+}

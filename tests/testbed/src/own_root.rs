@@ -1,0 +1,61 @@
+//! Starts an agent with its disk as the root folder, so that it can read and change all of "its host" without seeing
+//! this computer.
+
+use std::collections::BTreeSet;
+use std::path::{Path, PathBuf};
+use std::{fs, io};
+
+use crate::{AgentProcess, World, WorldError};
+
+/// Names the root folder of a process that a keeper starts.
+pub(crate) const VARIABLE: &str = "CORDON_TESTBED_ROOT";
+/// Where the agent is within its root.
+const PROGRAM: &str = "/usr/bin/cordon-agent";
+
+impl AgentProcess {
+    /// Needs a world of namespaces. It does not wait until the agent is ready.
+    pub async fn start_in_own_root(&self, world: &World) -> Result<(), WorldError> {
+        let root = &self.disk_outside;
+        let failed = |source| WorldError::File {
+            path: root.clone(),
+            source,
+        };
+        let nft = world.isolation_support().nft();
+        let mut shared = libraries_of([world.executable.as_path()].into_iter().chain(nft)).map_err(failed)?;
+        shared.extend(["/proc", "/dev/null", "/dev/urandom"].map(PathBuf::from));
+        shared.extend(nft.into_iter().chain(self.config().parent()).map(PathBuf::from));
+        let shared = shared.iter().map(|path| (path.as_path(), path.as_path()));
+        for (from, path) in Vec::from_iter(shared.chain([(world.executable.as_path(), Path::new(PROGRAM))])) {
+            let at = root.join(path.strip_prefix("/").unwrap_or(path));
+            make_mount_point(from, &at).map_err(failed)?;
+            self.machine.bind(from, &at).await?;
+        }
+        self.start_with(|mut launch| {
+            launch.program = Some(PROGRAM.into());
+            launch.with_env(VARIABLE, root.to_string_lossy())
+        })
+        .await
+    }
+}
+
+fn make_mount_point(from: &Path, at: &Path) -> io::Result<()> {
+    match from.is_dir() {
+        true => fs::create_dir_all(at),
+        false => fs::create_dir_all(at.with_file_name("")).and_then(|()| fs::write(at, "")),
+    }
+}
+
+/// The shared libraries that programs load. `ldd` fails for a static program, which has none.
+fn libraries_of<'a>(programs: impl Iterator<Item = &'a Path>) -> io::Result<BTreeSet<PathBuf>> {
+    let mut all = BTreeSet::new();
+    for program in programs {
+        let listed = std::process::Command::new("ldd").arg(program).output()?.stdout;
+        let listed = String::from_utf8_lossy(&listed);
+        all.extend(
+            (listed.split_whitespace())
+                .filter(|word| word.starts_with('/'))
+                .map(PathBuf::from),
+        );
+    }
+    Ok(all)
+}

@@ -1,0 +1,190 @@
+//! An intrusion across three real agents, each with a root folder of its own.
+
+use std::io::{BufRead as _, BufReader, Write as _};
+use std::process::Stdio;
+
+use anyhow::{Context as _, Result, ensure};
+use serde_json::{Value, json};
+use testbed::intrusion::{self, Disk, HOSTS, STRANGER};
+use testbed::{AgentProcess, Cluster, World, all_online, level};
+
+use crate::harness::eventually;
+use crate::needs::{Test, tests};
+use crate::support::desk::Desk;
+use crate::support::{RUN_MAX, in_real_world};
+
+pub const TESTS: &[Test] = tests![
+    trace_tells_the_same_story_if_its_leader_is_killed_halfway,
+    enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion,
+];
+
+struct Site {
+    cluster: Cluster,
+    desk: Desk,
+    agents: Vec<AgentProcess>,
+    alert: Value,
+}
+
+impl Site {
+    async fn start(world: &mut World, coordinators: usize) -> Result<Site> {
+        let (cluster, desk) = Desk::with_cluster(world, coordinators, "").await?;
+        let (operator, mut agents) = (cluster.operator()?, Vec::new());
+        for name in HOSTS {
+            let agent = AgentProcess::prepare(world, &cluster, name, "").await?;
+            agent.enroll(&cluster, &operator).await?;
+            agent.start_in_own_root(world).await?;
+            agents.push(agent);
+        }
+        all_online(&operator, &agents).await?;
+        desk.ok("alert configure --on");
+        let mut site = Site {
+            cluster,
+            desk,
+            agents,
+            alert: Value::Null,
+        };
+        site.alert = intrusion::act_out([0, 1, 2].map(|at| site.disk(at)).each_ref(), HOSTS[2]).await?;
+        Ok(site)
+    }
+
+    fn disk(&self, at: usize) -> Disk {
+        Disk {
+            root: self.agents[at].disk_outside.clone(),
+            address: self.agents[at].machine.address(),
+        }
+    }
+
+    /// Sends an alert, and waits for the incident that it opens.
+    async fn send(&self, alert: &Value, incident: &str) -> Result<Value> {
+        std::fs::write(self.desk.folder().join("alert.json"), alert.to_string())?;
+        self.desk.ok("event send alert.json");
+        self.incident(incident, |_| true).await
+    }
+
+    async fn incident(&self, id: &str, is_ready: impl Fn(&Value) -> bool) -> Result<Value> {
+        let look = async || {
+            Ok(match self.answer(&format!("incident show {id}")) {
+                Ok(incident) if incident["id"].is_string() && is_ready(&incident) => Ok(incident),
+                other => Err(format!("{other:#?}")),
+            })
+        };
+        Ok(level(id, 2 * RUN_MAX, look).await?)
+    }
+
+    /// Calls one tool of `cordon mcp`.
+    fn call_tool(&self, name: &str, arguments: &Value) -> Result<Value> {
+        let mut server = (self
+            .desk
+            .command("mcp")
+            .stdin(Stdio::piped())
+            .stdout(Stdio::piped()))
+        .spawn()?;
+        let (mut input, output) = (server.stdin.take().unwrap(), server.stdout.take().unwrap());
+        let hello = json!({"protocolVersion": "2025-06-18", "capabilities": {}, "clientInfo": {"name": "test", "version": "1"}});
+        for message in [
+            json!({"jsonrpc": "2.0", "id": 1, "method": "initialize", "params": hello}),
+            json!({"jsonrpc": "2.0", "method": "notifications/initialized"}),
+            json!({"jsonrpc": "2.0", "id": 2, "method": "tools/call", "params": {"name": name, "arguments": arguments}}),
+        ] {
+            writeln!(input, "{message}")?;
+        }
+        let reply = BufReader::new(output).lines().nth(1);
+        drop(input);
+        server.wait()?;
+        let reply: Value = serde_json::from_str(&reply.context("the server has not answered")??)?;
+        ensure!(reply["result"]["isError"] == false, "{reply}");
+        let mut answer: Value =
+            serde_json::from_str(reply["result"]["content"][0]["text"].as_str().unwrap())?;
+        Ok(answer["untrusted"]["result"].take())
+    }
+
+    /// What a command prints as JSON, whatever its exit code is.
+    fn answer(&self, line: &str) -> Result<Value> {
+        let output = self.desk.run(&format!("-o json {line}"));
+        serde_json::from_slice(&output.stdout).map_err(|_| anyhow::anyhow!("{line}: {output:?}"))
+    }
+}
+
+fn trace_tells_the_same_story_if_its_leader_is_killed_halfway() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 3).await?;
+        site.send(&site.alert, "INC-1").await?;
+        let mut expected = site.answer("trace INC-1")?;
+        let outline = json!([
+            expected["verdict"],
+            expected["entry"]["address"],
+            expected["hosts"]
+        ]);
+        assert_eq!(outline, json!(["intrusion", STRANGER, HOSTS]), "{expected:#}");
+
+        // The first round asks only the host of the alert. Later ones wait for this host, so the trace cannot end too soon.
+        let (held, operator) = (&site.agents[0].machine, site.cluster.operator()?);
+        held.signal("agent", rustix::process::Signal::STOP).await?;
+        let started = site
+            .desk
+            .json("run start library:trace --input incident=INC-1 --confirm");
+        let id = started["run_id"].as_str().unwrap();
+        eventually("the second round", async || {
+            let mut steps = operator.run(id).await?.steps.into_iter();
+            ensure!(steps.any(|step| step.name == "rounds_2_follow" && step.status == "succeeded"));
+            Ok(())
+        })
+        .await?;
+        site.cluster.leader(None).await?.kill().await?;
+        held.signal("agent", rustix::process::Signal::CONT).await?;
+        expected["run_id"] = id.into();
+        assert_eq!(site.answer(&format!("trace --run {id}"))?, expected);
+        Ok(())
+    });
+}
+
+fn enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1).await?;
+        let about_entry = |title: &str, minutes_earlier: i64| {
+            json!({
+                "class_uid": 2004, "severity_id": 5, "device": {"hostname": HOSTS[0]}, "finding_info": {"title": title},
+                "time": site.alert["time"].as_i64().unwrap() - minutes_earlier * 60_000,
+            })
+        };
+        site.send(&about_entry("Unrelated", 20 * 24 * 60), "INC-1")
+            .await?;
+        let before = site.send(&about_entry("Search for keys", 4), "INC-2").await?;
+        site.desk.ok(r#"constant set enrich_tables ["processes"]"#);
+        site.desk.ok("playbook publish library:enrich-incident");
+        site.send(&site.alert, "INC-3").await?;
+
+        let is_joined = |incident: &Value| {
+            incident["id"] == "INC-2" && incident["story"].to_string().contains("Traced intrusion")
+        };
+        let after = site.incident("INC-3", is_joined).await?;
+        assert_eq!(after["attack"]["story"]["hosts"], json!(HOSTS), "{after:#}");
+        assert_eq!(after["hosts"], json!(["app-1", "db-1", "web-1"]));
+        assert!(after["story"]["score"].as_u64() > before["story"]["score"].as_u64());
+        assert!(
+            after["observables"].to_string().contains(intrusion::JOB),
+            "{after:#}"
+        );
+        assert_eq!(site.desk.json("incident list").as_array().map(Vec::len), Some(2));
+        site.desk
+            .check("incident report INC-2", 0, "The intruder reached");
+
+        let run = &after["attack"]["run"];
+        let page = site.call_tool("get_trace", &json!({"run_id": run, "after": 1, "limit": 1}))?;
+        assert_eq!(
+            json!([page["story"]["steps"], page["next"]]),
+            json!([[after["attack"]["story"]["steps"][1]], 2])
+        );
+        let page = site.call_tool(
+            "get_timeline",
+            &json!({"run_id": run, "host": HOSTS[0], "text": STRANGER}),
+        )?;
+        let rows = page["rows"].as_array().unwrap().iter();
+        assert_eq!(
+            Vec::from_iter(rows.map(|row| &row["kind"])),
+            ["login"],
+            "{page:#}"
+        );
+        Ok(())
+    });
+}
