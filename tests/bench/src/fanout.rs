@@ -15,7 +15,7 @@ pub const ATTACH_MAX: Duration = Duration::from_secs(120);
 /// For how long an idle fleet is watched.
 const IDLE: Duration = Duration::from_secs(15);
 
-const PLAYBOOK: &str = "
+pub const PLAYBOOK: &str = "
 playbook: bench-fanout
 version: 1
 targets:

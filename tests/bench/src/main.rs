@@ -18,6 +18,7 @@ mod processor;
 mod search;
 mod steps;
 mod swarm;
+mod trace;
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -48,6 +49,14 @@ enum Bench {
     },
     /// A trace of one disk with many logs, against reading them once with journalctl and zgrep.
     Logs(logs::Options),
+    /// A trace of three hosts in a swarm, beside one task on every agent.
+    Trace {
+        #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(3..))]
+        agents: u32,
+        /// Runs of each.
+        #[arg(long, default_value_t = 5)]
+        rounds: usize,
+    },
     /// Resident memory of an idle agent.
     Memory {
         /// How long the agent rests before it is looked at.
@@ -90,6 +99,7 @@ fn main() -> anyhow::Result<ExitCode> {
             Bench::Memory { settle_s, agent } => {
                 Box::pin(memory::run(Duration::from_secs(settle_s), agent)).await
             }
+            Bench::Trace { agents, rounds } => Box::pin(trace::run(agents as usize, rounds)).await,
             Bench::Alert { rounds } => alert::run(rounds),
             Bench::Failover { agents, rounds } => Box::pin(failover::run(agents, rounds)).await,
         }

@@ -213,9 +213,14 @@ impl Swarm {
     }
 }
 
+/// The address of the host at this place in [`Swarm::ids`].
+pub fn address_of(number: usize) -> std::net::Ipv4Addr {
+    (10 << 24 | number as u32).into()
+}
+
 /// Each host has connections to the next three.
 fn facts(id: &str, number: usize, count: usize) -> Value {
-    let address = |ahead: usize| std::net::Ipv4Addr::from(10 << 24 | ((number + ahead) % count) as u32);
+    let address = |ahead: usize| address_of((number + ahead) % count);
     json!({"hostname": id, "os": "linux", "addresses": [address(0)], "connected": ([1, 2, 3].map(address))})
 }
 
@@ -260,6 +265,7 @@ impl Executor for Noop {
                     "hostname": &*agent, "os": "linux", "os_version": "", "kernel": "", "arch": "",
                     "boot_id": "", "uptime_s": 1, "cpus": 1, "memory_bytes": 1, "interfaces": [], "disks": [],
                 })),
+                "host.query" if context.parameters["table"] == "timeline" => crate::trace::timeline(&context),
                 "host.query" => crate::answers::query(&context).await,
                 "host.check" => crate::answers::check(&context).await,
                 "host.isolate" => Ok(json!({
