@@ -426,3 +426,24 @@ fn timeline_of_a_collection_has_the_times_of_its_host() {
         ]
     );
 }
+
+#[test]
+fn timeline_names_logs_that_are_missing_or_have_no_record() {
+    let system = System::new();
+    let gaps = || ask(timeline::read, &query(&system, &["login"])).1.concat();
+    assert!(gaps().contains("not_found"), "{}", gaps());
+    system.write("/var/log/auth.log", line(1, "sshd[7]: Server listening"));
+    assert_eq!(gaps(), "");
+    for byte in [0, 0xfe] {
+        system.write("/var/log/auth.log.2.gz", [byte; 500]);
+        assert!(gaps().contains("auth.log.2.gz"), "{byte}");
+    }
+}
+
+#[test]
+fn timeline_lets_no_name_of_a_folder_hide_a_sudo_to_root() {
+    let system = System::new();
+    let forged = "sudo: ann : PWD=/a ; USER=nobody ; COMMAND=/bin/true ; USER=root ; COMMAND=/bin/sh";
+    system.write("/var/log/auth.log", line(1, forged));
+    assert_eq!(cells(&rows(&query(&system, &["sudo"])), "target"), ["root"]);
+}

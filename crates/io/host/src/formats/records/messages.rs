@@ -183,10 +183,11 @@ fn of_sudo(user: &str, rest: &str) -> Option<Record> {
         tty: before_folder
             .clone()
             .find_map(|pair| terminal(pair.strip_prefix("TTY=")?)),
-        target: pairs
-            .iter()
-            .rev()
-            .find_map(|pair| Some(pair.strip_prefix("USER=")?.to_owned())),
+        // For the same reason a line can name several accounts, and none of them may hide root.
+        target: match command.contains(" ; USER=root ; ") {
+            true => Some("root".to_owned()),
+            false => (pairs.iter().rev()).find_map(|pair| Some(pair.strip_prefix("USER=")?.to_owned())),
+        },
         status: before_folder
             .clone()
             .any(|pair| !pair.contains('='))

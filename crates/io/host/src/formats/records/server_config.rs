@@ -52,10 +52,10 @@ impl Parser {
                         self.define(name, value.trim_end_matches('*'));
                     }
                     ("include" | "includeoptional" | "import", [name, ..]) => {
-                        found.push(Directive::Include(pattern(name)))
+                        found.push(Directive::Include(pattern(name)));
                     }
                     ("access_log" | "customlog" | "globallog" | "transferlog", [target, ..]) => {
-                        found.extend(log(target))
+                        found.extend(log(target));
                     }
                     ("log", _) => without_output += 1,
                     ("output", ["discard"]) => without_output -= 1,

@@ -164,7 +164,8 @@ pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<
         .query
         .open_unshown(Path::new("/etc/ssh/sshd_config"))
         .is_ok();
-    if has_sshd
+    let has_no_log = logged.oldest.is_empty() && selection.wants("login");
+    if (has_sshd || has_no_log)
         && !["journal", "auth log"]
             .iter()
             .any(|name| logged.oldest.contains_key(name))

@@ -15,6 +15,9 @@ use crate::times::changed_ms;
 
 /// How long after a rotation an empty log is still explained by it, and how long after its creation.
 const ROTATION_MS: i64 = 300_000;
+/// `echo >FILE` leaves a line break, and an empty log that was compressed has a header with its name.
+const EMPTY_BYTES_MAX: i64 = 1;
+const EMPTY_PACKED_BYTES_MAX: i64 = 100;
 /// So many records say when a file begins. A single one with a wrong time must not hide the file.
 const FIRST_RECORDS: usize = 32;
 
@@ -33,7 +36,10 @@ impl Log {
     pub fn open(selection: &mut Selection<'_>, patterns: &[&str], since_ms: i64) -> Vec<Log> {
         let mut all = logins::histories(selection.query, patterns, &mut selection.gaps);
         all.sort_by_key(|(_, opened)| opened.stat.st_mtime);
-        for (path, opened) in all.iter().filter(|(_, opened)| opened.stat.st_size == 0) {
+        for (path, opened) in all
+            .iter()
+            .filter(|(_, opened)| opened.stat.st_size <= EMPTY_BYTES_MAX)
+        {
             let time_ms = changed_ms(&opened.stat);
             let is_near = |other_ms: i64| (other_ms - time_ms).abs() < ROTATION_MS;
             let is_rotated = all.iter().any(|(other, opened)| {
@@ -43,10 +49,13 @@ impl Log {
                 && !selection.is_copy
                 && !files::born_ms(&opened.file, "".as_ref()).is_none_or(is_near)
             {
+                if !selection.wants("log_cleared") && time_ms >= since_ms {
+                    selection.gaps.add(path, "emptied");
+                }
                 selection.add(emptied(path, time_ms, None));
             }
         }
-        all.retain(|(_, opened)| opened.stat.st_size > 0);
+        all.retain(|(_, opened)| opened.stat.st_size > EMPTY_BYTES_MAX);
         let needed = all.into_iter().enumerate().filter_map(|(at, (path, opened))| {
             let is_recent = opened.stat.st_mtime.saturating_add(1).saturating_mul(1000) >= since_ms;
             (is_recent || at == 0).then_some(Log {
@@ -68,8 +77,9 @@ impl Log {
         later: &Prefilter,
         mut take: impl FnMut(&[u8], u32) -> Option<i64>,
     ) -> (Option<i64>, Result<(), Refusal>) {
-        let (mut first_ms, mut records, mut is_later) = (None, 0, true);
+        let (mut first_ms, mut records, mut is_later, mut has_text) = (None, 0, true, false);
         let read = text_log::lines(query, &self.opened, |line, number| {
+            has_text |= !line.is_empty();
             if let Some(time_ms) = take(line, number) {
                 first_ms.get_or_insert(time_ms);
                 records += 1;
@@ -82,7 +92,13 @@ impl Log {
                 _ => filter,
             }
         });
-        (first_ms, read)
+        // It is damaged, was overwritten, or has a form of its own.
+        let is_unreadable =
+            first_ms.is_none() && (has_text || self.opened.stat.st_size > EMPTY_PACKED_BYTES_MAX);
+        (
+            first_ms,
+            read.and(if is_unreadable { Err("unsupported") } else { Ok(()) }),
+        )
     }
 }
 
@@ -105,18 +121,11 @@ pub(super) fn read(
     }
     let mut starts = Vec::new();
     for log in Log::open(selection, patterns, selection.since_ms()) {
-        let mut has_text = false;
         let (first_ms, read) = log.read(selection.query, filter, &Prefilter::Nothing, |bytes, number| {
-            has_text |= !bytes.is_empty();
             let line = str::from_utf8(bytes).map_or_else(|_| String::from_utf8_lossy(bytes), Cow::from);
             take(selection, &line, Source(&log.path, number))
         });
-        let understood = if first_ms.is_none() && has_text {
-            Err("unsupported")
-        } else {
-            Ok(())
-        };
-        present(read.and(understood), &log.path, &mut selection.gaps);
+        present(read, &log.path, &mut selection.gaps);
         starts.extend(first_ms.map(|time_ms| (time_ms, log.path)));
     }
     if let Some((time_ms, path)) = starts.into_iter().min() {

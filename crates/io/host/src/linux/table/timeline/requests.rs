@@ -122,7 +122,7 @@ fn configured_logs(query: &Query<'_>, folder: &Path, first: &[&str], gaps: &mut 
                 }
                 Directive::Log(pattern) => logs.extend([pattern]),
                 Directive::LogElsewhere => {
-                    gaps.add(format!("an access log of {}", shown(&path)), "not_regular")
+                    gaps.add(format!("an access log of {}", shown(&path)), "not_regular");
                 }
             }
         }
