@@ -25,6 +25,8 @@ patterns! {
         r#"(?i:\b(?:Bearer|Authorization["':\s]+(?:Basic|token)|[\w-]*(?:api-key|-token):))[ \t]+([\w.~+/=-]{6,})"#.to_owned(),
         format!(r"\b(?:echo|printf)[ \t]+(?:-\w+[ \t]+)?{VALUE}[ \t]*\|[ \t]*(?:sudo[ \t]+-S|(?:sudo[ \t]+)?(?:ch)?passwd)\b"),
         format!(r"\buser(?:add|mod)\b[^|;&\n]*?\s-p[ \t]*{VALUE}"),
+        format!(r"\b(?:(?:un)?zip\b[^|;&\n]*?\s-P[ \t]*|(?:7z\w?|(?:un)?rar)\b[^|;&\n]*?\s-p|openssl\b[^|;&\n]*?\s-k[ \t]+){VALUE}"),
+        format!(r#"\s-pass(?:in|out|word)?[ \t]+["']?pass:{VALUE}"#),
         r"hooks\.slack\.com/services/([\w/]+)".to_owned(),
     ].join("|");
     OF_SHELL = r"\A(SHELL|PROMPT_COMMAND|HIST[A-Z]+)\z";

@@ -84,6 +84,8 @@ fn redact_hides_passwords_and_no_code() {
         "a --api-token=SWORD --password SWORD",
         "curl -u ann:SWORD -H 'Authorization: Bearer SWORDFISH' redis://:SWORD@db/0",
         "sshpass -p SWORD ssh a",
+        "zip -r -P SWORD a.zip b; 7z a -pSWORD a.7z b",
+        "openssl enc -pass pass:SWORD -in a; openssl enc -k SWORD -in a",
     ] {
         assert!(
             !redact(text).contains("SWORD ")
