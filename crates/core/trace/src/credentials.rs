@@ -36,6 +36,18 @@ impl Fleet {
                 self.accounts_of(actor),
                 self.deeds(actor),
             );
+            // su asks everybody but root for the password of the other account.
+            let switches = deeds.iter().map(|id| &host.rows[*id]);
+            let switches = switches.filter(|row| row.kind == "su" && !self.follows_sudo(actor, row));
+            for target in switches
+                .filter(|row| row.user.as_deref() != Some("root"))
+                .filter_map(|row| row.target.as_ref())
+            {
+                all.insert(
+                    (actor.host, format!("the password of {target}"), None),
+                    Exposure::Used,
+                );
+            }
             let read = self.secrets_read(actor);
             for (id, secret) in host
                 .all("secret_file")
@@ -152,6 +164,15 @@ impl Fleet {
         read.filter(|_| !matches!(actor.who, Who::Job(_)))
             .map(|(id, _)| id)
             .collect()
+    }
+
+    /// Whether the actor has used sudo before. su then logs the name of the login, although root may have run it.
+    fn follows_sudo(&self, actor: &Actor, row: &Record) -> bool {
+        let mut deeds = self
+            .deeds(actor)
+            .into_iter()
+            .map(|id| &self.hosts[actor.host].rows[id]);
+        deeds.any(|deed| deed.kind == "sudo" && deed.status.is_none() && deed.time_ms <= row.time_ms)
     }
 
     /// The accounts as which an actor has acted.

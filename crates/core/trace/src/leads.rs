@@ -8,7 +8,7 @@ use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::Follow;
 
 use crate::actors::{Actor, Who};
-use crate::classify::{is_odd_for_service, is_public};
+use crate::classify::{is_odd_for_service, is_public, is_system_program};
 use crate::fleet::{Fleet, HostId, Topic};
 use crate::host::{RowId, mentions, names_file, words};
 use crate::{HOUR, MINUTE, SECOND};
@@ -99,6 +99,11 @@ impl Fleet {
                 self.need(id, Topic::Details, time_ms - DELAY_MS, time_ms);
             }
             rows.extend(self.named_rows(id, lead).into_iter().map(|row| (id, row)));
+            rows.extend(
+                self.files_behind_process(id, lead)
+                    .into_iter()
+                    .map(|row| (id, row)),
+            );
         }
         // A stranger's address in an alert about one host may have come in through another.
         for address in lead
@@ -223,6 +228,41 @@ impl Fleet {
             self.need(id, Topic::Details, row.time_ms - MINUTE, row.time_ms);
         }
         named.into_iter().map(|(id, _)| id).collect()
+    }
+
+    /// What strangers have done to the unit or the program of the lead's process. That an admin has once written the
+    /// unit says nothing about what runs in it now, so their changes are left out.
+    fn files_behind_process(&self, id: HostId, lead: &Lead) -> Vec<RowId> {
+        let mut processes = self.hosts[id].all("process").map(|(_, row)| row);
+        let Some(process) = processes.find(|row| lead.pid.is_some() && row.pid == lead.pid) else {
+            return Vec::new();
+        };
+        let unit = process
+            .service
+            .iter()
+            .map(|unit| format!("/etc/systemd/system/{unit}"));
+        let program = process
+            .path
+            .clone()
+            .filter(|path| path.starts_with('/') && !is_system_program(path));
+        let of_file = |path| {
+            self.named_rows(
+                id,
+                &Lead {
+                    path: Some(path),
+                    ..Lead::default()
+                },
+            )
+        };
+        let is_by_stranger = |row: &RowId| {
+            self.hosts[id].rows[*row].kind.starts_with("file_")
+                && (self.actor_of(id, *row))
+                    .is_some_and(|(actor, certainty)| !self.is_ordinary(&self.chain(actor, certainty)))
+        };
+        unit.chain(program)
+            .flat_map(of_file)
+            .filter(is_by_stranger)
+            .collect()
     }
 
     /// The actors that were on a host at a time or just before, the likeliest first.

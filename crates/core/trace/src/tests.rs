@@ -148,13 +148,17 @@ impl Site {
 
     /// Traces an alert about a host that names an address.
     fn trace(&self, host: &str, address: &str) -> Traced {
-        let leads = [Lead {
+        self.trace_from(Lead {
             host: Some(host.to_owned()),
             time_ms: Some(ALERT_MS),
             title: Some("Large upload".to_owned()),
             addresses: vec![address.to_owned()],
             ..Lead::default()
-        }];
+        })
+    }
+
+    fn trace_from(&self, lead: Lead) -> Traced {
+        let leads = [lead];
         let mut answers = Vec::<(&str, Answer)>::new();
         for _ in 0..ROUNDS_MAX {
             let mut fleet = Fleet::new(ALERT_MS - 30 * DAY, ALERT_MS + HOUR);
@@ -272,7 +276,14 @@ fn trace_tells_an_intruder_from_the_admin_whose_account_it_uses() {
 #[test]
 fn trace_corrects_a_clock_that_is_off() {
     let mut site = Site::with_stolen_key();
-    let timed = |traced: Traced| Vec::from_iter(traced.steps.into_iter().map(|step| (step.time, step.text, step.certainty)));
+    let timed = |traced: Traced| {
+        Vec::from_iter(
+            traced
+                .steps
+                .into_iter()
+                .map(|step| (step.time, step.text, step.certainty)),
+        )
+    };
     let expected = timed(site.trace("db", "198.51.100.7"));
     site.clocks.insert("web", -3 * HOUR);
     assert_eq!(timed(site.trace("db", "198.51.100.7")), expected);
@@ -490,4 +501,35 @@ fn story_accounts_only_for_alerts_that_its_intruder_could_have_caused() {
     assert!(!accounts_for(&traced, &[alert("web", -86_400, LAPTOP)]));
     let sweep = [alert("web", -490, LAPTOP), alert("app", -490, LAPTOP)];
     assert!(!accounts_for(&traced, &sweep) && !accounts_for(&traced, &[]));
+}
+
+#[test]
+fn process_of_a_unit_leads_to_the_stranger_who_wrote_it_but_is_not_explained_by_an_admin() {
+    for (address, verdict) in [(STRANGER, Verdict::Intrusion), (LAPTOP, Verdict::Unknown)] {
+        let (mut site, unit) = (Site::new(), "/etc/systemd/system/netmon.service");
+        let session = site.login("db", (-600, -500), "ann", address, "ann");
+        site.sudo("db", -590, "ann", &session, "/usr/bin/cat /etc/shadow");
+        site.sudo("db", -580, "ann", &session, &format!("/usr/bin/tee {unit}"));
+        site.add("db", -580, "file_created", "root", unit);
+        let process = site.add("db", -100, "process", "root", "/usr/bin/sleep 9999");
+        (process.pid, process.service) = (Some(409), Some("netmon.service".to_owned()));
+        let lead = Lead {
+            host: Some("db".to_owned()),
+            pid: Some(409),
+            ..Lead::default()
+        };
+        assert_eq!(site.trace_from(lead).verdict, verdict);
+    }
+}
+
+#[test]
+fn password_that_su_has_asked_for_is_a_used_credential() {
+    let mut site = Site::new();
+    let session = site.login("db", (-60, 60), "ann", STRANGER, "ann");
+    site.sudo("db", -50, "ann", &session, "su root").kind = "su";
+    let credentials = site.trace("db", STRANGER).credentials;
+    assert!(
+        credentials.iter().any(|one| one.place == "the password of root"),
+        "{credentials:?}"
+    );
 }
