@@ -72,6 +72,17 @@ cases:
     fakes: {judge: {error: broken}}
     expect: {run: succeeded, steps: {intel: skipped, note: succeeded}}
 
+  a check of only some tables says so:
+    config: {enrich_tables: [processes]}
+    expect:
+      run: succeeded
+      asked:
+        - step: note
+          with:
+            note: >-
+              Looked up 0 of 2 indicators. Checked 1 of 1 hosts (only processes): clean. Indicators on other hosts: 0,
+              on more than ten: 0. Missing or partial answers: 0.
+
   a trace that fails is named:
     fakes: {trace: {error: run_failed}}
     expect: {run: succeeded, steps: {not_traced: succeeded}}

@@ -31,6 +31,7 @@ let:
   elsewhere: 'sightings.map(s, {"value": s.key, "bad": s.key in malicious, "hosts": s.items.hosts().take(11)})'
   missed: steps.connections.missed() + steps.logs.missed() + steps.programs.missed() + steps.files.missed(["nothing_read"])
   checked_total: 'inputs.hosts_total > 0 ? inputs.hosts_total : size(inputs.hosts)'
+  only_tables: 'cel.bind(tables, coalesce(config.enrich_tables, []), size(tables) > 0 ? " (only " + tables.join(", ") + ")" : "")'
   unsearched: 'size(coalesce(steps.judge.output.not_searched, [])) > 0 ? ", without the files of containers, snaps and snapshots" : ""'
 defaults:
   on_hosts: {strategy: {max_parallel: 200, fail_when: failed + unknown == total}, timeout: {queue: 1m, attempt: 15m}, on_failure: continue}
@@ -100,7 +101,7 @@ steps:
       incident: ${inputs.incident}
       note: >-
         Looked up ${size(steps.intel.ok)} of ${size(indicators)} indicators.
-        Checked ${size(steps.check.ok)} of ${checked_total} hosts: ${coalesce(steps.judge.output.verdict, "unknown")}${unsearched}.
+        Checked ${size(steps.check.ok)} of ${checked_total} hosts${only_tables}: ${coalesce(steps.judge.output.verdict, "unknown")}${unsearched}.
         Indicators on other hosts: ${size(elsewhere)}, on more than ten: ${size(elsewhere.filter(e, size(e.hosts) > 10))}.
         Missing or partial answers: ${size(missed)}.
   not_traced:

@@ -18,7 +18,7 @@ use crate::{
     args::{Global, Timeline},
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment, print_stderr},
+    output::{Format, Output, clean, moment, print_stderr},
 };
 
 #[derive(Serialize)]
@@ -51,26 +51,28 @@ pub(in crate::commands) fn run(out: Output, global: &Global, args: &Timeline) ->
     if let Some(file) = &args.timesketch {
         write_for_timesketch(file, &lines)?;
     }
-    out.list(
-        &lines,
-        ["time", "host", "kind", "account", "session", "what"],
-        |line| {
-            let cell = |cell: &Option<String>| cell.clone().unwrap_or_default();
-            let time = format!(
-                "{}{}",
-                if line.row.untimed.is_some() { "before " } else { "" },
-                second(&line.time)
-            );
-            [
-                time,
-                line.host.clone(),
-                line.row.kind.to_owned(),
-                cell(&line.row.user),
-                cell(&line.row.session),
-                words(&line.row),
-            ]
-        },
-    )?;
+    let columns = ["time", "host", "kind", "account", "session", "what"];
+    let cells = |line: &Line| {
+        let cell = |cell: &Option<String>| cell.clone().unwrap_or_default();
+        let time = format!(
+            "{}{}",
+            if line.row.untimed.is_some() { "before " } else { "" },
+            second(&line.time)
+        );
+        [
+            time,
+            line.host.clone(),
+            line.row.kind.to_owned(),
+            cell(&line.row.user),
+            cell(&line.row.session),
+            words(&line.row),
+        ]
+    };
+    match out.format {
+        // The end of a command often matters most, so nothing is cut.
+        Format::Table => out.print(&out.wrapped(&lines, columns, cells))?,
+        _ => out.list(&lines, columns, cells)?,
+    }
     for of_host in sources.chunk_by(|one, other| one.host == other.host) {
         let each = Vec::from_iter(
             of_host

@@ -47,6 +47,7 @@ macro_rules! any_output {
     ($($variant:ident($type:ty),)+) => {
         /// The output of any action. Actions that return the same type share a variant.
         #[derive(Clone, Debug, PartialEq)]
+        #[allow(clippy::large_enum_variant, reason = "outputs are read one at a time")]
         pub enum Output {
             $($variant($type),)+
         }

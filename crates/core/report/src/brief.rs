@@ -126,15 +126,26 @@ impl Report {
             return Some(say("The story of its trace could not be read: {}.", [quote(why)]));
         }
         let story = attack.story.as_ref()?;
-        let mut text = say(
-            "The trace says: {}.",
-            [quote(story.summary.trim_end_matches('.'))],
-        );
-        if story.verdict == Verdict::Intrusion {
-            let hosts = list_of(story.hosts.len(), story.hosts.iter().map(|host| name(host)));
-            text += say(" The intruder reached {}.", [hosts]);
-        }
-        Some(text)
+        let Some(entry) = (story.entry.as_ref()).filter(|_| story.verdict == Verdict::Intrusion) else {
+            return Some(say(
+                "The trace says: {}.",
+                [quote(story.summary.trim_end_matches('.'))],
+            ));
+        };
+        let account = entry
+            .account
+            .as_ref()
+            .map(|account| say(" as {}", [name(account)]));
+        let address = entry
+            .address
+            .as_ref()
+            .map(|address| say(" from {}", [name(address)]));
+        let way = name(&entry.host) + account.unwrap_or_default() + address.unwrap_or_default();
+        let hosts = list_of(story.hosts.len(), story.hosts.iter().map(|host| name(host)));
+        Some(say(
+            "A trace found an intruder, whose first known step was on {}. The intruder reached {}.",
+            [way, hosts],
+        ))
     }
 
     fn beginning(&self) -> Text {
