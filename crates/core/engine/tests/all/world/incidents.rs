@@ -118,7 +118,7 @@ impl World {
                     let mut change = SettingsChange::default();
                     match *word {
                         "contacts" => {
-                            change.contacts = Some(plain[1..].iter().map(|to| (*to).to_owned()).collect())
+                            change.contacts = Some(plain[1..].iter().map(|to| (*to).to_owned()).collect());
                         }
                         "threshold" => change.threshold = Some(plain[1].parse().expect("a score")),
                         "ack" => change.acknowledge_ms[0] = Some(plain[1].parse().expect("milliseconds")),
