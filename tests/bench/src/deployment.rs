@@ -13,7 +13,7 @@ use testbed::{
 /// Members of the cluster.
 const NODES: usize = 3;
 /// The timeout for a run without injected faults.
-const RUN_MAX: Duration = Duration::from_secs(120);
+const RUN_MAX: Duration = Duration::from_secs(600);
 
 /// Running coordinators; everything ends with it.
 pub struct Deployment {

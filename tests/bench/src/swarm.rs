@@ -37,6 +37,8 @@ use crate::deployment::Deployment;
 
 /// Enrolments under way at once, on one connection each.
 const ENROLLING: usize = 8;
+/// The agents of one group that attaches.
+const ATTACHING: usize = 500;
 /// How long a token lives.
 const TOKEN_MS: u64 = 3_600_000;
 /// How long a stopped agent may take to say goodbye.
@@ -160,7 +162,12 @@ impl Swarm {
 
     /// Starts all of them at once.
     pub fn start(&mut self) {
-        for (number, member) in self.members.iter().enumerate() {
+        self.start_next(self.len());
+    }
+
+    fn start_next(&mut self, count: usize) {
+        let waiting = self.members.iter().enumerate().skip(self.running.len());
+        for (number, member) in waiting.take(count) {
             let id = member.identity.spiffe().id();
             let executor = Noop {
                 agent: id.into(),
@@ -196,6 +203,19 @@ impl Swarm {
     pub async fn attach(&mut self, deployment: &Deployment, within: Duration) -> anyhow::Result<()> {
         self.start();
         deployment.online(self.len(), within).await
+    }
+
+    /// As [`Swarm::attach`], but in groups, so that no handshake times out on a slow computer.
+    pub async fn attach_in_groups(
+        &mut self,
+        deployment: &Deployment,
+        within: Duration,
+    ) -> anyhow::Result<()> {
+        while self.running.len() < self.len() {
+            self.start_next(ATTACHING);
+            deployment.online(self.running.len(), within).await?;
+        }
+        Ok(())
     }
 
     /// Stops all agents. Fails if any of them ended with an error.

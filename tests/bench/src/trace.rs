@@ -30,7 +30,7 @@ pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
     });
     let alert = intrusion::act_out(disks.each_ref(), &hosts[2]).await?;
     ROOTS.get_or_init(|| (hosts.iter().cloned().zip(disks.map(|disk| disk.root))).collect());
-    swarm.attach(&deployment, 5 * fanout::ATTACH_MAX).await?;
+    swarm.attach_in_groups(&deployment, fanout::ATTACH_MAX).await?;
 
     let at = jiff::Timestamp::from_millisecond(alert["time"].as_i64().context("the alert has no time")?)?;
     let trace = playbook::library::find("trace").context("the library has no trace")?;
@@ -55,8 +55,6 @@ pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
         let of_steps = traced.steps.iter().filter(|step| step.name.ends_with("_search"));
         searches = of_steps.filter(|step| step.status == "succeeded").count();
     }
-    swarm.stop().await?;
-    deployment.stop().await?;
     let [info_us, trace_us] = [info_us, trace_us].map(|mut took_us| {
         took_us.sort_unstable();
         percentile(&took_us, 50)
@@ -66,7 +64,8 @@ pub async fn run(agents: usize, rounds: usize) -> anyhow::Result<()> {
         "ratio": (10.0 * trace_us as f64 / info_us as f64).round() / 10.0, "searches_of_all_hosts": searches, "n": rounds,
     });
     println!("{line}");
-    Ok(())
+    swarm.stop().await?;
+    deployment.stop().await
 }
 
 /// Answers a query of `timeline` with the agent's own reader.
