@@ -252,9 +252,16 @@ pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Opti
 
 /// A playbook of the library. Each plan of its parent reads it several times, so it is compiled only once.
 fn of_library(name: &str) -> Option<HashedManifest> {
-    static COMPILED: LazyLock<BTreeMap<&str, OnceLock<Option<HashedManifest>>>> =
-        LazyLock::new(|| (playbook::library::all().iter()).map(|(name, _)| (*name, OnceLock::new())).collect());
-    let compile = || Some(HashedManifest::from(playbook::compile(playbook::library::find(name)?).ok()?.manifest));
+    static COMPILED: LazyLock<BTreeMap<&str, OnceLock<Option<HashedManifest>>>> = LazyLock::new(|| {
+        (playbook::library::all().iter())
+            .map(|(name, _)| (*name, OnceLock::new()))
+            .collect()
+    });
+    let compile = || {
+        Some(HashedManifest::from(
+            playbook::compile(playbook::library::find(name)?).ok()?.manifest,
+        ))
+    };
     COMPILED.get(name)?.get_or_init(compile).clone()
 }
 
