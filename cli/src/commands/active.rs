@@ -23,6 +23,7 @@ pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
             run_id: args.run.clone(),
             kinds: args.kind.clone(),
             limit: 0,
+            lost_first: false,
         };
         let mut reply = client.call(Api::list_active, &request).await?;
         all.measures.append(&mut reply.measures);

@@ -45,6 +45,7 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
                 before: String::new(),
                 by_priority: !all,
                 find_words: String::new(),
+                host: String::new(),
                 limit,
             };
             list(out, client, request).await

@@ -139,6 +139,7 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
             .filter(|_| full)
             .map(|outputs| outputs.to_string())
             .unwrap_or_default(),
+        verdict: verdict_of(run),
         reason: run.reason.clone(),
         revision: run.revision,
         manifest_sha256: run.manifest_hash.to_string(),
@@ -187,6 +188,15 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
     }
 }
 
+/// A playbook may give any text as its verdict, and lists must stay small.
+fn verdict_of(run: &Run) -> String {
+    let verdict = run
+        .outputs
+        .as_ref()
+        .and_then(|outputs| outputs["verdict"].as_str());
+    values::shorten(verdict.unwrap_or_default(), 40).into_owned()
+}
+
 /// JSON, unless it is null or not asked for.
 fn text_of(value: &serde_json::Value, wanted: bool) -> String {
     match value.is_null() || !wanted {
@@ -212,6 +222,7 @@ fn child(run: &Run, child: &Run) -> v1::ChildRun {
         playbook: child.manifest().playbook.clone(),
         version: child.manifest().version,
         status: child.status_name().into(),
+        verdict: verdict_of(child),
     }
 }
 

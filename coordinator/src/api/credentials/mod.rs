@@ -1,6 +1,7 @@
 //! Logins, sessions, and renewals of programs. Their callers have no valid certificate, so they use the enrolment port.
 
 mod issuer;
+mod queue;
 mod sessions;
 
 use std::net::IpAddr;
@@ -19,6 +20,7 @@ use tokio::sync::Semaphore;
 use tonic::{Request, Response, Status};
 
 pub(crate) use self::issuer::{issue, proven_key};
+use self::queue::LoginQueue;
 use super::auth::Authorizer;
 use super::enroll::source;
 use crate::authorities::LiveAuthorities;
@@ -40,6 +42,8 @@ pub(crate) struct Certifier {
     authorities: LiveAuthorities,
     /// Anybody may call, so each address may make the provider do only so much in vain.
     refusals: Refusals,
+    /// Counted apart, so that a console's visitors cannot block the other calls from its address.
+    console_logins: LoginQueue,
     provider_calls: Semaphore,
 }
 
@@ -57,6 +61,7 @@ impl Certifier {
             config,
             authorities,
             refusals: Refusals::default(),
+            console_logins: LoginQueue::default(),
             provider_calls: Semaphore::new(CONCURRENT_LOGINS_MAX),
         }
     }

@@ -34,7 +34,11 @@ impl Certifier {
         // If an answer was lost, the key has its session, and the grant is used up.
         if let (None, Some(grant)) = (&session, &asked.grant) {
             let command = match grant {
-                Sent::Code(sent) => self.limited(addr, self.redeem_login(sent, key)).await?,
+                Sent::Code(sent) => {
+                    self.console_logins
+                        .run(addr, self.redeem_login(sent, key))
+                        .await?
+                }
                 Sent::PairingCode(code) => {
                     let code = sha256(code);
                     self.session_with(SessionProof::Code(code))
@@ -75,6 +79,7 @@ impl Certifier {
         sent: &v1::AuthorizationCode,
         key: Digest,
     ) -> Result<SessionCommand, ApiError> {
+        let _place = self.provider_calls.acquire().await;
         let (provider, url) = (self.provider()?, self.console_url().await?);
         let (redirect_uri, nonce) = (format!("{url}/callback"), sha256(&sent.verifier).to_string());
         let grant = Grant::Code {

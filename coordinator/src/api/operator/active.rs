@@ -2,7 +2,7 @@
 
 use catalogue::measure::{Kind, RUNS_MAX};
 use engine::State;
-use engine::active::{Filter, Key, Measure, Place, active, forgotten_runs};
+use engine::active::{Filter, Key, Measure, Observation, Place, active, forgotten_runs};
 use engine::id::RunId;
 use proto::v1;
 
@@ -59,7 +59,12 @@ impl Operators {
                 ..Default::default()
             };
             let mut bytes = 0;
-            for (key, measure) in active(state, view, filter, now).filter(is_wanted).take(limit) {
+            let mut wanted = active(state, view, filter, now).filter(is_wanted);
+            let sorted = match asked.lost_first {
+                true => sort_lost_first(&mut wanted, limit),
+                false => Vec::new(),
+            };
+            for (key, measure) in sorted.into_iter().chain(wanted).take(limit) {
                 bytes +=
                     256 + key.subject.len() + measure.inverse.len() + 64 * measure.asked.len().min(RUNS_MAX);
                 bytes += measure
@@ -77,6 +82,22 @@ impl Operators {
         };
         self.control.query(list).await?
     }
+}
+
+/// Reads all measures, and keeps up to `limit` lost ones, followed by as many others.
+fn sort_lost_first<K>(measures: impl Iterator<Item = (K, Measure)>, limit: usize) -> Vec<(K, Measure)> {
+    let (mut lost, mut others) = (Vec::new(), Vec::new());
+    for (key, measure) in measures {
+        let list = match measure.observed {
+            Observation::Absent => &mut lost,
+            Observation::InForce | Observation::Unknown => &mut others,
+        };
+        if list.len() < limit {
+            list.push((key, measure));
+        }
+    }
+    lost.append(&mut others);
+    lost
 }
 
 fn kind(name: &str) -> Result<Kind, ApiError> {
@@ -122,5 +143,18 @@ fn convert(state: &State, key: Key, measure: Measure) -> v1::ActiveMeasure {
             until_ms: measure.observed_until.map_or(0, |until| until.0),
             run_ids: measure.observed_runs.into_iter().rev().take(RUNS_MAX).collect(),
         }),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn lost_measure_beyond_the_limit_comes_first() {
+        let mut measures = vec![Measure::default(); 5];
+        measures[4].observed = Observation::Absent;
+        let sorted = sort_lost_first(measures.into_iter().enumerate(), 2);
+        assert_eq!(Vec::from_iter(sorted.iter().map(|(at, _)| *at)), [4, 0, 1]);
     }
 }

@@ -39,13 +39,19 @@ impl Operators {
                 && matches(&asked.category, &incident.category)
                 && matches(&asked.owner, incident.owner.as_deref().unwrap_or_default())
         };
+        let is_on_host = |state: &State, id: IncidentId| {
+            asked.host.is_empty() || has_host(state, id, &operator, &asked.host)
+        };
         let (state, limit) = (self.history().current().await?, page(asked.limit));
         let (mut found, weigh) = (Vec::new(), |incident: &v1::IncidentSummary| incident.title.len());
         if asked.include_closed {
             while !is_filled(&found, limit, weigh)
                 && let Some(page) = self.history().incidents(&state, before, &operator).await?
             {
-                let seen = page.seen_by(&operator).filter(is_wanted);
+                let seen = page
+                    .seen_by(&operator)
+                    .filter(is_wanted)
+                    .filter(|incident| is_on_host(&page.state, incident.id));
                 found.extend(summaries(&page.state, seen, &operator, &asked.find_words));
                 before = page.end();
             }
@@ -73,7 +79,8 @@ impl Operators {
             open.sort_by_key(|incident| rank(incident));
             let seen = open
                 .into_iter()
-                .filter(|incident| state.incident_in_queue_of(Some(&operator), incident.id).is_ok());
+                .filter(|incident| state.incident_in_queue_of(Some(&operator), incident.id).is_ok())
+                .filter(|incident| is_on_host(&state, incident.id));
             found.extend(summaries(
                 &state,
                 seen.take(limit + 1),
@@ -82,7 +89,11 @@ impl Operators {
             ));
         }
         let (incidents, more) = fill(found.into_iter(), limit, weigh);
-        Ok(v1::ListIncidentsReply { incidents, more })
+        Ok(v1::ListIncidentsReply {
+            incidents,
+            more,
+            filtered: true,
+        })
     }
 
     pub(super) async fn get_incident(
@@ -392,6 +403,23 @@ fn summaries<'a>(
         }
     };
     incidents.map(searched).collect()
+}
+
+/// Whether the host belongs to the incident, without the runs that the operator may not see.
+fn has_host(state: &State, id: IncidentId, operator: &str, host: &str) -> bool {
+    let is_listed = |state: &State| {
+        let hosts = state
+            .incidents()
+            .get(id)
+            .map(|incident| state.hosts_of_incident(incident));
+        hosts.is_some_and(|hosts| hosts.iter().any(|one| one.as_str() == host))
+    };
+    if !is_listed(state) {
+        return false;
+    }
+    let mut visible = state.clone();
+    visible.hide_foreign_runs(operator, id);
+    is_listed(&visible)
 }
 
 fn summary(incident: &Incident) -> v1::IncidentSummary {

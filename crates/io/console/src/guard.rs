@@ -130,14 +130,14 @@ impl Guard {
 
 /// The values of all cookies of this name.
 pub fn cookies<'a>(headers: &'a HeaderMap, name: &'a str) -> impl Iterator<Item = &'a str> {
+    all_cookies(headers).filter_map(move |(own, value)| (own == name).then_some(value))
+}
+
+/// The name and the value of each cookie.
+pub fn all_cookies(headers: &HeaderMap) -> impl Iterator<Item = (&str, &str)> {
     let lines = headers.get_all(header::COOKIE).iter();
     let all = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b';'));
-    all.filter_map(move |cookie| {
-        str::from_utf8(cookie.trim_ascii())
-            .ok()?
-            .strip_prefix(name)?
-            .strip_prefix('=')
-    })
+    all.filter_map(|cookie| str::from_utf8(cookie.trim_ascii()).ok()?.split_once('='))
 }
 
 /// Adds the headers of every answer. A handler that serves a document of its own may have set another policy.

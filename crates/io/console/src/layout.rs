@@ -24,8 +24,7 @@ pub fn document(frame: &Frame<'_>, page: &Page, status: Option<&StatusReply>) ->
         (DOCTYPE)
         html lang="en" {
             head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
+                (metadata())
                 title { (page.title) " · Cordon" }
                 base href=(frame.base);
                 link rel="icon" href="/assets/icon.svg";
@@ -56,8 +55,7 @@ pub fn outside(title: &str, advice: &str, next: Option<Markup>) -> String {
         (DOCTYPE)
         html lang="en" {
             head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
+                (metadata())
                 title { (title) " · Cordon" }
                 link rel="icon" href="/assets/icon.svg";
                 link rel="stylesheet" href="/assets/console.css";
@@ -73,6 +71,15 @@ pub fn outside(title: &str, advice: &str, next: Option<Markup>) -> String {
         }
     };
     reveal(&document.0)
+}
+
+/// The referrer policy overrides a proxy's header. With `no-referrer`, our own forms would have the origin `null`.
+fn metadata() -> Markup {
+    html! {
+        meta charset="utf-8";
+        meta name="viewport" content="width=device-width, initial-scale=1";
+        meta name="referrer" content="same-origin";
+    }
 }
 
 fn sidebar(frame: &Frame<'_>, page: &Page) -> Markup {
@@ -154,6 +161,11 @@ fn reveal(html: &str) -> String {
 mod tests {
     use super::*;
     use crate::page::Section;
+
+    #[test]
+    fn document_sets_its_own_referrer_policy() {
+        assert!(outside("", "", None).contains(r#"<meta name="referrer" content="same-origin">"#));
+    }
 
     #[test]
     fn foreign_text_is_neither_markup_nor_hidden() {

@@ -64,6 +64,14 @@ fn finding_is_raised_once_has_a_button_and_can_be_accepted() {
     assert_eq!(again, ["<a>"]);
 
     let console = Console::start(&computer, "");
+    for address in ["runs", "ask", &format!("runs/{run}")] {
+        console.get(address).has("badge bad\">found<");
+    }
+    console.post("incidents", "title=Here&hosts=web-1");
+    console.post("incidents", "title=Elsewhere");
+    let host = console.get("hosts/web-1");
+    host.has(": Here</a>").has(&format!("ask/{run}"));
+    assert!(!host.text.contains(": Elsewhere</a>") && !host.text.contains("not among those"));
     let page = console.get(&format!("ask/{run}"));
     page.has("An odd file").has("Quarantine &lt;a&gt;");
     console

@@ -341,7 +341,7 @@ fn demo_leaves_the_approvals_to_the_person_in_the_console() {
         browser.sees("host-2")?;
         browser.press("Runs")?;
         browser.press("ransomware-contain")?;
-        browser.is_titled("succeeded")?;
+        browser.is_titled("infected")?;
         inspector.inspect(&mut browser, "run")?;
         inspector.verdict()
     });

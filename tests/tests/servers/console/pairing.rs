@@ -64,8 +64,10 @@ fn team_console_pairs_a_phone_behind_a_proxy() {
         phone.open("/active")?;
         phone.is_titled("In force")?;
         assert_eq!(phone.eval("document.cookie")?, "");
-        let cookie = phone.call("Network.getCookies", json!({}))?["cookies"][0]["value"].take();
-        let key = cookie.as_str().unwrap();
+        let jar = phone.call("Network.getCookies", json!({}))?;
+        let cookies = jar["cookies"].as_array().unwrap();
+        let session = cookies.iter().find(|one| one["name"] == "__Host-cordon");
+        let key = session.unwrap()["value"].as_str().unwrap();
         forms_need_the_origin(&proxy, &admin, key).await?;
         phone.sees("Emergency stop.")?;
         attempts_are_limited_for_each_visitor(&proxy).await?;

@@ -27,7 +27,7 @@ const LISTING: ui::Listing<'_, view::Measure> = ui::Listing {
             .unwrap_or_default();
         format!("{} {} {place}", words(&one.kind), one.subject)
     })),
-    usual: "Usual order",
+    usual: "Lost first",
     orders: &[
         ("Time left", |a, b| {
             a.left_ms.unwrap_or(u64::MAX).cmp(&b.left_ms.unwrap_or(u64::MAX))
@@ -69,6 +69,27 @@ pub fn table(measures: &[view::Measure]) -> Markup {
     html! { div.wrapping { (ui::table(&["What", "Where", "Time left", "State", "Runs", "Action"], rows)) } }
 }
 
+/// A notice for the top of a page, if any of these measures is lost.
+pub fn lost_notice(measures: &[view::Measure]) -> Markup {
+    const SHOWN: usize = 5;
+    let lost = Vec::from_iter(
+        measures
+            .iter()
+            .filter(|one| one.observed.state == view::MeasureStatus::Absent),
+    );
+    let body = html! {
+        p { strong { "No longer in force, although no run has released it:" } }
+        @for one in lost.iter().take(SHOWN) {
+            p {
+                (words(&one.kind)) " " span.mono { (ui::short(&one.subject, 200)) }
+                @if let Some(host) = &one.host { " on " (ui::host(host)) }
+            }
+        }
+        @if lost.len() > SHOWN { p { a href="active" { "See all lost measures" } } }
+    };
+    html! { @if !lost.is_empty() { div #lost { (ui::notice(Tone::Bad, body)) } } }
+}
+
 fn words(kind: &str) -> &str {
     match Kind::named(kind) {
         Some(Kind::Isolation) => "Isolated host",
@@ -99,6 +120,7 @@ async fn read(console: &Console, params: &Params, limit: u32) -> Result<view::Ac
         host: params.text("host").to_owned(),
         run_id: String::new(),
         limit,
+        lost_first: true,
         kinds: params
             .has("kind")
             .then(|| params.text("kind").to_owned())
@@ -121,6 +143,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
     let active = read(&console, &params, limit).await?;
     let next = skip as usize + ui::ROWS as usize;
     let next = (next < active.measures.len()).then(|| next.to_string());
+    let lost = lost_notice(&active.measures);
     let (shown, counted) = LISTING.arrange(active.measures, &params)?;
     // The total is known only if all were read.
     let links = if is_arranged {
@@ -142,6 +165,7 @@ async fn list(State(console): State<Console>, params: Params) -> Result<Page> {
         ));
     }
     let body = html! {
+        (lost)
         (ui::warnings(&warnings))
         (form::filter("active", "Show", html! {
             (form::select("Kind", "kind", params.text("kind"), &kinds))

@@ -48,6 +48,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     let running = client.call(Api::list_runs, &request).await?.runs;
     let request = v1::ListActiveRequest {
         limit: COUNTED_MAX + 1,
+        lost_first: true,
         ..v1::ListActiveRequest::default()
     };
     let mut in_force = client.call(Api::list_active, &request).await?;
@@ -65,6 +66,7 @@ async fn show(State(console): State<Console>) -> Result<Page> {
     let online = format!("{} of {}", status.agents_online, status.agents_total);
     let more = |address: &str, words: &str| html! { a href=(address) { (words) } };
     let body = html! {
+        (active::lost_notice(&in_force.measures))
         div.figures {
             (ui::figure(tone(Tone::Warn, !mine.is_empty()), count(mine.len(), waiting.next_before_id > 0), "waiting for you", "approvals"))
             (ui::figure(Tone::Plain, count(incidents.incidents.len(), incidents.more), one_or_more(incidents.incidents.len(), "open incident", "open incidents"), "incidents"))

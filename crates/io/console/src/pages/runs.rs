@@ -19,7 +19,14 @@ const LISTING: ui::Listing<'_, v1::Run> = ui::Listing {
     path: "runs",
     text: Some(("playbook, status, person or id", |run| {
         let state = Vec::from_iter(badges(run).into_iter().map(|(_, words)| words)).join(" ");
-        format!("{} {state} {} {}", run.playbook, run.requester, run.id)
+        format!(
+            "{} {} {} {state} {} {}",
+            run.playbook,
+            ui::words(&run.status),
+            ui::words(verdict(run)),
+            run.requester,
+            run.id
+        )
     })),
     usual: "Newest",
     orders: &[
@@ -63,13 +70,24 @@ pub fn table(runs: &[v1::Run]) -> Markup {
 
 /// The badges of a run: its status, and what the status alone would hide.
 pub fn state(run: &v1::Run) -> Markup {
-    html! { @for (tone, words) in badges(run) { (ui::badge(tone, &words)) " " } }
+    html! {
+        (ui::outcome(&run.status, verdict(run))) " "
+        @for (tone, words) in badges(run) { (ui::badge(tone, &words)) " " }
+    }
+}
+
+/// A run's verdict. Hosts that were left out make a clean result incomplete.
+pub fn verdict(run: &v1::Run) -> &str {
+    let is_clean = !run.verdict.is_empty() && ui::Tone::of_run(&run.status, &run.verdict) == ui::Tone::Good;
+    match is_clean && !run.left_out.is_empty() {
+        true => "incomplete",
+        false => &run.verdict,
+    }
 }
 
 fn badges(run: &v1::Run) -> Vec<(ui::Tone, String)> {
-    let status = |word: &str| (ui::Tone::of(word), ui::words(word));
-    let mut all = vec![status(&run.status)];
-    all.extend((!run.waits.is_empty()).then(|| status("gated")));
+    let mut all =
+        Vec::from_iter((!run.waits.is_empty()).then(|| (ui::Tone::of("gated"), ui::words("gated"))));
     match RollbackStatus::of(&run.rollback) {
         RollbackStatus::NotAsked | RollbackStatus::Running | RollbackStatus::Nothing => {}
         RollbackStatus::Succeeded => all.push((ui::Tone::Plain, "rolled back".to_owned())),

@@ -5,6 +5,7 @@
 use std::time::{Duration, Instant};
 
 use aws_lc_rs::digest::{SHA256, digest};
+use axum::http::HeaderMap;
 use base64::{Engine, prelude::BASE64_URL_SAFE_NO_PAD};
 use client::{
     ErrorKind,
@@ -24,6 +25,7 @@ use crate::{
     params::Params,
 };
 
+const COOKIE_PREFIX: &str = "__Host-cordon-login-";
 /// How long the cluster's answer about its provider is kept, also a refusal. So visits do not become calls.
 const PROVIDER_KEPT: Duration = Duration::from_secs(15);
 /// Providers limit `state`. A login for a longer address leads to the first page.
@@ -78,7 +80,7 @@ async fn ask_for_provider(mut issuers: Issuers) -> Result<Option<Url>> {
     ))
 }
 
-/// The secret of a login. One that is under way stays, or a second tab would spoil the login of the first.
+/// The secret of a login. One that is under way is used again, so that cookies do not pile up.
 pub fn verifier(earlier: Option<String>) -> String {
     let is_ours = |text: &String| hex::decode(text).is_ok_and(|bytes| bytes.len() == 32);
     earlier
@@ -86,29 +88,50 @@ pub fn verifier(earlier: Option<String>) -> String {
         .unwrap_or_else(|| guard::secret() + &guard::secret())
 }
 
+/// Tabs that begin at the same moment get different secrets, so each secret needs a cookie of its own.
+pub fn cookie_name(verifier: &str) -> String {
+    let hash = hex::encode(digest(&SHA256, verifier.as_bytes()));
+    format!("{COOKIE_PREFIX}{hash:.8}")
+}
+
+/// The secrets of the logins that are under way in a browser.
+pub fn verifiers(headers: &HeaderMap) -> Vec<String> {
+    let ours = guard::all_cookies(headers).filter(|(name, _)| name.starts_with(COOKIE_PREFIX));
+    ours.map(|(_, verifier)| verifier.to_owned()).collect()
+}
+
 /// The provider's page for one login, which leads to `address` afterwards.
 pub fn url(mut provider: Url, origin: &str, verifier: &str, address: &str) -> Url {
     let hash = digest(&SHA256, verifier.as_bytes());
-    let is_kept = address.len() <= ADDRESS_BYTES_MAX && address.bytes().all(|byte| byte.is_ascii_graphic());
     provider
         .query_pairs_mut()
         .append_pair("redirect_uri", &format!("{origin}/callback"))
-        .append_pair("state", &state(verifier, if is_kept { address } else { "" }))
+        .append_pair(
+            "state",
+            &state(verifier, if is_kept(address) { address } else { "" }),
+        )
         .append_pair("nonce", &hex::encode(hash))
         .append_pair("code_challenge", &BASE64_URL_SAFE_NO_PAD.encode(hash))
         .append_pair("code_challenge_method", "S256");
     provider
 }
 
+/// The address that a callback asks to go on to. Anybody can write it, like the address of any link.
+pub fn destination(query: &Params) -> Option<String> {
+    let (_, text) = query.text("state").split_once('.')?;
+    let address = String::from_utf8(BASE64_URL_SAFE_NO_PAD.decode(text).ok()?).ok()?;
+    is_kept(&address).then_some(address)
+}
+
 /// The provider's code and the address to go on to, if this browser began the login.
-pub fn read_callback(query: &Params, verifier: Option<String>) -> Result<(AuthorizationCode, String)> {
+pub fn read_callback(query: &Params, verifiers: &[String]) -> Result<(AuthorizationCode, String)> {
     let given = query.text("state");
-    let address = given
-        .split_once('.')
-        .and_then(|(_, text)| String::from_utf8(BASE64_URL_SAFE_NO_PAD.decode(text).ok()?).ok());
-    let login = verifier
-        .zip(address)
-        .filter(|(verifier, address)| guard::is_same(given, &state(verifier, address)));
+    let login = destination(query).and_then(|address| {
+        let verifier = verifiers
+            .iter()
+            .find(|verifier| guard::is_same(given, &state(verifier, &address)))?;
+        Some((verifier.clone(), address))
+    });
     let (verifier, address) = login.ok_or_else(|| {
         Error::invalid(
             "this login is over, or began in another browser",
@@ -130,6 +153,10 @@ pub fn read_callback(query: &Params, verifier: Option<String>) -> Result<(Author
         ..AuthorizationCode::default()
     };
     Ok((code, address))
+}
+
+fn is_kept(address: &str) -> bool {
+    address.len() <= ADDRESS_BYTES_MAX && address.bytes().all(|byte| byte.is_ascii_graphic())
 }
 
 fn state(verifier: &str, address: &str) -> String {
@@ -160,9 +187,15 @@ mod tests {
         );
         assert!(!sent.as_str().contains(&own));
         let query = Params::parse(sent.query().unwrap().as_bytes());
-        let (code, address) = read_callback(&query, Some(verifier(Some(own.clone())))).unwrap();
+        let tabs = [verifier(None), verifier(Some(own.clone()))];
+        assert_ne!(cookie_name(&tabs[0]), cookie_name(&tabs[1]));
+        let mut headers = HeaderMap::new();
+        for tab in &tabs {
+            headers.append("cookie", format!("{}={tab}", cookie_name(tab)).parse().unwrap());
+        }
+        let (code, address) = read_callback(&query, &verifiers(&headers)).unwrap();
         assert_eq!([code.code, code.verifier, address], ["c", &own, "approvals/7"]);
-        assert!(read_callback(&query, Some(verifier(None))).is_err());
-        assert!(read_callback(&query, None).is_err());
+        assert!(read_callback(&query, &tabs[..1]).is_err());
+        assert!(read_callback(&query, &[]).is_err());
     }
 }

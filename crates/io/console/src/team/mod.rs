@@ -22,11 +22,12 @@ use client::{
     ErrorKind,
     credentials::{CredentialApi, Issuers},
 };
-use maud::html;
+use ipnet::IpNet;
+use maud::{Markup, html};
 use proto::v1::{GetConsoleRequest, open_session_request::Grant};
 use tokio::{net::TcpListener, time::timeout};
 
-use self::{login::Logins, sessions::Sessions};
+use self::{login::Logins, sessions::Sessions, visitor::Visitor};
 use crate::{
     error::{Error, Result},
     guard, layout, listener, live,
@@ -36,8 +37,9 @@ use crate::{
 
 /// Holds the session's key. The prefix keeps other hosts of the domain from setting it.
 const SESSION_COOKIE: &str = "__Host-cordon";
-/// Holds the secret of a login that is under way.
-const LOGIN_COOKIE: &str = "__Host-cordon-login";
+/// Marks a browser that has had a session. It gives no access, only a place in another queue.
+const KNOWN_COOKIE: &str = "__Host-cordon-known";
+const KNOWN_LIFE: Duration = Duration::from_secs(90 * 86_400);
 const LOGIN_LIFE: Duration = Duration::from_secs(15 * 60);
 /// The only form that needs no session.
 const PAIRING_FORM_BYTES_MAX: usize = 1 << 10;
@@ -48,7 +50,9 @@ const HOW_TO_PAIR: &str = "run `cordon session pair` on your computer, and scan 
 pub struct TeamServer {
     /// As the cluster's policy names it.
     origin: String,
-    proxies: Vec<IpAddr>,
+    proxies: Vec<IpNet>,
+    /// The value of [`KNOWN_COOKIE`]. The console keeps no files, so a restart changes it.
+    known_secret: String,
     sessions: Sessions,
     logins: Logins,
 }
@@ -58,7 +62,7 @@ impl TeamServer {
     ///
     /// # Errors
     /// The cluster does not answer, or its policy names no console.
-    pub async fn new(mut issuers: Issuers, proxies: Vec<IpAddr>) -> client::Result<TeamServer> {
+    pub async fn new(mut issuers: Issuers, proxies: Vec<IpNet>) -> client::Result<TeamServer> {
         let origin = issuers
             .call(CredentialApi::get_console, &GetConsoleRequest {})
             .await?
@@ -66,6 +70,7 @@ impl TeamServer {
         Ok(TeamServer {
             origin,
             proxies,
+            known_secret: guard::secret(),
             sessions: Sessions::new(issuers.clone()),
             logins: Logins::new(issuers),
         })
@@ -89,7 +94,11 @@ impl TeamServer {
     }
 
     async fn answer(self: Arc<Self>, request: Request, peer: IpAddr) -> Response {
-        let visitor = visitor::address(peer, request.headers(), &self.proxies);
+        let visitor = Visitor {
+            address: visitor::address(peer, request.headers(), &self.proxies),
+            is_known: cookie(&request, KNOWN_COOKIE)
+                .is_some_and(|value| guard::is_same(&value, &self.known_secret)),
+        };
         let mut response = Box::pin(self.route(request, visitor))
             .await
             .unwrap_or_else(|error| refusal(&error.0));
@@ -100,7 +109,7 @@ impl TeamServer {
         response
     }
 
-    async fn route(&self, request: Request, visitor: IpAddr) -> Result<Response> {
+    async fn route(&self, request: Request, visitor: Visitor) -> Result<Response> {
         let is_reading = matches!(*request.method(), Method::GET | Method::HEAD);
         if !is_reading
             && request
@@ -124,7 +133,7 @@ impl TeamServer {
         }
     }
 
-    async fn enter(&self, request: Request, visitor: IpAddr, is_reading: bool) -> Result<Response> {
+    async fn enter(&self, request: Request, visitor: Visitor, is_reading: bool) -> Result<Response> {
         let whole = request.uri().path_and_query().map_or("", |whole| whole.as_str());
         // After a second slash, a browser would read a link to this page as one to another host.
         let address = whole.trim_start_matches(['/', '\\']).to_owned();
@@ -146,31 +155,61 @@ impl TeamServer {
                 "",
             ),
             None if key.is_some() => signed_out(StatusCode::UNAUTHORIZED, "Your session has ended", &address),
-            None => self.begin_login(cookie(&request, LOGIN_COOKIE), &address).await?,
+            None => self.begin_login(request, &address).await?,
         })
     }
 
-    async fn begin_login(&self, earlier: Option<String>, address: &str) -> Result<Response> {
+    async fn begin_login(&self, request: Request, address: &str) -> Result<Response> {
         let Some(provider) = self.logins.provider().await? else {
-            let page = layout::outside("This device is not paired", HOW_TO_PAIR, None);
+            let page = layout::outside(
+                "This device is not paired",
+                HOW_TO_PAIR,
+                offer_retry(&request, address),
+            );
             return Ok((StatusCode::UNAUTHORIZED, Html(page)).into_response());
         };
-        let verifier = login::verifier(earlier);
+        let verifier = login::verifier(login::verifiers(request.headers()).pop());
         let url = login::url(provider, &self.origin, &verifier, address);
         Ok((
-            [set_cookie(LOGIN_COOKIE, &verifier, LOGIN_LIFE)],
+            [set_cookie(&login::cookie_name(&verifier), &verifier, LOGIN_LIFE)],
             Redirect::to(url.as_str()),
         )
             .into_response())
     }
 
-    async fn finish_login(&self, request: Request, visitor: IpAddr) -> Result<Response> {
+    async fn finish_login(&self, request: Request, visitor: Visitor) -> Result<Response> {
         let query = Params::parse(request.uri().query().unwrap_or_default().as_bytes());
-        let (code, address) = login::read_callback(&query, cookie(&request, LOGIN_COOKIE))?;
-        self.open_session(Grant::Code(code), visitor, &address).await
+        // Another tab has signed in meanwhile, so this tab's code is not needed.
+        let key = cookie(&request, SESSION_COOKIE);
+        if let Some(key) = key
+            && self.sessions.find(&key, visitor).await?.is_some()
+        {
+            let address = login::destination(&query).unwrap_or_default();
+            return Ok(Redirect::to(&format!("{}/{address}", self.origin)).into_response());
+        }
+        let verifiers = login::verifiers(request.headers());
+        let own_address = format!("callback?{}", request.uri().query().unwrap_or_default());
+        if verifiers.is_empty()
+            && let Some(next) = offer_retry(&request, &own_address)
+        {
+            let page = layout::outside(
+                "Finish signing in",
+                "your browser did not send the login's cookie",
+                Some(next),
+            );
+            return Ok((StatusCode::BAD_REQUEST, Html(page)).into_response());
+        }
+        let (code, address) = login::read_callback(&query, &verifiers)?;
+        let opened = self.open_session(Grant::Code(code), visitor, &address).await?;
+        let used_up = Vec::from_iter(
+            verifiers
+                .iter()
+                .map(|verifier| set_cookie(&login::cookie_name(verifier), "", Duration::ZERO)),
+        );
+        Ok((AppendHeaders(used_up), opened).into_response())
     }
 
-    async fn pair(&self, request: Request, visitor: IpAddr) -> Result<Response> {
+    async fn pair(&self, request: Request, visitor: Visitor) -> Result<Response> {
         let body = axum::body::to_bytes(request.into_body(), PAIRING_FORM_BYTES_MAX);
         let form = match timeout(PAIRING_FORM_TIMEOUT, body).await {
             Ok(Ok(body)) => Params::parse(&body),
@@ -190,11 +229,11 @@ impl TeamServer {
         }
     }
 
-    async fn open_session(&self, grant: Grant, visitor: IpAddr, address: &str) -> Result<Response> {
+    async fn open_session(&self, grant: Grant, visitor: Visitor, address: &str) -> Result<Response> {
         let (key, life) = self.sessions.open(grant, visitor).await?;
         let cookies = [
             set_cookie(SESSION_COOKIE, &key, life),
-            set_cookie(LOGIN_COOKIE, "", Duration::ZERO),
+            set_cookie(KNOWN_COOKIE, &self.known_secret, KNOWN_LIFE),
         ];
         Ok((
             AppendHeaders(cookies),
@@ -215,6 +254,12 @@ fn set_cookie(name: &str, value: &str, life: Duration) -> (header::HeaderName, S
         header::SET_COOKIE,
         format!("{name}={value}; Max-Age={seconds}; Path=/; Secure; HttpOnly; SameSite=Lax"),
     )
+}
+
+/// A proxy may make our cookies strict. A browser that comes from another site then sends them only after a link of ours.
+fn offer_retry(request: &Request, address: &str) -> Option<Markup> {
+    let site = request.headers().get("sec-fetch-site")?;
+    (site != "same-origin").then(|| html! { a.button href={ "/" (address) } { "Continue" } })
 }
 
 /// Cameras and mail filters open links by themselves, so only the button uses the code up.

@@ -5,7 +5,6 @@
 use std::{
     collections::HashMap,
     convert::Infallible,
-    net::IpAddr,
     sync::Arc,
     time::{Duration, Instant},
 };
@@ -19,7 +18,7 @@ use parking_lot::Mutex;
 use program::refusal_limit::Refusals;
 use proto::v1::{EndSessionsRequest, OpenSessionReply, OpenSessionRequest, open_session_request::Grant};
 
-use super::visitor::Attempts;
+use super::visitor::{Attempts, Visitor};
 use crate::{
     error::{Error, Result},
     site::Site,
@@ -34,8 +33,10 @@ const FORGET_EVERY: Duration = Duration::from_secs(60);
 /// Failed logins of one visitor, and the time for each further one. Coordinators allow the whole console only a few more.
 const FAILED_LOGINS_MAX: u32 = 4;
 const FAILED_LOGIN_PAUSE: Duration = Duration::from_secs(60);
-/// Calls about keys and pairing codes that are under way, and as many about logins.
+/// Calls about keys and pairing codes that are under way.
 const ATTEMPTS_AT_ONCE: usize = 4;
+/// Logins that are under way. A coordinator may pace them, and the last must get its turn before the call times out.
+const LOGINS_AT_ONCE: usize = 2;
 /// Our keys have 276 hex digits.
 const KEY_DIGITS_MAX: usize = 300;
 
@@ -49,6 +50,9 @@ pub struct Sessions {
     logins: Attempts,
     /// Apart from the logins, so that a slow provider holds up nobody who has a session.
     others: Attempts,
+    /// Known browsers have limits of their own, which strangers cannot use up.
+    known_logins: Attempts,
+    known_others: Attempts,
 }
 
 impl Sessions {
@@ -58,14 +62,19 @@ impl Sessions {
             connected: Mutex::default(),
             logins: Attempts::new(
                 Refusals::new(FAILED_LOGINS_MAX, FAILED_LOGIN_PAUSE),
-                ATTEMPTS_AT_ONCE,
+                LOGINS_AT_ONCE,
             ),
             others: Attempts::new(Refusals::default(), ATTEMPTS_AT_ONCE),
+            known_logins: Attempts::new(
+                Refusals::new(FAILED_LOGINS_MAX, FAILED_LOGIN_PAUSE),
+                LOGINS_AT_ONCE,
+            ),
+            known_others: Attempts::new(Refusals::default(), ATTEMPTS_AT_ONCE),
         }
     }
 
     /// Opens a session with a new key. Returns the key for the browser, and how long it lasts.
-    pub async fn open(&self, grant: Grant, visitor: IpAddr) -> Result<(String, Duration)> {
+    pub async fn open(&self, grant: Grant, visitor: Visitor) -> Result<(String, Duration)> {
         let (key, csr_der) = certs::new_key_and_csr().map_err(broken)?;
         let reply = self.certify(csr_der, Some(grant), visitor).await?;
         let opened = (
@@ -77,7 +86,7 @@ impl Sessions {
     }
 
     /// The pages of the person whose session has this key. None: no session has it.
-    pub async fn find(&self, cookie: &str, visitor: IpAddr) -> Result<Option<Arc<Site>>> {
+    pub async fn find(&self, cookie: &str, visitor: Visitor) -> Result<Option<Arc<Site>>> {
         let Some((key, csr_der, id)) = prove(cookie) else {
             return Ok(None);
         };
@@ -129,12 +138,13 @@ impl Sessions {
         &self,
         csr_der: Vec<u8>,
         grant: Option<Grant>,
-        visitor: IpAddr,
+        visitor: Visitor,
     ) -> Result<OpenSessionReply> {
-        let attempts = if matches!(grant, Some(Grant::Code(_))) {
-            &self.logins
-        } else {
-            &self.others
+        let attempts = match (&grant, visitor.is_known) {
+            (Some(Grant::Code(_)), true) => &self.known_logins,
+            (Some(Grant::Code(_)), false) => &self.logins,
+            (_, true) => &self.known_others,
+            (_, false) => &self.others,
         };
         let request = OpenSessionRequest {
             csr_der: csr_der.into(),
@@ -143,7 +153,7 @@ impl Sessions {
         let mut issuers = self.issuers.clone();
         attempts
             .make(
-                visitor,
+                visitor.address,
                 Box::pin(issuers.call(CredentialApi::open_session, &request)),
             )
             .await

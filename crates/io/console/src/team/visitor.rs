@@ -2,11 +2,12 @@
 
 use std::{
     net::{IpAddr, SocketAddr},
-    time::Instant,
+    time::{Duration, Instant},
 };
 
 use axum::http::HeaderMap;
 use client::ErrorKind;
+use ipnet::IpNet;
 use program::refusal_limit::Refusals;
 use tokio::sync::Semaphore;
 
@@ -14,13 +15,22 @@ use crate::error::{Error, Result};
 
 /// The code of a refusal for too many attempts, as coordinators have it.
 pub const TOO_MANY: &str = "too_many";
+/// The pause before each attempt in the slow queue.
+const SLOW_PAUSE: Duration = Duration::from_secs(1);
+
+#[derive(Clone, Copy)]
+pub struct Visitor {
+    pub address: IpAddr,
+    /// This browser has had a session before, so it does not wait behind strangers.
+    pub is_known: bool,
+}
 
 /// The last address in `X-Forwarded-For` that is no known proxy's. The visitor can write whatever stands before it.
-pub fn address(peer: IpAddr, headers: &HeaderMap, proxies: &[IpAddr]) -> IpAddr {
+pub fn address(peer: IpAddr, headers: &HeaderMap, proxies: &[IpNet]) -> IpAddr {
     let lines = headers.get_all("x-forwarded-for").iter();
     let mut hops = lines.flat_map(|line| line.as_bytes().split(|byte| *byte == b','));
     let mut address = peer;
-    while proxies.contains(&address)
+    while proxies.iter().any(|range| range.contains(&address))
         && let Some(hop) = hops.next_back().and_then(parse_hop)
     {
         address = hop.to_canonical();
@@ -40,6 +50,8 @@ fn parse_hop(hop: &[u8]) -> Option<IpAddr> {
 pub struct Attempts {
     failures: Refusals,
     places: Semaphore,
+    /// All addresses that have failed too often share this one place.
+    slow_queue: Semaphore,
 }
 
 impl Attempts {
@@ -47,27 +59,25 @@ impl Attempts {
         Attempts {
             failures,
             places: Semaphore::new(at_once),
+            slow_queue: Semaphore::new(1),
         }
     }
 
-    /// Makes the attempt, unless the visitor has failed too often.
+    /// Makes the attempt. An address that has failed too often is slowed down and not refused, because a member may share it.
     pub async fn make<T>(
         &self,
         visitor: IpAddr,
         attempt: impl Future<Output = client::Result<T>>,
     ) -> Result<T> {
-        let _place = self.places.acquire().await;
         if !self.failures.is_within_limit(visitor, Instant::now()) {
-            let mut error = Error::new(
-                ErrorKind::Refused,
-                "too many attempts from your address have failed",
-                "wait a minute",
-            );
-            error.0.code = Some(TOO_MANY.to_owned());
-            return Err(error);
+            let _turn = self.slow_queue.acquire().await;
+            tokio::time::sleep(SLOW_PAUSE).await;
+            let _place = self.places.acquire().await;
+            return attempt.await.map_err(mark_too_many);
         }
         // It is charged first, because a visitor who hangs up cancels this future.
         self.failures.charge(visitor, Instant::now());
+        let _place = self.places.acquire().await;
         let result = attempt.await;
         // Only a coordinator's own answer has a code. Its silence is not the visitor's fault.
         if result.as_ref().err().is_none_or(|error| error.code.is_none()) {
@@ -77,17 +87,24 @@ impl Attempts {
     }
 }
 
+/// An outage and an ended session keep their own pages. The latter removes the cookie, so that a new login can begin.
+fn mark_too_many(mut error: client::Error) -> Error {
+    let is_outage = matches!(error.kind, ErrorKind::Unavailable | ErrorKind::Internal);
+    if !is_outage && error.code.as_deref() != Some("no_session") {
+        error.code = Some(TOO_MANY.to_owned());
+    }
+    Error(error)
+}
+
 #[cfg(test)]
 mod tests {
-    use std::time::Duration;
-
     use futures::FutureExt as _;
 
     use super::*;
 
     #[test]
     fn forwarded_address_counts_only_from_a_known_proxy() {
-        let proxies = ["10.0.0.1", "10.0.0.2"].map(|proxy| proxy.parse().unwrap());
+        let proxies = ["10.0.0.0/30".parse::<IpNet>().unwrap()];
         for (peer, lines, expected) in [
             ("192.0.2.1", &["192.0.2.2"][..], "192.0.2.1"),
             ("10.0.0.1", &["192.0.2.9, 192.0.2.2"], "192.0.2.2"),
@@ -108,18 +125,24 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn attempt_is_charged_if_it_is_cancelled_and_not_if_it_succeeds() {
+    async fn attempts_of_strangers_slow_their_address_but_let_a_member_in() {
         let attempts = Attempts::new(Refusals::new(1, Duration::from_secs(3600)), 1);
         let visitor = [192, 0, 2, 1].into();
         for _ in 0..5 {
-            attempts.make(visitor, async { Ok(()) }).await.unwrap();
+            attempts
+                .make(visitor, async { Ok(()) })
+                .now_or_never()
+                .unwrap()
+                .unwrap();
         }
         for _ in 0..2 {
             attempts
                 .make::<()>(visitor, std::future::pending())
                 .now_or_never();
         }
-        let refused = attempts.make(visitor, async { Ok(()) }).await.unwrap_err();
+        let wrong = async { Err::<(), _>(Error::invalid("the code is wrong", "").0) };
+        let refused = attempts.make(visitor, wrong).await.unwrap_err();
         assert_eq!(refused.0.code.as_deref(), Some(TOO_MANY));
+        attempts.make(visitor, async { Ok(()) }).await.unwrap();
     }
 }

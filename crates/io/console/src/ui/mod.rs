@@ -12,6 +12,7 @@ mod list;
 mod listing;
 mod text;
 
+use catalogue::findings::HostVerdict;
 use maud::{Markup, Render, html};
 
 pub use self::{
@@ -50,6 +51,26 @@ impl Tone {
         }
     }
 
+    /// The tone of a run. A verdict that we do not know is never green.
+    pub fn of_run(status: &str, verdict: &str) -> Tone {
+        match verdict {
+            "found" | "intrusion" | "infected" | "entered" | "attacked" | "malicious" | "true_positive" => {
+                Tone::Bad
+            }
+            "" | "clean" | "not_found" | "explained" | "benign" | "false_positive" | "nothing_striking"
+            | "below_thresholds" => Tone::of(status),
+            _ => Tone::Warn,
+        }
+    }
+
+    pub fn of_host(verdict: HostVerdict) -> Tone {
+        match verdict {
+            HostVerdict::Compromised => Tone::Bad,
+            HostVerdict::Suspicious | HostVerdict::Incomplete => Tone::Warn,
+            HostVerdict::NothingFound => Tone::Good,
+        }
+    }
+
     pub fn class(self) -> &'static str {
         match self {
             Tone::Good => "good",
@@ -68,6 +89,16 @@ pub fn badge(tone: Tone, word: &str) -> Markup {
 /// The badge of a word that [`Tone::of`] knows.
 pub fn status(word: &str) -> Markup {
     badge(Tone::of(word), &words(word))
+}
+
+/// The badge of a run, from its status and its output `verdict`, which is empty if it has none.
+pub fn outcome(status: &str, verdict: &str) -> Markup {
+    let text = match (status, verdict) {
+        (_, "") => words(status),
+        ("succeeded", _) => words(verdict),
+        _ => format!("{}: {}", words(status), words(verdict)),
+    };
+    badge(Tone::of_run(status, verdict), &values::shorten(&text, 60))
 }
 
 /// A status for people.
@@ -201,4 +232,24 @@ pub fn labels<'a>(labels: impl IntoIterator<Item = (&'a String, &'a String)>) ->
     let mut labels: Vec<_> = labels.into_iter().collect();
     labels.sort();
     html! { @for (key, value) in labels { span.label { (key) "=" (value) } " " } }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn outcome_is_green_only_if_nothing_was_found_or_missed() {
+        for (status, verdict, tone, text) in [
+            ("succeeded", "", Tone::Good, "succeeded"),
+            ("succeeded", "not_found", Tone::Good, "not found"),
+            ("succeeded", "found", Tone::Bad, "found"),
+            ("succeeded", "intrusion", Tone::Bad, "intrusion"),
+            ("succeeded", "incomplete", Tone::Warn, "incomplete"),
+            ("succeeded", "odd", Tone::Warn, "odd"),
+            ("failed", "clean", Tone::Bad, "failed: clean"),
+        ] {
+            assert_eq!(outcome(status, verdict).0, badge(tone, text).0);
+        }
+    }
 }

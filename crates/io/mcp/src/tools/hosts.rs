@@ -101,6 +101,7 @@ impl Tool for ListInForce {
             run_id: self.run_id,
             kinds: Vec::new(),
             limit: 0,
+            lost_first: false,
         };
         let reply = session.client.call(Api::list_active, &request).await?;
         Ok(json!(view::Active::new(&reply)))

@@ -3,7 +3,7 @@
 use adhoc::check::{self, Entry, words};
 use adhoc::{job::Job, library::Library};
 use axum::extract::State;
-use catalogue::findings::{Finding, HostVerdict, JUDGE, Judged, Verdict};
+use catalogue::findings::{Finding, JUDGE, Judged, Verdict};
 use checks::judge::{is_related, is_sign};
 use client::{Client, view::Run};
 use maud::{Markup, html};
@@ -120,13 +120,8 @@ fn hosts(judged: &Judged) -> Markup {
     let ranked = words::hosts(judged);
     let rows = html! {
         @for row in &ranked {
-            @let tone = match row.verdict {
-                HostVerdict::Compromised => Tone::Bad,
-                HostVerdict::Suspicious | HostVerdict::Incomplete => Tone::Warn,
-                HostVerdict::NothingFound => Tone::Good,
-            };
             tr {
-                td.nowrap { (ui::badge(tone, words::verdict(row.verdict))) }
+                td.nowrap { (ui::badge(Tone::of_host(row.verdict), words::verdict(row.verdict))) }
                 td { (ui::few_hosts(row.hosts.iter().copied(), row.hosts.len())) }
                 td.wide.prose { (ui::short(row.reason, 400)) }
             }

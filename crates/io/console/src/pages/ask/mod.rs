@@ -128,7 +128,7 @@ async fn earlier(client: &mut Client) -> Result<Markup> {
             @for run in runs.iter().take(EARLIER_SHOWN) {
                 tr {
                     td { a.nowrap href=(link::to("ask", &run.id)) { (run.playbook.trim_start_matches("query-")) } }
-                    td { (ui::status(&run.status)) }
+                    td { (super::runs::state(run)) }
                     td { (run.requester) }
                     td { (ui::ago(run.created_at_ms)) }
                 }

@@ -1,4 +1,4 @@
-//! One host: its facts, what is in force on it, its tables and its history.
+//! One host: its facts, incidents and verdict, what is in force on it, its tables and its history.
 
 use axum::extract::{Path, State};
 use client::{
@@ -57,9 +57,11 @@ pub(super) async fn show(
 async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
     let request = ListActiveRequest {
         host: agent.id.clone(),
+        lost_first: true,
         ..ListActiveRequest::default()
     };
     let active = Active::new(&client.call(Api::list_active, &request).await?);
+    let standing = Box::pin(super::standing::cards(client, &agent.id)).await;
     let edrs = super::quick::edrs(client, agent).await?;
     let incidents = incidents::choice(client, "").await?;
     let facts = agent.facts.value();
@@ -76,6 +78,8 @@ async fn overview(client: &mut Client, agent: &Agent) -> Result<Markup> {
             .map(|(name, value)| (name.as_str(), value.clone())),
     );
     Ok(html! {
+        (active::lost_notice(&active.measures))
+        div #standing .stack { (standing) }
         @if !active.measures.is_empty() { (ui::card("In force", in_force(&active))) }
         div.columns {
             div.stack {
@@ -172,6 +176,11 @@ async fn history(console: &Console, id: &str, query: &Params) -> Result<Markup> 
         ..ListRunsRequest::default()
     };
     let runs = console.client().call(Api::list_runs, &request).await?.runs;
+    let is_first_page = !ui::is_arranged(query) && !query.has("before");
+    let incidents = match is_first_page {
+        true => super::standing::incidents(&mut console.client(), id, true).await,
+        false => None,
+    };
     let filter = ListAuditRequest {
         host: id.to_owned(),
         ..ListAuditRequest::default()
@@ -186,7 +195,8 @@ async fn history(console: &Console, id: &str, query: &Params) -> Result<Markup> 
         false => runs::table(&runs),
     };
     Ok(html! {
-        @if !ui::is_arranged(query) && !query.has("before") { (ui::card("Newest runs", runs)) }
+        @if let Some(incidents) = incidents { (ui::card("Incidents", incidents)) }
+        @if is_first_page { (ui::card("Newest runs", runs)) }
         (ui::card("All that was recorded", html! {
             (audit::listing(&path).form(query, "view"))
             (audit::table(&records))

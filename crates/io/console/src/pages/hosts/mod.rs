@@ -2,6 +2,7 @@
 
 mod host;
 mod quick;
+mod standing;
 
 use adhoc::hosts::LabelTest;
 use axum::{

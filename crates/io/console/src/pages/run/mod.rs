@@ -158,14 +158,16 @@ fn took(started_at_ms: u64, ended_at_ms: u64) -> Markup {
 }
 
 fn reason(run: &v1::Run, why: &str) -> Markup {
+    let verdict = super::runs::verdict(run);
     let tone = if RollbackStatus::of(&run.rollback) == RollbackStatus::Failed {
         Tone::Bad
     } else if run.waits.is_empty() && run.not_undone.is_empty() {
-        Tone::of(&run.status)
+        Tone::of_run(&run.status, verdict)
     } else {
         Tone::Warn
     };
     let body = html! {
+        @if !verdict.is_empty() { p { strong { "Verdict: " (ui::words(verdict)) } } }
         p { (ui::sentence(&why.replacen(&format!("run {}", run.id), "the run", 1))) }
         @if !run.not_undone.is_empty() { p { strong { "Not undone: " } (run.not_undone.join(", ")) } }
         @if !run.waits.is_empty() {
@@ -313,7 +315,7 @@ fn children(run: &v1::Run) -> Markup {
         @for child in run.children.iter().take(LISTED_MAX) {
             tr {
                 td { a href=(link::run(&child.run_id)) { strong { (child.playbook) } } }
-                td { (ui::status(&child.status)) }
+                td { (ui::outcome(&child.status, &child.verdict)) }
                 td { (child.step) }
                 td { (ui::run(&child.run_id)) }
             }
