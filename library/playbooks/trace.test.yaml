@@ -5,7 +5,7 @@ inputs: {incident: INC-1}
 fakes:
   rounds_1_follow: {output: {done: true}}
   story: {output: {done: true, verdict: explained}}
-  keep: {output: {}}
+  keep: {output: {story: "5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e"}}
 
 cases:
   the story is told also if its incident cannot keep it:

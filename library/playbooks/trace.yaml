@@ -18,7 +18,8 @@ targets:
 defaults:
   on_hosts:
     strategy: {fail_when: "false"}          # a host that does not answer is a part of the story
-    retry: {max: 2, initial: 1s, when: 'error.code == "interrupted"'}
+    # `queue` is short, so that absent hosts hold nothing up. A host that is only busy is asked again.
+    retry: {max: 10, initial: 1s, max_delay: 30s, when: 'error.code in ["interrupted", "start_too_late"]'}
     timeout: {queue: 20s, heartbeat: 1m, attempt: 15m}
 steps:
   rounds:

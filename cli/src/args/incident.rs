@@ -24,7 +24,11 @@ impl InIncident {
 #[derive(Debug, Args)]
 pub struct OpenIncident {
     /// One line for people.
-    pub title: String,
+    #[arg(required_unless_present = "alert")]
+    pub title: Option<String>,
+    /// Open it for this alert of `cordon alert list`, and the others of its group. Triage then names and ranks it.
+    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new(), conflicts_with_all = ["title", "HostFlags", "category", "severity", "priority", "owner", "description"])]
+    pub alert: Option<String>,
     #[command(flatten)]
     pub chosen: super::HostFlags,
     /// What kind it is, such as ransomware or phishing.
@@ -47,8 +51,11 @@ pub struct OpenIncident {
 #[derive(Debug, Args)]
 pub struct AttachRuns {
     /// The runs. The incident may come before them, as INC-7.
-    #[arg(value_name = "RUN", required_unless_present = "offered")]
+    #[arg(value_name = "RUN", required_unless_present_any = ["offered", "alert"])]
     pub runs: Vec<String>,
+    /// Attach this alert of `cordon alert list`, and the others of its group.
+    #[arg(long, value_name = "ID", value_parser = NonEmptyStringValueParser::new(), conflicts_with = "offered")]
+    pub alert: Option<String>,
     /// Attach the runs that `cordon incident show` offers.
     #[arg(long)]
     pub offered: bool,
@@ -56,15 +63,101 @@ pub struct AttachRuns {
     pub incident: InIncident,
 }
 
+#[derive(Debug, Args)]
+pub struct ContainIncident {
+    /// INC-7, or 7.
+    pub id: String,
+    /// Also carry out these items, which are only inferred.
+    #[arg(long, value_name = "ITEMS", value_delimiter = ',')]
+    pub include: Vec<String>,
+    /// Leave these items out.
+    #[arg(long, value_name = "ITEMS", value_delimiter = ',')]
+    pub skip: Vec<String>,
+    /// How long to watch for a return, and to block the intruder's addresses.
+    #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = watch_ms)]
+    pub watch: u64,
+    /// Only show the plan.
+    #[arg(long)]
+    pub dry_run: bool,
+    /// Do not ask for confirmation.
+    #[arg(long)]
+    pub confirm: bool,
+    /// Ask the hosts again, even if the incident has a plan from the last hour.
+    #[arg(long)]
+    pub refresh: bool,
+    /// Wait this long for hosts that are offline [default: 1m]
+    #[arg(long, value_name = "DURATION", value_parser = super::oneline::wait_ms, help_heading = super::RARE)]
+    pub wait_offline: Option<u64>,
+    /// Do not wait for approvers or for the result.
+    #[arg(long, help_heading = super::RARE)]
+    pub no_wait: bool,
+}
+
+#[derive(Debug, Args)]
+#[command(group(ArgGroup::new("correction")))]
+pub struct IncidentStory {
+    /// INC-7, or 7.
+    pub id: String,
+    /// Mark a step as not the intruder's. For a login, that covers its whole session.
+    #[arg(long, value_name = "STEP", group = "correction")]
+    pub innocent: Option<String>,
+    /// Take such a mark back.
+    #[arg(long, value_name = "STEP", group = "correction")]
+    pub not_innocent: Option<String>,
+    /// Add a step that the logs do not show.
+    #[arg(long, value_name = "TEXT", group = "correction", requires_all = ["host", "at"])]
+    pub add: Option<String>,
+    /// The host of the added step.
+    #[arg(long, requires = "add")]
+    pub host: Option<String>,
+    /// Its time: RFC 3339, or how long ago, such as `3h`.
+    #[arg(long, value_name = "TIME", requires = "add", value_parser = moment_ms)]
+    pub at: Option<u64>,
+    /// The account that the intruder used in it.
+    #[arg(long, requires = "add")]
+    pub account: Option<String>,
+    /// The address that the intruder came from.
+    #[arg(long, requires = "add")]
+    pub address: Option<std::net::IpAddr>,
+}
+
+fn watch_ms(text: &str) -> Result<u64, String> {
+    match catalogue::parse_duration(text).map_err(|error| error.to_string())? {
+        ms @ 60_000..=31_536_000_000 => Ok(ms),
+        _ => Err("a watch lasts between 1m and 365d".to_owned()),
+    }
+}
+
 #[derive(Debug, Subcommand)]
 pub enum Incident {
+    /// End an intrusion with one plan, verify that on the hosts, and watch for a return.
+    ///
+    /// It traces the incident, checks its hosts, and shows what it would remove and what that will break. The exit code
+    /// is 9 if the intruder is back, and 10 if something was not read or is not confirmed. See docs/guides/containment.md.
+    #[command(after_help = example("cordon incident contain INC-7\ncordon incident contain INC-7 --skip 3fa2c1d0 --include 77b0e412"))]
+    Contain(ContainIncident),
+    /// Show the steps of an incident's attack, or correct them. The next trace respects the corrections.
+    #[command(after_help = example("cordon incident story INC-7\ncordon incident story INC-7 --innocent 9c41e07a"))]
+    Story(IncidentStory),
+    /// Change how long Cordon watches for the intruder's return.
+    #[command(after_help = example("cordon incident watch INC-7 --for 90d"))]
+    #[command(group(ArgGroup::new("change").required(true)))]
+    Watch {
+        id: String,
+        /// Watch for this long from now. Blocks are not extended.
+        #[arg(long = "for", value_name = "DURATION", group = "change", value_parser = watch_ms)]
+        duration: Option<u64>,
+        /// End the watch.
+        #[arg(long, group = "change")]
+        stop: bool,
+    },
     /// Open an incident.
     ///
     /// It offers the runs that touched the chosen hosts. Runs belong to it if they start with --incident or
     /// CORDON_INCIDENT, or if you attach them. See docs/guides/triage.md#keep-your-work-in-the-incident.
     #[command(after_help = example(r#"cordon incident open "Reverse shell on web-2" --host web-2 --severity high"#))]
     Open(OpenIncident),
-    /// Add runs to an incident. If no incident is named and only one is open, that one is meant.
+    /// Add runs or an alert to an incident. If no incident is named and only one is open, that one is meant.
     #[command(after_help = example("cordon incident attach INC-7 $RUN\ncordon incident attach INC-7 --offered"))]
     Attach(AttachRuns),
     /// Take a run out of an incident. The run goes on.
@@ -118,7 +211,7 @@ pub enum Incident {
         #[arg(long, default_value_t = 100, value_parser = clap::value_parser!(u32).range(1..))]
         limit: u32,
     },
-    /// Show an incident with its score, alerts, runs, observables, evidence, tasks and timeline.
+    /// Show an incident with its attack, measures, findings, score, alerts, runs, observables, evidence, tasks and timeline.
     ///
     /// It also offers the other runs that touched its hosts.
     #[command(after_help = example("cordon incident show INC-7"))]
@@ -148,7 +241,7 @@ pub enum Incident {
     },
     /// Close incidents with a verdict, or correct their verdict. This stops and undoes nothing.
     ///
-    /// Warns of active runs and open tasks. See docs/guides/triage.md#close-it.
+    /// Names whatever is still open. See docs/guides/triage.md#close-it.
     #[command(after_help = example(r#"cordon incident close INC-7 --verdict false-positive --reason "our own scanner""#))]
     Close {
         #[arg(required = true)]

@@ -226,7 +226,7 @@ pub enum Command {
     /// List and mute alerts, and see how they become incidents.
     #[command(subcommand)]
     Alert(Alert),
-    /// Open, assign and close incidents, and print their reports.
+    /// Show, contain and close incidents, and print their reports.
     #[command(subcommand)]
     Incident(Incident),
     /// Show how the playbooks and the rules of alerts did over time.

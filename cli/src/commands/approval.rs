@@ -2,13 +2,13 @@
 
 mod form;
 
-use std::time::Duration;
+use std::{collections::BTreeMap, time::Duration};
 
 pub(crate) use client::approvals::words::{line, line_of_run};
 use client::{
     Api, Client,
     approvals::{
-        get, signing, whole,
+        get, signing, staged_with, whole,
         words::{asks, describe_subject, in_words, left, paused},
     },
     request_id, view,
@@ -17,6 +17,7 @@ use proto::v1::{
     AnswerApprovalRequest, ListApprovalsRequest, SignedApproval, WatchApprovalsRequest,
     WithdrawApprovalRequest,
 };
+use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant, sleep};
 
 use self::form::filled_in;
@@ -61,13 +62,15 @@ pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<
         Approval::List { all, run, limit } => list(out, client, all, &run, limit).await?,
         Approval::Show { id } => {
             let approval = whole(client, id).await?;
-            let digest = signing::digest(&approval, client.identity());
+            let all = [vec![approval.clone()], staged_with(client, &approval).await?].concat();
+            let digest = digest_of(&all, client);
             let to_sign = digest.as_ref().map_or(String::new(), |digest| {
-                let demand = plural(approval.signatures, "signature");
+                let demand = plural(all.iter().map(|one| one.signatures).max().unwrap_or(0), "signature");
                 format!("Its hosts demand {demand}. To sign only what you have read here, approve with\n  --digest {digest}\n")
             });
             out.one(
-                &(in_words(&approval) + &to_sign),
+                &(Vec::from_iter(all.iter().map(in_words)).join("\nThe same answer covers this request:\n")
+                    + &to_sign),
                 &Shown {
                     approval: &approval,
                     digest,
@@ -137,31 +140,53 @@ async fn list(out: Output, client: &mut Client, all: bool, run_id: &str, limit: 
     })
 }
 
-/// Answers a request. The answer is bound to the request as it was read, and is refused if that has changed.
+/// Answers a request, and those of the other stages. Each answer is bound to its request as it was read, and is refused
+/// if that has changed.
 async fn send_verdict(out: Output, client: &mut Client, say: AnswerArgs, verdict: Verdict) -> Result<()> {
     let mut asked = get(client, say.id, 0, 0).await?;
-    let (verdict, output_json, signature) = match verdict {
-        Verdict::Approve(seen) => {
-            if asked.signatures > 0 {
-                asked = whole(client, say.id).await?;
-            }
-            let signature = sign(&asked, client, seen.as_deref())?;
-            ("approve", String::new(), signature)
+    if asked.signatures > 0 && matches!(verdict, Verdict::Approve(_)) {
+        asked = whole(client, say.id).await?;
+    }
+    // A binding names one request, and one denial ends all stages.
+    let others = if say.binding.is_some() || !matches!(verdict, Verdict::Approve(_)) {
+        Vec::new()
+    } else {
+        staged_with(client, &asked).await?
+    };
+    let all = [vec![asked], others].concat();
+    let (verdict, output_json, mut signatures) = match verdict {
+        Verdict::Approve(seen) => ("approve", String::new(), sign(&all, client, seen.as_deref())?),
+        Verdict::Deny => ("deny", String::new(), BTreeMap::new()),
+        Verdict::Answer(set) => ("answer", filled_in(&all[0], &set)?.to_string(), BTreeMap::new()),
+    };
+    let mut answered = Vec::new();
+    for asked in all {
+        let request = AnswerApprovalRequest {
+            id: asked.id,
+            binding: say.binding.clone().unwrap_or(asked.binding),
+            verdict: verdict.to_owned(),
+            reason: say.reason.clone(),
+            output_json: output_json.clone(),
+            signature: signatures.remove(&asked.id),
+            request_id: request_id(),
+        };
+        let reply = client.call(Api::answer_approval, &request).await;
+        let reply = reply.inspect_err(|_| {
+            answered
+                .iter()
+                .for_each(|one| print_stderr(outcome(one).trim_end()));
+        })?;
+        let approval = view::Approval::new(&reply);
+        if verdict == "approve" {
+            super::warn(&signing::shortfalls(&approval, client.identity()));
         }
-        Verdict::Deny => ("deny", String::new(), None),
-        Verdict::Answer(set) => ("answer", filled_in(&asked, &set)?.to_string(), None),
-    };
-    let request = AnswerApprovalRequest {
-        id: say.id,
-        binding: say.binding.unwrap_or(asked.binding),
-        verdict: verdict.to_owned(),
-        reason: say.reason,
-        output_json,
-        signature,
-        request_id: request_id(),
-    };
-    let approval = view::Approval::new(&client.call(Api::answer_approval, &request).await?);
-    let text = match (&approval.status, approval.missing) {
+        answered.push(approval);
+    }
+    out.one(&String::from_iter(answered.iter().map(outcome)), &answered[0])
+}
+
+fn outcome(approval: &view::Approval) -> String {
+    match (&approval.status, approval.missing) {
         (view::ApprovalStatus::Waiting, 1) => {
             format!("Noted. One more must answer approval {}.\n", approval.id)
         }
@@ -172,32 +197,53 @@ async fn send_verdict(out: Output, client: &mut Client, say: AnswerArgs, verdict
             "Approval {} is {}: {}.\n",
             approval.id,
             clean(status.as_str()),
-            clean(&describe_subject(&approval))
+            clean(&describe_subject(approval))
         ),
-    };
-    if verdict == "approve" {
-        super::warn(&signing::shortfalls(&approval, client.identity()));
     }
-    out.one(&text, &approval)
+}
+
+/// The digest of all tasks that these requests want signed. None: they want none.
+fn digest_of(requests: &[view::Approval], client: &Client) -> Option<String> {
+    let mut digests = Vec::from_iter(
+        requests
+            .iter()
+            .filter_map(|request| signing::digest(request, client.identity())),
+    );
+    digests.sort();
+    match digests.len() {
+        ..=1 => digests.pop(),
+        _ => Some(hex::encode(Sha256::digest(digests.concat()))),
+    }
 }
 
 /// Shows what is signed. Without the digest of what the person has read before, it asks first.
-fn sign(request: &view::Approval, client: &Client, seen: Option<&str>) -> Result<Option<SignedApproval>> {
-    let Some(unsigned) = signing::prepare(request, client.identity(), seen)? else {
-        return Ok(None);
-    };
-    print_stderr(unsigned.in_words());
-    if seen.is_none()
+fn sign(
+    requests: &[view::Approval],
+    client: &Client,
+    seen: Option<&str>,
+) -> Result<BTreeMap<u64, SignedApproval>> {
+    let digest = digest_of(requests, client);
+    // Any other digest than that of all requests is left for `prepare` to refuse.
+    let other = seen.filter(|seen| digest.is_none_or(|digest| !digest.eq_ignore_ascii_case(seen.trim())));
+    let mut all = Vec::new();
+    for request in requests {
+        all.extend(
+            signing::prepare(request, client.identity(), other)?.map(|unsigned| (request.id, unsigned)),
+        );
+    }
+    all.iter()
+        .for_each(|(_, unsigned)| print_stderr(unsigned.in_words()));
+    if let Some((id, _)) = all.first()
+        && seen.is_none()
         && can_ask()
         && !["y", "yes"].contains(&ask("Sign this? [y/N] ")?.to_lowercase().as_str())
     {
-        let what = format!(
-            "nothing was signed: approval {} still waits for your answer",
-            request.id
-        );
+        let what = format!("nothing was signed: approval {id} still waits for your answer");
         return Err(CliError::new(exit_codes::REFUSED, what));
     }
-    Ok(Some(unsigned.sign()?))
+    all.into_iter()
+        .map(|(id, unsigned)| Ok((id, unsigned.sign()?)))
+        .collect()
 }
 
 async fn withdraw(out: Output, client: &mut Client, id: u64, reason: String) -> Result<()> {

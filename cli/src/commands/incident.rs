@@ -1,6 +1,9 @@
-//! `incident list|show|assign|note|task|set|report|accuracy`. `by_hand` has `open` and `attach`, and `regroup` the rest.
+//! `incident list|show|assign|note|task|set|report|accuracy`. `by_hand` has `open` and `attach`, `attack` has `story` and
+//! `watch`, `contain` has its namesake, and `regroup` the rest.
 
+mod attack;
 mod by_hand;
+mod contain;
 mod regroup;
 
 use client::{Api, Client, request_id, view};
@@ -18,7 +21,7 @@ use crate::{
 };
 
 /// The pieces of evidence that `show` prints for people.
-const EVIDENCE_SHOWN: usize = 20;
+const EVIDENCE_SHOWN: usize = 3;
 /// The same for hosts.
 const HOSTS_SHOWN: usize = 20;
 
@@ -30,6 +33,9 @@ client::view! {
 
 pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<u8> {
     match command {
+        Incident::Contain(args) => return Box::pin(contain::run(out, client, args)).await,
+        Incident::Story(args) => attack::story(out, client, args).await,
+        Incident::Watch { id, duration, .. } => attack::watch(out, client, id, duration).await,
         Incident::Open(args) => by_hand::open(out, client, args).await,
         Incident::Attach(args) => by_hand::attach(out, client, args).await,
         Incident::List {
@@ -140,7 +146,7 @@ async fn get(client: &mut Client, id: String) -> Result<(Overview, view::Json)> 
 }
 
 fn describe(out: Output, incident: Overview) -> String {
-    let offer = by_hand::offer(out, &incident);
+    let (offer, attack) = (by_hand::offer(out, &incident), attack::describe(out, &incident));
     let mut hosts: Vec<_> = incident
         .hosts
         .iter()
@@ -173,7 +179,6 @@ fn describe(out: Output, incident: Overview) -> String {
         ("seen by", incident.acknowledged_by.unwrap_or_default()),
         ("owner", incident.owner.unwrap_or_default()),
         ("hosts", hosts.join(", ")),
-        ("attack", attack_in_words(&incident.attack)),
         ("opened", moment(incident.opened_at_ms)),
         ("closed", moment(incident.closed_at_ms.unwrap_or(0))),
         (
@@ -184,6 +189,7 @@ fn describe(out: Output, incident: Overview) -> String {
         ("ticket error", incident.ticket_error.unwrap_or_default()),
         ("description", incident.description),
     ]);
+    text += &attack;
     text.extend(
         incident
             .story
@@ -238,18 +244,6 @@ fn describe(out: Output, incident: Overview) -> String {
     text + &offer
 }
 
-fn attack_in_words(attack: &report::Attack) -> String {
-    let summary = match (&attack.story, &attack.unread) {
-        (Some(story), _) => story.summary.clone(),
-        (None, Some(why)) => format!("Its story could not be read: {why}."),
-        (None, None) => return String::new(),
-    };
-    let command = attack
-        .run
-        .map(|run| format!(" `cordon trace --run {run}` shows the steps."));
-    summary + &command.unwrap_or_default()
-}
-
 /// Changes an incident by the parameters of `incident.update` that are not null.
 async fn change<const N: usize>(
     out: Output,
@@ -260,6 +254,7 @@ async fn change<const N: usize>(
 ) -> Result<()> {
     let fields = Value::from_iter(fields.into_iter().filter(|(_, value)| !value.is_null()));
     let request = v1::ChangeIncidentRequest {
+        correction_json: String::new(),
         id,
         change_json: fields.to_string(),
         request_id: request_id(),

@@ -46,7 +46,7 @@ const INTERRUPTED: u8 = 130;
 /// `cordon demo`
 #[derive(Debug, Clone, clap::Args)]
 pub struct Args {
-    /// A story with real servers, which needs root and Debian's packages. It always kills the leader.
+    /// Another story than the ransomware response. Those with real servers need root and Debian's packages.
     #[arg(value_enum, conflicts_with = "agents")]
     pub story: Option<stories::Name>,
     /// How many agents, each on a host of its own.
@@ -65,7 +65,7 @@ pub struct Args {
     #[arg(long, conflicts_with = "story")]
     pub no_isolation: bool,
     /// Open the console and let you answer the approvals. The cluster runs until Ctrl-C.
-    #[arg(long, conflicts_with_all = ["story", "chaos", "json"])]
+    #[arg(long, conflicts_with_all = ["chaos", "json"])]
     pub ui: bool,
     /// Also print each step of the run and each assertion.
     #[arg(long)]
@@ -100,6 +100,11 @@ pub(crate) fn hidden() -> Option<ExitCode> {
 /// The process must have a single thread still: without root it makes a user namespace for itself.
 pub fn run(args: &Args) -> u8 {
     let story = Story::new(args.json, args.verbose);
+    let is_intrusion = matches!(args.story, Some(stories::Name::Intrusion));
+    if args.ui && args.story.is_some() && !is_intrusion {
+        story.problem("`--ui` works only with plain `cordon demo`, and with `cordon demo intrusion`");
+        return exit_codes::USAGE;
+    }
     // This comes first, because everybody looks like root in a user namespace.
     if let Some(name) = args.story
         && !name.recipes().is_empty()
@@ -113,6 +118,7 @@ pub fn run(args: &Args) -> u8 {
             why: "`--no-isolation` was given".to_owned(),
             nft: None,
         },
+        false if is_intrusion => namespace::survey_machines(),
         false => namespace::survey(true),
     };
     let door = match args.ui.then(Door::new).transpose() {
@@ -149,7 +155,9 @@ async fn play(
     reality: IsolationSupport,
     door: Option<Door>,
 ) -> anyhow::Result<Outcome> {
-    if let (Some(_), IsolationSupport::Loopback { why, .. }) = (args.story, &reality) {
+    if let (Some(name), IsolationSupport::Loopback { why, .. }) = (args.story, &reality)
+        && (args.ui || !matches!(name, stories::Name::Intrusion))
+    {
         anyhow::bail!(
             "this story needs Linux namespaces and nftables: {why}. Plain `cordon demo` runs without them"
         );
@@ -159,7 +167,7 @@ async fn play(
         story.line(&format!("kept: {}", world.keep().display()));
     }
     let result = match (args.story, door) {
-        (Some(name), _) => Box::pin(stories::run(name, story, &mut world)).await,
+        (Some(name), door) => Box::pin(stories::run(name, story, &mut world, door)).await,
         (None, Some(door)) => Box::pin(ui::run(args, story, &mut world, door))
             .await
             .map(|never| match never {}),

@@ -134,7 +134,8 @@ fn position(context: &Context, to: &str) -> Option<usize> {
 /// Whether recipients should hear of a request. A quick review must not keep them from learning what was done.
 fn is_news(state: &State, approval: &Approval) -> bool {
     let is_recent = approval.created_at.plus_ms(REVIEW_NEWS_MS) > state.now();
-    !approval.status.is_end() || (approval.is_review() && is_recent)
+    (!approval.status.is_end() && !state.follows_staged_request(approval))
+        || (approval.is_review() && is_recent)
 }
 
 fn text(state: &State, approval: &Approval) -> String {
@@ -156,8 +157,15 @@ fn text(state: &State, approval: &Approval) -> String {
         ),
         _ => String::new(),
     };
+    let others = state
+        .requests_staged_with(approval)
+        .into_iter()
+        .filter_map(|id| state.approval(id));
+    let others = String::from_iter(
+        others.map(|other| format!("\nThe same answer covers: {}", request_in_words(state, other))),
+    );
     format!(
-        "Approval {} {headline}: {}{detail}{}",
+        "Approval {} {headline}: {}{others}{detail}{}",
         approval.id,
         request_in_words(state, approval),
         links::approval_lines(state, approval.id),

@@ -4,9 +4,11 @@
 //! An action that only goes to another system is forwarded: its connection's kind provides it.
 
 pub(crate) mod announcements;
+mod answers;
 mod artifact;
 mod check;
 pub(crate) mod connection_tests;
+mod contain;
 mod context;
 pub(crate) mod email;
 mod events;
@@ -69,6 +71,9 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::ArtifactQuarantine => artifact::quarantine(context, task).await?.to_json(),
         CoordinatorAction::ArtifactRelease => artifact::release(context, task).await?.to_json(),
         CoordinatorAction::CheckJudge => Box::pin(check::judge(context, task)).await?.to_json(),
+        CoordinatorAction::ContainPropose => Box::pin(contain::propose(context, task)).await?.to_json(),
+        CoordinatorAction::ContainVerify => Box::pin(contain::verify(context, task)).await?.to_json(),
+        CoordinatorAction::ContainWatch => Box::pin(contain::watch(context, task)).await?.to_json(),
         CoordinatorAction::EmailAuthenticate => email::authenticate(context, task).await?.to_json(),
         CoordinatorAction::EmailParse => email::parse(context, task).await?.to_json(),
         CoordinatorAction::FileScan => file::scan(context, task).await?.to_json(),

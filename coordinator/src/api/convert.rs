@@ -393,6 +393,15 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         ended_at_ms: time(approval.ended_at),
         escalated: approval.escalated,
         needs_signatures: approval.needs_signatures,
+        together_with: state
+            .requests_staged_with(approval)
+            .iter()
+            .map(|id| id.0)
+            .collect(),
+        incident_ids: (state.line_of(approval.run).into_iter().filter(|_| full))
+            .flat_map(|run| state.incidents().of_run(run))
+            .map(|incident| incident.id.to_string())
+            .collect(),
         on_expiry: if escalates { "escalate" } else { "reject" }.into(),
         note: approval.note.clone(),
         answers: approval.answers.iter().map(answer).collect(),

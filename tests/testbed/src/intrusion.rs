@@ -147,6 +147,16 @@ impl Disk {
     fn furnish(&self, program: &str) -> io::Result<()> {
         self.append("/etc/passwd", "root:x:0:0::/root:/bin/sh")?;
         self.append("/etc/group", "root:x:0:")?;
+        // A check of a host without packages is incomplete.
+        self.append(
+            "/var/lib/dpkg/status",
+            "Package: base\nStatus: install ok installed\nVersion: 1",
+        )?;
+        self.append("/var/lib/dpkg/info/base.list", "/etc/group")?;
+        self.append(
+            "/var/lib/dpkg/info/base.md5sums",
+            "80172d2a8084eecc65e9dbe24d9afe47  etc/group",
+        )?;
         for (uid, account) in [(1000, "admin"), (1001, program)] {
             self.append(
                 "/etc/passwd",

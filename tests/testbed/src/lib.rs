@@ -65,8 +65,8 @@ const PAUSE_MAX: Duration = Duration::from_millis(500);
 /// The kind of world that this computer supports.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum IsolationSupport {
-    /// Machines in namespaces, and nft works in them: isolation is real.
-    Namespaces { nft: PathBuf },
+    /// Machines in namespaces. If there is an nft, it works in them, and isolation is real.
+    Namespaces { nft: Option<PathBuf> },
     /// Plain processes on the loopback.
     Loopback {
         /// The reason that namespaces are not used.
@@ -125,7 +125,7 @@ pub struct World {
 }
 
 impl IsolationSupport {
-    /// Whether isolation cuts traffic here.
+    /// Whether the machines have namespaces of their own.
     pub fn is_real(&self) -> bool {
         matches!(self, IsolationSupport::Namespaces { .. })
     }
@@ -133,8 +133,7 @@ impl IsolationSupport {
     /// The nft program, if there is one.
     pub fn nft(&self) -> Option<&Path> {
         match self {
-            IsolationSupport::Namespaces { nft } => Some(nft),
-            IsolationSupport::Loopback { nft, .. } => nft.as_deref(),
+            IsolationSupport::Namespaces { nft } | IsolationSupport::Loopback { nft, .. } => nft.as_deref(),
         }
     }
 

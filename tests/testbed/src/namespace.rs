@@ -30,6 +30,17 @@ pub fn survey(single_threaded: bool) -> IsolationSupport {
     survey_with(Path::new("/proc/self/exe"), single_threaded)
 }
 
+/// Like `survey` with a single thread, for a world that needs namespaces but can do without nft.
+pub fn survey_machines() -> IsolationSupport {
+    match trial(Path::new("/proc/self/exe")) {
+        Ok(()) => IsolationSupport::Namespaces { nft: nft::find() },
+        Err(why) => IsolationSupport::Loopback {
+            why,
+            nft: nft::find(),
+        },
+    }
+}
+
 /// Like `survey`, but runs the helpers from another executable, as tests need.
 pub fn survey_with(executable: &Path, single_threaded: bool) -> IsolationSupport {
     let nft = nft::find();
@@ -46,7 +57,7 @@ pub fn survey_with(executable: &Path, single_threaded: bool) -> IsolationSupport
         };
     }
     match trial(executable) {
-        Ok(()) => IsolationSupport::Namespaces { nft },
+        Ok(()) => IsolationSupport::Namespaces { nft: Some(nft) },
         Err(why) => IsolationSupport::Loopback { why, nft: Some(nft) },
     }
 }
@@ -147,7 +158,6 @@ pub(crate) fn run_trial() -> Result<(), String> {
         format!("{error}{hint}")
     };
     enter_network().map_err(say)?;
-    let nft = nft::find().ok_or("nft is not installed")?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -159,7 +169,7 @@ pub(crate) fn run_trial() -> Result<(), String> {
         })
         .map_err(|error| error.to_string())?;
     drop(runtime);
-    nft::trial(&nft)?;
+    nft::find().map_or(Ok(()), |nft| nft::trial(&nft))?;
     enter_machine().map_err(say)?;
     // A new PID namespace applies only to children, so a child tests the machine's setup.
     let inside = Command::new("/proc/self/exe")

@@ -11,6 +11,10 @@ use crate::{AgentProcess, World, WorldError};
 pub(crate) const VARIABLE: &str = "CORDON_TESTBED_ROOT";
 /// Where the agent is within its root.
 const PROGRAM: &str = "/usr/bin/cordon-agent";
+/// Where its state is, as on a real host.
+const HOME: &str = "/var/lib/cordon/";
+/// The agent looks accounts up with it.
+const GETENT: &str = "/usr/bin/getent";
 
 impl AgentProcess {
     /// Needs a world of namespaces. It does not wait until the agent is ready.
@@ -21,11 +25,22 @@ impl AgentProcess {
             source,
         };
         let nft = world.isolation_support().nft();
-        let mut shared = libraries_of([world.executable.as_path()].into_iter().chain(nft)).map_err(failed)?;
+        let tools = nft.into_iter().chain([Path::new(GETENT)]);
+        let mut shared = libraries_of(tools.clone().chain([world.executable.as_path()])).map_err(failed)?;
         shared.extend(["/proc", "/dev/null", "/dev/urandom"].map(PathBuf::from));
-        shared.extend(nft.into_iter().chain(self.config().parent()).map(PathBuf::from));
+        shared.extend(tools.map(PathBuf::from));
         let shared = shared.iter().map(|path| (path.as_path(), path.as_path()));
-        for (from, path) in Vec::from_iter(shared.chain([(world.executable.as_path(), Path::new(PROGRAM))])) {
+        let home = self.config().with_file_name("");
+        let config = root.join(self.config().strip_prefix("/").unwrap_or(self.config()));
+        fs::create_dir_all(config.with_file_name("")).map_err(failed)?;
+        let text = fs::read_to_string(self.config()).map_err(failed)?;
+        fs::copy(self.config(), &config).map_err(failed)?;
+        fs::write(config, text.replace(&*home.to_string_lossy(), HOME)).map_err(failed)?;
+        let moved = [
+            (world.executable.as_path(), Path::new(PROGRAM)),
+            (home.as_path(), Path::new(HOME)),
+        ];
+        for (from, path) in Vec::from_iter(shared.chain(moved)) {
             let at = root.join(path.strip_prefix("/").unwrap_or(path));
             make_mount_point(from, &at).map_err(failed)?;
             self.machine.bind(from, &at).await?;

@@ -22,6 +22,7 @@ const PURE: &[(&str, &[&str])] = &[
         "engine",
         &["approval", "catalogue", "expr", "playbook", "triage", "values"],
     ),
+    ("contain", &["catalogue", "checks", "engine", "values"]),
     ("mapping", &["expr", "values"]),
     ("rehearse", &["catalogue", "engine", "expr", "playbook", "values"]),
     ("report", &["catalogue", "engine", "playbook", "triage", "values"]),

@@ -16,6 +16,7 @@ use crate::support::{RUN_MAX, in_real_world};
 pub const TESTS: &[Test] = tests![
     trace_tells_the_same_story_if_its_leader_is_killed_halfway,
     enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion,
+    containment_respects_a_correction_notices_a_replayed_key_and_rolls_back,
 ];
 
 struct Site {
@@ -185,6 +186,53 @@ fn enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion() {
             ["login"],
             "{page:#}"
         );
+        Ok(())
+    });
+}
+
+fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
+    in_real_world(async |mut world| {
+        let site = Site::start(&mut world, 1).await?;
+        site.send(&site.alert, "INC-1").await?;
+        site.desk.ok("policy set --approvers 0 --reason alone");
+        let story = site.answer("trace INC-1")?;
+        let mut steps = story["steps"].as_array().unwrap().iter();
+        let step = steps
+            .find(|step| step["text"].to_string().contains("app.env"))
+            .unwrap();
+        site.desk.ok(&format!(
+            "incident story INC-1 --innocent {}",
+            step["id"].as_str().unwrap()
+        ));
+        let keys = || std::fs::read_to_string(site.disk(0).path("/home/deploy/.ssh/authorized_keys"));
+        let before = keys()?;
+
+        let done = site.answer("incident contain INC-1 --confirm")?;
+        assert!(!keys()?.contains("deploy@shop"), "{done:#}");
+        let tasks = done["proposal"]["tasks"].to_string();
+        assert!(
+            tasks.contains("Replace the SSH key") && !tasks.contains("tokens in /etc/shop/app.env"),
+            "{tasks}"
+        );
+
+        site.desk.ok("incident close INC-1 --verdict true-positive");
+        for (address, status) in [(intrusion::BUILD_SERVER, "closed"), ("203.0.113.99", "open")] {
+            site.disk(0).refuse_login("deploy", address)?;
+            site.desk
+                .ok("run start library:contain-watch --input incident=INC-1 --confirm --watch");
+            assert_eq!(site.answer("incident show INC-1")?["status"], status);
+        }
+
+        let run = done["run_id"].as_str().unwrap();
+        site.desk
+            .ok(&format!("run rollback {run} --reason test --confirm --watch"));
+        assert_eq!(keys()?, before);
+        site.incident("INC-1", |incident| {
+            !incident["attack"]["response"]["ways"]
+                .to_string()
+                .contains("closed")
+        })
+        .await?;
         Ok(())
     });
 }

@@ -14,6 +14,11 @@ fn alerts_become_one_incident_and_an_isolation() {
 }
 
 #[test]
+fn an_intrusion_is_ended_by_one_plan_and_its_return_pages() {
+    run_demo("intrusion");
+}
+
+#[test]
 fn failed_logins_are_blocked_or_escalated() {
     play("logins");
 }
@@ -53,7 +58,8 @@ fn an_interrupted_story_leaves_no_files_and_no_processes() -> anyhow::Result<()>
     Ok(())
 }
 
-fn play(story: &str) {
+/// Returns the result and the narration of a demo whose own checks have held.
+fn run_demo(story: &str) -> (Value, String) {
     // The demo's folder is in memory, because a build on the same disk can stall an fsync for half a minute.
     let folder = tempfile::tempdir().unwrap();
     let script = r#"mount -t tmpfs -o mode=755 tmpfs "$TMPDIR" && exec "$0" demo "$1" --json"#;
@@ -68,6 +74,12 @@ fn play(story: &str) {
     assert!(output.status.success(), "{narration}");
     let document: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(document["ok"], true, "{narration}");
+    (document, narration.into_owned())
+}
+
+/// Runs a demo in which the leader is killed.
+fn play(story: &str) {
+    let (document, narration) = run_demo(story);
     assert!(
         document["timings_ms"]["failover"].is_u64(),
         "no leader was killed: {narration}"

@@ -100,6 +100,8 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "service.disable" | "service.enable" => typed::<catalogue::removal::Service<FilePath>>,
         "ssh_key.remove" | "ssh_key.restore" => typed::<catalogue::removal::Key>,
         "trace.follow" => typed::<catalogue::trace::Follow>,
+        "contain.propose" | "contain.watch" => typed::<catalogue::contain::Round>,
+        "contain.verify" => typed::<catalogue::contain::Verify>,
         "trace.keep" => typed::<catalogue::trace::Keep>,
         other => panic!("add the type that reads the parameters of {other}"),
     };

@@ -148,7 +148,10 @@ impl HasIds for Incident {
                 }
                 Ok(())
             }
+            Incident::Contain(args) => ids::incident(client, &mut args.id).await,
+            Incident::Story(args) => ids::incident(client, &mut args.id).await,
             Incident::Show { id }
+            | Incident::Watch { id, .. }
             | Incident::Assign { id, .. }
             | Incident::Note { id, .. }
             | Incident::Task { id, .. }

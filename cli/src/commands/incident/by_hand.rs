@@ -14,8 +14,11 @@ use crate::{
 };
 
 pub(super) async fn open(out: Output, client: &mut Client, args: OpenIncident) -> Result<()> {
+    if let Some(alert) = args.alert {
+        return attach_alert(out, client, String::new(), Vec::new(), alert).await;
+    }
     let request = v1::OpenIncidentRequest {
-        title: args.title.trim().to_owned(),
+        title: args.title.unwrap_or_default().trim().to_owned(),
         category: args.category.trim().to_ascii_lowercase().replace(['-', ' '], "_"),
         description: args.description,
         severity: args.severity.map(|severity| severity.to_ascii_lowercase()),
@@ -46,6 +49,9 @@ pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -
         (_, Some(id)) => id.to_owned(),
         (_, None) => only_open(client).await?,
     };
+    if let Some(alert) = args.alert {
+        return attach_alert(out, client, id, run_ids, alert).await;
+    }
     if run_ids.is_empty() && !args.offered {
         return Err(CliError::new(exit_codes::USAGE, "no run is named")
             .with_hint(format!("name runs after {id}, or add --offered")));
@@ -57,6 +63,7 @@ pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -
     }
     let request = v1::AttachRunsRequest {
         id: before.id,
+        alert_id: String::new(),
         run_ids,
         request_id: request_id(),
     };
@@ -71,6 +78,29 @@ pub(super) async fn attach(out: Output, client: &mut Client, args: AttachRuns) -
         plural(incident.runs, "run")
     );
     out.one(&text, &incident)
+}
+
+/// Without an `id`, the alert opens an incident.
+async fn attach_alert(
+    out: Output,
+    client: &mut Client,
+    id: String,
+    run_ids: Vec<String>,
+    alert_id: String,
+) -> Result<()> {
+    // An older coordinator would ignore the alert, and report success.
+    adhoc::contain::require_level(adhoc::library::Library::of(client).await?)?;
+    let request = v1::AttachRunsRequest {
+        id,
+        run_ids,
+        request_id: request_id(),
+        alert_id,
+    };
+    super::print_change(
+        out,
+        client.call(Api::attach_runs, &request).await?,
+        "has the alert",
+    )
 }
 
 /// Whether a word names an incident and not a run. A short number could also begin a run's id, but other commands take

@@ -8,7 +8,7 @@ mod order;
 mod places;
 mod restore;
 mod show;
-mod sign;
+pub(super) mod sign;
 
 use std::{
     ops::ControlFlow,
@@ -136,7 +136,7 @@ async fn carry_out(
     }
 
     if let Some(seen) = seen.filter(|_| !flags.no_wait) {
-        Box::pin(sign::sign_if_alone(client, &id, &seen, &flags)).await?;
+        Box::pin(sign::sign_if_alone(client, &id, &[seen], flags.reason.as_deref())).await?;
     }
     let run = if flags.no_wait {
         runs::get(client, id).await?

@@ -12,7 +12,6 @@ use proto::v1::{AnswerApprovalRequest, GetPolicyRequest};
 use serde_json::Value;
 
 use crate::{
-    args::RunFlags,
     commands::{run as runs, warn},
     error::Result,
     output::print_stderr,
@@ -20,28 +19,32 @@ use crate::{
 
 const POLL: Duration = Duration::from_millis(100);
 
-/// The one task that this command has made of what it showed.
-pub(super) struct Seen {
+/// A task that this command has made of what it showed.
+pub(in crate::commands) struct Seen {
     pub action: String,
     pub host: String,
     pub parameters: Value,
 }
 
-impl Seen {
-    /// The coordinator may be stolen, so nothing else is signed without a question.
-    fn is_all_of(&self, request: &Approval) -> bool {
-        let is_same = |text: &str| values::json::parse(text).is_ok_and(|asked| asked == self.parameters);
-        request.action == self.action
-            && matches!(&request.tasks[..], [task] if task.agent_id == self.host && is_same(&task.parameters.text))
-    }
+/// The coordinator may be stolen, so nothing else is signed without a question.
+fn has_only(request: &Approval, seen: &[Seen]) -> bool {
+    let mut unmatched = Vec::from_iter(seen.iter().filter(|one| one.action == request.action));
+    !request.tasks.is_empty()
+        && request.tasks.iter().all(|task| {
+            let asked = values::json::parse(&task.parameters.text).ok();
+            let at = unmatched
+                .iter()
+                .position(|one| one.host == task.agent_id && asked.as_ref() == Some(&one.parameters));
+            at.map(|at| unmatched.swap_remove(at)).is_some()
+        })
 }
 
-/// In a team of one, answers the run's request: the person has just confirmed exactly that task.
-pub(super) async fn sign_if_alone(
+/// In a team of one, answers the run's requests: the person has just confirmed exactly these tasks.
+pub(in crate::commands) async fn sign_if_alone(
     client: &mut Client,
     run_id: &str,
-    seen: &Seen,
-    flags: &RunFlags,
+    seen: &[Seen],
+    reason: Option<&str>,
 ) -> Result<()> {
     let policy = client.call(Api::get_policy, &GetPolicyRequest {}).await?.policy;
     if policy.and_then(|policy| policy.approvers) != Some(0) {
@@ -55,20 +58,29 @@ pub(super) async fn sign_if_alone(
         }
         if run.status.is_end()
             || run.status == RunStatus::Paused
-            || super::stop_if_only_offline(client, &run, began).await?.is_break()
+            || (run.steps.len() == 1 && super::stop_if_only_offline(client, &run, began).await?.is_break())
         {
             return Ok(());
         }
         tokio::time::sleep(POLL).await;
     };
+    let others = approvals::staged_with(client, &request).await?;
+    for request in [request]
+        .iter()
+        .chain(&others)
+        .filter(|one| one.run_id == run_id && has_only(one, seen))
+    {
+        sign(client, request, reason).await?;
+    }
+    Ok(())
+}
+
+async fn sign(client: &mut Client, request: &Approval, reason: Option<&str>) -> Result<()> {
     let can_answer = request
         .can_answer
         .iter()
         .any(|person| person == client.identity().spiffe().id());
-    if !can_answer || request.run_id != run_id || !seen.is_all_of(&request) {
-        return Ok(());
-    }
-    let Some(unsigned) = signing::prepare(&request, client.identity(), None)? else {
+    let Some(unsigned) = signing::prepare(request, client.identity(), None)?.filter(|_| can_answer) else {
         return Ok(());
     };
     print_stderr(unsigned.in_words());
@@ -76,10 +88,9 @@ pub(super) async fn sign_if_alone(
         id: request.id,
         binding: request.binding.clone(),
         verdict: "approve".to_owned(),
-        reason: flags
-            .reason
-            .clone()
-            .unwrap_or_else(|| "confirmed in the command that started it".to_owned()),
+        reason: reason
+            .unwrap_or("confirmed in the command that started it")
+            .to_owned(),
         signature: Some(unsigned.sign()?),
         request_id: request_id(),
         ..AnswerApprovalRequest::default()
@@ -110,11 +121,14 @@ mod tests {
                 parameters_json: parameters.into(),
                 ..Default::default()
             };
-            seen.is_all_of(&Approval::new(&v1::Approval {
-                action: action.into(),
-                tasks: vec![task; count],
-                ..Default::default()
-            }))
+            has_only(
+                &Approval::new(&v1::Approval {
+                    action: action.into(),
+                    tasks: vec![task; count],
+                    ..Default::default()
+                }),
+                std::slice::from_ref(&seen),
+            )
         };
         assert!(signs(ACTION, "web-1", r#"{"pid":7}"#, 1));
         assert!(!signs(ACTION, "web-1", r#"{"pid":7}"#, 2));

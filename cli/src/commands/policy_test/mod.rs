@@ -147,6 +147,13 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
         "hunt" if line.one("dry_run") == Some(true) => None,
         "check" if line.text("accept").is_some() => Some("PublishDocument"),
         "check" if line.one::<u64>("every").is_some() => Some("PublishPlaybook"),
+        "incident story"
+            if ["innocent", "not_innocent", "add"]
+                .iter()
+                .any(|flag| line.text(flag).is_some()) =>
+        {
+            Some("ChangeIncident")
+        }
         "check" | "hunt" | "trace" if line.text("run").is_some() => Some("GetRun"),
         "kill" => Some("StartRun"),
         name if line.one("dry_run") == Some(true) && RPCS.contains(&(name, Some("StartRun"))) => {

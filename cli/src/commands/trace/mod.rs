@@ -17,6 +17,7 @@ use super::{hosts, ids, inputs::Inputs, plan, playbook, run as runs, warn, watch
 use crate::{
     args::{Global, HostFlags, Trace},
     error::{CliError, Result},
+    exit_codes,
     output::{Output, clean, moment, print_stderr},
 };
 
@@ -31,7 +32,17 @@ pub(super) fn run(out: Output, global: &Global, args: &Trace) -> Result<u8> {
         };
         let run = wait(out, client, &id).await?;
         warn(adhoc::trace::why_not_kept(client, &run).await?.as_slice());
-        show::show(out, &id, &adhoc::trace::load(client, &run).await?)
+        let code = show::show(out, &id, &adhoc::trace::load(client, &run).await?)?;
+        if let Some(incident) = args
+            .start
+            .as_ref()
+            .filter(|_| code == exit_codes::FOUND && !starts_on_host(args))
+        {
+            print_stderr(clean(&format!(
+                "To end this intrusion: cordon incident contain {incident}"
+            )));
+        }
+        Ok(code)
     })
 }
 
@@ -105,17 +116,18 @@ async fn start(client: &mut Client, args: &Trace) -> Result<String> {
 }
 
 /// Starts a run that only reads, and returns its id.
-async fn submit(client: &mut Client, job: Job) -> Result<String> {
+pub(super) async fn submit(client: &mut Client, job: Job) -> Result<String> {
     let yaml = job.yaml();
     let checked = playbook::check("the command's playbook", &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
     request.run.wait_offline_ms = job.wait_offline_ms;
-    let plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
+    let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
+    adhoc::contain::drop_warnings_of_own_steps(&mut plan);
     warn(&plan.warnings);
     Ok(runs::submit(client, request, plan.plan_sha256).await?.run_id)
 }
 
-async fn wait(out: Output, client: &mut Client, id: &str) -> Result<client::view::Run> {
+pub(super) async fn wait(out: Output, client: &mut Client, id: &str) -> Result<client::view::Run> {
     let run = runs::get(client, id.to_owned()).await?;
     match run.status.is_end() {
         true => Ok(run),

@@ -1,6 +1,6 @@
 //! Prints the story of a trace: the verdict and the entry, the steps, the hosts, the credentials, and what is missing.
 
-use catalogue::trace::{Certainty, Credential, Traced, Verdict};
+use catalogue::trace::{Certainty, Credential, Exposure, Traced, Verdict};
 use client::words::plural;
 use serde_json::json;
 
@@ -94,7 +94,9 @@ fn steps(out: Output, traced: &Traced) -> String {
 }
 
 fn credential(one: &Credential) -> String {
-    let mut line = format!("  {:<8}  {}: {}", one.exposure.as_str(), one.host, one.place);
+    let is_inferred = one.certainty == Certainty::Inferred && one.exposure != Exposure::Readable;
+    let exposure = format!("{}{}", if is_inferred { "~ " } else { "" }, one.exposure.as_str());
+    let mut line = format!("  {exposure:<8}  {}: {}", one.host, one.place);
     if !one.opens.is_empty() {
         line += &format!("; opens {}", one.opens.join(", "));
     }

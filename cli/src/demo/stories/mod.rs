@@ -1,9 +1,10 @@
-//! `cordon demo alerts|logins|phishing|ransomware`: playbooks of the library against real servers.
+//! `cordon demo intrusion|alerts|logins|phishing|ransomware`: playbooks of the library against real servers.
 //!
 //! A story changes the cluster only as users do: by configuration files, `cordon` commands, logs, mail and HTTPS. It
 //! checks each result at the server, and stops at the first check that fails.
 
 mod alerts;
+mod intrusion;
 mod logins;
 mod phishing;
 mod ransomware;
@@ -20,12 +21,15 @@ use testbed::World;
 use testbed::servers::Recipe;
 
 use super::Outcome;
+use super::door::Door;
 use super::story::Story;
 
 /// A story with real servers.
 #[derive(Debug, Clone, Copy, Serialize, clap::ValueEnum)]
 #[serde(rename_all = "lowercase")]
 pub enum Name {
+    /// One late alert, the story of an intrusion across three hosts, and one plan that ends it. It needs no servers.
+    Intrusion,
     /// A day of noise with one intrusion: one incident, a finding, and an isolation. It needs no servers.
     Alerts,
     /// Password guessing against sshd, blocked on a gateway.
@@ -40,7 +44,7 @@ impl Name {
     /// The servers that the story starts.
     pub(super) fn recipes(self) -> &'static [Recipe] {
         match self {
-            Name::Alerts => &[],
+            Name::Intrusion | Name::Alerts => &[],
             Name::Logins => &[Recipe::Sshd, Recipe::Intel],
             Name::Phishing => &[
                 Recipe::Mail,
@@ -55,18 +59,21 @@ impl Name {
 }
 
 /// Plays a story to its end, or to its first failure.
-pub(super) async fn run(name: Name, story: &Story, world: &mut World) -> Result<Outcome> {
-    story.line(
-        "All servers are real, and run in Linux namespaces, apart from this computer's\n\
+pub(super) async fn run(name: Name, story: &Story, world: &mut World, door: Option<Door>) -> Result<Outcome> {
+    if !matches!(name, Name::Intrusion) {
+        story.line(
+            "All servers are real, and run in Linux namespaces, apart from this computer's\n\
          network. Local receivers stand in for Slack and PagerDuty, and the demo plays\n\
          all people.",
-    );
+        );
+    }
     let checks = Checks {
         story,
         passed: RefCell::default(),
         timings_ms: RefCell::default(),
     };
     let result = match name {
+        Name::Intrusion => Box::pin(intrusion::play(world, &checks, door)).await,
         Name::Alerts => Box::pin(alerts::play(world, &checks)).await,
         Name::Logins => Box::pin(logins::play(world, &checks)).await,
         Name::Phishing => Box::pin(phishing::play(world, &checks)).await,

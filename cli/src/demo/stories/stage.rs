@@ -178,7 +178,8 @@ impl<'a> Stage<'a> {
             String::from_utf8_lossy(&output.stderr),
         );
         ensure!(
-            output.status.success(),
+            // Finding an intruder is no failure.
+            output.status.success() || output.status.code() == Some(crate::exit_codes::FOUND.into()),
             "`cordon {}` failed: {stdout}{stderr}",
             arguments.join(" ")
         );

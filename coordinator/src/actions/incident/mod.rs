@@ -156,7 +156,11 @@ async fn store_reports(context: &Context, task: &Task<'_>) -> Result<Reported, C
 
 /// The leader's work on incidents between calls. It never returns.
 pub(crate) async fn maintain(context: &Context) {
-    tokio::join!(records::keep_recorded(context), tickets::keep_updated(context));
+    tokio::join!(
+        records::keep_recorded(context),
+        tickets::keep_updated(context),
+        Box::pin(super::contain::keep_watching(context))
+    );
 }
 
 fn details_of(task: &Task<'_>) -> Result<IncidentChange, CallError> {

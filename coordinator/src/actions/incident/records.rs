@@ -134,7 +134,7 @@ async fn record_of(context: &Context, state: &State, run: &Run) -> RunRecord {
     RunRecord::fullest(state, run, stored)
 }
 
-/// Reads the story of an attack, or notes why that failed.
+/// Reads the story of an attack and its proposal, or notes why that failed.
 pub(crate) async fn add_story(context: &Context, attack: &mut Attack) {
     if let Some(sha256) = attack.sha256 {
         match read(context, sha256).await {
@@ -142,6 +142,31 @@ pub(crate) async fn add_story(context: &Context, attack: &mut Attack) {
             Err(why) => attack.unread = Some(why),
         }
     }
+    if let Some(sha256) = attack.proposal_sha256 {
+        match read(context, sha256).await {
+            Ok(proposal) => attack.proposal = Some(proposal),
+            Err(why) => attack.unread = Some(why),
+        }
+    }
+}
+
+/// Reads a file of JSON for an action.
+pub(in crate::actions) async fn read_for_call<T: DeserializeOwned + Send + 'static>(
+    context: &Context,
+    sha256: Digest,
+    what: &str,
+) -> Result<T, CallError> {
+    read(context, sha256).await.map_err(|why| {
+        let is_stored = context.control.local(|state| state.file(&sha256).is_some());
+        CallError::failed(
+            if is_stored {
+                codes::UNAVAILABLE
+            } else {
+                codes::NOT_FOUND
+            },
+            format!("cannot read {what}: {why}"),
+        )
+    })
 }
 
 async fn read<T: DeserializeOwned + Send + 'static>(context: &Context, sha256: Digest) -> Result<T, String> {

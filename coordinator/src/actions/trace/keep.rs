@@ -1,20 +1,23 @@
 //! `trace.keep`: stores a story as evidence, and gives it to its incident.
 
+use std::collections::BTreeSet;
+
 use catalogue::Json;
 use catalogue::alert::Raise;
-use catalogue::trace::{FOLLOW, Indicator, IndicatorKind, Keep, Kept, Traced, Verdict};
+use catalogue::trace::{Access, FOLLOW, IndicatorKind, Keep, Kept, Traced, Verdict};
 use connect::{CallError, codes};
 use engine::State;
 use engine::command::attack::{AttackCommand, Story};
 use engine::command::incidents::{IncidentId, Observable};
 use engine::state::Run;
 use engine::state::incidents::Incident;
+use engine::state::people::access::View;
 use triage::Inventory as _;
 
 use super::leads;
 use crate::actions::incident::records::{self, File};
 use crate::actions::triage::raise_for_run;
-use crate::actions::{Context, Task, request_id_of};
+use crate::actions::{Context, Task, answers, request_id_of};
 
 /// The title of the alert about each host that an intruder has reached.
 const REACHED: &str = "Traced intrusion";
@@ -25,13 +28,20 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
     let run = super::run_of(&state, task)?;
     let view = state.view_of_step(run, task.assignment.key.task.step);
     let incident = leads::incident_for(&state, run, &view, &incident)?;
-    let traced = story_of(context, &state, run, &step).await?;
+    let mut traced = story_of(context, &state, run, &step).await?;
+    let innocent = BTreeSet::from_iter(incident.attack.innocent.keys().cloned());
+    match kept_story(context, incident, &view).await {
+        // A story from before a mark has what followed from the innocent step.
+        Ok(Some((story, earlier))) if innocent.is_subset(&story.innocent) => {
+            traced = trace::merge(earlier, traced);
+        }
+        // A story whose evidence was deleted must not keep the incident from getting a new one.
+        Err(error) if error.code != codes::NOT_FOUND => return Err(error),
+        _ => {}
+    }
     let is_intrusion = traced.verdict == Verdict::Intrusion;
     let hosts = traced.hosts.iter().filter(|_| is_intrusion);
     let hosts = Vec::from_iter(hosts.filter_map(|host| host.parse().ok()));
-    if !incident.attack.gives_way_to(&hosts) {
-        return Ok(Kept { story: None });
-    }
     let file = File {
         submission: "incident-story",
         stem: format!("{}-story", incident.id),
@@ -45,9 +55,10 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
             sha256,
             verdict: traced.verdict,
             hosts,
+            innocent,
         },
         summary: traced.summary.clone(),
-        indicators: (traced.indicators.iter().filter(|_| is_intrusion).map(observable)).collect(),
+        indicators: observables(&traced).filter(|_| is_intrusion).collect(),
         joins: same_intrusion(&state, incident, &traced),
     };
     context.submit(command.about(incident.id)).await?;
@@ -70,8 +81,30 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
         }
     }
     Ok(Kept {
-        story: Some(sha256.to_string()),
+        story: sha256.to_string(),
     })
+}
+
+/// The story that an incident has now.
+pub(in crate::actions) async fn kept_story<'a>(
+    context: &Context,
+    incident: &'a Incident,
+    view: &View<'_>,
+) -> Result<Option<(&'a Story, Traced)>, CallError> {
+    let Some(story) = &incident.attack.story else {
+        return Ok(None);
+    };
+    if view.check_run(story.run).is_err() {
+        let why = format!(
+            "a trace beyond your scope has told the story of {}: ask somebody without a scope",
+            incident.id
+        );
+        return Err(CallError::failed(codes::DENIED, why));
+    }
+    Ok(Some((
+        story,
+        records::read_for_call(context, story.sha256, "the incident's story").await?,
+    )))
 }
 
 /// The output of a step, with all its steps.
@@ -88,10 +121,8 @@ async fn story_of(context: &Context, state: &State, run: &Run, name: &str) -> Re
     });
     let mut traced = told.filter(|traced| traced.done).ok_or_else(no_story)?;
     if let Some(whole) = traced.whole_list.take() {
-        let sha256 = whole.sha256.parse().map_err(|_| no_story())?;
-        let lines = crate::actions::check::read(context, sha256, "the steps of the story").await?;
-        let steps: Result<_, _> = serde_json::Deserializer::from_slice(&lines).into_iter().collect();
-        (traced.steps, traced.truncated) = (steps.map_err(|_| no_story())?, whole.truncated == Some(true));
+        traced.steps = answers::read_list(context, &whole.sha256, "the steps of the story").await?;
+        traced.truncated = whole.truncated == Some(true);
     }
     Ok(traced)
 }
@@ -113,16 +144,25 @@ fn same_intrusion(state: &State, incident: &Incident, traced: &Traced) -> Vec<In
     others.map(|other| other.id).collect()
 }
 
-fn observable(indicator: &Indicator) -> Observable {
-    let kind = match indicator.kind {
-        IndicatorKind::Address if indicator.value.contains(':') => "ipv6-addr",
-        IndicatorKind::Address => "ipv4-addr",
-        IndicatorKind::Account => "user-account",
-        IndicatorKind::File => "file",
-    };
-    Observable {
+/// The indicators that people search for, and the accounts that the intruder has logged in to.
+fn observables(story: &Traced) -> impl Iterator<Item = Observable> {
+    let indicators = story.indicators.iter().filter_map(|one| {
+        let kind = match one.kind {
+            IndicatorKind::Address if one.value.contains(':') => "ipv6-addr",
+            IndicatorKind::Address => "ipv4-addr",
+            IndicatorKind::Account | IndicatorKind::ChangedAccount => "user-account",
+            IndicatorKind::File | IndicatorKind::ChangedFile => "file",
+            IndicatorKind::Key => "x-ssh-key",
+            IndicatorKind::Process => return None,
+        };
+        Some((kind, &one.value, one.host.as_ref()))
+    });
+    let logins = story.visits.iter().filter(|visit| visit.access == Access::Login);
+    let misused =
+        logins.filter_map(|visit| Some(("user-account", visit.account.as_ref()?, Some(&visit.host))));
+    indicators.chain(misused).map(|(kind, value, host)| Observable {
         kind: kind.to_owned(),
-        value: indicator.value.clone(),
-        name: indicator.host.as_ref().map(|host| format!("on {host}")),
-    }
+        value: value.clone(),
+        name: host.map(|host| format!("on {host}")),
+    })
 }

@@ -10,7 +10,7 @@ use engine::state::people::access::View;
 use trace::Lead;
 use triage::Entity;
 
-/// What the parameters name, and the alerts of their incident.
+/// What the parameters name, and the added steps, the intruder's returns and the alerts of their incident.
 pub(super) fn of_trace(
     state: &State,
     run: &Run,
@@ -25,7 +25,15 @@ pub(super) fn of_trace(
             .ok_or_else(|| invalid("give an `incident`, a `host` or an `address`".to_owned()));
     };
     let incident = incident_for(state, run, view, id)?;
-    let mut leads = of_alerts(incident);
+    let added = incident.attack.added_steps().map(|(_, step, _)| step);
+    let added = added.chain(&incident.attack.sightings.logins).map(|step| Lead {
+        host: Some(step.host.to_string()),
+        time_ms: Some(step.at.0.cast_signed()),
+        addresses: Vec::from_iter(step.address.clone()),
+        accounts: Vec::from_iter(step.account.clone()),
+        ..Lead::default()
+    });
+    let mut leads = Vec::from_iter(added.chain(of_alerts(incident)));
     // A person or a playbook may have opened it without an alert.
     if leads.is_empty() {
         let of_host = |host: &AgentId| Lead {
@@ -40,7 +48,7 @@ pub(super) fn of_trace(
 }
 
 /// An incident that the person behind a step may work on.
-pub(super) fn incident_for<'a>(
+pub(in crate::actions) fn incident_for<'a>(
     state: &'a State,
     run: &Run,
     view: &View<'_>,

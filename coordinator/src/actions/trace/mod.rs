@@ -1,10 +1,13 @@
 //! `trace.follow` gives the rows of `timeline` that a run has read to [`trace::follow`]. `keep` has `trace.keep`.
 
-mod answers;
 mod keep;
 mod leads;
 
-use catalogue::trace::{Follow, Traced};
+use std::collections::BTreeMap;
+
+use catalogue::Json;
+use catalogue::table::timeline::Record;
+use catalogue::trace::{Follow, Question, Traced};
 use connect::{CallError, codes};
 use engine::State;
 use engine::state::Run;
@@ -12,8 +15,9 @@ use serde::Deserialize;
 use tokio::task::block_in_place;
 use trace::{Fleet, Lead};
 
-pub(super) use self::keep::keep;
-use super::{Context, Task};
+pub(super) use self::keep::{keep, kept_story};
+pub(super) use self::leads::incident_for;
+use super::{Context, Task, answers};
 
 /// The part of a host's facts that a trace needs.
 #[derive(Default, Deserialize)]
@@ -37,13 +41,21 @@ async fn gather(
     let run = run_of(&state, task)?;
     let view = state.view_of_step(run, task.assignment.key.task.step);
     let leads = leads::of_trace(&state, run, &view, parameters)?;
-    let answers = answers::of_run(context, &state, run).await?;
+    let answers = answers::of_run::<Record>(context, &state, run).await?;
     // The run's start is the same for every round and every leader.
     let now_ms = run.created_at.0;
     let mut fleet = Fleet::new(
         now_ms.saturating_sub(parameters.since.ms()).cast_signed(),
         now_ms.cast_signed(),
     );
+    if let Some(id) = &parameters.incident {
+        fleet.innocent = incident_for(&state, run, &view, id)?
+            .attack
+            .innocent
+            .keys()
+            .cloned()
+            .collect();
+    }
     block_in_place(|| {
         let agents = (state.agents()).filter(|agent| agent.revoked.is_none() && view.has_host(&agent.id));
         for agent in agents.filter(|agent| agent.enrolled_at <= run.created_at) {
@@ -51,14 +63,36 @@ async fn gather(
             let facts: Facts = serde_json::from_str(&agent.facts).unwrap_or_default();
             fleet.add_host(agent.id.as_str(), facts.addresses);
         }
-        for (host, answer) in answers {
-            fleet.add_answer(host.as_str(), answer);
+        for answer in answers {
+            let text = |name: &str| answer.parameters[name].as_str().unwrap_or_default().to_owned();
+            let question = Question {
+                host: (!answer.is_search).then(|| answer.host.to_string()),
+                changed_since: text("changed_since"),
+                changed_before: text("changed_before"),
+                equals: BTreeMap::from_json(&answer.parameters["equals"]).unwrap_or_default(),
+            };
+            let answers::Answer {
+                host,
+                rows,
+                gaps,
+                period_ms,
+                ..
+            } = answer;
+            fleet.add_answer(
+                host.as_str(),
+                trace::Answer {
+                    question,
+                    rows,
+                    gaps,
+                    period_ms,
+                },
+            );
         }
     });
     Ok((fleet, leads))
 }
 
-fn run_of<'a>(state: &'a State, task: &Task<'_>) -> Result<&'a Run, CallError> {
+pub(super) fn run_of<'a>(state: &'a State, task: &Task<'_>) -> Result<&'a Run, CallError> {
     (state.run(&task.assignment.key.task.run))
         .ok_or_else(|| CallError::failed(codes::NOT_FOUND, "the run no longer exists"))
 }

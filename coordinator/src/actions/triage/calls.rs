@@ -81,6 +81,7 @@ fn message(context: &Context, state: &State, page: &Page) -> Message {
 fn text(state: &State, incident: &Incident, call: Call) -> String {
     let news = match call {
         Call { contact: 1.., .. } => "is not acknowledged",
+        _ if !incident.attack.sightings.returns.is_empty() => "may have its intruder back",
         Call { round: 2.., .. } => "has got worse",
         _ => "is open",
     };
@@ -90,6 +91,8 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
         incident.urgency() + 1,
         incident.title
     )];
+    let returns = incident.attack.sightings.returns.iter().rev();
+    lines.extend(returns.take(REASONS_MAX).map(|(_, sign)| sign.clone()));
     let names = |kind| {
         incident
             .alerts

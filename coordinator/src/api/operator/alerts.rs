@@ -5,14 +5,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::ops::ControlFlow;
 
 use engine::command::Hit;
-use engine::command::incidents::{IncidentId, IncidentVerdict};
+use engine::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
+use engine::command::triage::TriageCommand;
 use engine::state::incidents::Incident;
-use engine::{State, Timestamp};
+use engine::{Reply, State, Timestamp};
 use proto::v1;
-use triage::{Group, Rule, Selector, Story};
+use triage::{Group, Rule, Selector, Story, Triage};
 
-use super::{Operators, fill, is_filled, page};
-use crate::error::ApiError;
+use super::{Operators, fill, is_filled, not_found, page};
+use crate::error::{ApiError, invalid};
 use crate::events::alerts::{Membership, REPLAY_MS, StoredAlert};
 use crate::history::EVER;
 
@@ -110,6 +111,81 @@ impl Operators {
             })
         });
         read.await
+    }
+
+    /// Gives an incident the group that has an alert. A routine or muted alert is in no group, and comes alone.
+    pub(super) async fn attach_alert(
+        &self,
+        operator: String,
+        asked: v1::AttachRunsRequest,
+    ) -> Result<v1::ChangeIncidentReply, ApiError> {
+        if !asked.run_ids.is_empty() {
+            return Err(invalid("alert_id", "attach runs or an alert, not both"));
+        }
+        let incident = (!asked.id.is_empty())
+            .then(|| asked.id.parse::<IncidentId>())
+            .transpose()?;
+        let (state, id, reader_id) = (
+            self.with_archived_incidents(&operator).await?,
+            asked.alert_id.clone(),
+            operator.clone(),
+        );
+        let read = self.actions.events.search_alerts(state, 0, move |reader| {
+            let (state, mut found) = (&reader.state, None);
+            reader.newest_first(&mut |stored| {
+                let is_named =
+                    id.parse() == Ok(stored.alert.position) || stored.alert.uid.as_ref() == Some(&id);
+                if !is_named || !state.scope_has_agents(state.scope_of(&reader_id), &stored.alert.agents) {
+                    return ControlFlow::Continue(());
+                }
+                found = Some((Membership::of(state).incident_of(&stored), stored.alert));
+                ControlFlow::Break(())
+            })?;
+            let Some((owner, alert)) = found else {
+                return Ok(None);
+            };
+            let (all, mut alone) = (reader.replay(u64::MAX)?, Triage::new(u32::MAX));
+            alone.add(&alert);
+            let mut groups = all.groups().chain(alone.groups()).map(|(group, _)| group);
+            Ok(Some((
+                owner,
+                groups
+                    .find(|group| group.rows.iter().any(|row| row.has(&alert)))
+                    .cloned(),
+            )))
+        });
+        let command = match read.await?.ok_or_else(|| not_found("alert", &asked.alert_id))? {
+            (None, Some(group)) => TriageCommand::Attach(incident, group),
+            (None, None) => {
+                return Err(invalid(
+                    "alert_id",
+                    "this alert reports no attack, so triage does not take it: add a note to the incident instead",
+                ));
+            }
+            (Some(owner), _) if incident.is_some_and(|id| id != owner) => {
+                return Err(invalid(
+                    "alert_id",
+                    format!("the alert belongs to {owner}: `cordon incident merge` joins incidents"),
+                ));
+            }
+            (Some(owner), _) => {
+                return self
+                    .changed(&operator, &owner.to_string(), &IncidentChange::default())
+                    .await;
+            }
+        };
+        match self
+            .submit(operator.clone(), &asked.request_id, command.into())
+            .await?
+        {
+            Reply::IncidentOpened(id) => {
+                self.changed(&operator, &id.to_string(), &IncidentChange::default())
+                    .await
+            }
+            other => Err(ApiError::Internal(format!(
+                "unexpected reply to the attaching of an alert: {other:?}"
+            ))),
+        }
     }
 
     pub(super) async fn get_alert_figures(

@@ -3,6 +3,7 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
+use engine::command::attack::AttackCommand;
 use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict, NewIncident};
 use engine::id::RunId;
 use engine::state::incidents::{Incident, Verdicts, count_verdict};
@@ -161,6 +162,9 @@ impl Operators {
         operator: String,
         asked: v1::AttachRunsRequest,
     ) -> Result<v1::ChangeIncidentReply, ApiError> {
+        if !asked.alert_id.is_empty() {
+            return Box::pin(self.attach_alert(operator, asked)).await;
+        }
         let runs = asked.run_ids.iter().map(|id| parse("run_ids", id));
         let (id, runs): (_, Vec<RunId>) = (asked.id.parse()?, runs.collect::<Result<_, _>>()?);
         self.refuse_archived_incident(&operator, id).await?;
@@ -185,9 +189,26 @@ impl Operators {
         asked: v1::ChangeIncidentRequest,
     ) -> Result<v1::ChangeIncidentReply, ApiError> {
         let id = asked.id.parse()?;
-        let change = parse_change(id, &asked.change_json)?;
+        let (change, command) = if asked.correction_json.is_empty() {
+            let change = parse_change(id, &asked.change_json)?;
+            (
+                change.clone(),
+                Command::Incident(Box::new(IncidentCommand::Change(id, change))),
+            )
+        } else if asked.change_json.is_empty() {
+            let correction = serde_json::from_str(&asked.correction_json)
+                .map_err(|error| invalid("correction_json", error))?;
+            (
+                IncidentChange::default(),
+                AttackCommand::Correct(correction).about(id),
+            )
+        } else {
+            return Err(invalid(
+                "correction_json",
+                "give a change or a correction, not both",
+            ));
+        };
         self.refuse_archived_incident(&operator, id).await?;
-        let command = Command::Incident(Box::new(IncidentCommand::Change(id, change.clone())));
         self.submit(operator.clone(), &asked.request_id, command).await?;
         self.changed(&operator, &asked.id, &change).await
     }
@@ -298,9 +319,20 @@ impl Operators {
         let mut state = self.history().current().await?;
         state.hide_foreign_runs(operator, id);
         let incident = incident_for(&state, operator, id)?;
+        let mut warnings = warnings(&state, incident, change);
+        if change.verdict.is_some() {
+            let mut overview = Overview::of(&state, incident, Some(operator));
+            Box::pin(add_story(&self.actions, &mut overview.attack)).await;
+            warnings.extend(
+                overview
+                    .unfinished()
+                    .iter()
+                    .map(|line| format!("still open in {}: {}", incident.id, line.plain())),
+            );
+        }
         Ok(v1::ChangeIncidentReply {
             incident: Some(summary(incident)),
-            warnings: warnings(&state, incident, change),
+            warnings,
         })
     }
 }

@@ -96,7 +96,10 @@ impl Operators {
         let is_wanted = |run: &&Run| {
             let is_target = |host| run.targets.values().any(|set| set.position(host).is_some());
             let is_status = |status: &String| status == run.status_name();
-            (!asked.active_only || !run.status.is_end())
+            // The looks of a watch come every few minutes, and would bury the runs of people.
+            let is_look = run.requester == engine::Actor::Leader.to_string() && run.is_inquiry();
+            (!is_look || !asked.statuses.is_empty())
+                && (!asked.active_only || !run.status.is_end())
                 && (asked.statuses.is_empty() || asked.statuses.iter().any(is_status))
                 && run.created_at.0 >= asked.since_ms
                 && (asked.until_ms == 0 || run.created_at.0 < asked.until_ms)

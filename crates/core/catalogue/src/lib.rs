@@ -40,6 +40,7 @@ pub mod alert;
 pub mod artifact;
 pub mod backup;
 mod check;
+pub mod contain;
 pub mod coverage;
 mod declaration;
 mod effect;

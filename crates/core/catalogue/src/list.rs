@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use serde_json::Value;
 
 use crate::{
-    Action, Json, account, alert, artifact, backup, email, events, file, findings, host, http, identity,
-    incident, indicators, intel, inventory, mail, net, process, query, removal, scan, trace,
+    Action, Json, account, alert, artifact, backup, contain, email, events, file, findings, host, http,
+    identity, incident, indicators, intel, inventory, mail, net, process, query, removal, scan, trace,
 };
 
 /// An entry is `Variant(OUTPUT) = DECLARATION`. It has no `(OUTPUT)` if another entry names the same type.
@@ -112,6 +112,9 @@ actions! {
         ArtifactQuarantine = artifact::ARTIFACT_QUARANTINE,
         ArtifactRelease = artifact::ARTIFACT_RELEASE,
         CheckJudge(findings::Judged) = findings::CHECK_JUDGE,
+        ContainPropose(contain::Proposed) = contain::CONTAIN_PROPOSE,
+        ContainVerify(contain::Verified) = contain::CONTAIN_VERIFY,
+        ContainWatch(contain::Watched) = contain::CONTAIN_WATCH,
         EmailAuthenticate(email::Authenticated) = email::EMAIL_AUTHENTICATE,
         EmailParse(email::Parsed) = email::EMAIL_PARSE,
         EventsSearch(events::Found) = events::EVENTS_SEARCH,

@@ -1,7 +1,7 @@
 //! `trace.follow` reads what hosts have recorded, and says what to ask them next or how an intrusion went.
 //! `trace.keep` gives that story to an incident.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
@@ -47,7 +47,7 @@ pub static TRACE_FOLLOW: Action = Action {
 pub static TRACE_KEEP: Action = Action {
     name: "trace.keep",
     summary: "Gives the story of a trace to an incident. An intrusion adds its hosts, raises the score, and joins incidents.",
-    success: "The incident has this story, or keeps a fuller one.",
+    success: "The incident's story has all that this trace has found.",
     example: r#"{"incident": "INC-7", "step": "story"}"#,
     levels: Levels::since(4),
     impact: Impact::Observe,
@@ -70,7 +70,20 @@ pub static TRACE_KEEP: Action = Action {
 choice! {
     /// What an indicator is.
     #[derive(PartialOrd, Ord)]
-    pub enum IndicatorKind { Address = "address", Account = "account", File = "file" }
+    pub enum IndicatorKind {
+        Address = "address",
+        Key = "key",
+        Account = "account",
+        ChangedAccount = "changed_account",
+        File = "file",
+        ChangedFile = "changed_file",
+        Process = "process",
+    }
+}
+
+choice! {
+    /// How the intruder came onto a host.
+    pub enum Access { Login = "login", Request = "request", Job = "job", Service = "service" }
 }
 
 choice! {
@@ -143,7 +156,7 @@ outputs! {
         hosts: Vec<String> => list(host(), LISTED_MAX as u64),
         /// The first of the intruder's ways into these hosts, in order.
         visits: Vec<Visit>,
-        /// The first of the intruder's outside addresses, and of the accounts and programs that they have added.
+        /// The first of the intruder's outside addresses, and of the things that they have added, changed or started.
         indicators: Vec<Indicator>,
         /// The keys and secrets to replace, the gravest first.
         credentials: Vec<Credential>,
@@ -156,14 +169,15 @@ outputs! {
 
     /// The output of `trace.keep`.
     pub struct Kept {
-        /// The evidence that has the story. Missing if the incident keeps an earlier story, which found more.
-        story: Option<String> => sha256(),
+        /// The evidence that has the incident's story, with what earlier traces have found.
+        story: String => sha256(),
     }
 
     /// The intruder's time on one host, as one account and from one place.
     pub struct Visit {
         host: String => host(),
         account: Option<String> => sentence(),
+        access: Access,
         /// The address that they came from. Missing for a job or a service.
         address: Option<String> => sentence(),
         /// The host that they came from, if it is one of the fleet.
@@ -178,9 +192,16 @@ outputs! {
     #[derive(Eq, PartialOrd, Ord)]
     pub struct Indicator {
         kind: IndicatorKind,
+        /// Of a key, its fingerprint. Of a process, its id.
         value: String => sentence(),
-        /// Of an account or a file.
+        /// Missing for an address.
         host: Option<String> => host(),
+        /// The account that a key opens.
+        account: Option<String> => sentence(),
+        /// When a process started, in seconds since 1970 by its host's clock.
+        start_time: Option<u64>,
+        /// Whether a record shows that it is the intruder's.
+        certainty: Certainty,
     }
 
     /// The parameters of a query of `timeline`.
@@ -216,6 +237,10 @@ outputs! {
     /// A key, a password or a file of secrets that the intruder has had within reach.
     pub struct Credential {
         exposure: Exposure,
+        /// Whether a record shows this exposure.
+        certainty: Certainty,
+        /// The account that the intruder has logged in to with it, if they brought it along.
+        account: Option<String> => sentence(),
         host: String => host(),
         /// Its file, or words for it.
         place: String => sentence(),
@@ -241,6 +266,28 @@ outputs! {
         name: String => sentence(),
         /// The time of its oldest record.
         since: String => timestamp(),
+    }
+}
+
+impl Traced {
+    /// The hosts on which the intruder logged in as root, or ran a command as root with sudo.
+    pub fn hosts_with_root(&self) -> BTreeSet<&String> {
+        let by_sudo = |record: &str| {
+            record.starts_with("sudo ")
+                && record
+                    .split(':')
+                    .next()
+                    .is_some_and(|cells| cells.contains(" as=root") && !cells.contains("status="))
+        };
+        let commands = self.steps.iter().filter(|step| by_sudo(&step.record));
+        let logins = self
+            .visits
+            .iter()
+            .filter(|visit| visit.account.as_deref() == Some("root"));
+        commands
+            .map(|step| &step.host)
+            .chain(logins.map(|visit| &visit.host))
+            .collect()
     }
 }
 

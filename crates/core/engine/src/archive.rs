@@ -179,7 +179,7 @@ impl<'a> Offers<'a> {
         let mut hosts = BTreeMap::new();
         for incident in state.incidents().open() {
             let start = *incident.period_of_related_runs().start();
-            for host in state.hosts_of_incident(incident) {
+            for host in state.hosts_touched_by(incident) {
                 let since = hosts.entry(host).or_insert(start);
                 *since = start.min(*since);
             }

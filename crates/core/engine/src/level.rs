@@ -12,7 +12,7 @@
 //! | 4 | routes through an EDR; the platform of a host |
 //! | 4 | playbooks with named values, defaults, narrowed target sets, or lists and gaps across hosts |
 //! | 4 | approvers for mutes; contacts that were told, by name; priorities that give way to worse alerts |
-//! | 4 | the stories of incidents |
+//! | 4 | the stories of incidents, their containment and its watch; alerts that people attach; steps with a stage |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -62,7 +62,9 @@ impl Command {
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) => match &**command {
                 IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,
-                IncidentCommand::Attack(..) => ATTACK_LEVEL,
+                IncidentCommand::Attack(..) | IncidentCommand::Triage(TriageCommand::Attach(..)) => {
+                    ATTACK_LEVEL
+                }
                 IncidentCommand::Triage(_) => TRIAGE_LEVEL,
                 _ => FIRST_LEVEL,
             },

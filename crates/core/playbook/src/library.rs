@@ -13,6 +13,9 @@ macro_rules! library {
 
 library![
     "check",
+    "contain",
+    "contain-propose",
+    "contain-watch",
     "cryptominer",
     "enrich-incident",
     "failed-logins",

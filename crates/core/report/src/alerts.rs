@@ -24,9 +24,13 @@ impl Report {
                     _ => continue,
                 };
             }
+            let which = match row.alerts {
+                1 => "alert".to_owned(),
+                many => format!("first of {many} alerts"),
+            };
             let text = format!(
-                "first of {} alerts of {} ({}, {}): {}",
-                row.alerts, row.product, row.severity, row.place, row.title
+                "{which} of {} ({}, {}): {}",
+                row.product, row.severity, row.place, row.title
             );
             self.tables[Section::Timeline as usize].push(timeline_entry(
                 Timestamp(row.first_ms),

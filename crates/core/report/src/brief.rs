@@ -1,49 +1,93 @@
 //! The first page: what happened, what was done by whom, and what is still open, in sentences.
 
-use std::collections::{BTreeMap, BTreeSet};
-
-use catalogue::measure::Kind;
-use catalogue::trace::Verdict;
 use engine::command::incidents::IncidentVerdict;
 
 use crate::markup::Markup;
 use crate::story::actor;
-use crate::text::{Names, Text, count, list, list_of, name, quote, quote_if_any, say, say_if_any, words};
-use crate::{BRIEF_LINES_MAX, Report, Section, time};
-
-/// The end of a measure that lasts until it is lifted.
-const ENDLESS: u64 = u64::MAX;
+use crate::text::{
+    Names, Text, count, list, list_of, name, quote, quote_if_any, say, say_if_any, with_quotation_marks,
+    words,
+};
+use crate::{BRIEF_LINES_MAX, Report, measures, time};
 
 impl Report {
+    /// With a story, the first page is about the attack, and the response follows on the next one.
     pub(crate) fn brief(&self, markup: Markup) -> String {
-        let mut page = markup.facts(&self.facts()) + &markup.heading("What happened");
-        let response = [
-            self.beginning(),
-            self.hosts() + words(" ") + self.accounts(),
-            self.ending(),
-        ];
-        for text in self.attack().into_iter().chain(response) {
-            page += &markup.paragraph(&markup.line(&text));
-        }
-        let mut done = Vec::from_iter(self.story.deeds.iter().map(|deed| {
-            let at = self.when(deed.at.0);
-            say("At {}: {}", [at, deed.sentence()])
-        }));
-        keep_first(&mut done, "{} more are in the timeline and the table of changes.");
-        page += &markup.heading("What was done");
-        page += &markup.list(&done);
-        page += &markup.paragraph(&markup.line(&self.other_work()));
-        let (mut open, mut in_force) = (self.open_items(), self.in_force());
-        keep_first(&mut open, "The table of what failed or is open has {} more.");
-        keep_first(&mut in_force, "The table of changes has {} more.");
-        open.append(&mut in_force);
-        page += &markup.heading("What is still open");
-        match open.is_empty() {
-            true => {
-                page + &markup
-                    .paragraph("Nothing: no step failed, no task is open, and no measure is left to lift.")
+        let (facts, summary) = (markup.facts(&self.facts()), self.incident.summary());
+        let paragraphs =
+            |texts: &[Text]| String::from_iter(texts.iter().map(|text| markup.paragraph(&markup.line(text))));
+        let happened = facts
+            + &markup.heading("What happened")
+            + &markup.summary(&summary, self.incident.attack.drawing());
+        let (open, done) = (
+            markup.heading("What is still open") + &self.open_list(markup),
+            self.deeds(markup),
+        );
+        match self.incident.attack.intrusion() {
+            Some(_) => [
+                happened,
+                paragraphs(&[self.ending()]),
+                open,
+                markup.new_page("The attack, step by step"),
+                self.attack_steps(markup),
+                markup.heading("The response"),
+                paragraphs(&[self.beginning()]),
+                done,
+            ]
+            .concat(),
+            None => {
+                let response = [
+                    self.beginning(),
+                    self.hosts() + words(" ") + self.accounts(),
+                    self.ending(),
+                ];
+                happened + &paragraphs(&response) + &markup.heading("What was done") + &done + &open
             }
-            false => page + &markup.list(&open),
+        }
+    }
+
+    fn attack_steps(&self, markup: Markup) -> String {
+        let rows = self.incident.attack.steps().into_iter().map(|(at_ms, step)| {
+            let account = step.account.as_deref().unwrap_or_default();
+            markup.row(
+                &[
+                    &time::moment(at_ms),
+                    &step.host,
+                    account,
+                    &with_quotation_marks(&step.text),
+                    step.certainty.as_str(),
+                ]
+                .map(|cell: &str| markup.text(cell)),
+            )
+        });
+        markup.table(
+            &["time (UTC)", "host", "account", "step", "certainty"].map(str::to_owned),
+            &String::from_iter(rows),
+        )
+    }
+
+    fn deeds(&self, markup: Markup) -> String {
+        let mut done = Vec::from_iter(
+            self.story
+                .deeds
+                .iter()
+                .map(|deed| say("At {}: {}", [self.when(deed.at.0), deed.sentence()])),
+        );
+        keep_first(&mut done, "{} more are in the timeline and the table of changes.");
+        let mut lasting = measures::sentences(self.incident.other_measures().filter(|line| !line.is_open()));
+        keep_first(&mut lasting, "The table of changes has {} more.");
+        markup.list(&[done, lasting].concat()) + &markup.paragraph(&markup.line(&self.other_work()))
+    }
+
+    fn open_list(&self, markup: Markup) -> String {
+        let (mut unfinished, mut open) = (self.incident.unfinished(), self.open_items());
+        keep_first(&mut unfinished, "The incident's page has {} more.");
+        keep_first(&mut open, "The table of what failed or is open has {} more.");
+        match &[unfinished, open].concat()[..] {
+            [] => {
+                markup.paragraph("Nothing: no step failed, no task is open, and no measure is left to lift.")
+            }
+            all => markup.list(all),
         }
     }
 
@@ -120,34 +164,6 @@ impl Report {
         facts
     }
 
-    fn attack(&self) -> Option<Text> {
-        let attack = &self.incident.attack;
-        if let Some(why) = &attack.unread {
-            return Some(say("The story of its trace could not be read: {}.", [quote(why)]));
-        }
-        let story = attack.story.as_ref()?;
-        let Some(entry) = (story.entry.as_ref()).filter(|_| story.verdict == Verdict::Intrusion) else {
-            return Some(say(
-                "The trace says: {}.",
-                [quote(story.summary.trim_end_matches('.'))],
-            ));
-        };
-        let account = entry
-            .account
-            .as_ref()
-            .map(|account| say(" as {}", [name(account)]));
-        let address = entry
-            .address
-            .as_ref()
-            .map(|address| say(" from {}", [name(address)]));
-        let way = name(&entry.host) + account.unwrap_or_default() + address.unwrap_or_default();
-        let hosts = list_of(story.hosts.len(), story.hosts.iter().map(|host| name(host)));
-        Some(say(
-            "A trace found an intruder, whose first known step was on {}. The intruder reached {}.",
-            [way, hosts],
-        ))
-    }
-
     fn beginning(&self) -> Text {
         let (incident, story) = (&self.incident, &self.story);
         let detected_ms = self.detected_at_ms();
@@ -165,7 +181,7 @@ impl Report {
         if let more @ 1.. = story.alerts.len().saturating_sub(1) {
             text += say(" Triggers started {}.", [count(more, "more run", "more runs")]);
         }
-        if !story.conclusion.is_empty() {
+        if !story.conclusion.is_empty() && incident.attack.intrusion().is_none() {
             let subject = match (&story.concluded_by, &story.alerts[..]) {
                 // The sentence before has just named it.
                 ((_, true), [_]) => words("It"),
@@ -297,8 +313,12 @@ impl Report {
     fn open_items(&self) -> Vec<Text> {
         let incident = &self.incident;
         let tasks = incident.tasks.iter().filter(|task| task.done_by.is_none());
-        let mut lines =
-            Vec::from_iter(tasks.map(|task| say("Somebody has to do the task {}.", [quote(&task.text)])));
+        let mut lines = Vec::from_iter(tasks.map(|task| {
+            say(
+                "Open task: {}.",
+                [quote(&with_quotation_marks(task.text.trim_end_matches('.')))],
+            )
+        }));
         lines.extend(
             incident
                 .unreviewed
@@ -317,7 +337,22 @@ impl Report {
                 [count(lost, "run", "runs")],
             ));
         }
-        lines.extend(self.story.problems.values().map(|problem| {
+        // The hosts say what has become of a containment's items, also after a second try.
+        let is_verified = |playbook: &str| {
+            playbook == "contain"
+                && incident
+                    .runs
+                    .iter()
+                    .rfind(|run| run.playbook == playbook)
+                    .map(|run| run.id)
+                    == incident.attack.response.as_ref().map(|response| response.run)
+        };
+        let problems = self
+            .story
+            .problems
+            .iter()
+            .filter(|([playbook, ..], _)| !is_verified(playbook));
+        lines.extend(problems.map(|(_, problem)| {
             let targets = say_if_any(" on {}", &problem.targets);
             say(
                 "{}{} {}.",
@@ -328,62 +363,6 @@ impl Report {
             }
         }));
         lines
-    }
-
-    /// The report knows only its own runs, and has no clock. So it cannot say that a measure is still in force.
-    fn in_force(&self) -> Vec<Text> {
-        // The end of each measure on each of its hosts.
-        let mut ends = BTreeMap::<(Kind, String), BTreeMap<Option<&str>, u64>>::new();
-        let changes = &self.tables[Section::Changes as usize];
-        for row in changes.rows.iter().filter(|row| row["restored_by"].is_null()) {
-            let Some((kind, true)) = row["action"].as_str().and_then(Kind::of_action) else {
-                continue;
-            };
-            let host = row["host"].as_str();
-            let (subjects, host) = match (kind, host) {
-                (Kind::Isolation, Some(host)) => (vec![host.to_owned()], None),
-                _ => (Vec::from_iter(kind.subjects(&row["object"])), host),
-            };
-            for subject in subjects {
-                let end_ms = ends.entry((kind, subject)).or_default().entry(host).or_default();
-                *end_ms = row["ends_at_ms"].as_u64().unwrap_or(ENDLESS).max(*end_ms);
-            }
-        }
-        // Measures share a sentence only if they share their hosts.
-        let mut measures = BTreeMap::<(Kind, bool, Names), (Names, BTreeSet<u64>)>::new();
-        for ((kind, subject), ends) in ends {
-            let hosts = ends.keys().flatten().map(|host| (*host).to_owned()).collect();
-            let has_end = ends.values().all(|end_ms| *end_ms != ENDLESS);
-            let (subjects, ends_ms) = measures.entry((kind, has_end, hosts)).or_default();
-            subjects.insert(subject);
-            ends_ms.extend(ends.into_values().filter(|_| has_end));
-        }
-        let lines = measures
-            .into_iter()
-            .map(|((kind, _, hosts), (subjects, ends_ms))| {
-                let measure = match kind {
-                    Kind::Isolation => "the isolation of {}",
-                    Kind::Account => "the lock on the account {}",
-                    Kind::Process => "the pause of the process {}",
-                    Kind::Service => "the disabling of {}",
-                    Kind::Key => "the removal of the SSH key of {}",
-                    Kind::File => "the quarantine of {}",
-                    Kind::Block => "the block of {}",
-                };
-                let measure = say(measure, [list(&subjects)]) + say_if_any(" on {}", &hosts);
-                let which = words(if ends_ms.len() > 1 { "The last one" } else { "It" });
-                let end = ends_ms
-                    .last()
-                    .map(|end_ms| say(" {} ends by itself at {}.", [which, self.when(*end_ms)]));
-                say("No run of this incident has lifted {}.", [measure]) + end.unwrap_or_default()
-            });
-        let omitted = (changes.omitted > 0).then(|| {
-            say(
-                "The report has no room for {}, which may be in force.",
-                [count(changes.omitted, "change", "changes")],
-            )
-        });
-        omitted.into_iter().chain(lines).collect()
     }
 }
 

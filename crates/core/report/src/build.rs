@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use engine::command::{Custody, SubmittedEvidence};
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::incidents::Incident;
-use engine::state::{Run, TaskStatus};
+use engine::state::{Run, RunStatus, TaskStatus};
 use engine::{State, Timestamp};
 use playbook::manifest::TargetSource;
 use serde_json::{Value, json};
@@ -23,6 +23,8 @@ pub struct Report {
     pub(crate) incident: Overview,
     finding: Value,
     attached: BTreeSet<Digest>,
+    /// The traces, proposals and looks that have succeeded for an incident with a story.
+    inquiries: BTreeSet<RunId>,
     pub(crate) tables: [Table; Section::ALL.len()],
     pub(crate) totals: Totals,
     pub(crate) story: Story,
@@ -145,6 +147,12 @@ impl Report {
             story,
             events,
             attached: incident.evidence.clone(),
+            inquiries: (state.with_descendants(&incident.runs).iter())
+                .filter(|run| {
+                    incident.attack.story.is_some() && run.is_inquiry() && run.status == RunStatus::Succeeded
+                })
+                .map(|run| run.id)
+                .collect(),
             tables,
             totals: Totals {
                 detected_at: Some(incident.opened_at),
@@ -170,6 +178,13 @@ impl Report {
     /// Adds the next run.
     pub fn add_run(&mut self, run: &RunRecord) {
         self.totals.runs += 1;
+        // The story has the result of an inquiry, and names its gaps. Its hundreds of queries would bury the response.
+        let outline = self.inquiries.contains(&run.id).then(|| RunRecord {
+            steps: Vec::new(),
+            files: Vec::new(),
+            ..run.clone()
+        });
+        let run = outline.as_ref().unwrap_or(run);
         self.story.add_run(run);
         for event in run.events() {
             self.events.push(json!({"run": self.totals.runs, "event": event}));
@@ -236,6 +251,12 @@ impl Report {
     /// Writes the sections that depend on all runs.
     pub fn finish(mut self) -> Report {
         self.add_alerts();
+        for alarm in self.incident.alarms() {
+            self.push(
+                Section::OpenItems,
+                open_item(None, None, Value::Null, &alarm.plain()),
+            );
+        }
         self.story.finish();
         let totals = &mut self.totals;
         // What other runs did before the detection was a response to something else.
@@ -267,7 +288,7 @@ impl Report {
         let open = &self.tables[Section::OpenItems as usize];
         let accounts = self.all_accounts();
         let accounts = accounts.iter().take(SUMMARY_NAMES_MAX);
-        json!({
+        let mut row = json!({
             "status": incident.status, "verdict": incident.verdict, "verdict_reason": incident.verdict_reason,
             "category": incident.category, "severity": incident.severity, "priority": incident.priority,
             "owner": incident.owner, "description": incident.description, "opened_at_ms": incident.opened_at_ms,
@@ -277,7 +298,14 @@ impl Report {
             "failed_or_open": open.rows.len() + open.omitted, "finding": self.finding,
             "host_ids": Vec::from_iter(incident.hosts.iter().take(SUMMARY_NAMES_MAX)),
             "accounts": Vec::from_iter(accounts.map(|account| values::shorten(account, 320))),
-        })
+        });
+        if let all @ [_, ..] = &incident.summary()[..] {
+            row["attack"] = all
+                .iter()
+                .map(|(label, text)| json!({"label": label, "text": text.plain()}))
+                .collect();
+        }
+        row
     }
 
     fn metrics(&self) -> Value {

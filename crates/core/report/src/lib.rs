@@ -5,7 +5,8 @@
 //! - [`Report`] turns an incident and its records into one table for each [`Section`].
 //! - [`Report::render`] writes those tables as JSON. For people, `page` puts the sentences of `brief` and the drawn
 //!   `timeline` before them. `story` and `deeds` collect the facts for both.
-//! - [`Overview`] is the incident alone, for `cordon incident show`.
+//! - [`Overview`] is the incident alone, for `cordon incident show`. `summary` and `drawing` tell its attack, in the same
+//!   way for the command, the console and the report.
 //! - [`figures::Figures`] sums up [`RunSummary`]s, wherever they come from.
 //!
 //! # Invariants
@@ -14,13 +15,17 @@
 //! - The crate is pure. A report has no time of its own, so the same facts give the same bytes.
 
 mod alerts;
+mod attack;
 mod brief;
 mod build;
 mod changes;
 mod deeds;
+mod drawing;
 mod escape;
 pub mod figures;
+mod findings;
 mod markup;
+mod measures;
 mod overview;
 mod page;
 mod record;
@@ -29,18 +34,24 @@ mod rows;
 mod run_summary;
 mod section;
 mod story;
+mod summary;
 #[cfg(test)]
 mod tests;
 mod text;
 mod time;
 mod timeline;
 
+pub use attack::{Attack, Response, WayLine};
 pub use build::Report;
-pub use overview::{Attack, OfferedRun, Overview};
+pub use findings::FindingLine;
+pub use measures::{MeasureLine, MeasureStatus};
+pub use overview::{OfferedRun, Overview};
+pub use page::STYLE;
 pub use record::RunRecord;
 pub use render::Format;
 pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line};
 pub use section::Section;
+pub use text::Text;
 pub use time::short_duration;
 
 /// The rows of one section, in each format. All sections together fit into one answer of the operators' API.

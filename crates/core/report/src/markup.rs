@@ -17,7 +17,7 @@ const TILE_BYTES_MAX: usize = 60;
 /// A list of this many objects names the fields that they share only once.
 const LONG_LIST_MIN: usize = 5;
 
-/// Only `text`, `line`, `list`, `facts` and `cell` escape. The other methods take their results, or fixed words.
+/// Only `text`, `line`, `list`, `facts`, `summary` and `cell` escape. The other methods take their results, or fixed words.
 #[derive(Clone, Copy)]
 pub(crate) enum Markup {
     Markdown,
@@ -62,6 +62,24 @@ impl Markup {
             Markup::Markdown => self.paragraph(&facts.join(" · ")),
             Markup::Html => format!("<dl>{}</dl>\n", facts.concat()),
         }
+    }
+
+    /// Paragraphs with their labels, beside a drawing. Markdown leaves the drawing out.
+    pub fn summary(self, paragraphs: &[(&'static str, Text)], drawing: Option<String>) -> String {
+        let paragraphs = paragraphs.iter().map(|(label, text)| match self {
+            Markup::Markdown => self.paragraph(&format!("**{label}.** {}", self.line(text))),
+            Markup::Html => self.paragraph(&format!("<b>{label}</b> {}", self.line(text))),
+        });
+        drawing
+            .filter(|_| matches!(self, Markup::Html))
+            .into_iter()
+            .chain(paragraphs)
+            .collect()
+    }
+
+    /// A heading that begins a printed page.
+    pub fn new_page(self, text: &str) -> String {
+        self.heading(text).replace("<h2>", "<h2 class=\"page\">")
     }
 
     /// JSON has the lines beyond `lines_max`.
@@ -118,6 +136,10 @@ impl Markup {
                 let cells = cells.iter().map(|cell| {
                     match cell.split([' ', '<']).any(|word| word.len() > WORD_BYTES_MAX) {
                         true => format!("<td class=\"long\">{cell}</td>"),
+                        // A browser would break a name such as web-1 at its hyphen.
+                        false if cell.contains('-') && !cell.contains(' ') => {
+                            format!("<td class=\"name\">{cell}</td>")
+                        }
                         false => format!("<td>{cell}</td>"),
                     }
                 });

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::trace::Traced;
 use engine::State;
 use engine::command::incidents::{IncidentVerdict, Observable, Severity};
 use engine::id::{AgentId, Digest, RunId};
@@ -10,7 +9,7 @@ use engine::state::RunStatus;
 use engine::state::incidents::Incident;
 use serde::{Deserialize, Serialize};
 
-use crate::{OFFERED_HOSTS_MAX, OFFERED_MAX, RECORDED_TASKS_MAX};
+use crate::{Attack, FindingLine, MeasureLine, OFFERED_HOSTS_MAX, OFFERED_MAX, RECORDED_TASKS_MAX};
 
 /// An incident, without the details of its runs.
 #[derive(Debug, Serialize, Deserialize)]
@@ -58,20 +57,14 @@ pub struct Overview {
     pub story: Option<triage::Story>,
     #[serde(default)]
     pub attack: Attack,
-}
-
-/// What is known about the attack behind an incident.
-#[derive(Debug, Default, Serialize, Deserialize)]
-#[serde(default)]
-pub struct Attack {
-    /// The trace that told the story. None: the incident was not traced.
-    pub run: Option<RunId>,
-    /// The evidence that has the story.
-    pub sha256: Option<Digest>,
-    /// Whoever has the evidence sets this, or else `unread`.
-    pub story: Option<Traced>,
-    /// Why the story could not be read.
-    pub unread: Option<String>,
+    /// The first of the measures that its runs have ordered and nobody has lifted. Lost ones come first.
+    #[serde(default)]
+    pub measures: Vec<MeasureLine>,
+    #[serde(default)]
+    pub measures_total: usize,
+    /// The first findings of the newest check of each host among its runs.
+    #[serde(default)]
+    pub findings: Vec<FindingLine>,
 }
 
 #[derive(Debug, Serialize, Deserialize)]
@@ -79,6 +72,9 @@ pub struct RunLine {
     pub id: RunId,
     pub playbook: String,
     pub status: RunStatus,
+    /// Its output of this name.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub verdict: Option<String>,
 }
 
 /// A run that touched hosts of the incident, and does not belong to it.
@@ -141,7 +137,12 @@ impl Overview {
             id: run.id,
             playbook: run.manifest().playbook.clone(),
             status: run.status,
+            verdict: (run.outputs.as_ref())
+                .and_then(|outputs| Some(values::shorten(outputs["verdict"].as_str()?, 40).into_owned())),
         });
+        let mut measures = MeasureLine::of_runs(state, &runs, reader);
+        let measures_total = measures.len();
+        measures.truncate(RECORDED_TASKS_MAX);
         let tasks = (1..).zip(&incident.tasks).map(|(number, task)| TaskLine {
             number,
             text: task.text.clone(),
@@ -180,11 +181,10 @@ impl Overview {
             evidence_total: evidence().count(),
             tasks: tasks.collect(),
             timeline: timeline.collect(),
-            attack: Attack {
-                run: incident.attack.story.as_ref().map(|story| story.run),
-                sha256: incident.attack.story.as_ref().map(|story| story.sha256),
-                ..Attack::default()
-            },
+            attack: Attack::of(state, incident),
+            measures,
+            measures_total,
+            findings: FindingLine::of_runs(&runs),
             acknowledged_by: incident.acknowledged_by().cloned(),
             story: incident
                 .alerts

@@ -11,6 +11,9 @@ use crate::{Report, Section};
 const CELL_LINES_MAX: usize = 200;
 const OPEN_CELL_LINES_MAX: usize = 8;
 
+/// The style sheet that a report has inline.
+pub const STYLE: &str = include_str!("page.css");
+
 /// The page loads and runs nothing.
 const HTML_HEAD: &str = concat!(
     r#"<!DOCTYPE html>
@@ -56,6 +59,8 @@ impl Report {
             match section {
                 Section::Summary => page += &self.brief(markup),
                 Section::Timeline => page += &self.timeline(markup),
+                // The story says what these raw rows mean. The export has them.
+                Section::Findings if asked.is_empty() && self.incident.attack.story.is_some() => continue,
                 _ => {}
             }
             let is_folded = self.is_folded(section, asked);

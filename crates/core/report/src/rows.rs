@@ -206,7 +206,8 @@ impl RunRows<'_> {
             };
             let text = format!("step {} {outcome}{counts}", step.name);
             let mut entry = timeline_entry(at, Some(self.number), None, &text);
-            entry["skipped"] = json!(step.status == StepStatus::Skipped);
+            let had_no_work = step.status == StepStatus::Succeeded && tasks == 0;
+            entry["skipped"] = json!(step.status == StepStatus::Skipped || had_no_work);
             self.report.push(Section::Timeline, entry);
         }
         let is_fine = matches!(step.status, StepStatus::Succeeded | StepStatus::Skipped)

@@ -109,7 +109,6 @@ fn report_opens_with_sentences_about_hosts_accounts_deeds_and_open_items() {
         "- At 14:30:04: The playbook logins blocked 192.0.2.9 on gw-1. Reason: “words”.",
         "ended the sessions of words on web-1.",
         "- The step net_block of logins on gw-2 failed: “words”.",
-        "has lifted the block of 192.0.2.9 on gw-1. It ends by itself at 14:30:00 on 2 March 2026.",
     ] {
         assert!(page.contains(sentence), "{sentence}\n{page}");
     }

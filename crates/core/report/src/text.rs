@@ -12,7 +12,7 @@ const QUOTE_CHARS_MAX: usize = 240;
 
 /// One line of a report.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Text(pub Vec<Part>);
+pub struct Text(pub(crate) Vec<Part>);
 
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Part {
@@ -48,6 +48,14 @@ pub(crate) fn name(text: &str) -> Text {
 
 pub(crate) fn quote(text: &str) -> Text {
     Text(vec![Part::Quote(shorten(text, QUOTE_CHARS_MAX).into_owned())])
+}
+
+/// A trace sets commands off with backticks, which a report would have to escape. A command with backticks of its own stays as it is.
+pub(crate) fn with_quotation_marks(text: &str) -> String {
+    match Vec::from_iter(text.replace("`, `", "’, ‘").split('`'))[..] {
+        [before, quoted, after] => format!("{before}‘{quoted}’{after}"),
+        _ => text.to_owned(),
+    }
 }
 
 /// `1 host`, `2 hosts`.
@@ -96,12 +104,26 @@ pub(crate) fn quote_if_any(template: &'static str, text: &str) -> Text {
 }
 
 impl Text {
+    /// Whoever shows it must escape it.
+    pub fn plain(&self) -> String {
+        let parts = self.0.iter().map(|part| match part {
+            Part::Words(text) | Part::Name(text) => text.clone(),
+            Part::Quote(text) => format!("\"{text}\""),
+        });
+        parts.collect()
+    }
+
+    /// As HTML, in which all foreign text is escaped.
+    pub fn html(&self) -> String {
+        crate::markup::Markup::Html.line(self)
+    }
+
     pub fn is_empty(&self) -> bool {
         self.0.is_empty()
     }
 
     /// Without the blank after its last sentence.
-    pub fn trimmed(mut self) -> Text {
+    pub(crate) fn trimmed(mut self) -> Text {
         if let Some(Part::Words(last)) = self.0.last_mut() {
             last.truncate(last.trim_end().len());
         }

@@ -52,6 +52,27 @@ pub(crate) fn date(ms: u64) -> String {
     formatted(ms, "%-d %B %Y")
 }
 
+/// `1 March 2026 at 14:30 UTC`.
+pub(crate) fn date_and_minute(ms: u64) -> String {
+    formatted(ms, "%-d %B %Y at %H:%M UTC")
+}
+
+/// `1 Mar 14:30`.
+pub(crate) fn day_and_minute(ms: u64) -> String {
+    formatted(ms, "%-d %b %H:%M")
+}
+
+/// In RFC 3339, as a story has its times.
+pub(crate) fn exact(ms: u64) -> String {
+    formatted(ms, "%Y-%m-%dT%H:%M:%S%.3fZ")
+}
+
+/// The inverse of [`exact`]. The schema of a story has checked its times.
+pub(crate) fn parse_ms(text: &str) -> u64 {
+    text.parse()
+        .map_or(0, |at: jiff::Timestamp| at.as_millisecond().unsigned_abs())
+}
+
 /// `14:30:05`.
 pub(crate) fn clock(ms: u64) -> String {
     formatted(ms, "%H:%M:%S")

@@ -404,7 +404,8 @@ impl Fleet {
         let is_of_service = matches!(actor.who, Who::Service(_));
         let rows = DEEDS.iter().flat_map(|kind| host.between(kind, from_ms, to_ms));
         let rows = rows.filter(|(id, row)| {
-            (!is_of_service || is_odd_for_service(row))
+            !host.innocent.contains(id)
+                && (!is_of_service || is_odd_for_service(row))
                 && self
                     .author(actor.host, *id)
                     .is_some_and(|tie| tie.who == actor.who)

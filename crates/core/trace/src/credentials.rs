@@ -1,15 +1,17 @@
 //! Names the keys and secrets that the intruder has had within reach.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 
 use catalogue::table::timeline::Record;
+use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Credential, Exposure, LISTED_MAX};
 
 use crate::SECOND;
 use crate::actors::{Actor, COMMANDS, Who};
 use crate::erased::is_erased;
-use crate::fleet::Fleet;
+use crate::fleet::{Fleet, HostId};
 use crate::host::{RowId, file_name, mentions, names_file, words};
+use crate::indicators::certain_if;
 use crate::spread::Intrusion;
 use crate::story::sentence;
 
@@ -21,119 +23,170 @@ const OPENED_MAX: usize = 20;
 impl Fleet {
     /// The gravest first.
     pub(crate) fn credentials(&self, intrusion: &Intrusion) -> Vec<Credential> {
-        let logins = Vec::from_iter(intrusion.actors.keys().filter_map(|actor| match actor.who {
-            Who::Session(login) => Some((actor.host, &self.hosts[actor.host].rows[login])),
-            _ => None,
-        }));
-        let is_used = |fingerprint: &Option<String>| {
-            // A login with a certificate also mentions the key of its authority.
-            (logins.iter()).any(|(_, login)| mentions(login).any(|word| fingerprint.as_deref() == Some(word)))
-        };
-        let mut all = BTreeMap::new();
-        for actor in intrusion.actors.keys() {
-            let (host, accounts, deeds) = (
-                &self.hosts[actor.host],
-                self.accounts_of(actor),
-                self.deeds(actor),
-            );
-            // su asks everybody but root for the password of the other account.
-            let switches = deeds.iter().map(|id| &host.rows[*id]);
-            let switches = switches.filter(|row| row.kind == "su" && !self.follows_sudo(actor, row));
-            for target in switches
-                .filter(|row| row.user.as_deref() != Some("root"))
-                .filter_map(|row| row.target.as_ref())
-            {
-                all.insert(
-                    (actor.host, format!("the password of {target}"), None),
-                    Exposure::Used,
-                );
-            }
-            let read = self.secrets_read(actor);
-            for (id, secret) in host
-                .all("secret_file")
-                .filter(|(_, secret)| may_read(&accounts, secret))
-            {
-                let is_named = deeds
-                    .iter()
-                    .map(|deed| &host.rows[*deed])
-                    .any(|deed| !deed.kind.starts_with("file_") && reads(&deed.text, &secret.text));
-                if is_host_key(secret) && !is_named {
-                    continue;
+        let logins = Vec::from_iter(intrusion.actors.iter().filter_map(
+            |(actor, certainty)| match actor.who {
+                Who::Session(login) => Some((actor.host, &self.hosts[actor.host].rows[login], *certainty)),
+                _ => None,
+            },
+        ));
+        let mut all = Vec::new();
+        for (actor, certainty) in &intrusion.actors {
+            for mut found in self.found_by(actor) {
+                // A login with a certificate also mentions the key of its authority.
+                let uses = (logins.iter()).filter(|(_, login, _)| {
+                    mentions(login).any(|word| found.fingerprint.as_deref() == Some(word))
+                });
+                match uses.map(|(.., certainty)| *certainty).max() {
+                    Some(of_login) => (found.exposure, found.certainty) = (Exposure::Used, of_login),
+                    None => found.certainty = found.certainty.min(*certainty),
                 }
-                let exposure = match is_named || read.contains(&id) {
-                    _ if is_used(&secret.fingerprint) => Exposure::Used,
-                    true => Exposure::Read,
-                    false => Exposure::Readable,
-                };
-                let known = all
-                    .entry((actor.host, secret.text.clone(), secret.fingerprint.clone()))
-                    .or_insert(exposure);
-                *known = exposure.min(*known);
+                add_credential(&mut all, found);
             }
         }
-        // What they have brought with them.
-        for (id, login) in logins.into_iter().filter(|(_, login)| !is_erased(login)) {
-            let (host, user) = (&self.hosts[id], login.user.as_deref().unwrap_or_default());
-            let mut keys = host
-                .all("authorized_key")
-                .map(|(_, key)| key)
-                .filter(|key| key.user == login.user);
-            let authority = mentions(login)
-                .find(|word| word.starts_with("SHA256:") && login.fingerprint.as_deref() != Some(word));
-            let place = match (&login.fingerprint, login.status.as_deref()) {
-                (Some(_), _) if let Some(authority) = authority => {
-                    format!("a certificate for {user}, or its authority {authority}")
+        // The intruder's own keys need no replacement.
+        let planted = intrusion.actors.keys().flat_map(|actor| self.planted_keys(actor));
+        let planted = planted
+            .filter(|key| key.certainty == Recorded)
+            .map(|key| key.value);
+        let known = BTreeSet::from_iter(
+            all.iter()
+                .filter_map(|one| one.fingerprint.clone())
+                .chain(planted),
+        );
+        for (host, login, certainty) in logins.into_iter().filter(|(_, login, _)| !is_erased(login)) {
+            for mut brought in self.brought_to(host, login) {
+                brought.certainty = brought.certainty.min(certainty);
+                if brought
+                    .fingerprint
+                    .as_ref()
+                    .is_none_or(|key| !known.contains(key))
+                {
+                    add_credential(&mut all, brought);
                 }
-                (Some(_), _) if all.keys().any(|(.., known)| *known == login.fingerprint) => continue,
-                (Some(_), _) => {
-                    match keys.find(|key| key.fingerprint == login.fingerprint && !key.text.is_empty()) {
-                        Some(key) => format!("the key {} of {user}", key.text),
-                        None => format!("a key of {user}"),
-                    }
-                }
-                (None, None) => match keys.next() {
-                    Some(key) => format!("the password of {user}, or a key in {}", key.source),
-                    None => format!("the password of {user}"),
-                },
-                (None, Some(_)) => format!("the password of {user}"),
-            };
-            all.insert((id, place, login.fingerprint.clone()), Exposure::Used);
-        }
-        let began_ms = self.began_ms(intrusion);
-        let mut all = Vec::from_iter(all.into_iter().map(|((host, place, fingerprint), exposure)| {
-            let with_key = |kind| {
-                self.everywhere(kind)
-                    .filter(|(.., row)| fingerprint.is_some() && row.fingerprint == fingerprint)
-            };
-            let opens = with_key("authorized_key").map(|(host, _, key)| {
-                sentence(&format!(
-                    "{}@{}",
-                    key.user.as_deref().unwrap_or("*"),
-                    self.hosts[host].id
-                ))
-            });
-            let uses = with_key("login").filter(|(.., login)| login.time_ms >= began_ms);
-            Credential {
-                exposure,
-                host: self.hosts[host].id.clone(),
-                place: sentence(&place),
-                opens: BTreeSet::from_iter(opens).into_iter().take(OPENED_MAX).collect(),
-                logins_since: fingerprint.as_ref().map(|_| {
-                    uses.map(|(.., login)| 1 + u64::from(login.count.unwrap_or(0)))
-                        .sum()
-                }),
-                fingerprint: fingerprint.clone().filter(|text| text.len() <= 64),
             }
-        }));
+        }
         all.sort_by_key(|one| (one.exposure, one.fingerprint.is_none()));
-        for fingerprint in all
-            .iter()
-            .take(LISTED_MAX)
-            .filter_map(|one| one.fingerprint.as_ref())
-        {
-            self.search(fingerprint);
+        let began_ms = self.began_ms(intrusion);
+        for credential in all.iter_mut().take(LISTED_MAX) {
+            self.add_uses(credential, began_ms);
         }
         all
+    }
+
+    /// What an actor could get at on its host.
+    fn found_by(&self, actor: &Actor) -> Vec<Credential> {
+        let (host, accounts, deeds) = (
+            &self.hosts[actor.host],
+            self.accounts_of(actor),
+            self.deeds(actor),
+        );
+        // su asks everybody but root for the password of the other account.
+        let switches = deeds.iter().map(|id| &host.rows[*id]);
+        let switches = switches.filter(|row| {
+            row.kind == "su" && row.user.as_deref() != Some("root") && !self.follows_sudo(actor, row)
+        });
+        let targets = switches.filter_map(|row| row.target.as_ref());
+        let mut all = Vec::from_iter(
+            targets.map(|target| self.credential(actor.host, &format!("the password of {target}"), None)),
+        );
+        let read = self.secrets_read(actor);
+        for (id, secret) in host
+            .all("secret_file")
+            .filter(|(_, secret)| may_read(&accounts, secret))
+        {
+            let naming = deeds.iter().filter(|deed| {
+                let deed = &host.rows[**deed];
+                !deed.kind.starts_with("file_") && reads(&deed.text, &secret.text)
+            });
+            let named = naming
+                .map(|deed| certain_if(self.is_recorded(actor, *deed)))
+                .max();
+            if named.is_some() || !is_host_key(secret) {
+                all.push(Credential {
+                    exposure: if named.is_some() || read.contains(&id) {
+                        Exposure::Read
+                    } else {
+                        Exposure::Readable
+                    },
+                    certainty: named.unwrap_or(Inferred),
+                    ..self.credential(actor.host, &secret.text, secret.fingerprint.as_ref())
+                });
+            }
+        }
+        all
+    }
+
+    /// What a login was made with. If its method is not recorded, that is the password or any key of the account.
+    fn brought_to(&self, host: HostId, login: &Record) -> Vec<Credential> {
+        let user = login.user.as_deref().unwrap_or_default();
+        let keys = self.hosts[host].all("authorized_key").map(|(_, key)| key);
+        let keys = keys.filter(|key| key.user == login.user);
+        let key = |fingerprint: &String| {
+            let named = (keys.clone())
+                .find(|key| key.fingerprint.as_ref() == Some(fingerprint) && !key.text.is_empty());
+            let place = named.map_or(format!("a key of {user}"), |key| {
+                format!("the key {} of {user}", key.text)
+            });
+            self.credential(host, &place, Some(fingerprint))
+        };
+        let password = self.credential(host, &format!("the password of {user}"), None);
+        let authority = mentions(login)
+            .find(|word| word.starts_with("SHA256:") && login.fingerprint.as_deref() != Some(word));
+        let all = match (&login.fingerprint, authority, &login.status) {
+            (Some(fingerprint), Some(authority), _) => {
+                let place = format!("a certificate for {user}, or its authority {authority}");
+                vec![self.credential(host, &place, Some(fingerprint))]
+            }
+            (Some(fingerprint), None, _) => vec![key(fingerprint)],
+            (None, _, Some(_)) => vec![password],
+            (None, _, None) => (keys.clone().filter_map(|one| one.fingerprint.as_ref()).map(key))
+                .chain([password])
+                .collect(),
+        };
+        let certainty = certain_if(login.fingerprint.is_some() || login.status.is_some());
+        let of_login = |one| Credential {
+            certainty,
+            account: Some(sentence(user)),
+            ..one
+        };
+        all.into_iter().map(of_login).collect()
+    }
+
+    /// A credential whose use is recorded.
+    fn credential(&self, host: HostId, place: &str, fingerprint: Option<&String>) -> Credential {
+        Credential {
+            exposure: Exposure::Used,
+            certainty: Recorded,
+            account: None,
+            host: self.hosts[host].id.clone(),
+            place: sentence(place),
+            fingerprint: fingerprint.filter(|text| text.len() <= 64).cloned(),
+            opens: Vec::new(),
+            logins_since: None,
+        }
+    }
+
+    /// Adds the accounts that a key opens, and its logins since a time.
+    fn add_uses(&self, key: &mut Credential, since_ms: i64) {
+        let Some(fingerprint) = &key.fingerprint else {
+            return;
+        };
+        self.search(fingerprint);
+        let with_key =
+            |kind| (self.everywhere(kind)).filter(|(.., row)| row.fingerprint.as_ref() == Some(fingerprint));
+        let opens = with_key("authorized_key").map(|(host, _, row)| {
+            sentence(&format!(
+                "{}@{}",
+                row.user.as_deref().unwrap_or("*"),
+                self.hosts[host].id
+            ))
+        });
+        let uses = with_key("login").filter(|(.., login)| login.time_ms >= since_ms);
+        key.opens = BTreeSet::from_iter(opens).into_iter().take(OPENED_MAX).collect();
+        key.logins_since = Some(
+            uses.map(|(.., login)| 1 + u64::from(login.count.unwrap_or(0)))
+                .sum(),
+        );
     }
 
     /// The secret files whose time of access lies within an actor's visit, and that nobody else has asked for then.
@@ -161,7 +214,7 @@ impl Fleet {
                     && may_read(&accounts, secret)
                     && !is_of_others(secret.time_ms)
             });
-        read.filter(|_| !matches!(actor.who, Who::Job(_)))
+        read.filter(|(id, _)| !matches!(actor.who, Who::Job(_)) && !host.innocent.contains(id))
             .map(|(id, _)| id)
             .collect()
     }
@@ -190,6 +243,22 @@ impl Fleet {
             _ => deed.user.as_deref().filter(|_| own.is_none()),
         });
         own.into_iter().chain(gained).collect()
+    }
+}
+
+/// Adds a credential to a list, or makes the list's entry for it graver.
+pub(crate) fn add_credential(all: &mut Vec<Credential>, new: Credential) {
+    let is_same = |known: &&mut Credential| match (&known.account, &new.account, &new.fingerprint) {
+        // A key that the intruder has brought along has no place on a host.
+        (Some(_), Some(_), Some(_)) => known.fingerprint == new.fingerprint,
+        _ => (&known.host, &known.place, &known.fingerprint) == (&new.host, &new.place, &new.fingerprint),
+    };
+    match all.iter_mut().find(is_same) {
+        Some(known) => {
+            known.exposure = known.exposure.min(new.exposure);
+            known.certainty = known.certainty.max(new.certainty);
+        }
+        None => all.push(new),
     }
 }
 

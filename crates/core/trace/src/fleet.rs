@@ -60,6 +60,8 @@ pub struct Fleet {
     pub(crate) alerted_ms: i64,
     /// The addresses that the alerts name.
     pub(crate) suspects: BTreeSet<String>,
+    /// The ids of the steps that people have marked as innocent.
+    pub innocent: BTreeSet<String>,
     by_id: BTreeMap<String, HostId>,
     /// None: several hosts claim the address.
     by_address: BTreeMap<String, Option<HostId>>,
@@ -81,6 +83,7 @@ impl Fleet {
             now_ms,
             alerted_ms: now_ms,
             suspects: BTreeSet::new(),
+            innocent: BTreeSet::new(),
             by_id: BTreeMap::new(),
             by_address: BTreeMap::new(),
             answering: Vec::new(),
@@ -165,6 +168,7 @@ impl Fleet {
             host.prepare();
         }
         self.restore_erased_logins();
+        self.mark_innocent_rows();
     }
 
     pub(crate) fn with_id(&self, id: &str) -> Option<HostId> {

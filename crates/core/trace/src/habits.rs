@@ -21,7 +21,8 @@ const TIMER_RUNS: usize = 3;
 impl Fleet {
     /// Whether a login is one that the team makes.
     pub(crate) fn is_usual(&self, host: HostId, login: RowId) -> bool {
-        self.is_habit(host, login) && !self.breaks_routine(host, login)
+        self.hosts[host].innocent.contains(&login)
+            || (self.is_habit(host, login) && !self.breaks_routine(host, login))
     }
 
     /// Whether the account is in the habit of logging in from there.

@@ -32,6 +32,8 @@ pub(crate) struct Host {
     /// How far its clock is ahead, and by how much that may be wrong.
     pub clock_offset_ms: i64,
     pub clock_error_ms: i64,
+    /// The rows that people have marked as innocent, with their effects.
+    pub innocent: BTreeSet<RowId>,
     by_kind: BTreeMap<&'static str, Vec<RowId>>,
     pub authors: Vec<OnceCell<Option<Tie>>>,
     pub typed: OnceCell<BTreeMap<RowId, Typed>>,

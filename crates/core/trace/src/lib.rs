@@ -14,11 +14,14 @@
 //! | `leads` | Which actors could have caused an alert? |
 //! | `origin` | Where has an actor come from? |
 //! | `habits` | Is that usual? |
+//! | `innocent` | Has a person said that it was not the intruder? |
 //! | `spread` | Which other actors are the same intruder? |
 //! | `signs` | Does an actor behave like an intruder? |
 //! | `verdict` | Is it an intrusion? |
-//! | `extent` | Where has the intruder been, what have they left, and which other alerts are theirs? |
+//! | `extent` | Where has the intruder been, and which other alerts are theirs? |
+//! | `indicators` | What have they left? |
 //! | `steps`, `credentials`, `story` | How is that told? |
+//! | `merge` | What remains of an earlier story? |
 //!
 //! # Invariants
 //! - The crate is pure. The same answers give the same story.
@@ -34,7 +37,10 @@ mod fleet;
 mod habits;
 mod history;
 mod host;
+mod indicators;
+mod innocent;
 mod leads;
+mod merge;
 mod origin;
 mod signs;
 mod spread;
@@ -49,6 +55,7 @@ use catalogue::trace::Traced;
 pub use self::extent::accounts_for;
 pub use self::fleet::{Answer, Fleet};
 pub use self::leads::Lead;
+pub use self::merge::merge;
 
 /// How many of equal rows a question asks for. More would crowd out the others.
 pub const REPEATS_MAX: usize = 30;

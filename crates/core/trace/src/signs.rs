@@ -102,6 +102,9 @@ impl Sign {
 
 impl Fleet {
     pub(crate) fn signs(&self, actor: &Actor) -> BTreeSet<Sign> {
+        if self.is_innocent(actor) {
+            return BTreeSet::new();
+        }
         let (host, deeds) = (&self.hosts[actor.host], self.deeds(actor));
         let mut signs = BTreeSet::from_iter(deeds.iter().flat_map(|id| self.signs_of_row(actor, *id)));
         match actor.who {

@@ -66,6 +66,7 @@ impl Intrusion {
 impl Fleet {
     /// Adds all further actors of the same intruder.
     pub(crate) fn spread(&self, intrusion: &mut Intrusion) {
+        intrusion.actors.retain(|actor, _| !self.is_innocent(actor));
         loop {
             let before = intrusion.actors.clone();
             before.keys().for_each(|actor| self.look_closer(actor));
@@ -92,6 +93,7 @@ impl Fleet {
                 }
                 intrusion.add_actor(actor, certainty);
             }
+            intrusion.actors.retain(|actor, _| !self.is_innocent(actor));
             if intrusion.actors == before {
                 return;
             }
@@ -137,29 +139,17 @@ impl Fleet {
                 marks
                     .accounts
                     .extend(row.target.as_deref().filter(|_| row.kind == "account"));
-                // Nothing says which key of a changed file is the new one, but only that one was never used before.
-                let keys = host
-                    .all("authorized_key")
-                    .filter(|(_, key)| row.kind.starts_with("file_") && key.path == row.path);
-                let is_unused = |key: &Record| {
-                    let mut uses = self
-                        .everywhere("login")
-                        .filter(|(.., login)| login.fingerprint == key.fingerprint);
-                    uses.all(|(.., login)| login.time_ms >= row.time_ms)
-                };
-                marks.keys.extend(
-                    keys.filter(|(_, key)| is_unused(key))
-                        .filter_map(|(_, key)| key.fingerprint.clone()),
-                );
             }
+            marks
+                .keys
+                .extend(self.planted_keys(actor).into_iter().map(|key| key.value));
         }
         let suspects = self.suspects.iter().map(String::as_str);
         marks.add_addresses(suspects.filter(|address| is_public(address)), Recorded);
         marks.addresses.retain(|address, _| !self.has_address(address));
-        let exposed = self
-            .credentials(intrusion)
-            .into_iter()
-            .filter(|one| one.exposure != Exposure::Readable);
+        let exposed = self.credentials(intrusion).into_iter().filter(|one| {
+            one.exposure != Exposure::Readable && (one.account.is_none() || one.certainty == Recorded)
+        });
         marks.keys.extend(exposed.filter_map(|one| one.fingerprint));
         // A colleague at another desk is no reason to suspect everybody who shares their account.
         if !marks.addresses.keys().any(|address| is_public(address))

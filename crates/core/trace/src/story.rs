@@ -107,6 +107,7 @@ pub(crate) fn tell(fleet: &Fleet, leads: &[Lead], judgement: &Judgement) -> Trac
     );
     steps.sort_by(|one, other| one.time.cmp(&other.time));
     steps.dedup();
+    steps.retain(|step| !fleet.innocent.contains(&step.id));
     let (mut credentials, mut visits, mut indicators) = match is_hostile {
         true => (
             fleet.credentials(intrusion),

@@ -21,6 +21,8 @@ struct Site {
     offline: Option<&'static str>,
     /// How far the clock of a host is ahead.
     clocks: BTreeMap<&'static str, i64>,
+    /// The ids of the steps that people have marked as innocent.
+    innocent: Vec<String>,
 }
 
 impl Site {
@@ -168,6 +170,7 @@ impl Site {
             answers
                 .iter()
                 .for_each(|(host, answer)| fleet.add_answer(host, answer.clone()));
+            fleet.innocent.extend(self.innocent.clone());
             let traced = follow(fleet, &leads, false);
             assert_eq!(catalogue::TRACE_FOLLOW.check_output(&traced.to_json()), [""; 0]);
             if traced.done {
@@ -532,4 +535,31 @@ fn password_that_su_has_asked_for_is_a_used_credential() {
         credentials.iter().any(|one| one.place == "the password of root"),
         "{credentials:?}"
     );
+}
+
+#[test]
+fn trace_leaves_out_an_innocent_step_and_what_it_exposed() {
+    let mut site = Site::with_stolen_key();
+    let before = site.trace("db", "198.51.100.7");
+    site.innocent.push(before.steps[1].id.clone());
+    let after = site.trace("db", "198.51.100.7");
+    let names_shadow = |traced: &Traced| traced.to_json().to_string().contains("/etc/shadow");
+    assert_eq!((names_shadow(&before), names_shadow(&after)), (true, false));
+    assert_eq!(after.steps.len(), before.steps.len() - 1);
+}
+
+#[test]
+fn merge_keeps_the_steps_whose_logs_are_gone() {
+    let mut site = Site::with_stolen_key();
+    let earlier = site.trace("db", "198.51.100.7");
+    site.offline = Some("web");
+    let later = site.trace("db", "198.51.100.7");
+    assert!(later.steps.len() < earlier.steps.len());
+    for later in [later, earlier.clone()] {
+        let merged = merge(earlier.clone(), later);
+        assert_eq!(
+            (outcome(&merged), merged.steps.len()),
+            (outcome(&earlier), earlier.steps.len())
+        );
+    }
 }

@@ -174,7 +174,9 @@ impl Fleet {
         let cleared =
             cleared.filter(|(id, row)| row.user.is_none() && self.author(actor.host, *id).is_none());
         cleared
-            .filter(|_| matches!(actor.who, Who::Session(_)))
+            .filter(|(id, _)| {
+                matches!(actor.who, Who::Session(_)) && !self.hosts[actor.host].innocent.contains(id)
+            })
             .map(|(id, _)| id)
             .collect()
     }

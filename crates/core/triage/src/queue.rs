@@ -114,6 +114,12 @@ impl Triage {
         self.changed_rows.clear();
         for (group, assessment) in open {
             self.remove(group.id);
+            // A person may have attached a group from below the threshold, which has the id of its first row.
+            for id in group.rows.iter().map(|row| GroupId(row.id)) {
+                if !self.incidents.contains(&id) {
+                    self.remove(id);
+                }
+            }
             self.audiences.extend(group.rows.iter().map(|row| row.audience));
             self.insert(group.clone(), true);
             if group.assess() != *assessment {

@@ -24,6 +24,7 @@
 //! | [`inputs`], [`lists`] | the inputs of a run, and lists of indicators |
 //! | [`hunt`] | the result of a hunt |
 //! | [`check`] | the findings of a check, its baseline, and the regular check |
+//! | [`trace`], [`contain`] | the runs that trace an intrusion and that end it |
 //! | [`export`] | evidence as a signed archive |
 //!
 //! # Invariants
@@ -36,6 +37,7 @@
 pub mod check;
 pub mod columns;
 mod compat;
+pub mod contain;
 pub mod export;
 pub mod gaps;
 pub mod groups;

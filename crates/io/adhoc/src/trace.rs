@@ -1,7 +1,7 @@
 //! The run of a trace, and its story.
 
 use catalogue::Json;
-use catalogue::trace::{FOLLOW, Kept, Traced};
+use catalogue::trace::{FOLLOW, Traced};
 use client::view::Run;
 use client::{Client, ErrorKind, Result};
 use serde_json::{Map, Value};
@@ -74,16 +74,8 @@ pub async fn why_not_kept(client: &mut Client, run: &Run) -> Result<Option<Strin
         return Ok(None);
     };
     let task = results::tasks(client, &run.id, &step.name).await?.pop();
-    Ok(task.and_then(|task| match Kept::from_json(&task.output.value()) {
-        Ok(Kept { story: Some(_) }) => None,
-        Ok(Kept { story: None }) => {
-            Some("the incident keeps its earlier story, which has hosts that this one lacks".to_owned())
-        }
-        Err(_) => Some(format!(
-            "the incident may lack this story: {}",
-            task.error?.message
-        )),
-    }))
+    let error = task.and_then(|task| task.error);
+    Ok(error.map(|error| format!("the incident may lack this story: {}", error.message)))
 }
 
 /// The error of the first round that has failed.

@@ -146,7 +146,7 @@ impl<'a> Recall<'a> {
             return Ok(());
         };
         let (hosts, period) = (
-            self.state.hosts_of_incident(incident),
+            self.state.hosts_touched_by(incident),
             incident.period_of_related_runs(),
         );
         let newest = RunId(uuid::Uuid::max());

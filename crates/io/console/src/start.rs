@@ -48,6 +48,8 @@ pub struct Proposal {
     pub command: String,
     /// Shown above the plan's own warnings.
     pub warnings: Vec<String>,
+    /// Of a containment: its items in words, which stand in place of its steps.
+    pub items: Vec<String>,
     /// The address that follows the start, with `{run}` in place of the run's id. Empty: the run's page.
     pub then: String,
 }
@@ -89,6 +91,12 @@ pub async fn show(console: &Console, proposal: Proposal) -> Result<SeeOther> {
     Ok(keep(console, plan(console, proposal, None).await?))
 }
 
+/// Starts a playbook of the library that only observes, but whose plan cannot show that because it has child runs.
+pub async fn without_confirmation(console: &Console, proposal: Proposal) -> Result<SeeOther> {
+    let planned = plan(console, proposal, None).await?;
+    start(console, &planned, &planned.proposal.incident_id).await
+}
+
 /// Like [`show`], but a plan that needs no confirmation in the command starts at once.
 pub async fn observe(console: &Console, proposal: Proposal) -> Result<SeeOther> {
     let planned = plan(console, proposal, None).await?;
@@ -119,6 +127,9 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
     // A newer coordinator may take a playbook that does not compile here. Its loops are then shown round by round.
     if let Ok(compiled) = playbook::compile(&proposal.playbook_yaml) {
         plan = words::as_written(&plan, &compiled.loops);
+    }
+    if !proposal.items.is_empty() {
+        adhoc::contain::trim_plan(&mut plan, &proposal.inputs);
     }
     Ok(Planned {
         id: guard::secret(),
@@ -220,7 +231,12 @@ async fn page(console: &Console, planned: &Planned, incident_id: &str, error: Op
             }))
         }
         (ui::card("Where", places(plan)))
-        (ui::card("What", steps(plan)))
+        (ui::card("What", html! {
+            @if proposal.items.is_empty() { (steps(plan)) } @else {
+                ul { @for item in &proposal.items { li { (ui::short(item, 600)) } } }
+                (ui::folded("Its steps", steps(plan)))
+            }
+        }))
         (restores(plan))
         (people(plan))
         (ui::card("Start", html! {

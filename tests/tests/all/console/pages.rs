@@ -80,11 +80,8 @@ fn console_hunts_previews_and_exports_within_an_incident() {
     assert_eq!(as_json(&computer, "run list"), json!([]));
     let run = console.post(&plan, "confirm=1&incident=INC-1");
     computer.ok(&format!("run watch {}", run.trim_start_matches("runs/")));
-    console
-        .get(&incident)
-        .has("&lt;i&gt;ransom")
-        .has("seen at three")
-        .has("loot/note");
+    console.get(&incident).has("&lt;i&gt;ransom").has("seen at three");
+    console.get(&format!("{incident}?view=evidence")).has("loot/note");
     console
         .get(&format!("{incident}?view=timeline"))
         .has("seen at three")

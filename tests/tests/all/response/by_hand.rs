@@ -149,7 +149,7 @@ fn incident_by_hand_reports_what_was_found_removed_and_restored() {
         for sentence in [
             "Changes were made on web-1.".to_owned(),
             format!("put back {disk}/dropper on web-1. Reason: “mistaken”."),
-            format!("has lifted the quarantine of {disk}/implant on web-1."),
+            format!("The quarantine of {disk}/implant on web-1 "),
         ] {
             assert!(page.contains(&sentence), "{sentence}\n{page}");
         }

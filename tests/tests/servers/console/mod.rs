@@ -140,6 +140,7 @@ async fn respond(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
     browser.sees("sleep 3600")?;
 
     browser.open("incidents/INC-1")?;
+    browser.press("Write a note")?;
     browser.fill(
         "New note",
         &text("note", "The script came in by the upload form."),

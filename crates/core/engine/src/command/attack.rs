@@ -1,11 +1,16 @@
-//! Commands that record what is known about the attack behind an incident.
+//! Commands that record what is known about the attack behind an incident, and what was done to end it.
 
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::contain::KeyHabits;
+use catalogue::measure::Kind;
 use catalogue::trace::Verdict;
 use serde::{Deserialize, Serialize};
 
 use super::Command;
 use super::incidents::{IncidentCommand, IncidentId, Observable};
 use crate::id::{AgentId, Digest, RunId};
+use crate::time::Timestamp;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -18,6 +23,14 @@ pub enum AttackCommand {
         /// The other incidents that are the same intrusion.
         joins: Vec<IncidentId>,
     },
+    /// Only people give this command.
+    Correct(Correction),
+    /// A run has stored a proposal as this evidence.
+    Proposed(RunId, Digest),
+    /// A run has carried out a proposal. These tasks are left for people.
+    Contained(Box<Response>, Vec<String>),
+    /// The watch has read the hosts' logs.
+    Looked(Look),
 }
 
 /// What the state keeps of a trace. The story itself is evidence.
@@ -29,6 +42,90 @@ pub struct Story {
     pub verdict: Verdict,
     /// The hosts that the intruder reached. Empty unless the verdict is `intrusion`.
     pub hosts: Vec<AgentId>,
+    /// The ids of the steps that the trace took for innocent.
+    pub innocent: BTreeSet<String>,
+}
+
+/// What a person knows better than the trace, or decides about the watch.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case", deny_unknown_fields)]
+pub enum Correction {
+    /// The step with this id is not the intruder's. `text` describes it, because later stories lack it.
+    Innocent {
+        step: String,
+        text: String,
+    },
+    /// Takes such a mark back.
+    NotInnocent(String),
+    Add(AddedStep),
+    /// The watch ends so many milliseconds from now.
+    WatchFor(u64),
+}
+
+/// A step that no log has shown. The next trace starts from it too.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(deny_unknown_fields)]
+pub struct AddedStep {
+    pub host: AgentId,
+    pub at: Timestamp,
+    pub text: String,
+    pub account: Option<String>,
+    pub address: Option<String>,
+}
+
+/// What was done to end an intrusion.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Response {
+    /// The newest run of `contain`.
+    pub run: RunId,
+    pub at: Timestamp,
+    pub ways: Vec<Way>,
+    /// What its proposal could not read.
+    pub gaps: Vec<String>,
+    pub watch: Watch,
+}
+
+/// A way back for the intruder, named by the item that closes it.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Way {
+    pub id: String,
+    pub text: String,
+    pub hosts: BTreeSet<AgentId>,
+    /// The kind and the subject of the measure that keeps it closed. None: a process was ended.
+    pub measure: Option<(Kind, String)>,
+    /// When that measure ends by itself.
+    pub until: Option<Timestamp>,
+    pub is_chosen: bool,
+    pub is_inferred: bool,
+    /// The hosts on which its task did not succeed, each with the error's code.
+    pub failures: BTreeMap<AgentId, String>,
+}
+
+/// What counts as a return of the intruder, and until when.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Watch {
+    /// Earlier logins are a part of the story.
+    pub from: Timestamp,
+    pub until: Timestamp,
+    /// The revoked keys, by fingerprint.
+    pub keys: BTreeMap<String, KeyHabits>,
+    pub addresses: BTreeSet<String>,
+    /// The hosts to ask, if a person with a scope has begun the watch. Empty: all.
+    pub hosts: BTreeSet<AgentId>,
+}
+
+/// One search of the hosts for a return.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Look {
+    pub began: Timestamp,
+    /// A sentence for each new sign of the intruder.
+    pub returns: BTreeSet<String>,
+    /// Those among them that are successful logins.
+    pub logins: Vec<AddedStep>,
+    /// For each host with such a sign, the time of its newest one by that host's clock.
+    pub seen_ms: BTreeMap<String, i64>,
+    /// What was not read, in sentences.
+    pub gaps: Vec<String>,
 }
 
 impl AttackCommand {

@@ -155,7 +155,10 @@ impl IncidentCommand {
     pub fn is_by_person(&self) -> bool {
         matches!(
             self,
-            IncidentCommand::Create(_) | IncidentCommand::Attach(..) | IncidentCommand::Change(..)
+            IncidentCommand::Create(_)
+                | IncidentCommand::Attach(..)
+                | IncidentCommand::Change(..)
+                | IncidentCommand::Attack(_, AttackCommand::Correct(_))
         ) || matches!(self, IncidentCommand::Triage(command) if command.is_by_person())
     }
 

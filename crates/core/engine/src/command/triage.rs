@@ -39,6 +39,8 @@ pub enum TriageCommand {
     /// The matching rows of alerts become a new incident.
     Split(IncidentId, Selector),
     Detach(IncidentId, RunId),
+    /// Alerts below the threshold join this incident, or else open one.
+    Attach(Option<IncidentId>, triage::Group),
 }
 
 /// What the leader has made of some alerts. All of it applies, or nothing.
@@ -114,6 +116,8 @@ impl TriageCommand {
             TriageCommand::Acknowledge(id) => ("incident.acknowledge", id.to_string()),
             TriageCommand::Merge(id, _) => ("incident.merge", id.to_string()),
             TriageCommand::Split(id, _) => ("incident.split", id.to_string()),
+            TriageCommand::Attach(Some(id), _) => ("incident.attach", id.to_string()),
+            TriageCommand::Attach(None, group) => ("incident.open", group.id.to_string()),
             TriageCommand::Detach(id, _) => ("incident.detach", id.to_string()),
         }
     }

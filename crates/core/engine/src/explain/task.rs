@@ -129,7 +129,9 @@ impl Explainer<'_> {
             };
             return format!("waits for {}, which {why}", self.name(before));
         }
-        "is ready, and the leader hands it out next".to_owned()
+        let wait = self.run.wait_of_stage(step, item);
+        wait.unwrap_or("is ready, and the leader hands it out next")
+            .to_owned()
     }
 
     fn under_way(&self, step: u16, item: u32, task: &Task) -> String {

@@ -192,6 +192,8 @@ expr::constructs! {
         "fail_when": "A condition on `failed`, `ok`, `unknown` and `total` that fails the step. Default: `failed > 0`."
             => refer("condition"),
         "barrier": "Wait until the previous step has ended on all hosts." => flag(),
+        "stage": "Steps that have a stage and the same needs are approved together. Each host does the lowest stage first."
+            => json!({"type": "integer", "minimum": 1}),
     }
     GATE, gate, required ["approve"] {
         "when": "A condition that selects the tasks that need approval. Default: all tasks." => refer("condition"),

@@ -58,10 +58,14 @@ fn has_one_task_per_host(step: &Step) -> bool {
     matches!(step.kind, Kind::Do { .. }) && matches!(step.over, FanOut::Targets(_))
 }
 
-/// Whether the step has a barrier, groups, a gate or a delay, which all apply to its hosts together.
+/// Whether the step has a barrier, a stage, groups, a gate or a delay, which all apply to its hosts together.
 fn needs_all_hosts(step: &Step) -> bool {
     let strategy = &step.strategy;
-    strategy.barrier || strategy.has_groups() || step.gate.is_some() || step.delay_ms > 0
+    strategy.barrier
+        || strategy.stage.is_some()
+        || strategy.has_groups()
+        || step.gate.is_some()
+        || step.delay_ms > 0
 }
 
 /// Whether an expression of `step`, evaluated before it ends, reads more than the same host's item of a step in

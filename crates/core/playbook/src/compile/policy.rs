@@ -35,7 +35,21 @@ impl Compiler {
         let Some(fields) = self.fields(node, "`strategy`", fields::STRATEGY) else {
             return Strategy::default();
         };
+        if let Some(stage) = fields.get("stage") {
+            self.needs_level_4 = true;
+            if fields.get("canary").or(fields.get("waves")).is_some() {
+                self.problem(
+                    "E0142",
+                    stage.place,
+                    "a step with a `stage` acts on all its hosts together, so it cannot have a canary or waves".to_owned(),
+                    "remove `stage`, or else `canary` and `waves`",
+                );
+            }
+        }
         Strategy {
+            stage: fields
+                .get("stage")
+                .and_then(|n| self.count(n, "`stage`", 1, u32::MAX)),
             max_parallel: fields
                 .get("max_parallel")
                 .and_then(|n| self.count(n, "`max_parallel`", 1, u32::MAX)),

@@ -26,6 +26,9 @@ pub struct Strategy {
     /// it if the step depends on all these hosts together.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub barrier: bool,
+    /// Steps that have a stage and the same needs are approved together. Each host then does them by their stages.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub stage: Option<u32>,
 }
 
 impl Strategy {

@@ -40,3 +40,19 @@ pub async fn whole(client: &mut Client, id: u64) -> Result<view::Approval> {
     }
     Ok(approval)
 }
+
+/// The [whole] requests of the other stages that this person answers together with this one.
+///
+/// # Errors
+/// A call failed.
+pub async fn staged_with(client: &mut Client, approval: &view::Approval) -> Result<Vec<view::Approval>> {
+    let mut all = Vec::new();
+    for id in &approval.together_with {
+        let other = whole(client, *id).await?;
+        let me = client.identity().spiffe().id();
+        let is_answered = other.status != view::ApprovalStatus::Waiting
+            || other.answers.iter().any(|answer| answer.operator_id == me);
+        all.extend((other.run_id == approval.run_id && !is_answered).then_some(other));
+    }
+    Ok(all)
+}

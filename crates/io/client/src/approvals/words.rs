@@ -112,6 +112,11 @@ pub fn in_words(approval: &view::Approval) -> String {
         say(approval.sentence.clone());
         say(String::new());
     }
+    for id in &approval.incident_ids {
+        say(format!(
+            "It is a part of the response to {id}. `cordon incident show {id}` tells the story."
+        ));
+    }
     match is_change(approval) {
         true => change(approval, &mut say),
         false => step(approval, &mut say),

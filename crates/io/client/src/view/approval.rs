@@ -16,6 +16,8 @@ crate::view! {
         output: Json = Json::new(&approval.output_json),
         now_ms: u64, paused_at_ms: u64, on_hosts: bool, needs: Vec<Need>,
         signatures: u32, #[serde(skip)] needs_signatures: bool = approval.needs_signatures,
+        #[serde(skip_serializing_if = "Vec::is_empty")] together_with: Vec<u64> = approval.together_with.clone(),
+        #[serde(skip_serializing_if = "Vec::is_empty")] incident_ids: Vec<String> = approval.incident_ids.clone(),
     }
 
     pub struct Answer(answer: &v1::ApprovalAnswer) {

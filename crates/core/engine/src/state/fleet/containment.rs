@@ -182,6 +182,7 @@ impl State {
                 at: now,
             };
             self.announce_alarm(id, "measure_lost", &lost.in_words(), ctx);
+            self.note_lost_measure(id, kind, subject, ctx);
             containment.lost.insert(0, lost);
         }
         containment.lost.truncate(LOST_MEASURES_MAX);

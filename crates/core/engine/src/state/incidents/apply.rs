@@ -390,16 +390,17 @@ impl State {
             .map_or(Ok(()), |first| Err(not_found("evidence", &first.to_string())))
     }
 
-    /// The oldest closed incidents that must leave for this one to fit. An open incident is never dropped.
+    /// The oldest closed incidents that must leave for this one to fit. An open or watched one is never dropped.
     pub(super) fn in_the_way_of(&self, incident: &Incident) -> Result<Vec<IncidentId>, Refusal> {
         let size_of = |id| self.incidents.get(id).map_or(0, Incident::size_bytes);
         let mut total = self.incidents.index.size_bytes + incident.size_bytes() - size_of(incident.id);
-        let mut closed = self
-            .incidents
-            .index
-            .closed
-            .iter()
-            .filter(|id| **id != incident.id);
+        let mut closed = self.incidents.index.closed.iter().filter(|id| {
+            **id != incident.id
+                && self
+                    .incidents
+                    .get(**id)
+                    .is_none_or(|one| one.watch(self.now).is_none())
+        });
         let mut oldest = Vec::new();
         while total > INCIDENTS_BYTES_MAX
             && let Some(&id) = closed.next()

@@ -1,21 +1,31 @@
 //! What an incident knows about its attack.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
-use super::Incident;
-use crate::command::attack::{AttackCommand, Story};
+use super::{Incident, Sightings};
+use crate::command::attack::{AddedStep, AttackCommand, Correction, Response, Story};
 use crate::command::incidents::{IncidentChange, IncidentId, Observable};
 use crate::error::Refusal;
-use crate::id::AgentId;
-use crate::limits::INCIDENT_BYTES_MAX;
-use crate::state::fleet::enrolment::within;
-use crate::state::people::access::check_not_person;
+use crate::id::{AgentId, Digest, RunId};
+use crate::limits::{INCIDENT_BYTES_MAX, MESSAGE_BYTES_MAX};
+use crate::state::fleet::enrolment::{not_found, within};
+use crate::state::people::access::{acting_person, check_not_person};
 use crate::state::{ApplyContext, State};
 
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Attack {
     pub story: Option<Story>,
+    /// The texts of the steps that people have marked as innocent, by their ids.
+    pub innocent: BTreeMap<String, String>,
+    /// The steps that people have added, each with that person.
+    pub added: Vec<(AddedStep, String)>,
+    /// The run that made the newest proposal, and its evidence. None once it is carried out or out of date.
+    pub proposal: Option<(RunId, Digest)>,
+    pub response: Option<Response>,
+    pub sightings: Sightings,
 }
 
 impl Attack {
@@ -24,10 +34,22 @@ impl Attack {
         self.story.as_ref().map_or(&[], |story| &story.hosts)
     }
 
-    /// Whether a story with these hosts may take the place of the present one. A later trace can find less, because
-    /// logs rotate, hosts are away, or the implants were removed.
-    pub fn gives_way_to(&self, hosts: &[AgentId]) -> bool {
-        self.hosts().iter().all(|host| hosts.contains(host))
+    /// The added steps that still count, each with its id and its author.
+    pub fn added_steps(&self) -> impl Iterator<Item = (String, &AddedStep, &str)> {
+        let all = self.added.iter().map(|(step, by)| {
+            let id = super::apply::fingerprint(step).to_string();
+            (values::first_chars(&id, 16).to_owned(), step, by.as_str())
+        });
+        all.filter(|(id, ..)| !self.innocent.contains_key(id))
+    }
+
+    /// An estimate of its memory that is the same on every platform.
+    pub(super) fn size_bytes(&self) -> usize {
+        if self.is_unknown() {
+            0
+        } else {
+            crate::codec::to_bytes(self).len()
+        }
     }
 
     /// For serde.
@@ -39,6 +61,14 @@ impl Attack {
         if self.story.is_none() || other.hosts().len() > self.hosts().len() {
             self.story.clone_from(&other.story);
         }
+        self.innocent.extend(other.innocent.clone());
+        self.added.extend_from_slice(&other.added);
+        self.proposal = None;
+        match (&mut self.response, &other.response) {
+            (Some(ours), Some(theirs)) => ours.absorb(theirs.clone()),
+            (None, theirs) => (self.response, self.sightings) = (theirs.clone(), other.sightings.clone()),
+            (Some(_), None) => {}
+        }
     }
 }
 
@@ -49,9 +79,28 @@ impl State {
         command: &AttackCommand,
         ctx: &ApplyContext<'_>,
     ) -> Result<(), Refusal> {
-        check_not_person(ctx)?;
-        let incident = self.incident_for(None, id)?.clone();
+        if !matches!(command, AttackCommand::Correct(_)) {
+            check_not_person(ctx)?;
+        }
+        // A person must be able to see the story, which a run outside their scope may have told.
+        let mut incident = self.incident_for(ctx.actor.person().as_deref(), id)?.clone();
         match command {
+            AttackCommand::Correct(correction) => {
+                let text = self.correct(&mut incident.attack, correction, acting_person(ctx)?)?;
+                within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+                self.store_noted(incident, "incident.update", text, ctx);
+            }
+            AttackCommand::Proposed(run, sha256) => {
+                incident.add_run(self.known_run(*run)?.id)?;
+                incident.triggered.insert(*run);
+                incident.evidence.insert(*sha256);
+                incident.attack.proposal = Some((*run, *sha256));
+                self.store_noted(incident, "incident.update", String::new(), ctx);
+            }
+            AttackCommand::Contained(response, tasks) => {
+                self.keep_response(incident, response, tasks, ctx)?;
+            }
+            AttackCommand::Looked(look) => self.keep_look(incident, look, ctx),
             AttackCommand::Traced {
                 story,
                 summary,
@@ -67,6 +116,57 @@ impl State {
         Ok(())
     }
 
+    /// Returns the entry for the timeline.
+    fn correct(
+        &self,
+        attack: &mut Attack,
+        correction: &Correction,
+        person: String,
+    ) -> Result<String, Refusal> {
+        within(
+            "bytes of a correction",
+            crate::codec::to_bytes(correction).len(),
+            MESSAGE_BYTES_MAX,
+        )?;
+        if !matches!(correction, Correction::WatchFor(_)) {
+            attack.proposal = None;
+        }
+        Ok(match correction {
+            Correction::Innocent { step, text } => {
+                attack.innocent.insert(step.clone(), text.clone());
+                format!("step {step} is innocent: {text}")
+            }
+            Correction::NotInnocent(step) => {
+                let text = attack
+                    .innocent
+                    .remove(step)
+                    .ok_or_else(|| not_found("innocent step", step))?;
+                format!("step {step} is not innocent after all: {text}")
+            }
+            Correction::Add(step) => {
+                self.view_of(&person).check_host(&step.host)?;
+                self.agent(&step.host)
+                    .ok_or_else(|| not_found("agent", step.host.as_str()))?;
+                if step.at > self.now || step.text.trim().is_empty() {
+                    return Err(Refusal::Invalid(
+                        "a step needs a text, and a time in the past".into(),
+                    ));
+                }
+                attack.added.push((step.clone(), person));
+                format!("step added on {}: {}", step.host, step.text)
+            }
+            Correction::WatchFor(ms) => {
+                let response = attack.response.as_mut().ok_or_else(|| {
+                    Refusal::State(
+                        "nothing is watched yet: `cordon incident contain` begins the watch".into(),
+                    )
+                })?;
+                response.watch.until = self.now.plus_ms(*ms);
+                format!("the watch for a return ends at {}", response.watch.until)
+            }
+        })
+    }
+
     fn keep_story(
         &mut self,
         mut incident: Incident,
@@ -75,7 +175,7 @@ impl State {
         indicators: &[Observable],
         ctx: &ApplyContext<'_>,
     ) -> Result<(), Refusal> {
-        if incident.attack.story.as_ref() == Some(story) || !incident.attack.gives_way_to(&story.hosts) {
+        if incident.attack.story.as_ref() == Some(story) {
             return Ok(());
         }
         incident.add_run(self.known_run(story.run)?.id)?;

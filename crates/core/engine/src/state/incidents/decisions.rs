@@ -68,6 +68,9 @@ impl State {
             TriageCommand::Split(id, selector) => {
                 return self.split(*id, selector, ctx).map(Reply::IncidentOpened);
             }
+            TriageCommand::Attach(id, group) => {
+                return self.attach_alerts(*id, group, ctx).map(Reply::IncidentOpened);
+            }
             TriageCommand::Detach(id, run) => self.detach(*id, *run, ctx)?,
         }
         Ok(Reply::Done)

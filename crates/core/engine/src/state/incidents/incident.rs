@@ -94,7 +94,7 @@ pub struct IncidentTask {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct TimelineEntry {
     pub at: Timestamp,
-    /// `operator/NAME`, `run/ID`, `triage` or `restore`.
+    /// `operator/NAME`, `run/ID`, `triage`, `watch` or `restore`.
     pub by: String,
     pub text: String,
 }
@@ -275,6 +275,7 @@ impl Incident {
             .chain([&self.title, &self.category, &self.key, &self.description].map(String::len));
         let items = self.runs.len() + self.calls.len() + self.evidence.len() + self.hosts.len();
         self.rows().len() * ROW_BYTES
+            + self.attack.size_bytes()
             + items * ITEM_BYTES
             + texts.map(|bytes| bytes + ITEM_BYTES).sum::<usize>()
     }

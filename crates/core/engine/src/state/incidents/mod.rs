@@ -1,6 +1,7 @@
 //! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
 //! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
-//! have the commands of triage. `cleanups` finds the alerts that outlast a verdict. `attack` has what traces have found.
+//! have the commands of triage. `cleanups` finds the alerts that outlast a verdict. `attack` has what traces have found,
+//! and `response` what was done about it.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
@@ -14,6 +15,7 @@ mod incident;
 mod mutes;
 mod regroup;
 mod related;
+mod response;
 mod settings;
 mod visibility;
 
@@ -34,6 +36,7 @@ pub use cleanups::Cleanups;
 pub use decisions::Alerts;
 pub use incident::{Closure, Incident, IncidentTask, Mirror, TimelineEntry};
 pub use mutes::{Mute, Muting};
+pub use response::{Sightings, WayStatus};
 pub use settings::{TriageSettings, TriageState};
 
 /// The number of incidents by playbook and verdict. The verdict None counts the open ones.

@@ -1,4 +1,4 @@
-//! Merges incidents, splits alerts off, and detaches runs.
+//! Merges incidents, attaches alerts or splits them off, and detaches runs.
 
 use triage::{Assessment, Group, GroupId, Selector};
 
@@ -139,6 +139,66 @@ impl State {
         self.store_noted(new, "incident.open", format!("opened: split off from {id}"), ctx);
         self.incidents.triage.revision += 1;
         Ok(new_id)
+    }
+
+    pub(super) fn attach_alerts(
+        &mut self,
+        id: Option<IncidentId>,
+        group: &Group,
+        ctx: &ApplyContext<'_>,
+    ) -> Result<IncidentId, Refusal> {
+        let person = acting_person(ctx)?;
+        let is_visible = group
+            .rows
+            .iter()
+            .all(|row| self.scope_has_agents(self.scope_of(&person), &row.agents));
+        let first = (group.rows.first().filter(|_| is_visible))
+            .ok_or_else(|| not_found("alert", &group.id.0.to_string()))?;
+        let has_them = |one: &Incident| one.rows().iter().any(|row| row.id == first.id);
+        if self.incidents.open().any(has_them) || self.incidents.with_group(group.id).is_some() {
+            return Err(Refusal::State(
+                "the alert has just joined an incident: `cordon alert show` names it".into(),
+            ));
+        }
+        let (mut incident, verb, text) = match id {
+            Some(id) => (
+                self.open_incident_for(&person, id)?.clone(),
+                "incident.attach",
+                "attached the alert",
+            ),
+            None => {
+                let new = Incident {
+                    id: self.incidents.next_id(),
+                    title: first.title.clone(),
+                    opened_at: self.now,
+                    ..Incident::default()
+                };
+                (new, "incident.open", "opened for the alert")
+            }
+        };
+        match &mut incident.alerts {
+            Some(alerts) => alerts.group.absorb(group.clone()),
+            None => {
+                // Triage must not replace what a person or a playbook has said of an incident without alerts.
+                incident.chosen.extend(
+                    [Field::Title, Field::Severity, Field::Priority]
+                        .into_iter()
+                        .filter(|_| id.is_some()),
+                );
+                incident.alerts = Some(Alerts {
+                    group: group.clone(),
+                    assessment: Assessment::default(),
+                });
+            }
+        }
+        within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+        self.in_the_way_of(&incident)?
+            .into_iter()
+            .for_each(|id| self.drop_incident(id));
+        let id = incident.id;
+        self.store_noted(incident, verb, format!("{text}: {}", first.title), ctx);
+        self.incidents.triage.revision += 1;
+        Ok(id)
     }
 
     pub(super) fn detach(

@@ -61,7 +61,19 @@ impl State {
         {
             closure.reason.clear();
         }
-        incident.attack.story.take_if(|story| is_foreign(story.run));
+        if incident
+            .attack
+            .story
+            .as_ref()
+            .is_some_and(|story| is_foreign(story.run))
+        {
+            // Corrections and returns quote the story.
+            incident.attack = super::Attack::default();
+            incident
+                .timeline
+                .retain(|entry| entry.by != "watch" && !entry.text.starts_with("step "));
+        }
+        incident.attack.proposal.take_if(|(run, _)| is_foreign(*run));
         let hidden = incident.runs.extract_if(.., |run| is_foreign(*run)).count();
         for entry in &mut incident.timeline {
             if is_foreign_author(&entry.by) {

@@ -72,14 +72,15 @@ impl Run {
     }
 
     /// The tasks of a step that can be assigned. A task is left out while an earlier step is retried, or while its host
-    /// has an open task in an earlier undo step.
+    /// has an open task in an earlier undo step, or while its stage has not come.
     pub(crate) fn ready(&self, step: u16) -> impl Iterator<Item = u32> + '_ {
         let state = &self.steps[usize::from(step)];
         let before = match state.ready.is_empty() {
             true => BTreeSet::new(),
             false => self.before(step),
         };
-        let held = self.held_undo_items(step);
+        let mut held = self.held_undo_items(step);
+        held.append(&mut self.held_staged_items(step));
         let may_begin = move |item: &u32| {
             let host = state.tasks[*item as usize].host;
             !held.contains(item) && before.iter().all(|&other| self.is_through(other, host))

@@ -16,6 +16,7 @@ mod questions;
 mod reports;
 mod run_commands;
 pub(crate) mod running;
+mod stages;
 pub mod steps;
 pub(crate) mod task_lifecycle;
 pub mod tasks;

@@ -291,6 +291,13 @@ fn row(event: &Event, test: Option<&TestedEvent>) -> Markup {
             td.wide.prose {
                 @for decision in event.decisions.iter().take(TRIGGERS_SHOWN) { (decisions::outcome(decision)) }
                 @if event.decisions.is_empty() { (why_not(test)) }
+                @if let Some(uid) = event.value["finding_info"]["uid"].as_str() {
+                    (ui::folded("Put it in an incident", ui::form::post("incidents/attach-alert", html! {
+                        (ui::form::hidden("alert", uid))
+                        (ui::form::text("Incident", "incident", "", "Such as INC-7. Leave it empty to open a new one."))
+                        button { "Attach the alert" }
+                    })))
+                }
             }
         }
     }

@@ -26,15 +26,31 @@ const NO_REASON: &str = "approved in the console, without a reason";
 /// The most of a statement that stands in the form. A longer one has a page of its own.
 const STATEMENT_CHARS_MAX: usize = 8_000;
 
-/// `digest` is that of the request's tasks; empty if no host demands a signature.
-pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_mine: bool) -> Result<Markup> {
+/// `digest` is that of the request's tasks; empty if no host demands a signature. The answer counts for `staged` too.
+pub fn card(
+    approval: &view::Approval,
+    staged: &[view::Approval],
+    identity: &Identity,
+    digest: &str,
+    is_mine: bool,
+) -> Result<Markup> {
     let me = identity.spiffe().id();
     let to_sign = signing::prepare(approval, identity, None)?;
+    let others = staged.iter().map(|other| {
+        Ok((
+            other,
+            signing::digest(other, identity).unwrap_or_default(),
+            signing::prepare(other, identity, None)?,
+        ))
+    });
+    let others = others.collect::<Result<Vec<_>>>()?;
     let is_own = approval.requester == me && approval.kind != "review";
     let (verdict, yes, no) = match approval.kind.as_str() {
         "question" => ("answer", "Answer", "Deny"),
         "review" => ("approve", "Accept", "Object"),
-        _ if to_sign.is_some() => ("approve", "Sign and approve", "Deny"),
+        _ if to_sign.is_some() || others.iter().any(|(.., statement)| statement.is_some()) => {
+            ("approve", "Sign and approve", "Deny")
+        }
         _ if !digest.is_empty() => ("approve", "Approve without signing", "Deny"),
         _ => ("approve", "Approve", "Deny"),
     };
@@ -43,6 +59,7 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_min
     let fields = html! {
         (form::hidden("binding", &approval.binding))
         (form::hidden("digest", digest))
+        @for (other, digest, _) in &others { (form::hidden("also", &format!("{} {} {digest}", other.id, other.binding))) }
         @if is_mine {
             @for field in &approval.form { (control(field)) }
             @if let Some(statement) = &to_sign {
@@ -50,6 +67,10 @@ pub fn card(approval: &view::Approval, identity: &Identity, digest: &str, is_min
                 (statement_box(approval.id, digest, &statement.in_words()))
             } @else if !digest.is_empty() {
                 (cannot_sign(approval, identity))
+            }
+            @for (other, digest, statement) in &others {
+                @if let Some(statement) = statement { (statement_box(other.id, digest, &statement.in_words())) }
+                @else if !digest.is_empty() { (cannot_sign(other, identity)) }
             }
             @if approval.kind == "review" { p { "It is done already. Neither answer undoes it." } }
         }
@@ -148,37 +169,83 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
         false => form.required("reason")?,
     }
     .to_owned();
-    let (request_id, next) = (form::request_id(&form), SeeOther(link::approval(id)));
-    if verdict == "withdraw" {
-        let request = WithdrawApprovalRequest {
-            id,
-            reason,
-            request_id,
+    let first = Shown {
+        id,
+        binding: form.text("binding"),
+        digest: form.text("digest"),
+    };
+    answer(&mut client, &first, &form, &reason, form::request_id(&form)).await?;
+    // One denial or withdrawal ends all stages by itself.
+    for text in form.all("also").filter(|_| verdict == "approve") {
+        let mut words = text.split(' ');
+        let [id, binding, digest] = [(); 3].map(|()| words.next().unwrap_or_default());
+        let other = Shown {
+            id: crate::params::number("also", id)?,
+            binding,
+            digest,
         };
-        client.call(Api::withdraw_approval, &request).await?;
-        return Ok(next);
+        match answer(&mut client, &other, &form, &reason, client::request_id()).await {
+            // The form was sent twice, or others were quicker.
+            Err(error)
+                if matches!(
+                    error.0.code.as_deref(),
+                    Some("approval_repeated" | "approval_late")
+                ) => {}
+            result => result?,
+        }
+    }
+    Ok(SeeOther(link::approval(id)))
+}
+
+/// A request as the page has shown it.
+struct Shown<'a> {
+    id: u64,
+    binding: &'a str,
+    digest: &'a str,
+}
+
+async fn answer(
+    client: &mut client::Client,
+    shown: &Shown<'_>,
+    form: &Params,
+    reason: &str,
+    request_id: String,
+) -> Result<()> {
+    let (id, verdict, reason) = (shown.id, form.text("verdict"), reason.to_owned());
+    if verdict == "withdraw" {
+        client
+            .call(
+                Api::withdraw_approval,
+                &WithdrawApprovalRequest {
+                    id,
+                    reason,
+                    request_id,
+                },
+            )
+            .await?;
+        return Ok(());
     }
     let mut request = AnswerApprovalRequest {
         id,
-        binding: form.required("binding")?.to_owned(),
+        binding: shown.binding.to_owned(),
         verdict: verdict.to_owned(),
         reason,
         request_id,
         ..AnswerApprovalRequest::default()
     };
-    let asked = approvals::get(&mut client, id, 0, 1).await?;
+    let asked = approvals::get(client, id, 0, 1).await?;
     match verdict {
-        "answer" => request.output_json = filled_in(&asked, &form)?.to_string(),
+        "answer" => request.output_json = filled_in(&asked, form)?.to_string(),
         // The key signs only tasks with the digest of those that the page showed. A page without one signs nothing.
         "approve" if asked.signatures > 0 && asked.status == view::ApprovalStatus::Waiting => {
-            let whole = approvals::whole(&mut client, id).await?;
-            let statement = signing::prepare(&whole, client.identity(), Some(form.text("digest")))?;
+            let whole = approvals::whole(client, id).await?;
+            let statement = signing::prepare(&whole, client.identity(), Some(shown.digest))?;
             request.signature = statement.map(signing::Unsigned::sign).transpose()?;
         }
         _ => {}
     }
     client.call(Api::answer_approval, &request).await?;
-    Ok(next)
+    Ok(())
 }
 
 fn filled_in(asked: &view::Approval, form: &Params) -> Result<Value> {

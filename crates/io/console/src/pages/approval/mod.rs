@@ -45,6 +45,15 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
     if is_waiting && approval.signatures > 0 {
         approval = approvals::whole(&mut client, id).await?;
     }
+    let staged = if is_waiting {
+        approvals::staged_with(&mut client, &approval).await?
+    } else {
+        Vec::new()
+    };
+    let incident = match approval.incident_ids.first() {
+        Some(id) => super::incidents::for_approval(&mut client, id).await?,
+        None => html! {},
+    };
     let grounds = grounds::read(&mut client, &approval).await?;
     // While roles are off, the mark in a certificate alone says who signs, so the cluster cannot list these people.
     let is_open_to_signers = is_waiting && approval.signatures > 0 && client.status().await?.roles_off;
@@ -53,7 +62,12 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
     let is_mine =
         super::approvals::is_for(&approval, me) || is_open_to_signers && identity.leaf().is_approver;
     let digest = signing::digest(&approval, identity).unwrap_or_default();
-    let seen = format!("{}{digest}", approval.binding);
+    let seen = String::from_iter(
+        [&approval]
+            .into_iter()
+            .chain(&staged)
+            .map(|one| one.binding.clone() + &signing::digest(one, identity).unwrap_or_default()),
+    );
     let has_changed = is_waiting && params.has("seen") && params.text("seen") != seen;
     let has_approved = approval
         .answers
@@ -61,9 +75,12 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
         .any(|answer| answer.yes && answer.operator_id == me);
     let body = html! {
         @if !approval.sentence.is_empty() { p.lead { (lead(&approval)) } }
+        @if !staged.is_empty() { p { strong { "This plan has " (staged.len() + 1) " parts. Your answer counts for all of them." } } }
+        (incident)
         @if let Some(why) = &grounds.headline { p { span.muted { "Why: " } q { (why) } } }
         @if has_approved { (ui::warnings(&signing::shortfalls(&approval, identity))) }
         (subject(&approval, from_item))
+        @for other in &staged { (subject(other, 0)) }
         div.columns {
             @if has_changed {
                 (ui::notice(Tone::Warn, html! {
@@ -71,7 +88,7 @@ async fn show(State(console): State<Console>, Path(id): Path<u64>, params: Param
                     p { a href=(link::approval(id)) { "Read it again" } " before you answer." }
                 }))
             } @else if is_waiting {
-                (answer::card(&approval, identity, &digest, is_mine)?)
+                (answer::card(&approval, &staged, identity, &digest, is_mine)?)
             }
             (ui::card("Request", facts(&approval)))
         }
@@ -183,17 +200,12 @@ fn subject(approval: &view::Approval, from_item: u32) -> Markup {
 fn task_rows(tasks: &[view::GatedTask]) -> (Markup, usize) {
     let (mut shown, mut count) = (html! {}, 0);
     let page = &tasks[..tasks.len().min(ui::ROWS as usize)];
-    for alike in
-        page.chunk_by(|one, next| one.parameters == next.parameters && one.item_value == next.item_value)
+    for alike in page.chunk_by(|one, next| one.parameters == next.parameters && purpose(one) == purpose(next))
     {
         if shown.0.len() >= TASKS_BYTES_MAX {
             break;
         }
-        let view::GatedTask {
-            parameters,
-            item_value,
-            ..
-        } = &alike[0];
+        let (parameters, purpose) = (&alike[0].parameters, purpose(&alike[0]));
         let group = html! {
             div.task {
                 @for task in alike.iter().filter(|task| !task.agent_id.is_empty()) {
@@ -203,7 +215,7 @@ fn task_rows(tasks: &[view::GatedTask]) -> (Markup, usize) {
                         (ui::labels(&task.labels))
                     }
                 }
-                @if !item_value.text.is_empty() { (ui::facts(&[("for", ui::data("", &item_value.value()))])) }
+                @if let Some(purpose) = &purpose { (ui::facts(&[("for", ui::data("", purpose))])) }
                 (ui::data("", &parameters.value()))
             }
         };
@@ -211,6 +223,17 @@ fn task_rows(tasks: &[view::GatedTask]) -> (Markup, usize) {
         count += alike.len();
     }
     (shown, count)
+}
+
+/// The item of a task. One that has a `why` is shown by that alone.
+fn purpose(task: &view::GatedTask) -> Option<serde_json::Value> {
+    let item = (!task.item_value.text.is_empty()).then(|| task.item_value.value())?;
+    Some(
+        item.get("why")
+            .filter(|why| why.is_string())
+            .cloned()
+            .unwrap_or(item),
+    )
 }
 
 fn answers(approval: &view::Approval) -> Markup {

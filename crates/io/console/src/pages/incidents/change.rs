@@ -63,6 +63,7 @@ pub(super) async fn change(
         return Err(Error::invalid("the form is empty", "go back and fill it in"));
     }
     let request = ChangeIncidentRequest {
+        correction_json: String::new(),
         id,
         change_json: json!(change).to_string(),
         request_id: form::request_id(&form),
@@ -77,10 +78,24 @@ pub(super) async fn attach(
 ) -> Result<Response> {
     let request = AttachRunsRequest {
         id,
+        alert_id: String::new(),
         run_ids: vec![form.required("run")?.to_owned()],
         request_id: form::request_id(&form),
     };
     Ok(done(console.client().call(Api::attach_runs, &request).await?))
+}
+
+/// Without an incident, the alert opens one.
+pub(super) async fn attach_alert(State(console): State<Console>, form: Params) -> Result<Response> {
+    let client = &mut *console.client();
+    adhoc::contain::require_level(adhoc::library::Library::of(client).await?)?;
+    let request = AttachRunsRequest {
+        id: form.text("incident").to_owned(),
+        run_ids: Vec::new(),
+        request_id: form::request_id(&form),
+        alert_id: form.required("alert")?.to_owned(),
+    };
+    Ok(done(client.call(Api::attach_runs, &request).await?))
 }
 
 pub(super) async fn acknowledge(

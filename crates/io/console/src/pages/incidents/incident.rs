@@ -7,7 +7,7 @@ use proto::v1::GetIncidentRequest;
 use report::Overview;
 
 use super::parts::{self, Part};
-use super::story;
+use super::{attack, contain, story, timeline};
 use crate::{
     error::{Error, Result},
     link,
@@ -51,21 +51,21 @@ pub(super) async fn show(
     let (path, view) = (link::incident(&incident.id), query.text("view"));
     let whole = |part: Part| part.whole(&path, &query);
     let content = match view {
-        "timeline" => whole(parts::timeline(client, &incident).await?)?,
+        "timeline" => timeline::show(client, &incident, &query).await?,
+        "measures" => whole(attack::measures(&incident))?,
+        "findings" => whole(attack::findings(&incident))?,
         "evidence" => whole(parts::evidence(client, &incident).await?)?,
         "alerts" if let Some(all) = &incident.story => {
             let draw = |rows: &[_]| story::alerts(&incident, all, rows);
-            ui::card(
-                "Alerts",
-                story::listing(&path).show(all.rows.clone(), &query, draw)?,
-            )
+            let list = story::listing(&path).show(all.rows.clone(), &query, draw)?;
+            html! { (ui::card("Alerts", list)) (story::reasons(all)) }
         }
         "hosts" => whole(parts::hosts(&incident))?,
         "indicators" => whole(parts::indicators(&incident))?,
         "tasks" => whole(parts::tasks(&incident))?,
         "notes" => whole(parts::notes(&incident))?,
-        "runs" => whole(parts::runs(&incident))?,
-        _ => overview(&incident, &parts::evidence(client, &incident).await?),
+        "runs" => html! { (whole(parts::runs(&incident))?) (offered(&incident, &path)) },
+        _ => overview(&incident),
     };
     let mut warnings = Vec::from_iter(
         incident
@@ -80,9 +80,17 @@ pub(super) async fn show(
             .map(|why| format!("its ticket is not up to date: {why}")),
     );
     let tab = |words, name| (words, link::with(&path, &[("view", name)]), view == name);
+    let mut tabs = vec![tab("Overview", ""), tab("Timeline", "timeline")];
+    tabs.extend(incident.story.is_some().then(|| tab("Alerts", "alerts")));
+    tabs.extend([tab("Runs", "runs"), tab("Evidence", "evidence")]);
+    let progress = contain::progress(client, &incident).await?;
+    let needs_plan = incident.attack.intrusion().is_some()
+        && (incident.attack.response.is_none() || !incident.alarms().is_empty());
     let body = html! {
+        (attack::alarms(&incident))
+        (progress)
         (ui::warnings(&warnings))
-        (ui::tabs(&[tab("Overview", ""), tab("Timeline", "timeline"), tab("Evidence", "evidence")]))
+        (ui::tabs(&tabs))
         (content)
     };
     let state = html! {
@@ -95,17 +103,11 @@ pub(super) async fn show(
             (form::button(&format!("{path}/acknowledge"), "", "Acknowledge", &[]))
         }
         (form::button("evidence/export", "", "Export evidence", &[("incident", &incident.id)]))
-        a.button.primary href={ (path) "/report" } { "Report" }
+        a.button.primary[!needs_plan] href={ (path) "/report" } { "Report" }
+        @if !incident.hosts.is_empty() && progress.0.is_empty() { (contain::button(&incident, if needs_plan { "primary" } else { "" })) }
     };
     let command = match view {
-        "timeline" => ui::shell([
-            "cordon",
-            "incident",
-            "report",
-            &incident.id,
-            "--sections",
-            "timeline",
-        ]),
+        "timeline" => ui::shell(["cordon", "incident", "story", &incident.id]),
         _ => ui::shell(["cordon", "incident", "show", &incident.id]),
     };
     let title = format!("{}: {}", incident.id, ui::short(&incident.title, 200));
@@ -117,7 +119,7 @@ pub(super) async fn show(
     Ok(page)
 }
 
-fn overview(incident: &Overview, evidence: &Part) -> Markup {
+fn overview(incident: &Overview) -> Markup {
     let path = link::incident(&incident.id);
     let start = |part: &Part, below: Markup| {
         let all = html! {
@@ -126,25 +128,27 @@ fn overview(incident: &Overview, evidence: &Part) -> Markup {
             }
         };
         let rows = &part.rows[..part.rows.len().min(ROWS_SHOWN)];
-        ui::card_with(part.title, all, html! { (part.table(rows)) (below) })
-    };
-    let add = |label: &str, name: &str| {
-        html! { form.filter id=(name) method="post" action=(path) { div.grow { (form::required(label, name, "")) } button { "Add " (name) } } }
+        html! { @if !rows.is_empty() { (ui::card_with(part.title, all, html! { (part.table(rows)) (below) })) } }
     };
     html! {
-        @if let Some(all) = &incident.story { (story::show(incident, all)) }
+        (attack::card(incident))
+        // Once the attack is known, the alerts that led to it have their own tab.
+        @if let (Some(all), None) = (&incident.story, incident.attack.intrusion()) { (story::show(incident, all)) }
         div.columns {
             div.stack {
-                (ui::card("Summary", summary(incident)))
-                (start(&parts::tasks(incident), add("New task", "task")))
-                (start(&parts::notes(incident), add("New note", "note")))
+                (start(&parts::tasks(incident), html! {}))
+                (start(&attack::findings(incident), html! {}))
+                (start(&parts::notes(incident), html! {}))
+                (ui::card("Details", summary(incident)))
                 (ui::card("Manage", manage(incident, &path)))
             }
             div.stack {
+                (start(&attack::measures(incident), html! {}))
                 (start(&parts::hosts(incident), html! {}))
                 (start(&parts::indicators(incident), hunt(incident)))
-                (start(&parts::runs(incident), offered(incident, &path)))
-                (start(evidence, html! {}))
+                @if incident.offered_total > 0 {
+                    p.muted { a href=(link::with(&path, &[("view", "runs")])) { "Other runs on its hosts" } " may belong to this incident." }
+                }
             }
         }
     }
@@ -184,6 +188,12 @@ fn manage(incident: &Overview, path: &str) -> Markup {
     };
     html! {
         div {
+            @for (summary, label, name) in [("Write a note", "New note", "note"), ("Write a task", "New task", "task")] {
+                details.quick id=(name) {
+                    summary { (summary) }
+                    (form::post(path, html! { (form::required(label, name, "")) button.primary { "Add " (name) } }))
+                }
+            }
             details #assign .quick {
                 summary { "Change the owner or the severity" }
                 (form::post(path, html! {
@@ -202,6 +212,7 @@ fn manage(incident: &Overview, path: &str) -> Markup {
             details #close .quick {
                 summary { (close) }
                 (form::post(path, html! {
+                    @for line in incident.unfinished().iter().take(ROWS_SHOWN) { p { strong { "Still open: " } (ui::short(&line.plain(), 600)) } }
                     // A link to something inside a fold opens it.
                     div #verdict { (form::select("Verdict", "verdict", incident.verdict.map_or("inconclusive", |verdict| verdict.as_str()), &VERDICTS)) }
                     (form::area("Reason", "note", "", "Closing lifts nothing that is in force."))
@@ -235,8 +246,7 @@ fn hunt(incident: &Overview) -> Markup {
 fn offered(incident: &Overview, path: &str) -> Markup {
     html! {
         @if !incident.offered.is_empty() {
-            h3 { "Other runs on its hosts" }
-            (ui::table(&["Run", "Playbook", "By", "Belongs here"], html! {
+            (ui::card("Other runs on its hosts", ui::table(&["Run", "Playbook", "By", "Belongs here"], html! {
                 @for run in incident.offered.iter().take(ROWS_SHOWN) {
                     @let id = run.id.to_string();
                     tr {
@@ -246,7 +256,7 @@ fn offered(incident: &Overview, path: &str) -> Markup {
                         td { (form::button(&format!("{path}/attach"), "", "Attach", &[("run", &id)])) }
                     }
                 }
-            }))
+            })))
         }
     }
 }

@@ -1,12 +1,15 @@
 //! The incidents, and the form that opens one.
 
+mod attack;
 mod change;
+mod contain;
 mod drawing;
 mod incident;
 mod mutes;
 mod parts;
 mod report;
 mod story;
+mod timeline;
 
 use axum::{
     Router,
@@ -17,6 +20,7 @@ use client::{Api, Client};
 use maud::{Markup, html};
 use proto::v1::{IncidentSummary, ListIncidentsRequest};
 
+pub(super) use self::attack::for_approval;
 use crate::{
     error::Result,
     link,
@@ -70,6 +74,11 @@ pub fn routes() -> Router<Console> {
         .route("/incidents/{id}", get(incident::show).post(change::change))
         .route("/incidents/{id}/attach", post(change::attach))
         .route("/incidents/{id}/acknowledge", post(change::acknowledge))
+        .route("/incidents/attach-alert", post(change::attach_alert))
+        .route("/incidents/{id}/trace", post(timeline::trace))
+        .route("/incidents/{id}/steps", post(timeline::correct))
+        .route("/incidents/{id}/propose", post(contain::propose))
+        .route("/incidents/{id}/contain", get(contain::show).post(contain::plan))
         .route("/incidents/{id}/merge", post(change::merge))
         .route("/incidents/{id}/split", post(change::split))
         .route("/mutes", get(mutes::list).post(mutes::add))

@@ -27,11 +27,11 @@ pub(super) struct Part {
     /// What to do while there are no rows.
     advice: &'static str,
     /// The rows that the cluster did not name.
-    unlisted: usize,
+    pub unlisted: usize,
 }
 
 impl Part {
-    fn new(
+    pub fn new(
         title: &'static str,
         columns: &'static [&'static str],
         advice: &'static str,
@@ -90,7 +90,7 @@ pub(super) fn hosts(incident: &Overview) -> Part {
         ..Part::new(
             "Hosts",
             &["Host", "Look closer"],
-            "None yet. The hosts of its runs appear here.",
+            "None is known to be affected.",
             rows,
         )
     }
@@ -118,7 +118,7 @@ pub(super) fn tasks(incident: &Overview) -> Part {
     let path = link::incident(&incident.id);
     let rows = tasks.into_iter().map(|task| {
         html! {
-            td.any { (ui::short(&task.text, 600)) }
+            td.any { (ui::prose(&ui::short(&task.text, 600))) }
             td {
                 @if let Some(by) = &task.done_by { (ui::badge(Tone::Good, "done")) " " span.muted { (person(by)) } }
                 @else { (form::button(&path, "", "Mark as done", &[("done", &task.number.to_string())])) }
@@ -154,7 +154,7 @@ pub(super) fn notes(incident: &Overview) -> Part {
 /// The newest first.
 pub(super) fn runs(incident: &Overview) -> Part {
     let rows = incident.runs.iter().rev().map(|run| {
-        html! { td { (ui::run(&run.id.to_string())) } td { (run.playbook) } td { (ui::status(run.status.as_str())) } }
+        html! { td { (ui::run(&run.id.to_string())) } td { (run.playbook) } td { (ui::outcome(run.status.as_str(), run.verdict.as_deref().unwrap_or_default())) } }
     });
     Part::new(
         "Runs",
@@ -203,8 +203,11 @@ pub(super) async fn evidence(client: &mut Client, incident: &Overview) -> Result
     Ok(part)
 }
 
-/// What people and runs did, in one order. It is the timeline of the report.
-pub(super) async fn timeline(client: &mut Client, incident: &Overview) -> Result<Part> {
+/// What people and runs did, each with its time, and the number of entries that are missing. The report has the same.
+pub(super) async fn response(
+    client: &mut Client,
+    incident: &Overview,
+) -> Result<(Vec<(u64, Markup)>, usize)> {
     let text = super::report::fetch(client, &incident.id, "json", &["timeline"]).await?;
     let report: Value = serde_json::from_str(&text).map_err(|error| {
         Error::new(
@@ -213,29 +216,27 @@ pub(super) async fn timeline(client: &mut Client, incident: &Overview) -> Result
             "use the `cordon` of the cluster's version",
         )
     })?;
-    let rows = report["timeline"].as_array().into_iter().flatten().map(|entry| {
-        // The report counts the incident's runs from 1.
-        let run = entry["run"]
-            .as_u64()
-            .and_then(|number| incident.runs.get((number as usize).checked_sub(1)?));
-        html! {
-            td { (ui::time(entry["at_ms"].as_u64().unwrap_or(0))) }
-            td.wide.prose { (ui::value(&entry["text"], 600)) }
-            td { (person(entry["by"].as_str().unwrap_or_default())) }
-            td.nowrap {
-                @if let Some(run) = run { a href=(link::run(&run.id.to_string())) { (run.playbook) } }
-            }
-        }
-    });
-    Ok(Part {
-        unlisted: report["omitted_rows"]["timeline"].as_u64().unwrap_or(0) as usize,
-        ..Part::new(
-            "Timeline",
-            &["Time", "What", "By", "Run"],
-            "Nothing has happened yet.",
-            rows,
-        )
-    })
+    let rows = report["timeline"]
+        .as_array()
+        .into_iter()
+        .flatten()
+        .filter(|entry| entry["skipped"] != true)
+        .map(|entry| {
+            // The report counts the incident's runs from 1.
+            let run = entry["run"]
+                .as_u64()
+                .and_then(|number| incident.runs.get((number as usize).checked_sub(1)?));
+            let cell = html! {
+                @if let Some(run) = run { a href=(link::run(&run.id.to_string())) { (run.playbook) } " " }
+                @if let Some(by) = entry["by"].as_str() { strong { (person(by)) } " " }
+                (ui::value(&entry["text"], 600))
+            };
+            (entry["at_ms"].as_u64().unwrap_or(0), cell)
+        });
+    Ok((
+        rows.collect(),
+        report["omitted_rows"]["timeline"].as_u64().unwrap_or(0) as usize,
+    ))
 }
 
 fn person(actor: &str) -> Markup {

@@ -20,11 +20,16 @@ pub(super) async fn show(
     let (format, ending) = match query.text("format") {
         "markdown" => ("markdown", "md"),
         "json" => ("json", "json"),
+        "css" => return Ok(([(header::CONTENT_TYPE, "text/css")], report::STYLE).into_response()),
         _ => ("html", ""),
     };
     let text = fetch(&mut console.client(), &id, format, &[]).await?;
     Ok(match ending {
-        "" => ([(header::CONTENT_SECURITY_POLICY, policy(&text))], Html(text)).into_response(),
+        "" => (
+            [(header::CONTENT_SECURITY_POLICY, policy(&text))],
+            Html(with_linked_style(&text)),
+        )
+            .into_response(),
         _ => evidence::attachment(&format!("{id}.{ending}"), text.into()),
     })
 }
@@ -40,6 +45,15 @@ pub(super) async fn fetch(client: &mut Client, id: &str, format: &str, sections:
     Ok(client.call(Api::get_incident_report, &request).await?.text)
 }
 
+/// A proxy may add a policy that forbids inline styles. The link comes before the report's own policy, which would forbid it.
+fn with_linked_style(html: &str) -> String {
+    html.replacen(
+        "<meta http-equiv",
+        "<link rel=\"stylesheet\" href=\"report?format=css\">\n<meta http-equiv",
+        1,
+    )
+}
+
 /// The report is one document with one stylesheet. It may use that, and nothing else.
 fn policy(html: &str) -> String {
     let style = html
@@ -47,7 +61,7 @@ fn policy(html: &str) -> String {
         .and_then(|(_, rest)| rest.split_once("</style>"));
     let hash = digest(&SHA256, style.map_or("", |(style, _)| style).as_bytes());
     format!(
-        "default-src 'none'; style-src 'sha256-{}'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'",
+        "default-src 'none'; style-src 'sha256-{}' 'self'; form-action 'none'; base-uri 'none'; frame-ancestors 'none'",
         BASE64_STANDARD.encode(hash)
     )
 }

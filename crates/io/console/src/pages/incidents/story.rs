@@ -16,11 +16,6 @@ const BAR_WIDTH: u64 = 96;
 const MARK_WIDTH: u64 = 4;
 
 pub(super) fn show(incident: &Overview, story: &Story) -> Markup {
-    let reasons = html! {
-        @for reason in &story.reasons {
-            tr { td.number { strong { "+" (reason.points) } } td.any { (ui::short(&reason.text, 400)) } }
-        }
-    };
     let shown = &story.rows[..story.rows.len().min(ui::ROWS as usize)];
     let all = html! {
         span.muted { (story.alerts) " in all" }
@@ -30,7 +25,7 @@ pub(super) fn show(incident: &Overview, story: &Story) -> Markup {
     };
     html! {
         div.columns {
-            (ui::card_with("Why it ranks here", html! { strong { "Score " (story.score) } }, ui::table(&["Points", "Reason"], reasons)))
+            (reasons(story))
             div.stack {
                 (ui::card("Next actions", next_actions(incident, story)))
                 (drawing::draw(story))
@@ -38,6 +33,19 @@ pub(super) fn show(incident: &Overview, story: &Story) -> Markup {
         }
         (ui::card_with("Alerts by rule and time", all, alerts(incident, story, shown)))
     }
+}
+
+pub(super) fn reasons(story: &Story) -> Markup {
+    let reasons = html! {
+        @for reason in &story.reasons {
+            tr { td.number { strong { "+" (reason.points) } } td.any { (ui::short(&reason.text, 400)) } }
+        }
+    };
+    ui::card_with(
+        "Why it ranks here",
+        html! { strong { "Score " (story.score) } },
+        ui::table(&["Points", "Reason"], reasons),
+    )
 }
 
 pub(super) fn alerts(incident: &Overview, story: &Story, rows: &[StoryRow]) -> Markup {

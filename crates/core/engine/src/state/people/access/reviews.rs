@@ -36,7 +36,7 @@ impl State {
         if self.reviews().next().is_none() {
             return Vec::new();
         }
-        let mut targets = self.hosts_of_incident(incident);
+        let mut targets = self.hosts_touched_by(incident);
         // Archiving depends on the answer, and older coordinators count every target.
         if self.feature_level() < 3 {
             let runs = self.with_descendants(&incident.runs).into_iter();

@@ -164,6 +164,12 @@ impl Run {
         }
         let opened = (from..state.tasks.len() as u32).filter(|&item| !self.task(step, item).status.is_end());
         self.hold_for_policy(step, &opened.collect::<Vec<_>>(), ctx);
+        // With these hosts, the run may have become large enough for its other stages to need approval too.
+        for other in self.staged_with(step) {
+            if self.steps[usize::from(other)].status == StepStatus::Running {
+                self.hold_for_policy(other, &self.items_with(other, TaskStatus::Waiting), ctx);
+            }
+        }
     }
 
     /// If one of these tasks needs two people, holds back all waiting tasks of the step that do. True: some were held.

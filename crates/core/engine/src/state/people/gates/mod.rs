@@ -242,6 +242,7 @@ impl Run {
         for item in self.end_approval(id, status, ctx) {
             self.end(step, item, TaskStatus::Failed, Some(error(code, why)), ctx);
         }
+        self.end_staged_with(step, status, code, why, ctx);
         if is_question {
             let word = if status == ApprovalStatus::Expired {
                 "expired"
@@ -249,6 +250,30 @@ impl Run {
                 code
             };
             self.end_question(step, StepStatus::Failed, &format!("{word}: {why}"), None, ctx);
+        }
+    }
+
+    /// Without its approval, no stage is carried out: a part of the plan would only warn the intruder.
+    fn end_staged_with(
+        &mut self,
+        step: u16,
+        status: ApprovalStatus,
+        code: &str,
+        why: &str,
+        ctx: &mut RunContext<'_>,
+    ) {
+        for other in self.staged_with(step) {
+            for id in ctx.approvals.waiting_ids(self.id, other) {
+                self.end_approval(id, status, ctx);
+            }
+            for item in [
+                self.items_with(other, TaskStatus::Gated),
+                self.items_with(other, TaskStatus::Waiting),
+            ]
+            .concat()
+            {
+                self.end(other, item, TaskStatus::Failed, Some(error(code, why)), ctx);
+            }
         }
     }
 

@@ -1,0 +1,255 @@
+//! `incident story|watch`, and the attack in `incident show`.
+
+use adhoc::library::Library;
+use catalogue::trace::Certainty;
+use client::{Api, Client, request_id, words::named};
+use engine::Timestamp;
+use engine::command::attack::{AddedStep, Correction};
+use proto::v1;
+use report::Overview;
+use serde_json::json;
+
+use super::{get, print_change};
+use crate::{
+    args::{HostFlags, IncidentStory},
+    commands::hosts,
+    error::{CliError, Result},
+    exit_codes,
+    output::{Output, clean, moment},
+};
+
+/// The start of a step's id that is printed.
+const ID_CHARS: usize = 8;
+/// The most measures and findings that are printed.
+const ROWS_SHOWN: usize = 20;
+
+/// The summary, the alarms, the measures and the findings. Empty if the incident has none of them.
+pub(super) fn describe(out: Output, incident: &Overview) -> String {
+    let mut text = String::from_iter(
+        incident
+            .alarms()
+            .iter()
+            .map(|alarm| format!("\nALARM  {}", clean(&alarm.plain()))),
+    );
+    text.extend((!text.is_empty()).then_some('\n'));
+    text += &(summary(out, incident) + &ways(out, incident));
+    let measures = Vec::from_iter(incident.other_measures());
+    if !measures.is_empty() {
+        let table = out.wrapped(
+            &measures[..measures.len().min(ROWS_SHOWN)],
+            ["measure", "of", "on", "status", "until"],
+            |line| {
+                let until = line.until_ms.map(moment).unwrap_or_default();
+                [
+                    line.kind.as_str().to_owned(),
+                    line.subject.clone(),
+                    line.place.clone(),
+                    line.status.in_words().to_owned(),
+                    until,
+                ]
+            },
+        );
+        text += &format!("\n{table}{}", rest(measures.len()));
+    }
+    if let findings @ [_, ..] = &incident.findings[..] {
+        let table = out.wrapped(
+            &findings[..findings.len().min(ROWS_SHOWN)],
+            ["finding", "host", "place", "checked"],
+            |one| {
+                [
+                    format!("{}: {}", one.severity.as_str(), one.title),
+                    one.host.clone(),
+                    one.place.clone(),
+                    moment(one.checked_at_ms),
+                ]
+            },
+        );
+        text += &format!("\n{table}{}", rest(findings.len()));
+    }
+    text
+}
+
+fn rest(total: usize) -> String {
+    match total.saturating_sub(ROWS_SHOWN) {
+        0 => String::new(),
+        more => format!("`-o json` has {more} more.\n"),
+    }
+}
+
+pub(super) fn summary(out: Output, incident: &Overview) -> String {
+    match &incident.summary()[..] {
+        [] => String::new(),
+        all => format!(
+            "\n{}",
+            out.wrapped(all, ["the attack", ""], |(label, text)| [
+                (*label).to_owned(),
+                text.plain()
+            ])
+        ),
+    }
+}
+
+/// The items of the containment, as their hosts report them.
+pub(super) fn ways(out: Output, incident: &Overview) -> String {
+    let Some(response) = incident
+        .attack
+        .response
+        .as_ref()
+        .filter(|response| !response.ways.is_empty())
+    else {
+        return String::new();
+    };
+    let table = out.wrapped(&response.ways, ["item", "status", "measure", "on"], |way| {
+        let errors = String::from_iter(way.errors.iter().map(|code| format!(" ({code})")));
+        [
+            way.id.clone(),
+            format!("{}{errors}", way.status_in_words()),
+            way.text.clone(),
+            named(&way.hosts),
+        ]
+    });
+    format!("\n{table}")
+}
+
+pub(super) async fn story(out: Output, client: &mut Client, args: IncidentStory) -> Result<()> {
+    let (incident, _) = get(client, args.id).await?;
+    let (id, attack) = (&incident.id, &incident.attack);
+    let correction = match (
+        args.innocent,
+        args.not_innocent,
+        args.add.zip(args.host).zip(args.at),
+    ) {
+        (Some(start), ..) => {
+            let (step, text) = find_step(
+                id,
+                &start,
+                attack.steps().iter().map(|(_, step)| (&step.id, &step.text)),
+            )?;
+            Correction::Innocent { step, text }
+        }
+        (_, Some(start), _) => Correction::NotInnocent(find_step(id, &start, attack.innocent.iter())?.0),
+        (.., Some(((text, host), at_ms))) => {
+            let chosen = hosts::require(&HostFlags::default().with([host]))?
+                .resolve(client)
+                .await?;
+            let host = hosts::only(chosen, "a step")?;
+            Correction::Add(AddedStep {
+                host: host
+                    .parse()
+                    .map_err(|_| CliError::invalid(format!("{host} is not the id of a host")))?,
+                at: Timestamp(at_ms),
+                text,
+                account: args.account,
+                address: args.address.map(|address| address.to_canonical().to_string()),
+            })
+        }
+        (None, None, None) => return out.one(&steps(out, &incident), attack),
+    };
+    let result = format!("has the correction. `cordon trace {id}` works out what follows from it");
+    correct(out, client, incident.id, &correction, &result).await
+}
+
+/// No duration ends the watch.
+pub(super) async fn watch(
+    out: Output,
+    client: &mut Client,
+    id: String,
+    duration_ms: Option<u64>,
+) -> Result<()> {
+    let result = duration_ms.map_or("is no longer watched".to_owned(), |ms| {
+        format!("is watched for {}", catalogue::format_duration(ms))
+    });
+    correct(
+        out,
+        client,
+        id,
+        &Correction::WatchFor(duration_ms.unwrap_or(0)),
+        &result,
+    )
+    .await
+}
+
+async fn correct(
+    out: Output,
+    client: &mut Client,
+    id: String,
+    correction: &Correction,
+    result: &str,
+) -> Result<()> {
+    adhoc::contain::require_level(Library::of(client).await?)?;
+    let request = v1::ChangeIncidentRequest {
+        id,
+        change_json: String::new(),
+        request_id: request_id(),
+        correction_json: json!(correction).to_string(),
+    };
+    print_change(out, client.call(Api::change_incident, &request).await?, result)
+}
+
+/// The id and the text of the only step whose id begins like this.
+fn find_step<'a>(
+    incident: &str,
+    start: &str,
+    steps: impl Iterator<Item = (&'a String, &'a String)>,
+) -> Result<(String, String)> {
+    let mut found = std::collections::BTreeMap::from_iter(
+        steps.filter(|(id, _)| !start.is_empty() && id.starts_with(start)),
+    );
+    let only = found.pop_first().filter(|_| found.is_empty());
+    only.map(|(id, text)| (id.clone(), text.clone())).ok_or_else(|| {
+        CliError::new(
+            exit_codes::NOT_FOUND,
+            format!("`{start}` does not name one such step of {incident}"),
+        )
+        .with_hint(format!(
+            "`cordon incident story {incident}` lists the steps with their ids"
+        ))
+    })
+}
+
+fn steps(out: Output, incident: &Overview) -> String {
+    let (attack, short) = (&incident.attack, |id: &str| {
+        values::first_chars(id, ID_CHARS).to_owned()
+    });
+    let mut text = match attack.sha256 {
+        Some(_) => summary(out, incident).trim_start().to_owned(),
+        None => format!(
+            "{0} was not traced yet: run `cordon trace {0}`.\n",
+            clean(&incident.id)
+        ),
+    };
+    if let all @ [_, ..] = &attack.steps()[..] {
+        let table = out.wrapped(all, ["step", "time", "host", "what"], |(at_ms, step)| {
+            let mark = if step.certainty == Certainty::Inferred {
+                "~ "
+            } else {
+                ""
+            };
+            let account = String::from_iter(step.account.iter().map(|account| format!("{account}: ")));
+            let source = if out.wide {
+                format!(" [{} {}]", step.source, step.record)
+            } else {
+                String::new()
+            };
+            [
+                short(&step.id),
+                moment(*at_ms),
+                step.host.clone(),
+                format!("{mark}{account}{}{source}", step.text),
+            ]
+        });
+        text += &format!(
+            "\n{table}A step with ~ is inferred or was added by a person. `-o wide` adds the source of each.\n"
+        );
+    }
+    if let all @ [_, ..] = &Vec::from_iter(&attack.innocent)[..] {
+        text += &format!(
+            "\n{}",
+            out.wrapped(all, ["step", "marked as innocent"], |(id, text)| [
+                short(id),
+                (*text).clone()
+            ])
+        );
+    }
+    text
+}

@@ -1,0 +1,288 @@
+//! `incident contain`: gets a proposal, lets the person choose and confirm, runs it, and prints what the hosts verify.
+
+use adhoc::{contain, job::NO_UNDO_WARNING, library::Library};
+use catalogue::contain::{Item, Proposal};
+use catalogue::trace::Certainty;
+use client::{Client, view::RunStatus, words::named};
+use report::Overview;
+use serde_json::json;
+
+use super::{attack, get};
+use crate::{
+    args::ContainIncident,
+    commands::{
+        hosts,
+        inputs::Inputs,
+        oneline::sign::{Seen, sign_if_alone},
+        plan, playbook, run as runs, trace, warn,
+    },
+    error::{CliError, Result},
+    exit_codes,
+    output::{Output, clean, moment, print_stderr},
+};
+
+pub(super) async fn run(out: Output, client: &mut Client, args: ContainIncident) -> Result<u8> {
+    let library = Library::of(client).await?;
+    let incident = with_proposal(out, client, library, &args).await?;
+    let (id, attack) = (&incident.id, &incident.attack);
+    let (sha256, proposal) = attack
+        .proposal_sha256
+        .zip(attack.proposal.as_ref())
+        .ok_or_else(|| {
+            let why = attack
+                .unread
+                .as_deref()
+                .unwrap_or("the incident changed meanwhile");
+            CliError::new(
+                exit_codes::FAILED,
+                format!("the plan of {id} cannot be read: {why}"),
+            )
+            .with_hint("repeat the command")
+        })?;
+    let chosen = contain::choose(proposal, &args.include, &args.skip)?;
+    let mut text = attack::summary(out, &incident) + &describe(out, proposal, &chosen);
+    let mut answer = json!({"incident": id, "proposal": proposal, "chosen": Vec::from_iter(chosen.iter().map(|item| &item.id))});
+    if chosen.is_empty() && attack.intrusion().is_none() {
+        out.one(
+            &(text + "\nNo item is chosen, so nothing was started.\n"),
+            &answer,
+        )?;
+        let is_explained = attack
+            .story
+            .as_ref()
+            .is_some_and(|story| story.verdict == catalogue::trace::Verdict::Explained);
+        return Ok(if is_explained && proposal.gaps.is_empty() {
+            exit_codes::OK
+        } else {
+            exit_codes::INCOMPLETE
+        });
+    }
+
+    let job = contain::job(
+        library,
+        id,
+        &sha256.to_string(),
+        proposal,
+        &chosen,
+        &catalogue::format_duration(args.watch),
+    )?;
+    let checked = playbook::check("the command's playbook", &job.yaml())?;
+    let mut request =
+        plan::Request::new(client, job.yaml(), checked, Inputs::from(job.inputs.clone())).await?;
+    (request.run.incident_id, request.run.wait_offline_ms) = (id.clone(), args.wait_offline);
+    let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
+    plan.warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
+    contain::trim_plan(&mut plan, &job.inputs);
+    if out.wide {
+        text += &request.in_words(out, &plan);
+    } else {
+        // People answer once for all steps, so equal demands are told once.
+        let mut plan = plan.clone();
+        plan.steps.dedup_by(|step, kept| {
+            let gates = step.policy_gate.as_ref().zip(kept.policy_gate.as_ref());
+            let is_same = gates.is_some_and(|(one, other)| {
+                (&one.why, &one.people, one.quorum, one.waits)
+                    == (&other.why, &other.people, other.quorum, other.waits)
+            });
+            kept.name.extend(is_same.then(|| format!(", {}", step.name)));
+            is_same
+        });
+        adhoc::plan::policy(&plan, &mut |line| text += &(clean(&line) + "\n"));
+        warn(&plan.warnings);
+    }
+    if args.dry_run {
+        return out.one(&text, &answer).map(|()| exit_codes::OK);
+    }
+    print_stderr(text);
+    runs::agree(&plan, None, !args.confirm)
+        .map_err(|error| error.with_hint("read the plan, then add --confirm to proceed"))?;
+    let run_id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
+    print_stderr(clean(&format!("Started run {run_id}")));
+    answer["run_id"] = json!(run_id);
+    if args.no_wait {
+        return out.one("", &answer).map(|()| exit_codes::OK);
+    }
+    Box::pin(sign_if_alone(client, &run_id, &tasks_of(&chosen), None)).await?;
+    let run = trace::wait(out, client, &run_id).await?;
+    show_result(out, &get(client, id.clone()).await?.0, &run, answer)
+}
+
+/// The incident with a proposal that is recent enough.
+async fn with_proposal(
+    out: Output,
+    client: &mut Client,
+    library: Library,
+    args: &ContainIncident,
+) -> Result<Overview> {
+    let (incident, _) = get(client, args.id.clone()).await?;
+    let is_recent =
+        |proposal: &&Proposal| program::now_ms() < proposal.traced_at_ms + contain::PROPOSAL_AGE_MS_MAX;
+    if let Some(proposal) = incident
+        .attack
+        .proposal
+        .as_ref()
+        .filter(is_recent)
+        .filter(|_| !args.refresh)
+    {
+        print_stderr(format!(
+            "This is the plan of {}. --refresh asks the hosts again.",
+            moment(proposal.traced_at_ms)
+        ));
+        return Ok(incident);
+    }
+    let mut job = contain::propose(library, &incident.id)?;
+    job.wait_offline_ms = args.wait_offline;
+    let id = trace::submit(client, job).await?;
+    print_stderr("Tracing the incident and checking its hosts. This changes nothing.");
+    let run = trace::wait(out, client, &id).await?;
+    if run.status != RunStatus::Succeeded {
+        return Err(
+            CliError::new(exit_codes::FAILED, format!("no plan was made: {}", run.reason))
+                .with_hint(format!("`cordon run why {id}` explains it")),
+        );
+    }
+    Ok(get(client, incident.id).await?.0)
+}
+
+fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
+    let others = Vec::from_iter(proposal.items.iter().filter(|item| !chosen.contains(item)));
+    let mut text = String::new();
+    for (title, items) in [("in the plan", chosen), ("left out", &others[..])]
+        .into_iter()
+        .filter(|(_, items)| !items.is_empty())
+    {
+        let rows = items.iter().flat_map(|item| {
+            let doubt = if item.certainty == Certainty::Inferred {
+                "Inferred: "
+            } else {
+                ""
+            };
+            let order = [
+                item.id.clone(),
+                format!("{}, on {}", item.text, named(&item.hosts)),
+            ];
+            // The person may sign this task, so the parameters are shown whole where the text has cut them.
+            let is_shown =
+                |value: &&serde_json::Value| value.as_str().is_none_or(|text| item.text.contains(text));
+            let cut = ["path", "text"]
+                .iter()
+                .filter_map(|name| item.parameters.get(name))
+                .filter(|value| value.is_object() || !is_shown(value));
+            let notes = [format!("{doubt}{}", item.why)]
+                .into_iter()
+                .chain(cut.map(|value| format!("In full: {value}")));
+            let notes = notes.chain(item.breaks.iter().map(|breaks| format!("BREAKS: {breaks}")));
+            Vec::from_iter([order].into_iter().chain(notes.map(|note| [String::new(), note])))
+        });
+        text += &format!(
+            "\n{}",
+            out.wrapped(&Vec::from_iter(rows), ["item", title], Clone::clone)
+        );
+    }
+    if !proposal.items.is_empty() {
+        text += "--skip ITEM leaves an item out, and --include ITEM adds one.\n";
+    }
+    for (title, lines) in [
+        ("left for people, as tasks of the incident", &proposal.tasks),
+        ("not covered", &proposal.gaps),
+    ] {
+        if !lines.is_empty() {
+            text += &format!("\n{}", out.wrapped(lines, [title], |line| [format!("- {line}")]));
+        }
+    }
+    if !chosen.is_empty() {
+        let but = if chosen
+            .iter()
+            .any(|item| item.action == catalogue::PROCESS_KILL.name)
+        {
+            ", but starts no process again"
+        } else {
+            ""
+        };
+        text += &format!("\nLogs and files are kept as evidence first. One rollback undoes the plan{but}.\n");
+    }
+    text
+}
+
+/// The tasks that the person has confirmed. An item comes from the coordinators, which may be stolen, so it counts only
+/// if its text names the very process or file of its parameters.
+fn tasks_of(chosen: &[&Item]) -> Vec<Seen> {
+    let is_plain = |item: &&&Item| match item.parameters["processes"].as_array().map(Vec::as_slice) {
+        Some([process]) if item.action == catalogue::PROCESS_KILL.name => {
+            item.parameters.get("with_children").is_none()
+                && format!("{} ", item.text).starts_with(&format!("End process {} ", process["pid"]))
+        }
+        _ => {
+            item.parameters.get("path").is_some()
+                && [catalogue::FILE_QUARANTINE.name, catalogue::SERVICE_DISABLE.name]
+                    .contains(&item.action.as_str())
+        }
+    };
+    let on_hosts = |item: &&Item| {
+        Vec::from_iter(item.hosts.iter().map(|host| Seen {
+            action: item.action.clone(),
+            host: host.clone(),
+            parameters: item.parameters.clone(),
+        }))
+    };
+    chosen
+        .iter()
+        .filter(|item| item.hosts.len() == 1)
+        .filter(is_plain)
+        .flat_map(on_hosts)
+        .collect()
+}
+
+fn show_result(
+    out: Output,
+    incident: &Overview,
+    run: &client::view::Run,
+    mut answer: serde_json::Value,
+) -> Result<u8> {
+    let response = (incident.attack.response.as_ref()).filter(|response| response.run.to_string() == run.id);
+    let response = response.ok_or_else(|| {
+        CliError::new(
+            exit_codes::FAILED,
+            format!("the run has ended before it verified anything: {}", run.reason),
+        )
+        .with_hint(format!("`cordon run show {}` says what it has done", run.id))
+    })?;
+    let mut text = attack::ways(out, incident) + "\n";
+    text.extend(
+        incident
+            .alarms()
+            .iter()
+            .map(|alarm| format!("ALARM  {}\n", clean(&alarm.plain()))),
+    );
+    let gaps = Vec::from_iter(response.gaps.iter().chain(&response.look_gaps));
+    text.extend(gaps.iter().map(|gap| clean(gap) + "\n"));
+    text += &(clean(&incident.remains().plain()) + "\n");
+    let is_broken =
+        run.status != RunStatus::Succeeded || response.ways.iter().any(report::WayLine::is_broken);
+    if !gaps.is_empty() && !is_broken {
+        text += &format!(
+            "`cordon incident contain {}` asks the hosts again for what was not read.\n",
+            clean(&incident.id)
+        );
+    }
+    if is_broken {
+        text += &clean(&format!(
+            "`cordon run show {}` has the errors. `cordon incident contain {}` plans what is left.",
+            run.id, incident.id
+        ));
+        text.push('\n');
+    }
+    text += &format!(
+        "To undo the plan: cordon run rollback {} --reason WHY\n",
+        clean(&run.id)
+    );
+    answer["response"] = json!(response);
+    out.one(&text, &answer)?;
+    Ok(
+        match (response.returns.is_empty(), is_broken || !gaps.is_empty()) {
+            (false, _) => exit_codes::FOUND,
+            (true, true) => exit_codes::INCOMPLETE,
+            (true, false) => exit_codes::OK,
+        },
+    )
+}

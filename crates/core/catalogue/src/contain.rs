@@ -1,0 +1,204 @@
+//! `contain.*`: proposes how to end an intrusion, verifies the result, and watches for a return.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use crate::declaration::*;
+use crate::output::outputs;
+use crate::parameters::{Span, parameters};
+use crate::schema::{boolean, duration, filled_text, host, listing, sha256, text};
+use crate::trace::Certainty;
+
+/// The words of a sign of a return that say that the intruder did not get in.
+pub const REFUSED_LOGIN: &str = "tried to log in";
+
+pub static CONTAIN_PROPOSE: Action = Action {
+    name: "contain.propose",
+    summary: "Turns an incident's story, and what this run has read on its hosts, into the items of a containment.",
+    success: "With `finish`, the incident has the proposal, which names what was not read.",
+    example: r#"{"incident": "INC-7"}"#,
+    levels: Levels::since(4),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Fleet),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 600_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Round::schema,
+    check: None,
+    output: returns_without_gaps::<Proposed>(),
+    schemas: OnceLock::new(),
+};
+
+pub static CONTAIN_VERIFY: Action = Action {
+    name: "contain.verify",
+    summary: "Asks whether the hosts confirm each item that this run has carried out, and begins the watch for a return.",
+    success: "The incident has the result of each item, and the tasks for people. `open` counts the items that did not take effect.",
+    example: r#"{"incident": "INC-7", "proposal": "5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e", "items": ["3fa2c1"]}"#,
+    levels: Levels::since(4),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: None,
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 120_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Verify::schema,
+    check: None,
+    output: returns_without_gaps::<Verified>(),
+    schemas: OnceLock::new(),
+};
+
+pub static CONTAIN_WATCH: Action = Action {
+    name: "contain.watch",
+    summary: "Searches the rows of `timeline` that this run has read for a return of an incident's intruder.",
+    success: "With `finish`, a return has reopened the incident. The incident names the hosts that were not read.",
+    example: r#"{"incident": "INC-7"}"#,
+    levels: Levels::since(4),
+    impact: Impact::Observe,
+    impact_if: None,
+    effect: Effect::Reads,
+    reach: Some(Reach::Fleet),
+    inverse: None,
+    idempotent: true,
+    urgent: false,
+    default_timeout_ms: 600_000,
+    runs_on: RunsOn::Coordinator,
+    agent: None,
+    connections: Connections::None,
+    parameters: Round::schema,
+    check: None,
+    output: returns_without_gaps::<Watched>(),
+    schemas: OnceLock::new(),
+};
+
+parameters! {
+    /// The parameters of `contain.propose` and `contain.watch`.
+    pub struct Round {
+        /// The incident.
+        incident: String => filled_text(32),
+        /// Judge the answers of the hosts. Otherwise the output only says what to ask them. Default: false.
+        finish: bool = false => boolean(),
+    }
+
+    /// The parameters of `contain.verify`.
+    pub struct Verify {
+        /// The incident.
+        incident: String => filled_text(32),
+        /// The evidence with the proposal.
+        proposal: String => sha256(),
+        /// The ids of the items that were chosen.
+        items: Vec<String> => listing(text(16)),
+        /// How long to watch for a return. Default: 30d.
+        watch: Span = Span(std::time::Duration::from_secs(30 * 86_400)) => duration(),
+    }
+}
+
+outputs! {
+    /// The output of `contain.propose`.
+    #[derive(Default)]
+    pub struct Proposed {
+        /// The hosts to examine.
+        hosts: Vec<String> => listing(host()),
+        /// The files that the intruder has written.
+        files: Vec<HostFiles>,
+        /// The fingerprints of the keys that the intruder has added or has had within reach.
+        keys: Vec<String> => listing(text(64)),
+        /// The intruder's addresses.
+        addresses: Vec<String> => listing(text(64)),
+        /// With `finish`: the evidence that has the proposal.
+        proposal: Option<String> => sha256(),
+    }
+
+    /// Some files of one host.
+    pub struct HostFiles {
+        host: String => host(),
+        paths: Vec<String> => listing(text(4_096)),
+    }
+
+    /// The output of `contain.verify`.
+    pub struct Verified {
+        /// How many of the chosen items all their hosts confirm.
+        closed: u64,
+        /// How many of the chosen items failed, or are not confirmed.
+        open: u64,
+    }
+
+    /// The output of `contain.watch`.
+    pub struct Watched {
+        /// How far back to ask, as a duration.
+        since: String => text(32),
+        /// The keys and addresses to search all hosts for.
+        mentions: Vec<String> => listing(text(64)),
+        /// The accounts whose refused logins count.
+        accounts: Vec<String> => listing(text(256)),
+        /// The hosts of these accounts.
+        hosts: Vec<String> => listing(host()),
+        /// With `finish`: how many new signs of a return were found.
+        returns: u64,
+    }
+}
+
+/// What would end an intrusion. It is stored as evidence.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Proposal {
+    /// What the intruder does after this time is not covered.
+    pub traced_at_ms: u64,
+    /// How many days of logs cover the intrusion.
+    pub log_days: u64,
+    /// The hosts whose logs become evidence first.
+    pub hosts: Vec<String>,
+    /// The files that become evidence first.
+    pub files: Vec<HostFiles>,
+    pub items: Vec<Item>,
+    /// What only people can do.
+    pub tasks: Vec<String>,
+    /// What was not read, in sentences.
+    pub gaps: Vec<String>,
+    /// By fingerprint.
+    pub keys: BTreeMap<String, KeyHabits>,
+}
+
+/// One change that closes a way back, on one or more hosts.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Item {
+    /// It stays the same in later proposals.
+    pub id: String,
+    /// The step of the library's `contain` that carries it out.
+    pub step: String,
+    pub action: String,
+    /// An object.
+    pub parameters: Value,
+    pub hosts: Vec<String>,
+    /// What it does, as an order without its hosts.
+    pub text: String,
+    pub why: String,
+    /// What it will break, from the hosts' history.
+    pub breaks: Option<String>,
+    /// An inferred item is carried out only if a person includes it.
+    pub certainty: Certainty,
+}
+
+/// What tells the intruder's use of a revoked key from the team's. The state stores it too.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct KeyHabits {
+    /// Its comment, or else its fingerprint.
+    pub name: String,
+    /// The addresses from which the team uses the key or its accounts.
+    pub usual: BTreeSet<String>,
+    /// By host, the key's accounts that no stranger has tried lately. A refused login to such an account stands out.
+    pub quiet: BTreeMap<String, BTreeSet<String>>,
+}

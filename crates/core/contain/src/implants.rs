@@ -1,0 +1,195 @@
+//! Removes the intruder's files, lines, units and processes. The remedies are those of `cordon check`.
+
+use catalogue::contain::Item;
+use catalogue::findings::{Remedy, Severity};
+use catalogue::table::{Row, startup::Startup};
+use catalogue::trace::Certainty::{self, Inferred, Recorded};
+use catalogue::trace::{Indicator, IndicatorKind};
+use checks::judge::grouped;
+
+use crate::draft::{Draft, item};
+use crate::{host_of, of_kinds, rows, rows_on, short};
+
+const WRITTEN: [IndicatorKind; 2] = [IndicatorKind::File, IndicatorKind::ChangedFile];
+
+impl Draft<'_> {
+    /// A finding is certain if hardly anybody but an intruder causes it, or if the trace leads to its file too.
+    pub(crate) fn remove_findings(&mut self) {
+        for group in grouped(&self.survey.findings) {
+            let (first, remedies) = (&group[0], checks::remedy::of_group(group));
+            let (host, found) = (first.host.as_str(), &first.r#match);
+            let is_traced = |remedy: &Remedy| {
+                of_kinds(self.story, &WRITTEN)
+                    .any(|file| host_of(file) == host && remedy.path.as_ref() == Some(&file.value))
+            };
+            let certainty = match first.severity {
+                Severity::High => Recorded,
+                _ if remedies.iter().copied().any(is_traced) => self.trusted(Recorded),
+                _ => Inferred,
+            };
+            let doubtful = group
+                .iter()
+                .flat_map(|one| one.if_hostile.iter().flatten())
+                .filter(|remedy| is_traced(remedy));
+            let all = Vec::from_iter(
+                remedies
+                    .iter()
+                    .map(|remedy| (*remedy, certainty))
+                    .chain(doubtful.map(|remedy| (remedy, Inferred))),
+            );
+            let why = format!("A check found: {}.", found.title.trim_end_matches('.'));
+            for (remedy, certainty) in all {
+                // The item for the whole fleet already has this key.
+                let known = remedy
+                    .fingerprint
+                    .as_ref()
+                    .and_then(|key| self.certainty_of(host, "keys", "fingerprint", key));
+                if known < Some(certainty) {
+                    self.add(item(host, remedy, certainty, &why));
+                }
+            }
+            let needs_people = group
+                .iter()
+                .any(|one| one.r#match.on_host.is_some() || one.r#match.reinstall.is_some());
+            if first.severity == Severity::High && (remedies.is_empty() || needs_people) {
+                self.add_task(format!(
+                    "Clean {} on {host} by hand, as `cordon check {host}` says. {why}",
+                    short(&found.place)
+                ));
+            }
+        }
+    }
+
+    pub(crate) fn remove_files(&mut self) {
+        for file in of_kinds(self.story, &[IndicatorKind::File]) {
+            self.quarantine(file);
+        }
+        for file in of_kinds(self.story, &WRITTEN) {
+            self.take_out_lines(file);
+        }
+    }
+
+    fn quarantine(&mut self, file: &Indicator) {
+        let (host, certainty) = (host_of(file), self.trusted(file.certainty));
+        let units = rows_on(&self.survey.startup, host)
+            .iter()
+            .filter(|row| row.path == file.value);
+        // Without its line, a row's remedy is about the whole unit.
+        let units = units
+            .flat_map(|row| {
+                remedies(&Startup {
+                    text: None,
+                    ..row.clone()
+                })
+            })
+            .filter(|remedy| remedy.unit.is_some());
+        let files = (rows_on(&self.survey.files, host).iter()).filter(|row| row.path == file.value);
+        let whole = Vec::from_iter(files.flat_map(remedies));
+        for remedy in units.filter(|_| !whole.is_empty()).chain(whole.clone()) {
+            self.add(match certainty {
+                Recorded => item(host, &remedy, certainty, "The intruder created it."),
+                Inferred => Item {
+                    breaks: Some("If the intruder has only edited a file of yours, whatever needs that file will fail.".to_owned()),
+                    ..item(host, &remedy, certainty, "It was written while the intruder was there.")
+                },
+            });
+        }
+    }
+
+    fn take_out_lines(&mut self, file: &Indicator) {
+        let host = host_of(file);
+        for row in rows_on(&self.survey.startup, host)
+            .iter()
+            .filter(|row| row.path == file.value)
+        {
+            if let Some((certainty, why)) = row
+                .text
+                .as_deref()
+                .and_then(|line| self.suspicion_of_line(host, line))
+            {
+                for remedy in remedies(row).iter().filter(|remedy| remedy.text.is_some()) {
+                    self.add(item(host, remedy, self.trusted(certainty), &why));
+                }
+            }
+        }
+    }
+
+    /// Why a line of a file that the intruder has written is theirs.
+    fn suspicion_of_line(&self, host: &str, line: &str) -> Option<(Certainty, String)> {
+        let named = of_kinds(self.story, &[IndicatorKind::Address, IndicatorKind::File]);
+        let named =
+            named.filter(|one| one.host.as_deref().is_none_or(|own| own == host) && names(line, &one.value));
+        let named = named.map(|one| {
+            (
+                one.certainty,
+                format!(
+                    "The intruder wrote the file, and this line names {}.",
+                    short(&one.value)
+                ),
+            )
+        });
+        let typed = self.story.steps.iter().filter(|step| {
+            step.host == host
+                && ['\'', '"']
+                    .iter()
+                    .any(|quote| step.text.contains(&format!("echo {quote}{}{quote}", line.trim())))
+        });
+        let typed = typed.map(|step| (step.certainty, "The intruder typed this line.".to_owned()));
+        named.chain(typed).max_by_key(|(certainty, _)| *certainty)
+    }
+
+    /// The sessions of an account are not ended as a whole, because the team's own may have started an application.
+    pub(crate) fn end_processes(&mut self) {
+        for (host, process) in rows(&self.survey.processes) {
+            let suspicions = self
+                .story
+                .indicators
+                .iter()
+                .filter(|one| host_of(one) == host)
+                .filter_map(|one| {
+                    let why = match one.kind {
+                        // The time of a boot, and so of each start, varies by a second from one reading to the next.
+                        IndicatorKind::Process
+                            if one.value == process.pid.to_string()
+                                && one.start_time?.abs_diff(process.start_time) <= 1 =>
+                        {
+                            "It belongs to a session of the intruder, or they started it."
+                        }
+                        IndicatorKind::Account if one.value == process.user => {
+                            "It runs under an account that the intruder created."
+                        }
+                        IndicatorKind::File
+                            if one.value == process.exe
+                                || process.foreign_program.as_ref() == Some(&one.value) =>
+                        {
+                            "It runs a file that the intruder created."
+                        }
+                        _ => return None,
+                    };
+                    Some((self.trusted(one.certainty), why))
+                });
+            if let Some(((certainty, why), remedy)) = suspicions.max().zip(remedies(process).first()) {
+                self.add(Item {
+                    text: format!(
+                        "End process {} ({}, as {})",
+                        process.pid,
+                        short(&process.name),
+                        short(&process.user)
+                    ),
+                    ..item(host, remedy, certainty, why)
+                });
+            }
+        }
+    }
+}
+
+fn remedies<R: Row>(row: &R) -> Vec<Remedy> {
+    checks::remedy::of_row(R::TABLE.name, &serde_json::json!(row))
+}
+
+/// Whether a line has a whole address or path, and not only a part of a longer one.
+fn names(line: &str, value: &str) -> bool {
+    let continues = |letter: char| letter.is_alphanumeric() || ".-_".contains(letter);
+    line.match_indices(value)
+        .any(|(at, _)| !line[..at].ends_with(continues) && !line[at + value.len()..].starts_with(continues))
+}

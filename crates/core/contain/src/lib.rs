@@ -1,0 +1,195 @@
+//! Proposes what ends an intrusion, and recognises the intruder's return (docs/design/adr/0213-containment.md).
+//!
+//! [`questions`] says what to ask the hosts of a story. [`propose`] turns the story and their answers into items.
+//!
+//! | module | noun |
+//! |---|---|
+//! | `draft` | the items so far, each once |
+//! | `access` | keys, passwords, accounts and addresses |
+//! | `implants` | files, lines, units, processes, and the findings of a check |
+//! | `usage` | the team's own logins, which say what an item will break |
+//! | `tasks` | what only people can do |
+//! | [`watch`] | the signs of a return |
+//!
+//! # Invariants
+//! - The crate is pure.
+//! - An item is `recorded` only if a record or a sure finding shows that its object is the intruder's, or in their hands.
+//! - What a host says about its files and processes leads to items on that host alone.
+
+mod access;
+mod draft;
+mod implants;
+mod tasks;
+#[cfg(test)]
+mod tests;
+mod usage;
+pub mod watch;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::contain::{HostFiles, Proposal, Proposed};
+use catalogue::findings::Finding;
+use catalogue::table::{
+    accounts::Account, files::File, processes::Process, ssh_keys::SshKey, startup::Startup, timeline::Record,
+};
+use catalogue::trace::{Indicator, IndicatorKind, Traced};
+
+use self::draft::Draft;
+
+const DAY_MS: u64 = 86_400_000;
+/// The most names in one sentence.
+const NAMED_MAX: usize = 4;
+
+/// The rows of one table, by host.
+pub type Rows<R> = BTreeMap<String, Vec<R>>;
+
+/// What the hosts have answered to the [`questions`].
+#[derive(Default)]
+pub struct Survey {
+    /// The hosts that were examined.
+    pub hosts: Vec<String>,
+    pub accounts: Rows<Account>,
+    pub files: Rows<File>,
+    pub processes: Rows<Process>,
+    pub startup: Rows<Startup>,
+    pub findings: Vec<Finding>,
+    /// Of all hosts.
+    pub keys: Rows<SshKey>,
+    /// Of all hosts: the logins and requests of the last 30 days that name one of the keys or addresses.
+    pub uses: Rows<Record>,
+    /// The logins and refused logins of the last week, for the accounts that the keys open.
+    pub logins: Rows<Record>,
+    pub gaps: Gaps,
+}
+
+/// The hosts on which something was not read, by the words for it and the error's code.
+#[derive(Default)]
+pub struct Gaps(pub BTreeMap<(String, String), BTreeSet<String>>);
+
+impl Gaps {
+    pub fn add(&mut self, what: &str, code: &str, host: &str) {
+        let key = (what.to_owned(), values::first_chars(code, 32).to_owned());
+        self.0.entry(key).or_default().insert(host.to_owned());
+    }
+
+    fn sentences(&self) -> Vec<String> {
+        const SENTENCES_MAX: usize = 20;
+        let all = self
+            .0
+            .iter()
+            .map(|((what, code), hosts)| format!("Not fully read on {}: {what} ({code}).", named(hosts)));
+        let rest = (self.0.len() > SENTENCES_MAX)
+            .then(|| format!("{} more things were not read.", self.0.len() - SENTENCES_MAX));
+        all.take(SENTENCES_MAX).chain(rest).collect()
+    }
+}
+
+/// What to ask about a story. `affected` are the incident's hosts.
+pub fn questions(story: &Traced, affected: impl Iterator<Item = String>) -> Proposed {
+    let values = |kind| of_kinds(story, kind).map(|one| one.value.clone());
+    let exposed = story.credentials.iter().filter_map(|one| one.fingerprint.clone());
+    let written = of_kinds(story, &[IndicatorKind::File, IndicatorKind::ChangedFile]);
+    Proposed {
+        hosts: Vec::from_iter(BTreeSet::from_iter(affected.chain(story.hosts.clone()))),
+        files: by_host(written.map(|file| (host_of(file), file.value.as_str()))),
+        keys: Vec::from_iter(BTreeSet::from_iter(values(&[IndicatorKind::Key]).chain(exposed))),
+        addresses: values(&[IndicatorKind::Address]).collect(),
+        proposal: None,
+    }
+}
+
+pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
+    let mut draft = Draft::new(story, survey);
+    draft.revoke_keys();
+    draft.disable_accounts();
+    draft.block_addresses();
+    draft.remove_findings();
+    draft.remove_files();
+    draft.end_processes();
+    draft.add_tasks();
+    let began_ms = story
+        .steps
+        .first()
+        .map_or(traced_at_ms, |step| time_ms(&step.time).unsigned_abs());
+    // The journal and the system's logs are collected by their names.
+    let cited = (story
+        .steps
+        .iter()
+        .filter(|step| step.record.starts_with("request") || step.record.starts_with("history")))
+    .map(|step| {
+        (
+            step.host.as_str(),
+            step.source
+                .rsplit_once(':')
+                .map_or(step.source.as_str(), |(path, _)| path),
+        )
+    });
+    let written = rows(&survey.files).map(|(host, file)| (host, file.path.as_str()));
+    let keys = rows(&survey.keys).filter(|(host, _)| survey.hosts.iter().any(|one| one == host));
+    let ends = story.trail_ends.iter().map(|end| end.text.clone());
+    Proposal {
+        traced_at_ms,
+        log_days: traced_at_ms.saturating_sub(began_ms) / DAY_MS + 2,
+        hosts: survey.hosts.clone(),
+        files: by_host(
+            cited
+                .chain(written)
+                .chain(keys.map(|(host, key)| (host, key.path.as_str()))),
+        ),
+        gaps: ends.chain(survey.gaps.sentences()).collect(),
+        ..draft.finish()
+    }
+}
+
+fn by_host<'a>(files: impl Iterator<Item = (&'a str, &'a str)>) -> Vec<HostFiles> {
+    let all = Vec::from_iter(BTreeSet::from_iter(
+        files.filter(|(_, path)| path.starts_with('/')),
+    ));
+    let of_host = |own: &[(&str, &str)]| HostFiles {
+        host: own[0].0.to_owned(),
+        paths: own.iter().map(|(_, path)| (*path).to_owned()).collect(),
+    };
+    all.chunk_by(|one, other| one.0 == other.0).map(of_host).collect()
+}
+
+fn of_kinds<'a>(
+    story: &'a Traced,
+    kinds: &'a [IndicatorKind],
+) -> impl Iterator<Item = &'a Indicator> + Clone {
+    story.indicators.iter().filter(|one| kinds.contains(&one.kind))
+}
+
+fn host_of(indicator: &Indicator) -> &str {
+    indicator.host.as_deref().unwrap_or_default()
+}
+
+/// All rows, each with its host.
+fn rows<R>(table: &Rows<R>) -> impl Iterator<Item = (&str, &R)> + Clone {
+    table
+        .iter()
+        .flat_map(|(host, rows)| rows.iter().map(move |row| (host.as_str(), row)))
+}
+
+fn rows_on<'a, R>(table: &'a Rows<R>, host: &str) -> &'a [R] {
+    table.get(host).map_or(&[], Vec::as_slice)
+}
+
+/// The schema of a story has checked its times.
+fn time_ms(text: &str) -> i64 {
+    text.parse().map_or(0, jiff::Timestamp::as_millisecond)
+}
+
+/// `a, b and c`, or `a, b, c, d and 7 more`.
+fn named(names: &BTreeSet<impl AsRef<str>>) -> String {
+    let mut first = Vec::from_iter(names.iter().take(NAMED_MAX).map(|name| short(name.as_ref())));
+    first.extend((names.len() > NAMED_MAX).then(|| format!("{} more", names.len() - NAMED_MAX)));
+    match first.split_last() {
+        Some((last, others @ [_, ..])) => format!("{} and {last}", others.join(", ")),
+        _ => first.concat(),
+    }
+}
+
+/// A text of a host, within a sentence.
+fn short(text: &str) -> String {
+    values::shorten(text.trim(), 160).into_owned()
+}

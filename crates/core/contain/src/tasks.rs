@@ -1,0 +1,145 @@
+//! What only people can do.
+
+use std::collections::BTreeSet;
+
+use catalogue::trace::Certainty::Recorded;
+use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
+
+use crate::draft::Draft;
+use crate::{host_of, named, of_kinds, rows, rows_on, short};
+
+impl Draft<'_> {
+    pub(crate) fn add_task(&mut self, text: String) {
+        if !self.tasks.contains(&text) {
+            self.tasks.push(text);
+        }
+    }
+
+    /// It comes after all items.
+    pub(crate) fn add_tasks(&mut self) {
+        if self.story.verdict == Verdict::Intrusion {
+            let all = [
+                Vec::from_iter(self.close_entry()),
+                self.replace_credentials(),
+                self.review_changes(),
+                self.log_refused_keys(),
+            ];
+            all.into_iter().flatten().for_each(|text| self.add_task(text));
+        }
+    }
+
+    fn close_entry(&self) -> Option<String> {
+        let (visit, entry) = self.story.visits.first().zip(self.story.entry.as_ref())?;
+        let (host, account) = (&visit.host, short(visit.account.as_deref().unwrap_or_default()));
+        Some(match visit.access {
+            Access::Request => format!(
+                "Fix the flaw in the web application on {host} through which the intruder got in: {}.",
+                short(&entry.text)
+            ),
+            Access::Login => format!(
+                "Find out how the intruder got the credentials of {account} on {host}, and examine the computer that held them."
+            ),
+            Access::Job | Access::Service => format!(
+                "Find out how the intruder took over a job or a service on {host}, and fix that: {}.",
+                short(&entry.text)
+            ),
+        })
+    }
+
+    fn replace_credentials(&self) -> Vec<String> {
+        let (mut tasks, mut readable) = (Vec::new(), BTreeSet::new());
+        for one in self.story.credentials.iter().filter(|one| self.exists(one)) {
+            let (place, host) = (short(&one.place), &one.host);
+            let read = if one.certainty == Recorded {
+                "read"
+            } else {
+                "probably read"
+            };
+            match (one.exposure, &one.fingerprint, one.place.starts_with('/')) {
+                (Exposure::Readable, ..) => drop(readable.insert(format!("{place} on {host}"))),
+                (_, Some(_), true) => tasks.push(format!(
+                    "Replace the SSH key {place} on {host}, also wherever Cordon has no agent."
+                )),
+                (_, Some(_), false) => {
+                    tasks.push(format!("Replace {place}, also wherever Cordon has no agent."));
+                }
+                (_, None, true) if place.ends_with("shadow") => {
+                    tasks.push(format!("Change the passwords of the accounts on {host}, because the intruder {read} their hashes."));
+                }
+                (_, None, true) => tasks.push(format!(
+                    "Replace the passwords and tokens in {place} on {host}, which the intruder {read}."
+                )),
+                (_, None, false) => {
+                    tasks.push(format!("Change {place} on {host}, and wherever else it is used."));
+                }
+            }
+        }
+        tasks.extend((!readable.is_empty()).then(|| {
+            format!(
+                "Decide whether to replace the secrets that the intruder could have read: {}.",
+                named(&readable)
+            )
+        }));
+        let with_root = self.story.hosts_with_root();
+        tasks.extend((!with_root.is_empty()).then(|| {
+            format!("Decide whether to reinstall {}. The intruder was root there, and root can hide from any check.", named(&with_root))
+        }));
+        let collecting =
+            (self.story.steps.iter()).filter(|step| step.signs.iter().any(|sign| sign == "collects_data"));
+        let hosts = BTreeSet::from_iter(collecting.map(|step| &step.host));
+        tasks.extend((!hosts.is_empty()).then(|| {
+            format!(
+                "Find out which data the intruder copied on {}, and who must be told.",
+                named(&hosts)
+            )
+        }));
+        tasks
+    }
+
+    /// What the intruder has changed, and no item removes.
+    fn review_changes(&self) -> Vec<String> {
+        let files = of_kinds(self.story, &[IndicatorKind::File, IndicatorKind::ChangedFile]).filter(|file| {
+            let (host, path) = (host_of(file), &file.value);
+            let has_item = ["files", "links", "lines"]
+                .iter()
+                .any(|step| self.certainty_of(host, step, "path", path).is_some());
+            !has_item
+                && rows_on(&self.survey.files, host)
+                    .iter()
+                    .any(|row| row.path == *path)
+        });
+        let files = files.map(|file| {
+            format!(
+                "Compare {} on {} with a good copy, because it changed while the intruder was there.",
+                short(&file.value),
+                host_of(file)
+            )
+        });
+        let accounts = of_kinds(self.story, &[IndicatorKind::ChangedAccount]).map(|account| {
+            format!(
+                "Review the password, groups and shell of {} on {}, which the intruder changed.",
+                short(&account.value),
+                host_of(account)
+            )
+        });
+        files.chain(accounts).collect()
+    }
+
+    /// Where strangers try an account all day, only a log with fingerprints shows a try with the revoked key.
+    fn log_refused_keys(&self) -> Vec<String> {
+        let blind = rows(&self.survey.keys).filter(|(host, key)| {
+            let quiet = self
+                .keys
+                .get(&key.fingerprint)
+                .and_then(|habits| habits.quiet.get(*host));
+            !quiet
+                .zip(key.user.as_ref())
+                .is_some_and(|(quiet, user)| quiet.contains(user))
+                && self.certainty_of(host, "keys", "fingerprint", &key.fingerprint) == Some(Recorded)
+        });
+        let hosts = BTreeSet::from_iter(blind.map(|(host, _)| host));
+        Vec::from_iter((!hosts.is_empty()).then(|| {
+            format!("Set `LogLevel VERBOSE` for sshd on {}. Without it, Cordon cannot tell a try with a revoked key from those of scanners.", named(&hosts))
+        }))
+    }
+}

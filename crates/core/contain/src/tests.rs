@@ -1,0 +1,183 @@
+//! An intruder has logged in to `web` with the key of the deployment, which also opens `app`.
+
+use catalogue::Json;
+use catalogue::table::Row;
+use catalogue::trace::Certainty::{self, Inferred, Recorded};
+use catalogue::trace::Verdict;
+use engine::Timestamp;
+use engine::command::attack::{Response, Watch};
+use engine::state::incidents::Sightings;
+use serde_json::{Value, json};
+
+use super::*;
+
+const STRANGER: &str = "203.0.113.66";
+const BUILD_SERVER: &str = "10.0.0.6";
+const KEY: &str = "SHA256:deploy";
+const ENTRY: &str = "2026-03-10T03:00:00Z";
+
+fn story() -> Traced {
+    let story = json!({
+        "steps": [], "done": true, "questions": [], "verdict": "intrusion", "summary": "", "hosts": ["web"],
+        "trail_ends": [], "sources": [], "truncated": false,
+        "visits": [{"host": "web", "account": "deploy", "access": "login", "address": STRANGER, "began": ENTRY, "ended": ENTRY, "certainty": "recorded"}],
+        "indicators": [
+            {"kind": "address", "value": STRANGER, "certainty": "recorded"},
+            {"kind": "process", "value": "70", "host": "web", "start_time": 500, "certainty": "recorded"},
+        ],
+        "credentials": [
+            {"exposure": "used", "certainty": "recorded", "host": "web", "account": "deploy", "place": "the key", "fingerprint": KEY, "opens": []},
+            {"exposure": "readable", "certainty": "inferred", "host": "web", "place": "/root/.ssh/id", "fingerprint": "SHA256:backup", "opens": []},
+            {"exposure": "read", "certainty": "recorded", "host": "web", "place": "/etc/app.env", "opens": []},
+        ],
+    });
+    Json::from_json(&story).unwrap()
+}
+
+fn table<R: Row>(host: &str, rows: &[Value]) -> Rows<R> {
+    [(host.to_owned(), rows.iter().map(R::from_json).collect())].into()
+}
+
+/// A record of `deploy`, some days after the entry. Without a key it is what sshd logs of a refused one.
+fn login(kind: &str, day: i64, address: &str, key: Option<&str>) -> Value {
+    json!({
+        "kind": kind, "time_ms": time_ms(ENTRY) + day * DAY_MS.cast_signed(), "user": "deploy", "remote_address": address,
+        "fingerprint": key, "status": key.map_or("gave up", |_| "publickey"),
+    })
+}
+
+fn survey() -> Survey {
+    let key = |user: &str| json!({"user": user, "fingerprint": format!("SHA256:{user}"), "comment": user});
+    let keys = [("web", "deploy"), ("app", "deploy"), ("db", "backup")]
+        .map(|(host, user)| table(host, &[key(user)]));
+    let uses = [(-3, BUILD_SERVER), (-2, BUILD_SERVER), (0, STRANGER)]
+        .map(|(day, from)| login("login", day, from, Some(KEY)));
+    Survey {
+        hosts: vec!["web".to_owned()],
+        keys: keys.into_iter().flatten().collect(),
+        uses: table("web", &uses),
+        ..Survey::default()
+    }
+}
+
+fn items(proposal: &Proposal, certainty: Certainty) -> Vec<String> {
+    let wanted = proposal.items.iter().filter(|item| item.certainty == certainty);
+    wanted
+        .map(|item| format!("{} {}", item.step, item.hosts.join(" ")))
+        .collect()
+}
+
+#[test]
+fn propose_revokes_a_used_key_everywhere_and_says_what_breaks() {
+    let proposal = propose(&story(), &survey(), 0);
+    assert_eq!(items(&proposal, Recorded), ["addresses app web", "keys app web"]);
+    assert_eq!(items(&proposal, Inferred), ["keys db"]);
+    let breaks = Vec::from_iter(proposal.items.iter().filter_map(|item| item.breaks.as_deref()));
+    assert_eq!(
+        breaks,
+        ["The key was used 2 times in the last 30 days, from 10.0.0.6. Such logins will fail."]
+    );
+    assert!(
+        proposal
+            .tasks
+            .iter()
+            .any(|task| task.contains("tokens in /etc/app.env on web"))
+    );
+}
+
+#[test]
+fn propose_includes_nothing_without_an_intrusion() {
+    let proposal = propose(
+        &Traced {
+            verdict: Verdict::Unknown,
+            ..story()
+        },
+        &survey(),
+        0,
+    );
+    assert_eq!((items(&proposal, Recorded).len(), proposal.items.len()), (0, 3));
+}
+
+#[test]
+fn propose_leaves_out_the_block_of_an_address_that_the_team_uses() {
+    let uses = table("app", &[login("login", -9, STRANGER, Some("SHA256:ann"))]);
+    assert_eq!(
+        items(&propose(&story(), &Survey { uses, ..survey() }, 0), Recorded),
+        ["keys app web"]
+    );
+}
+
+#[test]
+fn propose_spares_another_process_with_the_same_pid() {
+    for (host, start_time, is_ended) in [("web", 500, true), ("web", 900, false), ("app", 500, false)] {
+        let processes = table(
+            host,
+            &[json!({"pid": 70, "start_time": start_time, "name": "sh"})],
+        );
+        let proposal = propose(
+            &story(),
+            &Survey {
+                processes,
+                ..survey()
+            },
+            0,
+        );
+        assert_eq!(
+            proposal.items.iter().any(|item| item.step == "processes"),
+            is_ended,
+            "{host} {start_time}"
+        );
+    }
+}
+
+#[test]
+fn watch_tells_a_return_from_the_team_and_from_scanners() {
+    let at = Timestamp(time_ms(ENTRY).unsigned_abs() + DAY_MS);
+    // Scanners try the account on `web`, but not on `app`.
+    let logins = table("web", &[login("failed_login", -1, "198.51.100.1", None)]);
+    let keys = propose(&story(), &Survey { logins, ..survey() }, 0).keys;
+    let watch = Watch {
+        from: at,
+        keys,
+        addresses: [STRANGER.to_owned()].into(),
+        ..Watch::default()
+    };
+    let run = "01a2cd9a-6179-72da-bba1-533b5bc763a8".parse().unwrap();
+    let response = Response {
+        run,
+        at,
+        ways: Vec::new(),
+        gaps: Vec::new(),
+        watch,
+    };
+    for (host, row, returns) in [
+        ("web", login("login", 0, STRANGER, Some(KEY)), 0),
+        ("db", login("login", 2, STRANGER, Some("SHA256:ann")), 1),
+        ("web", login("failed_login", 2, "203.0.113.99", Some(KEY)), 1),
+        ("web", login("failed_login", 2, BUILD_SERVER, Some(KEY)), 0),
+        ("web", login("failed_login", 2, "203.0.113.99", None), 0),
+        ("app", login("failed_login", 2, "203.0.113.99", None), 1),
+        ("db", login("authorized_key", 2, "", Some(KEY)), 1),
+    ] {
+        let answers = table(host, std::slice::from_ref(&row));
+        let judge = |seen_ms| {
+            watch::judge(
+                &response,
+                &Sightings {
+                    seen_ms,
+                    ..Sightings::default()
+                },
+                &answers,
+                &Gaps::default(),
+                at,
+            )
+        };
+        let first = judge(BTreeMap::new());
+        assert_eq!(first.logins.len(), returns * usize::from(row["kind"] == "login"));
+        assert_eq!(
+            (first.returns.len(), judge(first.seen_ms).returns.len()),
+            (returns, 0),
+            "{host} {row}"
+        );
+    }
+}

@@ -1,0 +1,265 @@
+//! The end of an intrusion: which ways back are closed, and the watch for a return.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::measure::Kind;
+use serde::{Deserialize, Serialize};
+
+use super::{Incident, Incidents};
+use crate::command::attack::{AddedStep, Look, Response, Watch, Way};
+use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
+use crate::error::Refusal;
+use crate::id::AgentId;
+use crate::limits::INCIDENT_BYTES_MAX;
+use crate::state::fleet::enrolment::within;
+use crate::state::{ApplyContext, State};
+use crate::time::Timestamp;
+
+/// The most signs of a return that an open incident lists and pages for.
+const RETURNS_MAX: usize = 20;
+/// A trace has room for only so many starting points besides its alerts.
+const LOGINS_MAX: usize = 8;
+
+/// What the watch has seen.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Sightings {
+    pub looked_at: Option<Timestamp>,
+    /// When the last look without a gap began.
+    pub complete_at: Option<Timestamp>,
+    /// Those of the last look.
+    pub gaps: Vec<String>,
+    /// See [`Look::seen_ms`].
+    pub seen_ms: BTreeMap<String, i64>,
+    /// The signs of the intruder since the last containment, each with when it was noticed.
+    pub returns: Vec<(Timestamp, String)>,
+    /// The newest logins with which the intruder has returned. Later traces start from them too.
+    pub logins: Vec<AddedStep>,
+}
+
+/// How a way back stands on one host. The worst comes first.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum WayStatus {
+    /// Something on the host has undone the measure.
+    Lost,
+    Failed,
+    /// The host no longer lists the measure, as after a rollback.
+    Lifted,
+    /// The host does not say.
+    Unconfirmed,
+    LeftOut,
+    /// The measure has run out, as planned.
+    Expired,
+    Closed,
+}
+
+impl Response {
+    /// Keeps what an earlier response has done and still watches.
+    pub(super) fn absorb(&mut self, earlier: Response) {
+        for mut way in earlier.ways.into_iter().filter(|way| way.is_chosen) {
+            match self.ways.iter_mut().find(|new| new.id == way.id) {
+                Some(new) => new.hosts.append(&mut way.hosts),
+                None => self.ways.push(way),
+            }
+        }
+        let watch = &mut self.watch;
+        // The habits from before the intruder knew of the response are the more reliable ones.
+        watch.keys.extend(earlier.watch.keys);
+        watch.addresses.extend(earlier.watch.addresses);
+        watch.until = watch.until.max(earlier.watch.until);
+        match watch.hosts.is_empty() || earlier.watch.hosts.is_empty() {
+            true => watch.hosts.clear(),
+            false => watch.hosts.extend(earlier.watch.hosts),
+        }
+    }
+}
+
+impl Incident {
+    /// The watch, while it lasts. A verdict that denies the attack, or names another incident for it, ends the watch.
+    pub fn watch(&self, now: Timestamp) -> Option<&Watch> {
+        let is_attack = self.closure.as_ref().is_none_or(|closure| {
+            matches!(
+                closure.verdict,
+                IncidentVerdict::TruePositive | IncidentVerdict::Inconclusive
+            )
+        });
+        Some(&self.attack.response.as_ref()?.watch).filter(|watch| is_attack && now < watch.until)
+    }
+}
+
+impl Incidents {
+    /// The incidents whose watch lasts.
+    pub fn watched(&self, now: Timestamp) -> impl Iterator<Item = &Incident> {
+        self.before(IncidentId(u64::MAX))
+            .filter(move |incident| incident.watch(now).is_some())
+    }
+}
+
+impl State {
+    /// The worst status of a way, by what the agents have last reported, with the hosts that have this status.
+    pub fn status_of_way<'a>(&self, way: &'a Way, now: Timestamp) -> (WayStatus, Vec<&'a AgentId>) {
+        let mut all = BTreeMap::<_, Vec<_>>::new();
+        for host in &way.hosts {
+            all.entry(self.status_on_host(way, host, now))
+                .or_default()
+                .push(host);
+        }
+        all.pop_first().unwrap_or((WayStatus::Closed, Vec::new()))
+    }
+
+    fn status_on_host(&self, way: &Way, host: &AgentId, now: Timestamp) -> WayStatus {
+        let observed = self.agent(host).map(|agent| &agent.observed);
+        let reported = observed.into_iter().flat_map(|observed| observed.reported());
+        let own = reported.filter(|one| {
+            way.measure
+                .as_ref()
+                .is_some_and(|(kind, subject)| one.kind == *kind && one.subject == subject)
+        });
+        let lists_all = observed
+            .and_then(|observed| observed.measures.as_ref())
+            .is_some_and(|all| all.left_out == 0);
+        match own.map(|one| one.is_in_force).min() {
+            Some(true) => WayStatus::Closed,
+            None if !way.is_chosen => WayStatus::LeftOut,
+            _ if way.failures.contains_key(host) => WayStatus::Failed,
+            Some(false) => WayStatus::Lost,
+            None if way.measure.is_none() => WayStatus::Closed,
+            None if way.until.is_some_and(|until| until <= now) => WayStatus::Expired,
+            None if lists_all => WayStatus::Lifted,
+            None => WayStatus::Unconfirmed,
+        }
+    }
+
+    pub(super) fn keep_response(
+        &mut self,
+        mut incident: Incident,
+        response: &Response,
+        tasks: &[String],
+        ctx: &ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
+        let (mut whole, run) = (response.clone(), response.run);
+        let earlier = incident.attack.response.take();
+        let is_repeat = earlier.as_ref().is_some_and(|earlier| earlier.run == run);
+        if let Some(mut earlier) = earlier {
+            // A proposal without gaps has seen all that is still there, so the other old failures are settled.
+            for way in earlier.ways.iter_mut().filter(|_| response.gaps.is_empty()) {
+                let failures = std::mem::take(&mut way.failures);
+                way.hosts.retain(|host| !failures.contains_key(host));
+            }
+            earlier.ways.retain(|way| !way.hosts.is_empty());
+            whole.absorb(earlier);
+        }
+        incident.add_run(self.known_run(run)?.id)?;
+        let mut parts = Vec::from_iter(
+            (!is_repeat).then(|| format!("watching for a return until {}", whole.watch.until)),
+        );
+        let attack = &mut incident.attack;
+        attack.sightings.returns.retain(|(at, _)| *at > whole.watch.from);
+        (attack.proposal, attack.response) = (None, Some(whole));
+        // A task that somebody has finished must not open again.
+        let is_new = |text: &&String| incident.tasks.iter().all(|task| task.text != **text);
+        let change = IncidentChange {
+            tasks: tasks.iter().filter(is_new).cloned().collect(),
+            ..IncidentChange::default()
+        };
+        // The timeline counts the tasks, because the incident lists them.
+        parts.extend((!change.tasks.is_empty()).then(|| format!("new tasks: {}", change.tasks.len())));
+        incident.extend_lists(&change, &mut Vec::new());
+        within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+        self.store_noted_by(
+            format!("run/{run}"),
+            incident,
+            "incident.update",
+            parts.join("; "),
+            ctx,
+        );
+        Ok(())
+    }
+
+    pub(super) fn keep_look(&mut self, mut incident: Incident, look: &Look, ctx: &ApplyContext<'_>) {
+        let sightings = &mut incident.attack.sightings;
+        // Two looks at once, or a repeat by the next leader, find the same.
+        let new = Vec::from_iter(
+            look.seen_ms
+                .iter()
+                .filter(|(host, time_ms)| sightings.seen_ms.get(*host) < Some(*time_ms)),
+        );
+        sightings
+            .seen_ms
+            .extend(new.iter().map(|(host, time_ms)| ((*host).clone(), **time_ms)));
+        sightings.looked_at = sightings.looked_at.max(Some(look.began));
+        sightings.complete_at = sightings
+            .complete_at
+            .max(look.gaps.is_empty().then_some(look.began));
+        sightings.gaps.clone_from(&look.gaps);
+        for login in &look.logins {
+            sightings.logins.retain(|known| known.text != login.text);
+            sightings.logins.insert(0, login.clone());
+        }
+        sightings.logins.truncate(LOGINS_MAX);
+        match new.is_empty() || incident.watch(self.now).is_none() {
+            true => self.incidents.put(incident),
+            false => self.note_returns(incident, &look.returns, ctx),
+        }
+    }
+
+    /// Something on a host has undone a measure. If a watched incident relies on it, the intruder is back.
+    pub(in crate::state) fn note_lost_measure(
+        &mut self,
+        host: &AgentId,
+        kind: Kind,
+        subject: &str,
+        ctx: &ApplyContext<'_>,
+    ) {
+        // A reload of the firewall drops a block, and the agent restores it.
+        if kind == Kind::Block {
+            return;
+        }
+        let measure = Some((kind, subject.to_owned()));
+        let affected = self.incidents.watched(self.now).filter_map(|incident| {
+            let mut ways = incident.attack.response.as_ref()?.ways.iter();
+            let way = ways.find(|way| way.measure == measure && way.hosts.contains(host))?;
+            Some((
+                incident.clone(),
+                format!("Something on {host} has undone this measure: {}.", way.text),
+            ))
+        });
+        for (incident, text) in Vec::from_iter(affected) {
+            self.note_returns(incident, &BTreeSet::from([text]), ctx);
+        }
+    }
+
+    /// Reopens the incident and pages. While it is open, the same sign pages only once.
+    fn note_returns(&mut self, mut incident: Incident, signs: &BTreeSet<String>, ctx: &ApplyContext<'_>) {
+        let (was_closed, known) = (
+            incident.closure.take().is_some(),
+            &mut incident.attack.sightings.returns,
+        );
+        if was_closed {
+            known.clear();
+            self.incidents.triage.revision += 1;
+        }
+        let new = signs
+            .iter()
+            .filter(|text| known.iter().all(|(_, old)| old != *text));
+        let new = Vec::from_iter(new.take(RETURNS_MAX.saturating_sub(known.len())).cloned());
+        if new.is_empty() {
+            return self.incidents.put(incident);
+        }
+        let start = if was_closed {
+            "reopened, because the"
+        } else {
+            "the"
+        };
+        let text = format!("{start} intruder may be back: {}", new.join(" "));
+        known.extend(new.into_iter().map(|text| (self.now, text)));
+        (incident.priority, incident.attack.proposal) = (Some("P1".to_owned()), None);
+        let attention = incident.attention.get_or_insert_default();
+        match was_closed {
+            true => attention.call_again(),
+            false => attention.call_with_news(),
+        }
+        self.store_noted_by("watch".to_owned(), incident, "incident.update", text, ctx);
+    }
+}

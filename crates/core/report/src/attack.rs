@@ -1,0 +1,185 @@
+//! The attack behind an incident and its containment, as people and programs see them.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::contain::Proposal;
+use catalogue::measure::Kind;
+use catalogue::trace::{Certainty, Step, Traced, Verdict};
+use engine::State;
+use engine::id::{Digest, RunId};
+use engine::state::incidents::{Incident, WayStatus};
+use serde::{Deserialize, Serialize};
+
+use crate::time;
+
+/// What is known about the attack behind an incident.
+#[derive(Debug, Default, Serialize, Deserialize)]
+#[serde(default)]
+pub struct Attack {
+    /// The trace that told the story. None: the incident was not traced.
+    pub run: Option<RunId>,
+    /// The evidence that has the story.
+    pub sha256: Option<Digest>,
+    /// Whoever has the evidence sets this, or else `unread`.
+    pub story: Option<Traced>,
+    /// Why the story or the proposal could not be read.
+    pub unread: Option<String>,
+    /// The texts of the steps that people have marked as innocent, by their ids.
+    pub innocent: BTreeMap<String, String>,
+    /// Whether these marks have changed since the trace.
+    pub is_corrected: bool,
+    /// The steps that people have added.
+    pub added: Vec<Step>,
+    /// The evidence with a proposal that waits to be carried out. Whoever has it sets `proposal`, or else `unread`.
+    pub proposal_sha256: Option<Digest>,
+    pub proposal: Option<Proposal>,
+    pub response: Option<Response>,
+}
+
+/// The containment, as the hosts have last reported it.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Response {
+    pub run: RunId,
+    pub at_ms: u64,
+    /// The worst first.
+    pub ways: Vec<WayLine>,
+    /// What the plan could not read or keep.
+    pub gaps: Vec<String>,
+    /// None: the watch has ended.
+    pub watch_until_ms: Option<u64>,
+    pub looked_at_ms: Option<u64>,
+    /// What the last look could not read.
+    pub look_gaps: Vec<String>,
+    pub returns: Vec<Return>,
+}
+
+/// An item of the plan.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct WayLine {
+    pub id: String,
+    pub text: String,
+    /// The kind and the subject of its measure. None: it ends a process.
+    pub measure: Option<(Kind, String)>,
+    pub is_inferred: bool,
+    /// The worst among its hosts.
+    pub status: WayStatus,
+    /// The hosts that have this status.
+    pub hosts: Vec<String>,
+    /// The codes of its failures.
+    pub errors: BTreeSet<String>,
+}
+
+/// A sign that the intruder is back.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Return {
+    pub at_ms: u64,
+    pub text: String,
+}
+
+impl Attack {
+    pub(crate) fn of(state: &State, incident: &Incident) -> Attack {
+        let (attack, story) = (&incident.attack, incident.attack.story.as_ref());
+        let added = attack.added_steps().map(|(id, step, by)| Step {
+            id,
+            time: time::exact(step.at.0),
+            host: step.host.to_string(),
+            account: step.account.clone(),
+            text: step.text.clone(),
+            certainty: Certainty::Inferred,
+            source: format!("added by {by}"),
+            record: String::new(),
+            address: step.address.clone(),
+            signs: Vec::new(),
+        });
+        Attack {
+            run: story.map(|story| story.run),
+            sha256: story.map(|story| story.sha256),
+            innocent: attack.innocent.clone(),
+            is_corrected: story.is_some_and(|story| attack.innocent.keys().ne(&story.innocent)),
+            added: added.collect(),
+            proposal_sha256: attack.proposal.map(|(_, sha256)| sha256),
+            response: Response::of(state, incident),
+            ..Attack::default()
+        }
+    }
+
+    /// The story, if it is that of an intrusion.
+    pub fn intrusion(&self) -> Option<&Traced> {
+        self.story
+            .as_ref()
+            .filter(|story| story.verdict == Verdict::Intrusion)
+    }
+
+    /// The steps with people's corrections, in order, each with its time in milliseconds.
+    pub fn steps(&self) -> Vec<(u64, &Step)> {
+        let all = self
+            .story
+            .iter()
+            .flat_map(|story| &story.steps)
+            .chain(&self.added);
+        let all = all.filter(|step| !self.innocent.contains_key(&step.id));
+        let mut all = Vec::from_iter(all.map(|step| (time::parse_ms(&step.time), step)));
+        all.sort_by_key(|(at_ms, _)| *at_ms);
+        all
+    }
+}
+
+impl Response {
+    fn of(state: &State, incident: &Incident) -> Option<Response> {
+        let (response, seen) = (incident.attack.response.as_ref()?, &incident.attack.sightings);
+        let mut ways = Vec::from_iter(response.ways.iter().map(|way| {
+            let (status, hosts) = state.status_of_way(way, state.now());
+            WayLine {
+                id: way.id.clone(),
+                text: way.text.clone(),
+                measure: way.measure.clone(),
+                is_inferred: way.is_inferred,
+                status,
+                hosts: hosts.iter().map(ToString::to_string).collect(),
+                errors: way
+                    .failures
+                    .values()
+                    .filter(|_| status == WayStatus::Failed)
+                    .cloned()
+                    .collect(),
+            }
+        }));
+        ways.sort_by_key(|way| way.status);
+        Some(Response {
+            run: response.run,
+            at_ms: response.at.0,
+            ways,
+            gaps: response.gaps.clone(),
+            watch_until_ms: incident.watch(state.now()).map(|watch| watch.until.0),
+            looked_at_ms: seen.looked_at.map(|at| at.0),
+            look_gaps: seen.gaps.clone(),
+            returns: seen
+                .returns
+                .iter()
+                .map(|(at, text)| Return {
+                    at_ms: at.0,
+                    text: text.clone(),
+                })
+                .collect(),
+        })
+    }
+}
+
+impl WayLine {
+    /// Whether it was carried out and does not hold, or is not known to hold.
+    pub fn is_broken(&self) -> bool {
+        self.status < WayStatus::LeftOut
+    }
+
+    pub fn status_in_words(&self) -> &'static str {
+        match self.status {
+            WayStatus::Lost => "lost",
+            WayStatus::Failed => "failed",
+            WayStatus::Lifted => "no longer in force",
+            WayStatus::Unconfirmed => "not confirmed",
+            WayStatus::LeftOut => "left out",
+            WayStatus::Expired => "expired",
+            WayStatus::Closed => "verified",
+        }
+    }
+}

@@ -1,0 +1,390 @@
+//! The few sentences with which an incident's page and its report begin.
+
+use std::collections::BTreeMap;
+
+use catalogue::measure::Kind;
+use catalogue::trace::{Access, Certainty, Exposure, IndicatorKind, Traced};
+use engine::command::incidents::IncidentVerdict;
+use engine::state::incidents::WayStatus;
+
+use crate::text::{Names, Text, count, list, list_of, name, quote, say, say_if_any, words};
+use crate::{MeasureLine, MeasureStatus, Overview, Response, measures, time};
+
+impl Overview {
+    /// Labels, each with its sentences. Empty if the incident was not traced.
+    pub fn summary(&self) -> Vec<(&'static str, Text)> {
+        let attack = &self.attack;
+        let mut all = match (attack.intrusion(), &attack.story, &attack.unread) {
+            (Some(story), ..) => vec![
+                ("How it began", entry(story)),
+                ("Where it went", reach(story)),
+                ("What was taken", loot(story)),
+            ],
+            (None, Some(story), _) => vec![(
+                "The trace",
+                say(
+                    "It has not shown an intrusion. It says: {}.",
+                    [quoted(&story.summary)],
+                ),
+            )],
+            (None, None, Some(why)) => {
+                vec![("The trace", say("Its story could not be read: {}.", [quote(why)]))]
+            }
+            (None, None, None) => return Vec::new(),
+        };
+        if attack.intrusion().is_some() || attack.response.is_some() {
+            all.extend([("What was done", self.done()), ("What remains", self.remains())]);
+        }
+        all.extend(
+            attack
+                .story
+                .as_ref()
+                .map(|story| ("How sure this is", self.certainty(story))),
+        );
+        all
+    }
+
+    /// What says that the intruder is back, or can come back although that was to be prevented.
+    pub fn alarms(&self) -> Vec<Text> {
+        let response = self.attack.response.iter();
+        let signs = response.clone().flat_map(|response| &response.returns);
+        // A refused login must not hide something worse.
+        let worst = signs
+            .clone()
+            .max_by_key(|sign| (!sign.text.contains(catalogue::contain::REFUSED_LOGIN), sign.at_ms));
+        let returns = worst.map(|sign| {
+            let others = match signs.count() - 1 {
+                0 => String::new(),
+                more => format!(" The timeline has {more} more."),
+            };
+            let when = words(time::date_and_minute(sign.at_ms));
+            say(
+                "On {} there was a sign of a return: {}.",
+                [when, quoted(&sign.text)],
+            ) + words(others)
+        });
+        let broken = response
+            .flat_map(|response| &response.ways)
+            .filter(|way| way.is_broken())
+            .map(|way| {
+                let template = match way.status {
+                    WayStatus::Lost => "The measure {} no longer holds on {}",
+                    WayStatus::Failed => "The measure {} failed on {}",
+                    WayStatus::Lifted => "The measure {} is no longer in force on {}",
+                    _ => "The measure {} is not confirmed by {}",
+                };
+                say(template, [quote(&way.text), list(&way.hosts)])
+                    + say_if_any(" ({})", &way.errors)
+                    + words(".")
+            });
+        let lost = self
+            .other_measures()
+            .filter(|line| line.status == MeasureStatus::Lost);
+        broken.chain(measures::sentences(lost)).chain(returns).collect()
+    }
+
+    /// All that is still open besides the tasks, the most urgent first.
+    pub fn unfinished(&self) -> Vec<Text> {
+        let mut lines = self.alarms();
+        lines.extend(
+            self.is_uncontained()
+                .then(|| words("No plan has closed the intruder's ways back in.")),
+        );
+        let ways = self.attack.response.iter().flat_map(|response| &response.ways);
+        lines.extend(ways.filter(|way| way.status == WayStatus::LeftOut).map(|way| {
+            let why = if way.is_inferred {
+                ", because the need for it is only inferred"
+            } else {
+                ""
+            };
+            say(
+                "The plan left out {} on {}{}.",
+                [quote(&way.text), list(&way.hosts), words(why)],
+            )
+        }));
+        let to_lift = self
+            .other_measures()
+            .filter(|line| line.is_open() && line.status != MeasureStatus::Lost);
+        lines.extend(measures::sentences(to_lift));
+        if let more @ 1.. = self.measures_total.saturating_sub(self.measures.len()) {
+            lines.push(say(
+                "There is no room here for {}.",
+                [count(more, "further measure", "further measures")],
+            ));
+        }
+        lines
+    }
+
+    /// The measures that are no items of the plan.
+    pub fn other_measures(&self) -> impl Iterator<Item = &MeasureLine> {
+        self.measures.iter().filter(|line| {
+            let mut ways = self.attack.response.iter().flat_map(|response| &response.ways);
+            let is_same = |(kind, subject): &(Kind, String)| *kind == line.kind && *subject == line.subject;
+            // A way lists only the hosts with its worst status, so a lost measure that it lacks is on another host.
+            !ways.any(|way| {
+                way.measure.as_ref().is_some_and(is_same)
+                    && (line.status != MeasureStatus::Lost || way.hosts.contains(&line.place))
+            })
+        })
+    }
+
+    fn is_uncontained(&self) -> bool {
+        let is_attack = !matches!(
+            self.verdict,
+            Some(IncidentVerdict::FalsePositive | IncidentVerdict::Benign | IncidentVerdict::Duplicate)
+        );
+        is_attack && self.attack.intrusion().is_some() && self.attack.response.is_none()
+    }
+
+    fn done(&self) -> Text {
+        let mut text = self.attack.response.as_ref().map(closed).unwrap_or_default();
+        let others = measures::sentences(
+            self.other_measures()
+                .filter(|line| line.status != MeasureStatus::Lost),
+        );
+        for sentence in others.iter().take(crate::NAMED_MAX) {
+            text += sentence.clone() + words(" ");
+        }
+        if text.is_empty() {
+            words("No measure of this incident is in force.")
+        } else {
+            text.trimmed()
+        }
+    }
+
+    /// How much is still open, and how the watch stands.
+    pub fn remains(&self) -> Text {
+        let response = self.attack.response.as_ref();
+        let ways = response.iter().flat_map(|response| &response.ways);
+        let lost = self
+            .other_measures()
+            .filter(|line| line.status == MeasureStatus::Lost)
+            .count();
+        let mut text = Text::default();
+        if response.is_some_and(|response| !response.returns.is_empty()) {
+            text += words("There are signs that the intruder is back, or is trying to return. ");
+        }
+        if self.is_uncontained() {
+            text += words("No plan has closed the intruder's ways back in. ");
+        }
+        for (number, one, many) in [
+            (
+                lost + ways.clone().filter(|way| way.is_broken()).count(),
+                "measure is not known to hold. ",
+                "measures are not known to hold. ",
+            ),
+            (
+                ways.filter(|way| way.status == WayStatus::LeftOut).count(),
+                "proposed measure was left out. ",
+                "proposed measures were left out. ",
+            ),
+            (
+                self.tasks.iter().filter(|task| task.done_by.is_none()).count(),
+                "task for people is open. ",
+                "tasks for people are open. ",
+            ),
+        ] {
+            if number > 0 {
+                text += count(number, one, many);
+            }
+        }
+        if text.is_empty() {
+            text = words("No task is open. ");
+        }
+        (text + response.map(watch).unwrap_or_default()).trimmed()
+    }
+
+    fn certainty(&self, story: &Traced) -> Text {
+        let steps = self.attack.steps();
+        let inferred = steps
+            .iter()
+            .filter(|(_, step)| step.certainty == Certainty::Inferred)
+            .count();
+        let mut text = match (steps.len(), inferred) {
+            (0, _) => words("No step is known."),
+            (_, 0) => words("Logs record every known step."),
+            (all, _) => words(format!(
+                "Logs record {} of the {all} known steps, and the rest is inferred.",
+                all - inferred
+            )),
+        };
+        let of_response = self
+            .attack
+            .response
+            .iter()
+            // A newer proposal names its own gaps.
+            .filter(|_| self.attack.proposal.is_none())
+            .flat_map(|response| response.gaps.iter().chain(&response.look_gaps))
+            .chain(self.attack.proposal.iter().flat_map(|proposal| &proposal.gaps));
+        let gaps = std::collections::BTreeSet::from_iter(
+            story.trail_ends.iter().map(|end| &end.text).chain(of_response),
+        );
+        if !gaps.is_empty() {
+            text += say(
+                " The picture has gaps: {}.",
+                [list_of(gaps.len(), gaps.iter().take(3).map(|gap| quoted(gap)))],
+            );
+        }
+        if self.attack.is_corrected {
+            text += words(
+                " People have corrected steps since the last trace, so these sentences may be out of date.",
+            );
+        }
+        text + say_if_any(
+            " Logs or shell histories were erased on {}.",
+            &hosts_with(story, "clears_logs"),
+        ) + words(" What left no record is not known.")
+    }
+}
+
+fn entry(story: &Traced) -> Text {
+    let Some((step, visit)) = story.entry.as_ref().zip(story.visits.first()) else {
+        return words("It is not known how the intruder got in.");
+    };
+    let account = Names::from_iter(visit.account.clone());
+    let way = match visit.access {
+        Access::Login => words(", by logging in") + say_if_any(" as {}", &account),
+        Access::Request => words(", through its web server"),
+        Access::Job => words(", through a scheduled job"),
+        Access::Service => words(", through a service") + say_if_any(" that runs as {}", &account),
+    };
+    let (when, from) = (
+        time::date_and_minute(time::parse_ms(&step.time)),
+        Names::from_iter(visit.address.clone()),
+    );
+    let verb = if step.certainty == Certainty::Recorded {
+        "got"
+    } else {
+        "probably got"
+    };
+    say(
+        "On {}, an intruder {} into {}{}{}.",
+        [
+            words(when),
+            words(verb),
+            name(&visit.host),
+            say_if_any(" from {}", &from),
+            way,
+        ],
+    )
+}
+
+fn reach(story: &Traced) -> Text {
+    let hosts = story.hosts.iter().map(|host| {
+        let visits = story.visits.iter().filter(|visit| visit.host == *host);
+        name(host)
+            + say_if_any(
+                " (as {})",
+                &visits.filter_map(|visit| visit.account.clone()).collect(),
+            )
+    });
+    let with_root = Names::from_iter(story.hosts_with_root().into_iter().cloned());
+    say("The intruder reached {}.", [list_of(story.hosts.len(), hosts)])
+        + say_if_any(" They ran commands as root on {}.", &with_root)
+}
+
+fn hosts_with(story: &Traced, sign: &str) -> Names {
+    let steps = story
+        .steps
+        .iter()
+        .filter(|step| step.signs.iter().any(|one| one == sign));
+    steps.map(|step| step.host.clone()).collect()
+}
+
+fn loot(story: &Traced) -> Text {
+    let packed = hosts_with(story, "collects_data");
+    let mut text = say_if_any("They packed files or dumped a database on {}. ", &packed);
+    let addresses = story
+        .indicators
+        .iter()
+        .filter(|one| one.kind == IndicatorKind::Address);
+    let later = story
+        .steps
+        .iter()
+        .skip_while(|step| step.signs.iter().all(|sign| sign != "collects_data"));
+    // A step with an address of its own is an arrival, and not a call.
+    let later = later.filter(|step| packed.contains(&step.host) && step.address.is_none());
+    let called = addresses.filter(|address| later.clone().any(|step| step.text.contains(&address.value)));
+    text += say_if_any(
+        "The data was probably sent to {}. ",
+        &Names::from_iter(called.map(|address| address.value.clone())),
+    );
+    let files = story.credentials.iter().filter(|one| one.place.starts_with('/'));
+    for (certainty, template) in [
+        (Certainty::Recorded, "They got {}. "),
+        (Certainty::Inferred, "They probably read {}. "),
+    ] {
+        let taken = files
+            .clone()
+            .filter(|one| one.exposure != Exposure::Readable && one.certainty == certainty);
+        let named = taken.clone().map(|one| {
+            let template = if one.fingerprint.is_some() {
+                "the SSH key {} on {}"
+            } else {
+                "the secrets in {} on {}"
+            };
+            say(template, [name(&one.place), name(&one.host)])
+        });
+        if let total @ 1.. = taken.count() {
+            text += say(template, [list_of(total, named)]);
+        }
+    }
+    if text.is_empty() {
+        text = words("No record shows that they took anything. ");
+    }
+    if let readable @ 1.. = files.filter(|one| one.exposure == Exposure::Readable).count() {
+        text += say(
+            "They could have read {}.",
+            [count(readable, "other file of secrets", "other files of secrets")],
+        );
+    }
+    text.trimmed()
+}
+
+/// Counts only what still holds.
+fn closed(response: &Response) -> Text {
+    let (mut kinds, mut hosts) = (BTreeMap::<_, usize>::new(), Names::new());
+    for way in response.ways.iter().filter(|way| way.status == WayStatus::Closed) {
+        *kinds
+            .entry(way.measure.as_ref().map(|(kind, _)| *kind))
+            .or_default() += 1;
+        hosts.extend(way.hosts.iter().cloned());
+    }
+    let deeds = kinds.iter().map(|(kind, number)| match kind {
+        Some(Kind::Account) => count(*number, "account is disabled", "accounts are disabled"),
+        Some(Kind::Service) => count(
+            *number,
+            "job or setting is removed",
+            "jobs or settings are removed",
+        ),
+        Some(Kind::Key) => count(*number, "SSH key is revoked", "SSH keys are revoked"),
+        Some(Kind::File) => count(*number, "file is in quarantine", "files are in quarantine"),
+        Some(Kind::Block) => count(*number, "address is blocked", "addresses are blocked"),
+        _ => count(*number, "process has ended", "processes have ended"),
+    });
+    words(format!(
+        "A plan to end the intrusion ran on {}. ",
+        time::date_and_minute(response.at_ms)
+    )) + match kinds.len() {
+        0 => words("None of its measures is in force on all its hosts. "),
+        total => say("As verified on {}, {}. ", [list(&hosts), list_of(total, deeds)]),
+    }
+}
+
+fn watch(response: &Response) -> Text {
+    let looked = response.looked_at_ms.map(time::date_and_minute);
+    words(match (response.watch_until_ms.map(time::date), looked) {
+        (None, _) => "The watch for a return has ended.".to_owned(),
+        (Some(until), None) => {
+            format!("Cordon watches for a return until {until}, and has not read the logs yet.")
+        }
+        (Some(until), Some(looked)) => {
+            format!("Cordon watches for a return until {until}, and last read the logs on {looked}.")
+        }
+    })
+}
+
+/// A whole sentence within another.
+fn quoted(sentence: &str) -> Text {
+    quote(sentence.trim_end_matches('.'))
+}

@@ -1,0 +1,28 @@
+# Every branch of contain-propose.
+playbook: contain-propose
+fleet: {a1: , b2: }
+inputs: {incident: INC-1}
+fakes:
+  trace: {output: {}}
+  propose: {output: {}}
+
+cases:
+  only the affected hosts are examined, and all are asked for the keys:
+    fakes:
+      ask: {output: {hosts: [a1], files: [{host: a1, paths: [/tmp/a]}], keys: ["SHA256:a"]}}
+      check: {output: {}}
+      judge: {output: {verdict: clean}}
+      accounts: {error: io}
+      processes: {output: {table: processes}}
+      files: {output: {table: files}}
+      startup: {output: {table: startup}}
+      keys: [{host: b2, output: {table: ssh_keys, rows: [{user: deploy}]}}, {output: {table: ssh_keys}}]
+      uses: {output: {table: timeline}}
+      logins: {output: {table: timeline}}
+    expect:
+      run: succeeded
+      asked: [{step: check, times: 1}, {step: keys, times: 2}, {step: logins, host: b2, with: {equals: {user: [deploy]}}}, {step: propose}]
+
+  no host is asked about an empty story:
+    fakes: {ask: {output: {}}}
+    expect: {run: succeeded, asked: [{action: host.query, times: 0}, {step: propose}]}

@@ -1,0 +1,20 @@
+# Every branch of contain-watch.
+playbook: contain-watch
+fleet: {a1: , b2: , w3: {facts: {os: windows}}}
+inputs: {incident: INC-1}
+
+cases:
+  all Linux hosts are searched, and one that fails hides no return:
+    fakes:
+      ask: {output: {since: 600s, mentions: [203.0.113.5], accounts: [deploy], hosts: [b2]}}
+      uses: [{host: a1, error: io}, {output: {table: timeline}}]
+      logins: {output: {table: timeline}}
+      judge: {output: {returns: 1}}
+    expect:
+      run: succeeded
+      outputs: {returns: 1}
+      asked: [{step: uses, times: 2}, {step: logins, times: 1, with: {equals: {user: [deploy]}}}]
+
+  no host is asked if no key or address is watched:
+    fakes: {ask: {output: {since: 600s}}, judge: {output: {}}}
+    expect: {run: succeeded, asked: [{action: host.query, times: 0}]}

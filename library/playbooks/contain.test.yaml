@@ -1,0 +1,59 @@
+# Every branch of contain.
+playbook: contain
+fleet: {a1: }
+inputs:
+  incident: INC-1
+  proposal: &hash "5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e"
+  hosts: [a1]
+  log_hosts: [a1]
+  files: [{host: a1, paths: [/etc/crontab]}]
+  items:
+    - {number: 0, id: i0, why: test, hosts: [a1], step: addresses, parameters: {address: 203.0.113.5}}
+    - {number: 1, id: i1, why: test, hosts: [a1], step: keys, parameters: {user: deploy, fingerprint: "SHA256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"}}
+    - {number: 2, id: i2, why: test, hosts: [a1], step: accounts, parameters: {user: sysmon}}
+    - {number: 3, id: i3, why: test, hosts: [a1], step: traits, parameters: {path: /tmp/a, sha256: *hash, only: setuid, secrets: false}}
+    - {number: 4, id: i4, why: test, hosts: [a1], step: units, parameters: {unit: a.service}}
+    - {number: 5, id: i5, why: test, hosts: [a1], step: lines, parameters: {path: /etc/crontab, text: a, secrets: false}}
+    - {number: 6, id: i6, why: test, hosts: [a1], step: links, parameters: {path: /tmp/b, target: /tmp/c, secrets: false}}
+    - {number: 7, id: i7, why: test, hosts: [a1], step: files, parameters: {path: /tmp/c, sha256: *hash, secrets: false}}
+    - {number: 8, id: i8, why: test, hosts: [a1], step: processes, parameters: {processes: [{pid: 7, start_ticks: 9}]}}
+
+cases:
+  evidence is kept first, and the host goes through the four stages one after another:
+    fakes:
+      keep_logs: &done {output: {}, after: 10s}
+      keep_files: *done
+      keep_programs: *done
+      addresses: {output: {address: 203.0.113.5, blocked: true}, after: 10s}
+      keys: *done
+      accounts: {output: {user: sysmon, disabled: true}, after: 10s}
+      traits: &taken {output: {path: /tmp/a, sha256: *hash, evidence: *hash}, after: 10s}
+      units: *done
+      lines: *done
+      links: *taken
+      files: *taken
+      processes: *done
+      verify: {output: {closed: 9}}
+      look: {output: {returns: 0}}
+    expect:
+      run: succeeded
+      order: [keep_logs, addresses, verify]
+      took: {at_least: 50s, at_most: 59s}
+      asked: [{step: addresses, with: {ttl: 30d}}]
+
+  every item is tried whatever fails before it, and the run then fails:
+    fakes:
+      keep_logs: &failed {error: io}
+      keep_files: *failed
+      keep_programs: *failed
+      addresses: *failed
+      keys: *failed
+      accounts: *failed
+      traits: *failed
+      units: *failed
+      lines: *failed
+      links: *failed
+      files: *failed
+      processes: *failed
+      verify: {output: {open: 9}}
+    expect: {run: failed, asked: [{step: processes}, {step: verify}]}
