@@ -14,8 +14,8 @@ await() {
 says() { local pattern=$1; shift; "$@" 2>&1 | grep -E -- "$pattern"; }
 online() { [ "$(cordon agent list --online -o jsonl | wc -l)" = 2 ]; }
 
-# Prints the tutorial's Nth block of commands.
+# Prints the Nth block of commands: first the two that set up the tutorial's hosts, and then those of the first playbook.
 tutorial_block() {
   awk -v n="$1" '/^```/ { inside = $0 == "```sh" && ++seen == n; next } inside { print; found = 1 } END { exit !found }' \
-    "$repository/docs/start/tutorial.md" || fail "the tutorial has no block $1"
+    <(sed '/^## 3/,$d' "$repository/docs/start/tutorial.md") "$repository/docs/start/first-playbook.md" || fail "the tutorial has no block $1"
 }
