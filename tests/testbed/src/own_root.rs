@@ -24,6 +24,8 @@ impl AgentProcess {
             path: root.clone(),
             source,
         };
+        // An agent reports the addresses of the interfaces that this folder lists.
+        fs::create_dir_all(root.join("sys/class/net").join(crate::LINK)).map_err(failed)?;
         let nft = world.isolation_support().nft();
         let tools = nft.into_iter().chain([Path::new(GETENT)]);
         let mut shared = libraries_of(tools.clone().chain([world.executable.as_path()])).map_err(failed)?;

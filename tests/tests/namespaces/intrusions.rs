@@ -196,6 +196,7 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
         site.send(&site.alert, "INC-1").await?;
         site.desk.ok("policy set --approvers 0 --reason alone");
         let story = site.answer("trace INC-1")?;
+        assert_eq!(story["visits"][1]["from_host"], HOSTS[0], "{story:#}");
         let mut steps = story["steps"].as_array().unwrap().iter();
         let step = steps
             .find(|step| step["text"].to_string().contains("app.env"))

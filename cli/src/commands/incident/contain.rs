@@ -138,7 +138,7 @@ async fn with_proposal(
     if run.status != RunStatus::Succeeded {
         return Err(
             CliError::new(exit_codes::FAILED, format!("no plan was made: {}", run.reason))
-                .with_hint(format!("`cordon run why {id}` explains it")),
+                .with_hint(format!("`cordon run explain {id}` explains it")),
         );
     }
     Ok(get(client, incident.id).await?.0)

@@ -112,7 +112,7 @@ fn propose_spares_another_process_with_the_same_pid() {
     for (host, start_time, is_ended) in [("web", 500, true), ("web", 900, false), ("app", 500, false)] {
         let processes = table(
             host,
-            &[json!({"pid": 70, "start_time": start_time, "name": "sh"})],
+            &[json!({"pid": 70, "start_time": start_time, "start_ticks": 9})],
         );
         let proposal = propose(
             &story(),

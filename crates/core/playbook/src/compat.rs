@@ -190,9 +190,11 @@ mod tests {
         for (name, text) in library::all() {
             let at = |level| library::for_level(text, level).unwrap();
             assert_eq!(at(4), *text);
-            // A playbook that judges checks or traces is of no use without those actions, so it has no older text.
+            // A playbook that judges checks, traces or contains is of no use without those actions, so it has no older text.
             let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();
-            let needs_its_level = at(3).contains(JUDGE) || at(3).contains(catalogue::trace::FOLLOW);
+            let needs_its_level = [JUDGE, catalogue::trace::FOLLOW, "do: contain."]
+                .iter()
+                .any(|action| at(3).contains(action));
             assert_eq!(reads_coverage, needs_its_level, "{name}");
             // A copy that was saved before an upgrade is made older if need be, but never newer.
             assert_eq!(library::for_level(at(3), 0), Some(at(2)));

@@ -313,7 +313,7 @@ fn report_puts_each_measure_on_its_own_host() {
     });
     let page = first_page(&report("text", &steps));
     assert!(
-        page.contains("blocked 192.0.2.1 on a.") && page.contains("the block of 192.0.2.2 on b."),
+        page.contains("blocked 192.0.2.1 on a.") && page.contains("blocked 192.0.2.2 on b."),
         "{page}"
     );
 }
@@ -361,5 +361,29 @@ fn report_writes_times_durations_and_modes_as_people_read_them() {
     assert_eq!(
         crate::markup::Markup::Html.cell("output", &row, 9),
         "changed: 2026-03-01 14:30:00<br>time: 2026-03-01 14:30:00<br>took: 2 seconds<br>lease_until: none<br>mode: 4755"
+    );
+}
+
+#[test]
+fn report_says_on_which_host_a_measure_is_lost() {
+    let lines = [
+        ("a", crate::MeasureStatus::InForce),
+        ("b", crate::MeasureStatus::Lost),
+    ]
+    .map(|(place, status)| crate::MeasureLine {
+        kind: catalogue::measure::Kind::Block,
+        subject: "192.0.2.1".to_owned(),
+        place: place.to_owned(),
+        status,
+        is_on_host: true,
+        until_ms: None,
+    });
+    let sentences = crate::measures::sentences(lines.iter());
+    assert_eq!(
+        Vec::from_iter(sentences.iter().map(crate::text::Text::plain)),
+        [
+            "The block of 192.0.2.1 on b no longer holds: something on the host has undone it.",
+            "The block of 192.0.2.1 on a is in force."
+        ]
     );
 }

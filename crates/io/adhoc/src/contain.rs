@@ -114,8 +114,11 @@ pub fn trim_plan(plan: &mut client::view::Plan, inputs: &serde_json::Map<String,
         matches!(step.impact.as_str(), "observe" | "collect") || used.contains(step.name.as_str())
     });
     drop_warnings_of_own_steps(plan);
-    plan.above_observe
-        .retain(|action| plan.steps.iter().any(|step| action.contains(&step.action)));
+    plan.above_observe.retain(|action| {
+        plan.steps
+            .iter()
+            .any(|step| step.impact != "observe" && action.contains(&step.action))
+    });
 }
 
 /// A plan warns of each child playbook, because it does not show its steps. Those of a containment only observe.

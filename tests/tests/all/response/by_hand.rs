@@ -144,14 +144,18 @@ fn incident_by_hand_reports_what_was_found_removed_and_restored() {
                 ["web-1", "file.quarantine", "dropper", "file.restore in run 5"],
             ])
         );
-        let page = first.ok("incident report 1 --sections summary").replace('`', "");
         let disk = agent.disk.display();
         for sentence in [
             "Changes were made on web-1.".to_owned(),
             format!("put back {disk}/dropper on web-1. Reason: “mistaken”."),
             format!("The quarantine of {disk}/implant on web-1 "),
         ] {
-            assert!(page.contains(&sentence), "{sentence}\n{page}");
+            // An agent reports its measures a moment after the result of a task.
+            testbed::level(&sentence, crate::support::RUN_MAX, async || {
+                let page = first.ok("incident report 1 --sections summary").replace('`', "");
+                Ok(page.contains(&sentence).then_some(()).ok_or(page))
+            })
+            .await?;
         }
         in_it.ok("evidence export");
         let archive = std::fs::read(world.folder().join("INC-1.tar"))?;

@@ -63,7 +63,12 @@ pub fn describe_subject(approval: &view::Approval) -> String {
 }
 
 fn tasks(approval: &view::Approval) -> String {
-    match (approval.tasks_total, approval.on_hosts) {
+    // A host can have several tasks.
+    let hosts = std::collections::BTreeSet::from_iter(approval.tasks.iter().map(|task| &task.agent_id));
+    match (
+        approval.tasks_total,
+        approval.on_hosts && hosts.len() == approval.tasks.len(),
+    ) {
         (1, true) => "on 1 host".into(),
         (many, true) => format!("on {many} hosts"),
         (1, false) => "once".into(),

@@ -68,7 +68,7 @@ impl World {
             // traced RUN ID [HOST...] [joins=ID]
             "traced" => {
                 let story = Story {
-innocent: std::collections::BTreeSet::new(),
+                    innocent: std::collections::BTreeSet::new(),
                     run: run(),
                     sha256: digest(plain[0]),
                     verdict: catalogue::trace::Verdict::Intrusion,
