@@ -194,7 +194,8 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
     in_real_world(async |mut world| {
         let site = Site::start(&mut world, 1).await?;
         site.send(&site.alert, "INC-1").await?;
-        site.desk.ok("policy set --approvers 0 --reason alone");
+        site.desk.ok("policy sign cluster --approvers 0 --reason alone");
+        site.desk.ok("policy apply policy-change.pem");
         let story = site.answer("trace INC-1")?;
         assert_eq!(story["visits"][1]["from_host"], HOSTS[0], "{story:#}");
         let mut steps = story["steps"].as_array().unwrap().iter();

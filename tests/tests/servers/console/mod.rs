@@ -140,7 +140,8 @@ async fn respond(stage: &mut Stage, inspector: &mut Inspector) -> Result<()> {
     browser.sees("sleep 3600")?;
 
     browser.open("incidents/INC-1")?;
-    browser.press("Write a note")?;
+    browser.until("probe.focus('summary', 'Write a note')")?;
+    browser.key("Enter", 13, "\r")?;
     browser.fill(
         "New note",
         &text("note", "The script came in by the upload form."),
