@@ -22,7 +22,7 @@ inputs:
 targets:
   one: {hosts: [\"${inputs.host}\"]}
 steps:
-  wait: {delay: 700ms, decide: [{else: {go: true}}]}
+  wait: {delay: 2s, decide: [{else: {go: true}}]}
   look: {needs: [wait], targets: one, do: host.info}
 outputs:
   number: \"${inputs.number}\"
@@ -111,8 +111,15 @@ fn each_child_is_started_once_though_the_leader_dies() {
             let leader = cluster.leader(None).await?;
             leader.kill().await?;
             cluster.leader(Some(leader.name())).await?;
+            // On a busy machine all children would end during the restart, and leave none for the second death.
+            if death == 1 {
+                cordon(&["run", "pause", &id, "--reason", "a member restarts"])?;
+            }
             leader.start().await?;
             leader.ready().await?;
+            if death == 1 {
+                cordon(&["run", "resume", &id])?;
+            }
         }
         let run = operator.ended(&id, RUN_MAX).await?;
         assert_eq!(run.status, "succeeded", "{}", run_summary_line(&run));
