@@ -155,7 +155,8 @@ fn rpc(line: &Line) -> Result<Option<&'static str>> {
             Some("ChangeIncident")
         }
         "check" | "hunt" | "trace" if line.text("run").is_some() => Some("GetRun"),
-        "kill" => Some("StartRun"),
+        // Their dry runs ask the hosts.
+        "kill" | "incident contain" => Some("StartRun"),
         name if line.one("dry_run") == Some(true) && RPCS.contains(&(name, Some("StartRun"))) => {
             Some("PlanRun")
         }
