@@ -49,7 +49,9 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
         owner: state.scoped_requester(run.id).map(str::to_owned),
     };
     let sha256 = records::store(context, file, traced.to_json().to_string().into_bytes()).await?;
+    let replaces = incident.attack.story_sha256();
     let command = AttackCommand::Traced {
+        replaces,
         story: Story {
             run: run.id,
             sha256,
@@ -61,7 +63,16 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
         indicators: observables(&traced).filter(|_| is_intrusion).collect(),
         joins: same_intrusion(&state, incident, &traced),
     };
-    context.submit(command.about(incident.id)).await?;
+    if let Err(error) = context.submit(command.about(incident.id)).await {
+        let story_now = |state: &State| state.incidents().get(incident.id)?.attack.story_sha256();
+        // The step is tried again, and then merges with the story of the trace that came first.
+        let is_overtaken = context.control.local(story_now) != replaces;
+        return Err(if is_overtaken {
+            CallError::failed(codes::UNAVAILABLE, error.message)
+        } else {
+            error
+        });
+    }
     // Only an open incident with alerts has a score. Alerts can start playbooks anywhere, so no scope may raise them.
     if is_intrusion && incident.alerts.is_some() && incident.closure.is_none() && view.is_whole_fleet() {
         let is_raised = |host: &String| {

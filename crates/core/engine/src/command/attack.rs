@@ -18,6 +18,8 @@ pub enum AttackCommand {
     /// A trace has told the incident's story.
     Traced {
         story: Story,
+        /// The story that the incident had when this one was merged with it.
+        replaces: Option<Digest>,
         summary: String,
         indicators: Vec<Observable>,
         /// The other incidents that are the same intrusion.

@@ -34,6 +34,10 @@ impl Attack {
         self.story.as_ref().map_or(&[], |story| &story.hosts)
     }
 
+    pub fn story_sha256(&self) -> Option<Digest> {
+        self.story.as_ref().map(|story| story.sha256)
+    }
+
     /// The added steps that still count, each with its id and its author.
     pub fn added_steps(&self) -> impl Iterator<Item = (String, &AddedStep, &str)> {
         let all = self.added.iter().map(|(step, by)| {
@@ -103,10 +107,16 @@ impl State {
             AttackCommand::Looked(look) => self.keep_look(incident, look, ctx),
             AttackCommand::Traced {
                 story,
+                replaces,
                 summary,
                 indicators,
                 joins,
             } => {
+                if ![*replaces, Some(story.sha256)].contains(&incident.attack.story_sha256()) {
+                    return Err(Refusal::State(
+                        "another trace has changed the story meanwhile".into(),
+                    ));
+                }
                 self.keep_story(incident, story, summary, indicators, ctx)?;
                 for other in joins {
                     self.join_traced(id, *other, ctx);

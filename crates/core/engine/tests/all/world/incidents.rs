@@ -65,7 +65,7 @@ impl World {
             }
             // incident-change ID JSON
             "incident-change" => (self.actor.clone(), IncidentCommand::Change(id(0), change(1))),
-            // traced RUN ID [HOST...] [joins=ID]
+            // traced RUN ID [HOST...] [joins=ID] [replaces=RUN]
             "traced" => {
                 let story = Story {
                     innocent: std::collections::BTreeSet::new(),
@@ -76,6 +76,7 @@ impl World {
                 };
                 let traced = AttackCommand::Traced {
                     story,
+                    replaces: words.named.get("replaces").map(|run| digest(run)),
                     summary: plain[2..].join(" "),
                     indicators: Vec::new(),
                     joins: Vec::from_iter(words.named.get("joins").map(|id| id.parse().expect("a number"))),
