@@ -121,8 +121,7 @@ pub(super) async fn submit(client: &mut Client, job: Job) -> Result<String> {
     let checked = playbook::check("the command's playbook", &yaml)?;
     let mut request = plan::Request::new(client, yaml, checked, Inputs::from(job.inputs)).await?;
     request.run.wait_offline_ms = job.wait_offline_ms;
-    let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
-    adhoc::contain::drop_warnings_of_own_steps(&mut plan);
+    let plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
     warn(&plan.warnings);
     Ok(runs::submit(client, request, plan.plan_sha256).await?.run_id)
 }

@@ -113,16 +113,9 @@ pub fn trim_plan(plan: &mut client::view::Plan, inputs: &serde_json::Map<String,
     plan.steps.retain(|step| {
         matches!(step.impact.as_str(), "observe" | "collect") || used.contains(step.name.as_str())
     });
-    drop_warnings_of_own_steps(plan);
     plan.above_observe.retain(|action| {
         plan.steps
             .iter()
             .any(|step| step.impact != "observe" && action.contains(&step.action))
     });
-}
-
-/// A plan warns of each child playbook, because it does not show its steps. Those of a containment only observe.
-pub fn drop_warnings_of_own_steps(plan: &mut client::view::Plan) {
-    plan.warnings
-        .retain(|warning| !warning.contains(" starts the playbook library:"));
 }

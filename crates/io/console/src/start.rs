@@ -91,12 +91,6 @@ pub async fn show(console: &Console, proposal: Proposal) -> Result<SeeOther> {
     Ok(keep(console, plan(console, proposal, None).await?))
 }
 
-/// Starts a playbook of the library that only observes, but whose plan cannot show that because it has child runs.
-pub async fn without_confirmation(console: &Console, proposal: Proposal) -> Result<SeeOther> {
-    let planned = plan(console, proposal, None).await?;
-    start(console, &planned, &planned.proposal.incident_id).await
-}
-
 /// Like [`show`], but a plan that needs no confirmation in the command starts at once.
 pub async fn observe(console: &Console, proposal: Proposal) -> Result<SeeOther> {
     let planned = plan(console, proposal, None).await?;

@@ -126,13 +126,15 @@ impl Undo {
 impl PlannedStep {
     /// Whether the step may do more than observe.
     pub fn is_grave(&self) -> bool {
-        self.starts.is_some() || self.impact.is_some_and(|impact| impact > Impact::Observe)
+        // A playbook that is not published yet may do anything.
+        self.impact
+            .map_or(self.starts.is_some(), |impact| impact > Impact::Observe)
     }
 
     /// Appends the step's warnings for the operator.
     pub(super) fn warnings(&self, to: &mut Vec<String>) {
         let name = &self.name;
-        if let Some(starts) = &self.starts {
+        if let Some(starts) = self.starts.as_ref().filter(|_| self.is_grave()) {
             let wait = if starts.wait {
                 "and waits for it"
             } else {

@@ -30,7 +30,7 @@ pub(super) async fn propose(State(console): State<Console>, Path(id): Path<Strin
         then: address(&incident),
         ..start::Proposal::of_job(format!("Examine the hosts of {id}"), command(&incident), &job)
     };
-    start::without_confirmation(&console, proposal).await
+    start::observe(&console, proposal).await
 }
 
 /// The button in the head of the incident's page.
