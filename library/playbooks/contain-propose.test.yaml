@@ -26,3 +26,10 @@ cases:
   no host is asked about an empty story:
     fakes: {ask: {output: {}}}
     expect: {run: succeeded, asked: [{action: host.query, times: 0}, {step: propose}]}
+
+  a host that is too busy to begin in time is asked again:
+    fakes:
+      ask: {output: {keys: ["SHA256:a"]}}
+      keys: [{host: b2, attempts: [{error: start_too_late}, {output: {table: ssh_keys}}]}, {output: {table: ssh_keys}}]
+      uses: {output: {table: timeline}}
+    expect: {run: succeeded, steps: {keys: {hosts: {b2: {status: succeeded, attempts: 2}}}}}

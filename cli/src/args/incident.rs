@@ -73,7 +73,7 @@ pub struct ContainIncident {
     /// Leave these items out.
     #[arg(long, value_name = "ITEMS", value_delimiter = ',')]
     pub skip: Vec<String>,
-    /// How long to watch for a return, and to block the intruder's addresses.
+    /// How long to watch for a return, and to block the intruder's addresses. A host's `ttl_max` can shorten its blocks.
     #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = watch_ms)]
     pub watch: u64,
     /// Only show the plan.

@@ -376,14 +376,14 @@ fn report_says_on_which_host_a_measure_is_lost() {
         place: place.to_owned(),
         status,
         is_on_host: true,
-        until_ms: None,
+        until_ms: Some(1_772_461_800_000),
     });
     let sentences = crate::measures::sentences(lines.iter());
     assert_eq!(
         Vec::from_iter(sentences.iter().map(crate::text::Text::plain)),
         [
             "The block of 192.0.2.1 on b no longer holds: something on the host has undone it.",
-            "The block of 192.0.2.1 on a is in force."
+            "The block of 192.0.2.1 on a is in force until 2 March 2026 at 14:30 UTC."
         ]
     );
 }

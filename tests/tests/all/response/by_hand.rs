@@ -148,7 +148,7 @@ fn incident_by_hand_reports_what_was_found_removed_and_restored() {
         for sentence in [
             "Changes were made on web-1.".to_owned(),
             format!("put back {disk}/dropper on web-1. Reason: “mistaken”."),
-            format!("The quarantine of {disk}/implant on web-1 "),
+            format!("The quarantine of {disk}/implant on web-1 is in force."),
         ] {
             // An agent reports its measures a moment after the result of a task.
             testbed::level(&sentence, crate::support::RUN_MAX, async || {
