@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the first inputs of the targets rpm, sqlite and journal. It needs sqlite3, zstd and perl.
+# Makes the first inputs of the targets rpm, sqlite, journal and records. It needs sqlite3, zstd and perl.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p corpus/{rpm,sqlite,journal}
@@ -44,3 +44,25 @@ for flags in 0 16; do
     print pack(q(a12 V @88 Q< @136 Q< @240), "LPKSHHRH", $flags, 240, 240 + length $plain), $plain, field 4, $_
   ' -- -flags=$flags >journal/seed-$flags
 done
+
+# One line of each log that the table `timeline` reads.
+mkdir -p records
+perl -ne 'chomp; open my $seed, ">", "records/seed-$." or die $!; print $seed $_' <<'LINES'
+Accepted publickey for ann from 192.0.2.1 port 22 ssh2: ED25519-CERT SHA256:a ID ann (serial 1) CA ED25519 SHA256:b
+message repeated 2 times: [ Failed password for root from 2001:db8::1 port 9 ssh2]
+Connection closed by authenticating user root 192.0.2.1 port 9 [preauth]
+New session 3 of user ann.
+ann : TTY=pts/0 ; PWD=/ ; USER=root ; COMMAND=/usr/bin/scp -P 2 a bo@db-1:/tmp
+(to root) ann on pts/1
+(root) CMD (curl https://example.org/a | sh)
+Started a.service - A.
+pam_unix(passwd:chauthtok): password changed for ann
+192.0.2.1 - ann [01/Mar/2026:14:30:00 +0100] "GET /a?b=%20\x22 HTTP/1.1" 200 5 "-" "curl"
+{"ts":1772375400.5,"request":{"remote_ip":"192.0.2.1","method":"GET","uri":"/"},"status":200}
+: 1772375400:0;ssh bo@db-1
+2026-03-01 14:30:00 install nmap:amd64 <none> 7
+2026-03-01T14:30:00+0100 SUBDEBUG Installed: nmap-7
+0|/tmp/a -> b|12|lrwxrwxrwx|0|0|1|1772375400|1772375400|1772375400|0
+access_log "/var/log/a b" combined; include /etc/nginx/*.conf;
+CustomLog "|/usr/bin/rotatelogs ${APACHE_LOG_DIR}/a.%Y 86400" common
+LINES

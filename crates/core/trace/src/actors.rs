@@ -261,8 +261,24 @@ impl Fleet {
             switches
                 .filter(|(_, row)| row.target.as_deref() == Some(account) && opens_shell(row))
                 .any(|(_, row)| {
-                    (row.session.is_some() && row.session == host.rows[session].session)
-                        || (row.tty.is_some() && row.tty == login.tty)
+                    let same_session = row
+                        .session
+                        .as_ref()
+                        .zip(login.session.as_ref())
+                        .map(|(own, other)| own == other);
+                    let same_tty = row
+                        .tty
+                        .as_ref()
+                        .zip(login.tty.as_ref())
+                        .map(|(own, other)| own == other);
+                    // A text log has no session for sudo, and only wtmp has the terminal of a login.
+                    let is_alone = || {
+                        (host.sessions_at(row.time_ms))
+                            .all(|(open, other)| open == session || other.user != row.user)
+                    };
+                    same_session
+                        .max(same_tty)
+                        .unwrap_or_else(|| row.user == login.user && is_alone())
                 })
         };
         let mut able = (host.sessions_at(time_ms))

@@ -563,3 +563,18 @@ fn merge_keeps_the_steps_whose_logs_are_gone() {
         );
     }
 }
+
+#[test]
+fn a_shell_of_root_is_followed_with_text_logs_alone() {
+    let mut site = Site::new();
+    site.login("web", (-600, 60), "ann", STRANGER, "ann");
+    site.rows.last_mut().unwrap().1.tty = None;
+    let shell = site.sudo("web", -500, "ann", "", "/bin/su -");
+    (shell.session, shell.tty) = (None, Some("pts/0".to_owned()));
+    site.add("web", -400, "account", "", "new user: name=svc").target = Some("svc".to_owned());
+    let steps = site.trace("web", STRANGER).steps;
+    assert!(
+        steps.iter().any(|step| step.record.contains("name=svc")),
+        "{steps:?}"
+    );
+}

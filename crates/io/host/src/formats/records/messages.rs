@@ -24,6 +24,15 @@ pub const WORDS: [(&str, &[&str]); 7] = [
     ("sudo", &["COMMAND=", "(command continued)"]),
 ];
 
+/// The beginnings of the names and descriptions of the units that each login starts.
+const OF_SESSIONS: [&str; 5] = [
+    "user@",
+    "user-runtime-dir@",
+    "Session ",
+    "User Manager ",
+    "User Runtime Directory ",
+];
+
 /// What a message says.
 #[derive(Debug, PartialEq)]
 pub enum Message {
@@ -86,13 +95,15 @@ pub fn parse(program: &str, message: &str) -> Option<Message> {
             let started = message
                 .strip_prefix("Started ")
                 .or(message.strip_prefix("Finished "))?;
-            let unit = started.split(' ').next()?.trim_end_matches('.');
-            let is_of_session = unit.starts_with("user@") || unit.starts_with("user-runtime-dir@");
-            if !unit.ends_with(".service") || is_of_session {
+            // On RHEL 9 and Ubuntu 22.04, a text log has only the unit's description.
+            let unit =
+                Some(started.split(' ').next()?.trim_end_matches('.')).filter(|word| word.contains('.'));
+            let is_of_session = OF_SESSIONS.iter().any(|start| started.starts_with(start));
+            if unit.is_some_and(|unit| !unit.ends_with(".service")) || is_of_session {
                 return None;
             }
             Record {
-                service: Some(unit.to_owned()),
+                service: unit.map(str::to_owned),
                 ..row("service", started.trim_end_matches('.'))
             }
         }
@@ -275,6 +286,12 @@ mod tests {
             "account eve: new user: name=eve, UID=0",
         );
         check("systemd", "Started session-4.scope - Session 4 of User ann.", "");
+        check("systemd", "Started Session 4 of User ann.", "");
+        check(
+            "systemd",
+            "Started The Apache HTTP Server.",
+            "service : The Apache HTTP Server",
+        );
     }
 
     #[test]

@@ -300,6 +300,14 @@ impl Reader<'_, '_> {
         // sudo names its process only to the journal.
         let pid = logging.pid.filter(|_| !logging.program.starts_with("su"));
         let message = messages::repeated(logging.message).map_or(logging.message, |(_, message)| message);
+        // Only the journal may have the name of a unit before its description.
+        let message = match logging.program {
+            "systemd" => message
+                .split_once(".service - ")
+                .or(message.split_once(' '))
+                .map_or(message, |(_, rest)| rest),
+            _ => message,
+        };
         let message = self.hasher.hash_one((pid, message.trim()));
         let hash = |second: i64| message.wrapping_add_signed(second);
         let file = self.hasher.hash_one(logging.path);
