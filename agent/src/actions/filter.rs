@@ -71,6 +71,10 @@ impl Filter {
         cancel: &CancellationToken,
         mut visit: impl FnMut(Step<'_>) -> ControlFlow<()>,
     ) -> Result<Walked, ActionError> {
+        for glob in self.globs.outside(roots).filter(|_| !roots.is_empty()) {
+            // Visitors stop only when they have enough files.
+            let _ = visit(Step::Problem(glob.as_bytes(), "outside_roots"));
+        }
         let selection = Selection {
             exclude: &self.exclude,
             wants_linked: &|entry| self.admits(entry),

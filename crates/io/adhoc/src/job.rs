@@ -104,6 +104,9 @@ impl Job {
                     .extend(known.map(|known| format!("`{column}` has the value `{known}`, not `{value}`")));
             }
         }
+        if table.name == "files" {
+            choose_paths(&mut given, &filter)?;
+        }
         given.insert("table".into(), table.name.into());
         if !include.is_empty() {
             given.insert("include".into(), include.into());
@@ -324,6 +327,34 @@ fn misplaced(action: &Action, with: &Value) -> Vec<String> {
         .collect()
 }
 
+/// Without `paths`, the table `files` lists only the entries of `/`. A condition on the path must not be answered from those.
+fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> Result<()> {
+    if ["paths", "depth", "changed_since"]
+        .iter()
+        .any(|name| given.contains_key(*name))
+    {
+        return Ok(());
+    }
+    if let Some(paths) = filter.required_values().remove("path") {
+        let exactly = [
+            ("paths", json!(paths)),
+            ("depth", json!(0)),
+            ("missing", json!("allow")),
+        ];
+        given.extend(exactly.map(|(name, value)| (name.to_owned(), value)));
+    } else if filter
+        .tested_columns()
+        .iter()
+        .any(|name| ["path", "filename"].contains(&name.as_str()))
+    {
+        return Err(crate::invalid(
+            "this condition would be tested only on the entries of `/`",
+            "say where to search, for example with `--path /tmp --depth 5`",
+        ));
+    }
+    Ok(())
+}
+
 #[cfg(test)]
 mod tests {
     use playbook::manifest::{Manifest, Template};
@@ -345,6 +376,23 @@ mod tests {
             parameters::action(name)?,
             with.as_object().unwrap().clone(),
         )
+    }
+
+    #[test]
+    fn condition_on_a_path_is_searched_there_or_refused() {
+        let query = |condition: &str| {
+            let view = View {
+                conditions: vec![condition.to_owned()],
+                ..View::default()
+            };
+            Job::query("test", "files", Map::new(), &view)
+        };
+        assert_eq!(
+            query("path == '/tmp/a'").unwrap().inputs["paths"],
+            json!(["/tmp/a"])
+        );
+        assert!(query("path.startsWith('/tmp/')").is_err() && query("filename == 'a'").is_err());
+        assert!(query("size > 1").is_ok());
     }
 
     #[test]

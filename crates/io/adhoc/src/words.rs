@@ -96,6 +96,13 @@ pub fn summary(results: &Results) -> String {
         1 => format!("{rows} and 1 match in memory"),
         count => format!("{rows} and {count} matches in memory"),
     };
+    let logs = results
+        .answers()
+        .filter_map(|answer| answer.output["logs"].as_array());
+    let rows = match logs.map(Vec::len).sum::<usize>() {
+        0 => rows,
+        count => format!("{} and {rows}", plural(count as u32, "log")),
+    };
     let is_change = results.answers().any(|answer| answer.is_change);
     let counts = match (is_change, worst.is_empty()) {
         (true, false) => format!("succeeded on {hosts}"),

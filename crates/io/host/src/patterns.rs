@@ -1,5 +1,7 @@
 //! Globs that match a file's name, its path relative to the root, or its absolute path.
 
+use std::path::{Path, PathBuf};
+
 use globset::{Candidate, GlobSet, GlobSetBuilder};
 use values::glob::{self, GLOBS_MAX};
 
@@ -12,6 +14,8 @@ use crate::error::ActionError;
 pub struct Patterns {
     names: GlobSet,
     paths: GlobSet,
+    /// The globs that are absolute paths.
+    absolute: Vec<String>,
 }
 
 impl Patterns {
@@ -28,6 +32,7 @@ impl Patterns {
             )));
         }
         let (mut names, mut paths) = (GlobSetBuilder::new(), GlobSetBuilder::new());
+        let mut absolute = Vec::new();
         for text in globs {
             let text = &if cfg!(windows) {
                 for_windows(text).map_err(wrong)?
@@ -35,6 +40,9 @@ impl Patterns {
                 text.clone()
             };
             let glob = glob::parse(text).map_err(wrong)?;
+            if Path::new(glob.glob()).has_root() {
+                absolute.push(glob.glob().to_owned());
+            }
             if values::path::canonical(text.trim()).contains('/') {
                 paths.add(glob)
             } else {
@@ -45,12 +53,27 @@ impl Patterns {
         Ok(Patterns {
             names: built(names)?,
             paths: built(paths)?,
+            absolute,
         })
     }
 
     /// Whether the set has no globs.
     pub fn is_empty(&self) -> bool {
         self.names.is_empty() && self.paths.is_empty()
+    }
+
+    /// The absolute globs that can match nothing beneath any of these roots.
+    pub fn outside(&self, roots: &[impl AsRef<Path>]) -> impl Iterator<Item = &str> {
+        let roots = Vec::from_iter(roots.iter().map(|root| match cfg!(windows) {
+            true => PathBuf::from(fold(&root.as_ref().to_string_lossy())),
+            false => root.as_ref().to_owned(),
+        }));
+        self.absolute.iter().map(String::as_str).filter(move |glob| {
+            // On Windows, `/` stands for all drives.
+            !roots
+                .iter()
+                .any(|root| root == Path::new("/") || may_match_beneath(glob, root))
+        })
     }
 
     /// Whether any of them matches the file.
@@ -64,6 +87,22 @@ impl Patterns {
             |set: &GlobSet, path| !set.is_empty() && set.is_match_candidate(&Candidate::from_bytes(path));
         fits(&self.names, name) || fits(&self.paths, relative) || fits(&self.paths, absolute)
     }
+}
+
+fn may_match_beneath(glob: &str, root: &Path) -> bool {
+    let mut parts = Path::new(glob).components();
+    for name in root.components() {
+        let Some(part) = parts.next() else { return false };
+        let text = part.as_os_str().to_string_lossy();
+        // These can stand for several folders.
+        if text.contains("**") || text.contains('{') {
+            return true;
+        }
+        if part != name && !glob::parse(&text).is_ok_and(|part| part.compile_matcher().is_match(name)) {
+            return false;
+        }
+    }
+    true
 }
 
 /// On Windows, a backslash separates folders. Walks see only long names, so a short one or a variable
@@ -115,6 +154,24 @@ mod tests {
         assert!(matches("a/**", b"a/b/c"));
         assert!(matches("/srv/**/c", b"a/b/c") && !matches("/opt/**", b"a/b/c"));
         assert!(matches("n?te*", b"x/note\xff.txt"));
+    }
+
+    #[test]
+    fn globs_that_no_root_can_satisfy_are_named() {
+        let inside = [
+            "*.php",
+            "a/b",
+            "/srv/www/a*",
+            "/*/www/x",
+            "/**/x",
+            "/{srv/www,opt}/x",
+            "/srv/",
+        ];
+        let outside = ["/tmp/imp*", "/srv/www2/x", "/srv/*.txt", "/srv"];
+        let globs = Vec::from_iter(inside.into_iter().chain(outside).map(str::to_owned));
+        let patterns = Patterns::new("globs", &globs).expect("globs");
+        assert_eq!(Vec::from_iter(patterns.outside(&["/root", "/srv/www/"])), outside);
+        assert_eq!(patterns.outside(&["/"]).count(), 0);
     }
 
     #[test]
