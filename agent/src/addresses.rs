@@ -71,8 +71,7 @@ impl Addresses {
         // Without the file, or with a damaged one, DNS has to answer once.
         let known = file
             .as_ref()
-            .and_then(|file| std::fs::read(file).ok())
-            .and_then(|bytes| serde_json::from_slice(&bytes).ok());
+            .and_then(|file| serde_json::from_str(&crate::stored::read_or_empty(file)).ok());
         Addresses(Arc::new(Shared {
             file,
             resolver,
@@ -220,11 +219,9 @@ impl Addresses {
         }
         all.insert(host.to_owned(), known);
         let Some(file) = &self.0.file else { return };
-        let new = file.with_extension("new");
         let written = serde_json::to_vec_pretty(&*all)
             .map_err(io::Error::from)
-            .and_then(|text| std::fs::write(&new, text))
-            .and_then(|()| std::fs::rename(&new, file));
+            .and_then(|text| crate::stored::write(file, &text).map_err(io::Error::other));
         if let Err(error) = written {
             tracing::warn!(%error, file = %file.display(), "cannot save the coordinators' addresses");
         }

@@ -34,6 +34,7 @@ use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
 #[cfg(target_os = "linux")]
 use crate::isolation::IsolationGuard;
+use crate::journal::file::{JournalError, salvage};
 use crate::journal::{FileJournal, Journal, dump};
 use crate::renew::Renewal;
 use crate::runner::Actions;
@@ -41,6 +42,7 @@ use crate::session::driver::{self, AgentError, Parts};
 use crate::session::last_coordinator::LastCoordinator;
 use crate::session::machine::Settings;
 use crate::status::HostStatus;
+use crate::stored::{self, scrub};
 use crate::{local, reload, self_test};
 
 /// The configuration of a new host.
@@ -210,9 +212,10 @@ fn command(command: Command) -> Result<(), Failed> {
         Command::Release(config) => release(&config),
         Command::Active(config) => {
             let all = runtime()?.block_on(local::list(&config.state_dir()?));
-            let all = all.map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
-            all.iter()
-                .try_for_each(|measure| print_escaped(&local::row(measure)))
+            all.measures
+                .iter()
+                .try_for_each(|measure| print_escaped(&local::row(measure)))?;
+            refuse_unread(&all.unread)
         }
         Command::Lift {
             config,
@@ -264,6 +267,10 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         .map(|state_dir| IsolationGuard::start(&state_dir, status.clone()));
     daemon::log_start();
     let mut config = file.load()?;
+    // The next step refuses a folder that is not private.
+    if certs::files::check_private_folder(&config.state_dir).is_ok() {
+        scrub::repair_at_start(&config.state_dir);
+    }
     let (identity, roots) = identity(&config)?;
     if config.coordinators.is_empty() {
         return Err(Failed::new(
@@ -271,17 +278,8 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
             "no coordinators: name them in agent.toml, coordinators = [\"host:7401\"]",
         ));
     }
-    if !FileJournal::exists(&config.journal_dir()).map_err(|error| Failed::new(EXIT_JOURNAL, error))? {
-        Machine::forget_mark(&config.state_dir).map_err(|error| {
-            let folder = config.state_dir.display();
-            Failed::new(
-                EXIT_JOURNAL,
-                format!("cannot remove the session mark in {folder}: {error}"),
-            )
-        })?;
-    }
-    let journal =
-        FileJournal::open(&config.journal_dir()).map_err(|error| Failed::new(EXIT_JOURNAL, error))?;
+    let journal = open_journal(&config)?;
+    scrub::protect(&config.state_dir);
     copy::update(&file.path, &config);
     let tested = self_test::enforce(&mut config, &status);
     let spiffe = identity.spiffe().clone();
@@ -332,6 +330,37 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
     })
 }
 
+/// The session mark vouches that the journal has every attempt, so it is removed whenever records may be missing.
+fn open_journal(config: &Config) -> Result<FileJournal, Failed> {
+    let (folder, failed) = (config.journal_dir(), |error| Failed::new(EXIT_JOURNAL, error));
+    let forget_mark = || {
+        Machine::forget_mark(&config.state_dir).map_err(|error| {
+            let message = format!(
+                "cannot remove the session mark in {}: {error}",
+                config.state_dir.display()
+            );
+            Failed::new(EXIT_JOURNAL, message)
+        })
+    };
+    if !FileJournal::exists(&folder).map_err(failed)? {
+        forget_mark()?;
+    }
+    let opened = match FileJournal::open(&folder) {
+        Err(JournalError::Damaged { path, .. }) => {
+            forget_mark()?;
+            salvage(&path).map_err(failed)?;
+            stored::mark_damaged(&folder);
+            FileJournal::open(&folder)
+        }
+        opened => opened,
+    };
+    let journal = opened.map_err(failed)?;
+    if journal.was_cut {
+        forget_mark()?;
+    }
+    Ok(journal)
+}
+
 /// Holds an isolation without an agent: from boot on, and whether the agent starts or not.
 #[cfg(target_os = "linux")]
 fn hold(state_dir: &Path, once: bool) -> Result<(), Failed> {
@@ -371,14 +400,14 @@ fn release(file: &ConfigFile) -> Result<(), Failed> {
 
 /// A measure that cannot be lifted does not keep the others in force.
 async fn lift(state_dir: &Path, kind: Option<String>, subject: Option<String>) -> Result<(), Failed> {
-    let mut chosen = local::list(state_dir)
-        .await
-        .map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
+    let all = local::list(state_dir).await;
+    let mut chosen = all.measures;
     chosen.retain(|measure| {
         kind.as_ref().is_none_or(|kind| kind == measure.kind.as_str())
             && subject.as_ref().is_none_or(|subject| *subject == measure.subject)
     });
     if chosen.is_empty() && subject.is_some() {
+        refuse_unread(&all.unread)?;
         let message =
             "this host has no such measure: give its kind and subject as `cordon-agent active` lists them";
         return Err(Failed::new(EXIT_USAGE, message));
@@ -395,12 +424,24 @@ async fn lift(state_dir: &Path, kind: Option<String>, subject: Option<String>) -
         }))?;
     }
     match left {
-        0 => Ok(()),
+        0 if subject.is_some() => Ok(()),
+        0 => refuse_unread(&all.unread),
         _ => Err(Failed::new(
             EXIT_UNEXPECTED,
             format!("{left} of {} measures were not lifted", chosen.len()),
         )),
     }
+}
+
+fn refuse_unread(unread: &[host::ActionError]) -> Result<(), Failed> {
+    if unread.is_empty() {
+        return Ok(());
+    }
+    let reasons = Vec::from_iter(unread.iter().map(|error| error.message.as_str())).join("; ");
+    Err(Failed::new(
+        EXIT_UNEXPECTED,
+        format!("further measures may be in force: {reasons}"),
+    ))
 }
 
 fn enroll(
@@ -445,7 +486,15 @@ fn enroll(
 }
 
 fn check(config: &Config) -> Result<(), Failed> {
+    let mut damage = scrub::examine(&config.state_dir);
+    damage.extend(scrub::noticed(&config.state_dir));
+    for damage in &damage {
+        tracing::warn!("{}", damage.text);
+    }
     let (identity, roots) = identity(config)?;
+    if let Some(loss) = damage.iter().find(|damage| damage.is_loss) {
+        return Err(Failed::new(EXIT_JOURNAL, &loss.text));
+    }
     let journal = config.journal_dir();
     if journal.exists() {
         // Only read the journal. Opening it would lock out an agent that starts now.
@@ -472,6 +521,7 @@ fn check(config: &Config) -> Result<(), Failed> {
         "nft": abilities.nft,
         "can": abilities.can,
         "cannot": abilities.cannot,
+        "damaged": Vec::from_iter(damage.iter().map(|damage| &damage.text)),
     }))
 }
 

@@ -322,7 +322,7 @@ fn check_action(name: &str) -> Result<(), String> {
 
 fn enrolled_coordinators(state_dir: &Path) -> Vec<String> {
     // Without the file the agent has not been enrolled, which `run` says.
-    let text = std::fs::read_to_string(state_dir.join(COORDINATORS_FILE)).unwrap_or_default();
+    let text = crate::stored::read_or_empty(&state_dir.join(COORDINATORS_FILE));
     text.lines()
         .filter(|line| check_endpoint(line).is_ok())
         .map(str::to_owned)

@@ -148,11 +148,7 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
         .map(String::as_str)
         .filter(|endpoint| crate::addresses::check_endpoint(endpoint).is_ok())
         .collect();
-    files::replace(
-        &config.coordinators_file(),
-        endpoints.join("\n").as_bytes(),
-        files::PUBLIC_MODE,
-    )?;
+    crate::stored::write(&config.coordinators_file(), endpoints.join("\n").as_bytes())?;
     cluster.enrolment.store_endpoints(reply.enroll_endpoints);
     crate::guard::pinned_id::unpin(&config.state_dir).map_err(|source| FileError::Io {
         verb: "remove the pinned id in",
@@ -161,6 +157,7 @@ pub async fn enroll(config: &Config, enrolment: &Enrolment) -> Result<Identity, 
     })?;
     // Last: from here on the host is enrolled.
     identity.save(&folder)?;
+    crate::stored::scrub::protect(&config.state_dir);
     if let Err(error) = std::fs::remove_dir_all(&pending) {
         tracing::warn!(%error, folder = %pending.display(), "the enrolment's key could not be removed");
     }

@@ -1,9 +1,9 @@
 //! Durable records of what runs have changed on this host, so that each run can undo its own part.
 
-use std::io::{self, ErrorKind};
+use std::io::ErrorKind;
 use std::path::{Path, PathBuf};
 
-use certs::files::{SECRET_MODE, make_private_folder, replace};
+use certs::files::make_private_folder;
 use host::ActionError;
 use host::lock::Lock;
 use serde::Serialize;
@@ -11,8 +11,11 @@ use serde::de::DeserializeOwned;
 use tokio_util::sync::CancellationToken;
 
 use crate::disk_reserve::with_room;
+use crate::stored;
 
-const FILE: &str = "ledger.json";
+pub(crate) const FILE: &str = "ledger.json";
+
+const DAMAGED: &str = "damaged";
 
 /// The most runs that an output names.
 pub(crate) const RUNS_SHOWN_MAX: usize = 100;
@@ -55,29 +58,58 @@ impl Ledger {
         read(&state_dir.join(name).join(FILE))
     }
 
+    /// # Errors
+    /// `damaged` if it cannot be repaired.
     pub fn read<T: DeserializeOwned + Default>(&self) -> Result<T, ActionError> {
         read(&self.file)
+    }
+
+    /// Takes a ledger that is beyond repair for empty, so that it prevents no containment. Its bytes are kept.
+    pub fn read_or_begin_anew<T: DeserializeOwned + Default>(&self) -> Result<T, ActionError> {
+        match self.read() {
+            Err(error) if error.code == DAMAGED => Ok(T::default()),
+            read => read,
+        }
+    }
+
+    /// For an inverse that finds no record: after a loss, that does not prove that there is nothing to undo.
+    pub fn check_nothing_lost(&self) -> Result<(), ActionError> {
+        stored::lost_content(&self.file).map_or(Ok(()), |kept| {
+            let message = format!(
+                "the record of this measure may be in {}, which is damaged: undo it by hand",
+                kept.display()
+            );
+            Err(ActionError::new(DAMAGED, message))
+        })
     }
 
     pub fn write(&self, content: &impl Serialize) -> Result<(), ActionError> {
         let bytes = serde_json::to_vec(content)
             .map_err(|error| ActionError::io("encoding a ledger", &error.into()))?;
-        with_room(&self.state_dir, || replace(&self.file, &bytes, SECRET_MODE))
+        with_room(&self.state_dir, || stored::write(&self.file, &bytes))
             .map_err(|error| ActionError::new("io", error.to_string()))
     }
 }
 
 fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, ActionError> {
-    let content = match std::fs::read(file) {
-        Err(error) if error.kind() == ErrorKind::NotFound => return Ok(T::default()),
-        bytes => bytes.and_then(|bytes| serde_json::from_slice(&bytes).map_err(io::Error::from)),
-    };
+    let content = stored::read(file).and_then(|bytes| match bytes {
+        Some(bytes) => serde_json::from_slice(&bytes).map_err(|error| {
+            tracing::warn!(%error, file = %file.display(), "a ledger cannot be decoded");
+            stored::keep_as_lost(file)
+        }),
+        None => Ok(T::default()),
+    });
     content.map_err(|error| {
-        let file = file.display();
-        ActionError::new(
-            "io",
-            format!("reading {file}: {error}. Repair it, or remove it to forget what it records"),
-        )
+        let code = if error.kind() == ErrorKind::InvalidData {
+            DAMAGED
+        } else {
+            "io"
+        };
+        let message = format!(
+            "reading {}: {error}. Remove it to forget what it records",
+            file.display()
+        );
+        ActionError::new(code, message)
     })
 }
 

@@ -12,6 +12,7 @@
 //! | `ledger`, [`measures`] | what each run has blocked, disabled or removed; whether that still holds |
 //! | `trial`, `local` | undoes a measure that cuts the agent off; lists and lifts measures without the cluster |
 //! | [`backup`] | the repositories to restore from |
+//! | `stored` | checksums and copies of the files in the state folder |
 //! | [`disk_reserve`] | disk space reserved for a full disk |
 //! | [`evidence`], [`probe`] | cluster services for actions: evidence transfer and reachability checks |
 //! | [`sources`], [`source_policy`] | log sources: follows files and the journal, and sends their lines |
@@ -71,4 +72,5 @@ pub mod session;
 pub(crate) mod source_policy;
 mod sources;
 pub mod status;
+mod stored;
 mod trial;

@@ -12,14 +12,20 @@ use tokio_util::sync::CancellationToken;
 use crate::attempt::AttemptKey;
 use crate::context::{CoordinatorProbe, Environment, EvidenceSink, IsolationMode, Receipt};
 use crate::status::{HostStatus, Measure};
+use crate::stored::scrub;
 use crate::{isolation, measures};
 
 const NO_CLUSTER: &str = "this command has no connection to the cluster";
 
 /// All measures, in an order in which they can be lifted: a line or a unit may need a quarantined file.
-pub(crate) async fn list(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
-    let mut all = measures::observe(state_dir, &HostStatus::default())?;
-    all.extend(isolation::measure(state_dir).await?);
+pub(crate) async fn list(state_dir: &Path) -> measures::Observed {
+    let mut all = measures::observe(state_dir, &HostStatus::default());
+    all.add(isolation::measure(state_dir).await);
+    let losses = scrub::noticed(state_dir)
+        .into_iter()
+        .filter(|damage| damage.is_loss);
+    all.unread
+        .extend(losses.map(|loss| ActionError::new("damaged", loss.text)));
     // A block cannot end within a wider one.
     let prefix = |measure: &Measure| {
         measure
@@ -27,8 +33,9 @@ pub(crate) async fn list(state_dir: &Path) -> Result<Vec<Measure>, ActionError> 
             .parse()
             .map_or(u8::MAX, |net: ipnet::IpNet| net.prefix_len())
     };
-    all.sort_by_key(|measure| (std::cmp::Reverse(measure.kind), prefix(measure)));
-    Ok(all)
+    all.measures
+        .sort_by_key(|measure| (std::cmp::Reverse(measure.kind), prefix(measure)));
+    all
 }
 
 /// A measure as the commands print it.

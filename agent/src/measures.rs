@@ -14,29 +14,45 @@ use crate::actions::{self, removal};
 use crate::attempt::AttemptKey;
 use crate::context::{Context, Environment};
 use crate::status::{HostStatus, Measure};
+use crate::stored::scrub;
 
 /// How often the host is looked at, besides after each task that changes it.
 const OBSERVE_EVERY: Duration = Duration::from_secs(30);
 
-/// The problem code in the host's status.
+/// The problem codes in the host's status.
 const PROBLEM: &str = "measures_not_observed";
+const STATE_DAMAGED: &str = "state_damaged";
 
-/// Keeps the status up to date. Never returns.
+/// The measures of a host.
+#[derive(Debug, Default)]
+pub struct Observed {
+    pub measures: Vec<Measure>,
+    /// An error for each ledger that could not be read.
+    pub unread: Vec<ActionError>,
+}
+
+impl Observed {
+    pub(crate) fn add(&mut self, of_ledger: Result<impl IntoIterator<Item = Measure>, ActionError>) {
+        match of_ledger {
+            Ok(measures) => self.measures.extend(measures),
+            Err(error) => self.unread.push(error),
+        }
+    }
+}
+
+/// Keeps the ledgers intact and the status up to date. Never returns.
 pub(crate) async fn watch(state_dir: PathBuf, status: HostStatus) {
     loop {
-        let observed = blocking({
+        let reported = blocking({
             let (state_dir, status) = (state_dir.clone(), status.clone());
-            move || observe(&state_dir, &status)
+            move || {
+                report(&state_dir, &status);
+                Ok(())
+            }
         });
-        match observed.await {
-            Ok(measures) => {
-                status.clear(PROBLEM);
-                status.set_measures(Some(measures));
-            }
-            Err(error) => {
-                status.raise(PROBLEM, error.message);
-                status.set_measures(None);
-            }
+        if let Err(error) = reported.await {
+            status.raise(PROBLEM, error.message);
+            status.set_measures(None, false);
         }
         tokio::select! {
             () = status.host_was_changed() => {}
@@ -45,20 +61,39 @@ pub(crate) async fn watch(state_dir: PathBuf, status: HostStatus) {
     }
 }
 
+fn report(state_dir: &Path, status: &HostStatus) {
+    scrub::mend_records(state_dir);
+    let (observed, damage) = (observe(state_dir, status), scrub::noticed(state_dir));
+    match observed.unread.first() {
+        Some(error) => status.raise(PROBLEM, &error.message),
+        None => status.clear(PROBLEM),
+    }
+    match damage.as_slice() {
+        [] => status.clear(STATE_DAMAGED),
+        [only] => status.raise(STATE_DAMAGED, &only.text),
+        [first, others @ ..] => {
+            status.raise(
+                STATE_DAMAGED,
+                format!("{}. `cordon-agent check` lists {} more", first.text, others.len()),
+            );
+        }
+    }
+    let is_complete = observed.unread.is_empty() && damage.iter().all(|damage| !damage.is_loss);
+    status.set_measures(Some(observed.measures), is_complete);
+}
+
 /// All measures of this host but its isolation. It blocks.
-///
-/// # Errors
-/// A ledger cannot be read.
 #[cfg_attr(windows, expect(unused_variables, reason = "only blocks need the status"))]
-pub fn observe(state_dir: &Path, status: &HostStatus) -> Result<Vec<Measure>, ActionError> {
-    let kinds = [
-        #[cfg(target_os = "linux")]
-        actions::account::observe(state_dir)?,
-        removal::observe(state_dir)?,
-        #[cfg(target_os = "linux")]
-        crate::isolation::blocks::observe(state_dir, status)?,
-    ];
-    Ok(kinds.into_iter().flatten().collect())
+pub fn observe(state_dir: &Path, status: &HostStatus) -> Observed {
+    let mut all = Observed::default();
+    #[cfg(target_os = "linux")]
+    all.add(actions::account::observe(state_dir));
+    for of_ledger in removal::observe(state_dir) {
+        all.add(of_ledger);
+    }
+    #[cfg(target_os = "linux")]
+    all.add(crate::isolation::blocks::observe(state_dir, status));
+    all
 }
 
 /// Runs the inverse of a measure without a task. With `run_id`, only that run's order ends.

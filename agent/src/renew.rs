@@ -174,6 +174,9 @@ impl Renewal {
             self.pending = Some((key, csr));
             return Err(error.into());
         }
+        if let Some(state_dir) = self.folder.as_ref().and_then(|folder| folder.parent()) {
+            crate::stored::scrub::protect(state_dir);
+        }
         self.identity = identity.clone();
         self.due = due(&identity, &mut self.jitter);
         Ok(identity)

@@ -58,10 +58,13 @@ pub struct Measure {
 }
 
 impl HostStatus {
-    /// Reports the measures, the most important first.
-    pub(crate) fn set_measures(&self, measures: Option<Vec<Measure>>) {
+    /// Reports the measures, the most important first. If the list is not complete, the cluster calls the others unknown.
+    pub(crate) fn set_measures(&self, measures: Option<Vec<Measure>>, is_complete: bool) {
         let measures = measures.map(|mut all| {
-            let left_out = all.len().saturating_sub(REPORTED_MAX);
+            let left_out = all
+                .len()
+                .saturating_sub(REPORTED_MAX)
+                .max(usize::from(!is_complete));
             all.truncate(REPORTED_MAX);
             (all, left_out)
         });

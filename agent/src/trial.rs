@@ -154,7 +154,7 @@ async fn login_faults(_: &Value) -> Result<Option<BTreeSet<String>>, ActionError
 
 async fn edit(environment: &Environment, change: impl FnOnce(&mut Vec<Trial>)) -> Result<(), ActionError> {
     let ledger = Ledger::open(&environment.state_dir, LEDGER).await?;
-    let mut trials = ledger.read()?;
+    let mut trials = ledger.read_or_begin_anew()?;
     change(&mut trials);
     ledger.write(&trials)
 }

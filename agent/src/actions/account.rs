@@ -89,6 +89,9 @@ pub(super) async fn enable(mut context: Context) -> Result<Enabled, ActionError>
     let account = Account::read(&user)?;
     let mut records = read_records(&ledger, &user, account)?;
     let (mut wanted, mut disabled_by) = (account, Vec::new());
+    if account.is_expired() && !account.is_unshadowed && !records.contains_key(&user) {
+        ledger.check_nothing_lost()?;
+    }
     if let Some(record) = records.get_mut(&user) {
         record
             .runs
@@ -161,7 +164,7 @@ fn read_records(
     user: &str,
     account: Account,
 ) -> Result<BTreeMap<String, Record>, ActionError> {
-    let mut records: BTreeMap<String, Record> = ledger.read()?;
+    let mut records: BTreeMap<String, Record> = ledger.read_or_begin_anew()?;
     records.retain(|name, record| {
         name != user || (record.before.uid == account.uid && account.expires_day == Some(DISABLED_DAY))
     });

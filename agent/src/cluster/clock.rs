@@ -15,11 +15,11 @@ use std::path::{Path, PathBuf};
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
-use certs::files;
 use certs::tls::CertificateClock;
 use host::boot::since_boot;
 
 use crate::status::HostStatus;
+use crate::stored;
 
 /// In the state folder: the floor, in seconds since 1970.
 const FILE: &str = "cluster-time";
@@ -57,7 +57,7 @@ impl ClusterClock {
     pub(crate) fn in_folder(state_dir: &Path) -> ClusterClock {
         let file = state_dir.join(FILE);
         // A missing file, as after an upgrade, means that no time has been received yet.
-        let text = std::fs::read_to_string(&file).unwrap_or_default();
+        let text = stored::read_or_empty(&file);
         let seconds = text.trim().parse::<u32>().unwrap_or_default();
         let floor = SystemTime::UNIX_EPOCH + Duration::from_secs(u64::from(seconds));
         ClusterClock {
@@ -113,7 +113,7 @@ impl ClusterClock {
                 .floor
                 .duration_since(SystemTime::UNIX_EPOCH)
                 .unwrap_or_default();
-            match files::replace(file, seconds.as_secs().to_string().as_bytes(), files::PUBLIC_MODE) {
+            match stored::write(file, seconds.as_secs().to_string().as_bytes()) {
                 Ok(()) => known.kept = known.floor,
                 Err(error) => tracing::warn!(%error, "cannot save the cluster's time"),
             }

@@ -4,9 +4,8 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use certs::files;
-
 use crate::addresses::check_endpoint;
+use crate::stored;
 
 /// In the state folder, one endpoint a line.
 const FILE: &str = "enrolment-endpoints";
@@ -31,7 +30,7 @@ impl EnrolmentEndpoints {
     pub(crate) fn in_folder(state_dir: &Path, coordinators: &[String]) -> EnrolmentEndpoints {
         let file = state_dir.join(FILE);
         // A missing file means that no list has been received yet.
-        let text = std::fs::read_to_string(&file).unwrap_or_default();
+        let text = stored::read_or_empty(&file);
         let told = text.lines().map(str::to_owned);
         EnrolmentEndpoints {
             file: Some(file),
@@ -69,7 +68,7 @@ impl EnrolmentEndpoints {
             return;
         }
         if let Some(file) = &self.file
-            && let Err(error) = files::replace(file, endpoints.join("\n").as_bytes(), files::PUBLIC_MODE)
+            && let Err(error) = stored::write(file, endpoints.join("\n").as_bytes())
         {
             tracing::warn!(%error, "cannot save the enrolment endpoints");
         }

@@ -7,8 +7,9 @@
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
-use certs::files;
 use proto::v1;
+
+use crate::stored;
 
 /// In the state folder.
 const FILE: &str = "session-mark";
@@ -29,7 +30,7 @@ impl Machine {
     pub(crate) fn in_folder(state_dir: &Path) -> Machine {
         let file = state_dir.join(FILE);
         // Without the file no mark was given yet.
-        let mark = std::fs::read_to_string(&file).unwrap_or_default();
+        let mark = stored::read_or_empty(&file);
         Machine {
             file: Some(file),
             mark: Arc::new(Mutex::new(mark)),
@@ -43,11 +44,7 @@ impl Machine {
     /// # Errors
     /// When the disk refuses.
     pub(crate) fn forget_mark(state_dir: &Path) -> std::io::Result<()> {
-        match std::fs::remove_file(state_dir.join(FILE)) {
-            Ok(()) => os::sync_folder(state_dir),
-            Err(error) if error.kind() == std::io::ErrorKind::NotFound => Ok(()),
-            Err(error) => Err(error),
-        }
+        stored::remove(&state_dir.join(FILE))
     }
 
     /// Creates a machine whose mark is not persisted.
@@ -75,7 +72,7 @@ impl Machine {
             return;
         }
         if let Some(file) = &self.file
-            && let Err(error) = files::replace(file, mark.as_bytes(), files::SECRET_MODE)
+            && let Err(error) = stored::write(file, mark.as_bytes())
         {
             // The previous mark remains valid.
             tracing::warn!(%error, "cannot save the session mark");

@@ -6,9 +6,10 @@
 use std::error::Error;
 use std::path::{Path, PathBuf};
 
-use certs::files::{PUBLIC_MODE, SECRET_MODE, make_private_folder, read_public, replace};
+use certs::files::{PUBLIC_MODE, SECRET_MODE, make_private_folder, replace};
 
 use super::{Config, beside};
+use crate::stored;
 
 /// In the state folder.
 pub(super) const FOLDER: &str = "last-config";
@@ -23,8 +24,8 @@ pub(crate) fn update(file: &Path, config: &Config) {
         match &config.policy.signatures {
             Some(signatures) => {
                 make_private_folder(&folder)?;
-                signatures.roots.save(&folder.join(ROOT))?;
-                replace(&folder.join(CONFIG), &std::fs::read(file)?, SECRET_MODE)?;
+                stored::write(&folder.join(ROOT), signatures.roots.to_pem().as_bytes())?;
+                stored::write(&folder.join(CONFIG), &std::fs::read(file)?)?;
             }
             None if folder.exists() => std::fs::remove_dir_all(&folder)?,
             None => {}
@@ -49,14 +50,15 @@ pub(crate) fn recover(file: &Path, config: &Config) -> Result<bool, Box<dyn Erro
     let is_unset = |(key, value): (&String, &toml::Value)| {
         key == "state_dir" || value.as_table().is_some_and(toml::Table::is_empty)
     };
-    if !read_table(file)?.iter().all(is_unset) {
+    if !parse_table(file, &std::fs::read(file)?)?.iter().all(is_unset) {
         let (file, copy) = (file.display(), copy.display());
         let message = format!(
             "this host demanded signatures, and {file} demands none: take [signatures] from {copy}, or delete that copy"
         );
         return Err(message.into());
     }
-    let kept = read_table(&copy)?;
+    let text = read_kept(&copy)?;
+    let kept = parse_table(&copy, &text)?;
     let root = kept
         .get("signatures")
         .and_then(|table| table.get("operator_root")?.as_str());
@@ -64,16 +66,20 @@ pub(crate) fn recover(file: &Path, config: &Config) -> Result<bool, Box<dyn Erro
         .map(|root| beside(file, PathBuf::from(root)))
         .filter(|root| !root.exists())
     {
-        replace(&root, &read_public(&folder.join(ROOT))?, PUBLIC_MODE)?;
+        replace(&root, &read_kept(&folder.join(ROOT))?, PUBLIC_MODE)?;
     }
-    replace(file, &std::fs::read(&copy)?, SECRET_MODE)?;
+    replace(file, &text, SECRET_MODE)?;
     Ok(true)
 }
 
-fn read_table(file: &Path) -> Result<toml::Table, String> {
+fn read_kept(file: &Path) -> Result<Vec<u8>, String> {
+    let content = stored::read(file).map_err(|error| format!("cannot read {}: {error}", file.display()))?;
+    content.ok_or_else(|| format!("{} is missing", file.display()))
+}
+
+fn parse_table(file: &Path, bytes: &[u8]) -> Result<toml::Table, String> {
     let failed = |why: &str| format!("cannot read {}: {why}", file.display());
-    let bytes = std::fs::read(file).map_err(|error| failed(&error.to_string()))?;
-    let text = values::text::decode_lossy(&bytes);
+    let text = values::text::decode_lossy(bytes);
     // The whole error would quote a line, which may hold a password.
     text.parse()
         .map_err(|error: toml::de::Error| failed(error.message()))

@@ -3,12 +3,11 @@
 //! Coordinators issue the agent's certificate. A stolen one could give this host another host's id, and so pass on the
 //! signatures for that host. The pinned id changes only by root's hand.
 
-use std::io::{self, ErrorKind};
+use std::io;
 use std::path::{Path, PathBuf};
 
-use certs::files::{PUBLIC_MODE, replace};
-
 use crate::disk_reserve::with_room;
+use crate::stored;
 
 pub(super) fn file(state_dir: &Path) -> PathBuf {
     state_dir.join("pinned-id")
@@ -17,10 +16,10 @@ pub(super) fn file(state_dir: &Path) -> PathBuf {
 /// Returns the pinned id. If there is none, `agent_id` becomes it.
 pub(super) fn pin(state_dir: &Path, agent_id: &str) -> Result<String, String> {
     let file = file(state_dir);
-    match std::fs::read_to_string(&file) {
-        Ok(id) => Ok(id.trim().to_owned()),
-        Err(error) if error.kind() == ErrorKind::NotFound => {
-            with_room(state_dir, || replace(&file, agent_id.as_bytes(), PUBLIC_MODE))
+    match stored::read(&file) {
+        Ok(Some(id)) => Ok(String::from_utf8_lossy(&id).trim().to_owned()),
+        Ok(None) => {
+            with_room(state_dir, || stored::write(&file, agent_id.as_bytes()))
                 .map_err(|error| error.to_string())?;
             Ok(agent_id.to_owned())
         }
@@ -30,8 +29,5 @@ pub(super) fn pin(state_dir: &Path, agent_id: &str) -> Result<String, String> {
 
 /// For an enrolment, with which root gives the host a new id.
 pub(crate) fn unpin(state_dir: &Path) -> io::Result<()> {
-    match std::fs::remove_file(file(state_dir)) {
-        Err(error) if error.kind() == ErrorKind::NotFound => Ok(()),
-        removed => removed,
-    }
+    stored::remove(&file(state_dir))
 }

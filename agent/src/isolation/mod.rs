@@ -344,16 +344,18 @@ pub(crate) async fn lift(
 
 /// The isolation as a measure, compared with the firewall.
 pub(crate) async fn measure(state_dir: &Path) -> Result<Option<Measure>, ActionError> {
-    let saved =
-        Saved::load(state_dir).map_err(|error| ActionError::io("reading the saved isolation", &error))?;
-    let Some(saved) = saved else {
-        return Ok(None);
+    let saved = match Saved::load(state_dir) {
+        Ok(None) => return Ok(None),
+        Ok(saved) => saved,
+        // Root must be able to lift an isolation whose record is lost.
+        Err(error) if error.kind() == std::io::ErrorKind::InvalidData => None,
+        Err(error) => return Err(ActionError::io("reading the saved isolation", &error)),
     };
     Ok(Some(Measure {
         kind: catalogue::measure::Kind::Isolation,
         subject: String::new(),
-        runs: saved.runs().into_iter().collect(),
-        until: Some(std::time::Instant::now() + saved.lease.left()),
+        runs: saved.iter().flat_map(Saved::runs).collect(),
+        until: saved.map(|saved| std::time::Instant::now() + saved.lease.left()),
         is_in_force: observe(&Nft::find()?).await?.leased,
         inverse: serde_json::json!({}),
     }))

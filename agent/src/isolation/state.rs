@@ -1,7 +1,6 @@
 //! The saved isolation state, which survives crashes and reboots.
 
-use std::fs::File;
-use std::io::{ErrorKind, Write};
+use std::io::ErrorKind;
 use std::path::Path;
 use std::time::Duration;
 
@@ -12,6 +11,7 @@ use super::lease::Lease;
 use super::orders::{RunOrder, longest};
 use super::ruleset::Spec;
 use crate::disk_reserve::with_room;
+use crate::stored;
 
 /// In the agent's state folder.
 const FILE: &str = "isolation.json";
@@ -133,9 +133,8 @@ impl Saved {
     /// # Errors
     /// The file cannot be read, or is not ours.
     pub fn load(state_dir: &Path) -> std::io::Result<Option<Self>> {
-        let bytes = match std::fs::read(state_dir.join(FILE)) {
-            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
-            other => other?,
+        let Some(bytes) = stored::read(&state_dir.join(FILE))? else {
+            return Ok(None);
         };
         let mut record = serde_json::from_slice(&bytes)?;
         compat::upgrade_isolation(&mut record)?;
@@ -149,28 +148,13 @@ impl Saved {
 
     /// Durably replaces the saved state. Uses reserved space if the disk is full.
     pub fn save(&self, state_dir: &Path) -> std::io::Result<()> {
-        with_room(state_dir, || self.write(state_dir))
-    }
-
-    fn write(&self, state_dir: &Path) -> std::io::Result<()> {
-        let new = state_dir.join(format!("{FILE}.new"));
-        let mut file = os::private_options()
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .open(&new)?;
-        file.write_all(&serde_json::to_vec_pretty(self)?)?;
-        file.sync_all()?;
-        std::fs::rename(&new, state_dir.join(FILE))?;
-        File::open(state_dir)?.sync_all()
+        let bytes = serde_json::to_vec_pretty(self)?;
+        with_room(state_dir, || stored::write(&state_dir.join(FILE), &bytes)).map_err(std::io::Error::other)
     }
 
     /// Deletes the saved state.
     pub fn forget(state_dir: &Path) -> std::io::Result<()> {
-        match std::fs::remove_file(state_dir.join(FILE)) {
-            Err(error) if error.kind() != ErrorKind::NotFound => Err(error),
-            _ => File::open(state_dir)?.sync_all(),
-        }
+        stored::remove(&state_dir.join(FILE))
     }
 }
 

@@ -2,8 +2,8 @@
 //!
 //! `<folder>/journal-<16 hex digits>.log` has the magic number, then frames. A frame is `length: u32 LE | crc32c(length
 //! and payload): u32 LE | payload`. The payload is a JSON array of records. Each durable write is one frame, so a crash
-//! can tear only the last frame, which is then truncated. A bad frame followed by a good one is corruption, and the
-//! whole journal is rejected.
+//! can tear only the last frame, which is then truncated. A bad frame followed by a good one is corruption: the
+//! journal is rejected until `salvage` has rewritten it.
 //!
 //! Committed outcomes are retained to answer repeated assignments, until the state machine forgets them (by default
 //! beyond 1,024 outcomes or 8 MiB). Once a file reaches 4 MiB and more than half is forgotten, the live records are
@@ -52,8 +52,7 @@ pub enum JournalError {
     },
     /// A frame in the middle is bad.
     #[error(
-        "the journal {} is damaged at byte {offset}: {problem}. Without it the agent cannot know which actions it has run. \
-         Keep a copy for the investigation, then move the file away and enroll this host again",
+        "the journal {} is damaged at byte {offset}: {problem}. At its next start, the agent keeps the intact records and goes on",
         path.display()
     )]
     Damaged {
@@ -89,6 +88,8 @@ pub struct FileJournal {
     room_end: u64,
     /// The end of the zeros that follow the last frame.
     zeros_end: u64,
+    /// Opening it cut off a last frame that was torn or damaged.
+    pub(crate) was_cut: bool,
     _lock: File,
 }
 
@@ -170,13 +171,15 @@ impl FileJournal {
             compact_bytes_min: COMPACT_BYTES_MIN,
             room_end: 0,
             zeros_end: 0,
+            was_cut: false,
             _lock: lock,
         };
         let (frames, good) = frames(&bytes, &path)?;
         for (offset, size, records) in frames {
             journal.take_in(offset, size, &records);
         }
-        if bytes[good as usize..].iter().any(|byte| *byte != 0) {
+        journal.was_cut = bytes[good as usize..].iter().any(|byte| *byte != 0);
+        if journal.was_cut {
             tracing::warn!(
                 at_byte = good,
                 "truncated an incomplete last write of the journal"
@@ -466,6 +469,36 @@ pub(crate) fn read_records(folder: &Path) -> Result<Vec<Record>, JournalError> {
             read => return Ok(read?.0.into_iter().flat_map(|(_, _, records)| records).collect()),
         }
     }
+}
+
+/// Rewrites a damaged file with its intact frames. The file as it was stays beside it, for the investigation.
+///
+/// # Errors
+/// The disk refuses, or the file is that of a later version.
+pub(crate) fn salvage(path: &Path) -> Result<(), JournalError> {
+    let failed = |source| JournalError::Io {
+        doing: "repair",
+        path: path.to_owned(),
+        source,
+    };
+    let bytes = fs::read(path).map_err(failed)?;
+    let (mut intact, mut offset) = (MAGIC.to_vec(), MAGIC.len());
+    while offset < bytes.len() {
+        let size = decode(&bytes[offset..]).map(|(size, _)| size);
+        intact.extend_from_slice(&bytes[offset..offset + size.unwrap_or(0)]);
+        offset += size.unwrap_or(1);
+    }
+    // The magic number ends in the version.
+    let has_content = bytes.iter().skip(MAGIC.len()).any(|byte| *byte != 0);
+    if intact == MAGIC && has_content && bytes.starts_with(&MAGIC[..MAGIC.len() - 1]) {
+        return Err(failed(io::Error::other(
+            "a later agent wrote it. Install that version again",
+        )));
+    }
+    let replace = |path: &Path, bytes| certs::files::replace(path, bytes, certs::files::SECRET_MODE);
+    replace(&path.with_file_name("before-repair"), &bytes)
+        .and_then(|()| replace(path, &intact))
+        .map_err(|error| failed(io::Error::other(error)))
 }
 
 /// Frames as (offset, size, records), and where the good part ends.

@@ -3,6 +3,8 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::stored;
+
 /// In the state folder.
 const FILE: &str = "last-coordinator";
 
@@ -19,9 +21,9 @@ impl LastCoordinator {
     pub(crate) fn in_folder(state_dir: &Path) -> LastCoordinator {
         let file = state_dir.join(FILE);
         // Unreadable or absent: then any coordinator is as good as another.
-        let known = std::fs::read_to_string(&file).ok();
+        let known = stored::read_or_empty(&file);
         LastCoordinator {
-            known: known.map(|text| text.trim().to_owned()),
+            known: known.lines().next().map(str::to_owned),
             file: Some(file),
         }
     }
@@ -39,10 +41,7 @@ impl LastCoordinator {
         }
         self.known = Some(endpoint.to_owned());
         let Some(file) = &self.file else { return };
-        let new = file.with_extension("new");
-        let written =
-            std::fs::write(&new, format!("{endpoint}\n")).and_then(|()| std::fs::rename(&new, file));
-        if let Err(error) = written {
+        if let Err(error) = stored::write(file, endpoint.as_bytes()) {
             tracing::warn!(%error, file = %file.display(), "cannot save the last coordinator");
         }
     }

@@ -15,6 +15,8 @@ use crate::own_root::{Host, configure, shell, until, with_host};
 
 pub const TESTS: &[Test] = tests![
     random_measures_undos_and_restarts_leave_the_host_as_it_was,
+    random_measures_are_undone_exactly_after_bits_have_flipped_in_every_file,
+    lost_ledgers_prevent_no_containment_and_no_undo_claims_success,
     root_lists_and_lifts_every_kind_without_the_cluster,
     rules_admit_a_new_coordinator_whose_name_the_host_cannot_resolve,
 ];
@@ -122,9 +124,14 @@ async fn attempt(host: &mut Host, random: &mut StdRng, run: &str, action: &str, 
     false
 }
 
-fn random_measures_undos_and_restarts_leave_the_host_as_it_was() {
+fn seed() -> u64 {
     let seed = std::env::var("CORDON_SEED").map_or(1, |seed| seed.parse().expect("CORDON_SEED is a number"));
     eprintln!("measures: CORDON_SEED={seed}");
+    seed
+}
+
+fn random_measures_undos_and_restarts_leave_the_host_as_it_was() {
+    let seed = seed();
     with_host(async |host| {
         let (random, things) = (&mut StdRng::seed_from_u64(seed), Things::new());
         let before = things.look();
@@ -153,6 +160,98 @@ fn random_measures_undos_and_restarts_leave_the_host_as_it_was() {
             }
             assert_eq!(things.look(), before, "round {round} of the seed {seed}");
         }
+    });
+}
+
+/// Flips one bit in each file of the state that passes these tests of `find`.
+fn flip_bits(random: &mut StdRng, tests: &str) {
+    let files = shell(&format!(
+        "find /state -type f -size +0 ! -path '/state/room/*' {tests} | sort"
+    ));
+    assert!(!files.is_empty(), "{tests}");
+    for file in files.lines() {
+        let mut bytes = std::fs::read(file).unwrap();
+        // The journal ends in zeros.
+        let last = bytes.iter().rposition(|byte| *byte != 0).unwrap();
+        bytes[random.random_range(0..=last)] ^= 1 << random.random_range(0..8);
+        std::fs::write(file, bytes).unwrap();
+    }
+}
+
+/// Returns the status and the error's code.
+async fn undo(host: &mut Host, action: &str, with: &Value) -> String {
+    let kind = Kind::of_action(action).unwrap().0;
+    let order = host
+        .assign("run", kind.inverse().name, &kind.inverse_parameters(with))
+        .await;
+    let ended = host.outcome(order).await;
+    format!("{} {}", ended.status, ended.error_code)
+        .trim_end()
+        .to_owned()
+}
+
+fn random_measures_are_undone_exactly_after_bits_have_flipped_in_every_file() {
+    const QUARANTINED: &str = "-regex '/state/quarantine/[0-9a-f]*-[0-9a-f]*\\(.link\\)?'";
+    with_host(async |host| {
+        let (random, things) = (&mut StdRng::seed_from_u64(seed()), Things::new());
+        let before = things.look();
+        for half in ["! -name 'copy-of-*'", "-name 'copy-of-*'"] {
+            for (action, with) in &things.measures {
+                host.succeeds(action, with).await;
+            }
+            host.stop(Signal::KILL).await;
+            shell("find /state -name 'damaged-*' -delete");
+            flip_bits(random, &format!("{half} ! {QUARANTINED}"));
+            host.start().await;
+            until("/cordon-agent check 2>&1 | grep -q 'quarantine/ledger.json was damaged'").await;
+            for (action, with) in things.measures.iter().rev() {
+                assert_eq!(undo(host, action, with).await, "succeeded", "{action} {with}");
+            }
+            assert_eq!(things.look(), before);
+        }
+        // The other copy of a quarantined file is the cluster's evidence.
+        let with = json!({"path": "/srv/a", "sha256": hex::encode(Sha256::digest("x"))});
+        host.succeeds("file.quarantine", &with).await;
+        flip_bits(random, QUARANTINED);
+        assert_eq!(undo(host, "file.quarantine", &with).await, "failed damaged");
+        shell("test ! -e /srv/a");
+    });
+}
+
+fn lost_ledgers_prevent_no_containment_and_no_undo_claims_success() {
+    with_host(async |host| {
+        let things = Things::new();
+        let is_lost = |action: &str, with: &Value| {
+            !["host.isolate", "net.block"].contains(&action) && with["user"] != "toor"
+        };
+        for (action, with) in &things.measures {
+            host.succeeds(action, with).await;
+        }
+        host.stop(Signal::KILL).await;
+        flip_bits(
+            &mut StdRng::seed_from_u64(seed()),
+            "-name '*.json' ! -path '/state/blocks/*'",
+        );
+        host.start().await;
+        for (action, with) in things
+            .measures
+            .iter()
+            .filter(|(action, with)| is_lost(action, with))
+        {
+            assert_eq!(
+                undo(host, action, with).await,
+                "failed damaged",
+                "{action} {with}"
+            );
+        }
+        shell("ln -s a /srv/new");
+        host.succeeds("file.quarantine", &json!({"path": "/srv/new", "target": "a"}))
+            .await;
+        host.stop(Signal::KILL).await;
+        assert_eq!(shell("/cordon-agent check || echo $?"), "5\n");
+        let said = shell("! /cordon-agent lift --all 2>&1");
+        assert!(said.contains("further measures may be in force"), "{said}");
+        assert_eq!(shell("test -L /srv/new; nft list tables"), "table inet own\n");
     });
 }
 

@@ -166,6 +166,10 @@ impl Host {
 
     pub async fn restart(&mut self, signal: Signal) {
         self.stop(signal).await;
+        self.start().await;
+    }
+
+    pub async fn start(&mut self) {
         // A killed usermod holds its locks until init reaps it, which the init of a container may never do.
         shell("rm -f /etc/*.lock");
         self.agent = start();

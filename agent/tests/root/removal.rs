@@ -103,7 +103,7 @@ impl Host {
 
     /// Whether each measure is in force.
     fn observed(&self) -> Vec<bool> {
-        let all = agent::measures::observe(&self.environment.state_dir, &HostStatus::default()).unwrap();
+        let all = agent::measures::observe(&self.environment.state_dir, &HostStatus::default()).measures;
         all.iter().map(|measure| measure.is_in_force).collect()
     }
 }
@@ -158,7 +158,7 @@ fn quarantine_and_undo_keep_bytes_and_every_attribute() {
         assert_eq!(extended(&file, "security.capability"), CAPABILITY);
         assert_eq!(
             host.shell("cat d/x; ls state/quarantine"),
-            "implant\nledger.json\n"
+            "implant\ncopy-of-ledger.json\nledger.json\n"
         );
     }
 }
@@ -527,7 +527,7 @@ fn setting_loses_a_line_only_on_request() {
         );
         host.run("service.disable", &line("/etc/hosts", true));
         assert_eq!(host.shell("cat d/hosts"), "a\nc\n");
-        let measures = agent::measures::observe(&host.environment.state_dir, &HostStatus::default()).unwrap();
+        let measures = agent::measures::observe(&host.environment.state_dir, &HostStatus::default()).measures;
         host.run("service.enable", &measures[0].inverse);
         assert_eq!(host.shell("cat d/hosts"), before);
     });

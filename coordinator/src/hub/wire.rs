@@ -49,7 +49,8 @@ pub fn machine(machine: v1::Machine, boot_id: &str, addr: SocketAddr, next_mark:
     let bounded = |text: &str| values::first_chars(text, MACHINE_CHARS_MAX).to_owned();
     ShownMachine {
         life: bounded(&crate::compat::machine_life(machine.life, boot_id)),
-        mark: hashed(&machine.mark),
+        // After a downgrade, an agent sends the mark with the blank line that is its checksum.
+        mark: hashed(machine.mark.trim_end()),
         next_mark: hashed(next_mark),
         hardware: bounded(&machine.hardware),
         hostname: bounded(&machine.hostname),

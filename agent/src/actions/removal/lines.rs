@@ -198,6 +198,9 @@ impl Records<Lines> {
             self.save().map_err(ActionError::uncertain)?;
             left.get_or_insert_default().extend(held_by);
         }
+        if left.is_none() {
+            self.ledger.check_nothing_lost()?;
+        }
         Ok(left)
     }
 

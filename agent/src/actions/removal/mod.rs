@@ -78,7 +78,7 @@ impl<T: Removed> Records<T> {
     async fn open(context: &Context) -> Result<Records<T>, ActionError> {
         let ledger =
             Ledger::open_for_task(&context.environment.state_dir, T::LEDGER, &context.cancel).await?;
-        let all = ledger.read()?;
+        let all = ledger.read_or_begin_anew()?;
         Ok(Records { ledger, all })
     }
 
@@ -150,8 +150,8 @@ pub(super) async fn enable_service(context: Context) -> Result<Restored, ActionE
     }
 }
 
-/// What the records of all removals say, each compared with the host. It blocks.
-pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
+/// What each ledger of removals says, compared with the host. It blocks.
+pub(crate) fn observe(state_dir: &Path) -> Vec<Result<Vec<Measure>, ActionError>> {
     fn of<T: Removed>(state_dir: &Path, fence: &Fence) -> Result<Vec<Measure>, ActionError> {
         let records: Vec<Record<T>> = Ledger::peek(state_dir, T::LEDGER)?;
         let measure = |record: Record<T>| {
@@ -167,15 +167,16 @@ pub(crate) fn observe(state_dir: &Path) -> Result<Vec<Measure>, ActionError> {
         Ok(records.into_iter().filter_map(measure).collect())
     }
     let fence = Fence::new(&[]);
-    let mut all = of::<pause::Paused>(state_dir, &fence)?;
-    all.extend(of::<units::Masked>(state_dir, &fence)?);
-    #[cfg(target_os = "linux")]
-    {
-        all.extend(of::<lines::Lines>(state_dir, &fence)?);
-        all.extend(of::<quarantine::Quarantined>(state_dir, &fence)?);
-        all.extend(of::<traits::Taken>(state_dir, &fence)?);
-    }
-    Ok(all)
+    vec![
+        of::<pause::Paused>(state_dir, &fence),
+        of::<units::Masked>(state_dir, &fence),
+        #[cfg(target_os = "linux")]
+        of::<lines::Lines>(state_dir, &fence),
+        #[cfg(target_os = "linux")]
+        of::<quarantine::Quarantined>(state_dir, &fence),
+        #[cfg(target_os = "linux")]
+        of::<traits::Taken>(state_dir, &fence),
+    ]
 }
 
 /// What the parameters of `service.disable` name.

@@ -108,6 +108,9 @@ pub(in crate::actions) async fn resume(context: Context) -> Result<Restored, Act
         let foreign = named
             .iter()
             .find(|id| is_stopped(**id) == Some(true) && !is_ours(**id));
+        if foreign.is_some() {
+            records.ledger.check_nothing_lost()?;
+        }
         if let Some((pid, _)) = foreign.filter(|_| !context.is_undo) {
             let message =
                 format!("{pid} was stopped on the host itself, not by Cordon: use `kill -CONT` there");

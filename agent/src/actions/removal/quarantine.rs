@@ -135,6 +135,7 @@ pub(in crate::actions) async fn restore(context: Context) -> Result<Restored, Ac
             return match place.find()? {
                 Some(found) if has_hash(&found, &sha256, &context)? => Ok(restored(&BTreeSet::new())),
                 _ => {
+                    records.ledger.check_nothing_lost()?;
                     let message = format!("{} is not in quarantine with this content", place.path.display());
                     Err(ActionError::new("not_found", message))
                 }

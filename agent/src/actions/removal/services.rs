@@ -128,6 +128,7 @@ pub(super) async fn enable(context: &Context, unit: &str) -> Result<Restored, Ac
     let work = move || {
         let service = Service::open(&name).map_err(failed)?;
         let Some(at) = records.position(|masked| masked.name == name) else {
+            records.ledger.check_nothing_lost()?;
             if !context.is_undo
                 && service
                     .ok_or_else(|| not_found(&name))?

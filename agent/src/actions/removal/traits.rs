@@ -72,6 +72,7 @@ impl Records<Taken> {
             if found.attributes.has(which) {
                 return Ok(restored(&BTreeSet::new()));
             }
+            self.ledger.check_nothing_lost()?;
             let message = format!(
                 "Cordon has not taken `{}` from {}, and gives back only what it has taken",
                 which.as_str(),

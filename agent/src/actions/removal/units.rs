@@ -113,6 +113,9 @@ pub(super) async fn enable(context: &Context, given: &str) -> Result<Restored, A
     let mut records = Records::<Masked>::open(context).await?;
     let unit = systemd::unit(given, &context.cancel).await?;
     let Some(at) = records.position(|masked| masked.given == given || masked.name == unit.name) else {
+        if unit.is_masked {
+            records.ledger.check_nothing_lost()?;
+        }
         return match (unit.is_masked, unit.file) {
             (true, _) if !context.is_undo => Err(ActionError::new(
                 "disabled_locally",

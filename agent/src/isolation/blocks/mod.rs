@@ -66,7 +66,7 @@ pub(crate) async fn block(
     let network = address.net.trunc();
     refuse_protected(environment, network).await?;
     let ledger = Ledger::open(&environment.state_dir, LEDGER).await?;
-    let before = running(ledger.read()?)?;
+    let before = running(ledger.read_or_begin_anew()?)?;
     let (own, mut orders): (Vec<_>, Vec<_>) = before
         .iter()
         .cloned()
@@ -114,7 +114,7 @@ pub(crate) async fn unblock(
 ) -> Result<Unblocked, ActionError> {
     let network = address.net.trunc();
     let ledger = Ledger::open(&environment.state_dir, LEDGER).await?;
-    let before = running(ledger.read()?)?;
+    let before = running(ledger.read_or_begin_anew()?)?;
     let mut orders = before.clone();
     orders.retain(|order| match undone_run {
         Some(run_id) => order.run_id != run_id || order.address.net != network,

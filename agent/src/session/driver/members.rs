@@ -4,7 +4,6 @@ use std::net::IpAddr;
 use std::sync::Arc;
 use std::time::Duration;
 
-use certs::files;
 use host::ActionError;
 use proto::v1;
 use proto::v1::agent_service_client::AgentServiceClient;
@@ -17,6 +16,7 @@ use crate::isolation::members;
 use crate::probe::Probe;
 use crate::session::event::Input;
 use crate::session::shared_connection::Current;
+use crate::stored;
 
 /// Coordinators that an agent knows, at most.
 const ENDPOINTS_MAX: usize = 32;
@@ -63,7 +63,7 @@ impl Driver {
         }
         tracing::info!(?new, "the cluster has new coordinators");
         self.endpoints.extend(new);
-        if let Err(error) = files::replace(&file, self.endpoints.join("\n").as_bytes(), files::PUBLIC_MODE) {
+        if let Err(error) = stored::write(&file, self.endpoints.join("\n").as_bytes()) {
             tracing::warn!(%error, "cannot store the new coordinators' addresses");
         }
         self.addresses.refresh(&self.endpoints);

@@ -87,7 +87,10 @@ impl Driver {
         }
         // The disk comes first: the cluster must never count on roots that a restart would lose.
         if let Some(file) = &self.roots_file {
-            with_room(&self.environment.state_dir, || roots.save(file)).map_err(|error| error.to_string())?;
+            with_room(&self.environment.state_dir, || {
+                crate::stored::write(file, roots.to_pem().as_bytes())
+            })
+            .map_err(|error| error.to_string())?;
         }
         self.tls.trust(&roots);
         Ok(true)

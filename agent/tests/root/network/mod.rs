@@ -289,7 +289,8 @@ impl World {
         let text = std::fs::read_to_string(&file)
             .expect("reads")
             .replace(boot_id.trim(), "another");
-        std::fs::write(&file, text).expect("written");
+        // The checksum at its end no longer fits.
+        std::fs::write(&file, text.trim_end()).expect("written");
     }
 
     /// Looks once at what should be in force.

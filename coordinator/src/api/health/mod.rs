@@ -42,6 +42,9 @@ pub(crate) struct Health {
     differences: Arc<Mutex<Vec<String>>>,
 }
 
+/// The problem that an agent reports about its own files.
+const STATE_DAMAGED: &str = "state_damaged";
+
 /// What is wrong with the cluster, besides the problems of each member.
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosis {
@@ -184,6 +187,11 @@ impl Health {
                 view.has_host(&agent.id).then(|| format!("ALARM on {}: {alarm}", agent.id))
             });
             diagnosis.warnings.extend(limited(alarms.collect()));
+            let damage = state.agents().filter(|agent| agent.revoked.is_none()).filter_map(|agent| {
+                let problem = agent.observed.problems.iter().find(|problem| problem.code == STATE_DAMAGED)?;
+                view.has_host(&agent.id).then(|| format!("{} reports: {}", agent.id, problem.message))
+            });
+            diagnosis.warnings.extend(limited(damage.collect()));
             let next = state.feature_level() + 1;
             if next <= FEATURE_LEVEL {
                 diagnosis

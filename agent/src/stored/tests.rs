@@ -1,0 +1,61 @@
+use super::*;
+
+#[test]
+fn any_flipped_bit_cut_or_wipe_is_noticed_and_loses_nothing() {
+    for (name, content) in [
+        ("ledger.json", &br#"[{"mode":33188}]"#[..]),
+        ("session-mark", b"9f86d081"),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let (file, whole) = (folder.path().join(name), seal::sealed(content));
+        let flipped = (0..whole.len() * 8).map(|bit| {
+            let mut bytes = whole.clone();
+            bytes[bit / 8] ^= 1 << (bit % 8);
+            bytes
+        });
+        // The content alone is what an older agent writes.
+        let cut = (0..whole.len())
+            .filter(|end| *end != content.len())
+            .map(|end| whole[..end].to_vec());
+        let faults = Vec::from_iter(flipped.chain(cut).chain([vec![0; whole.len()]]));
+        for victim in [file.clone(), beside(&file, COPY)] {
+            write(&file, content).unwrap();
+            for bytes in &faults {
+                fs::write(&victim, bytes).unwrap();
+                assert_eq!(
+                    inspect(&file).unwrap(),
+                    Condition::Repairable(content.to_vec()),
+                    "{bytes:?}"
+                );
+            }
+        }
+    }
+}
+
+#[test]
+fn older_agents_read_the_file_and_what_they_write_counts() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("ledger.json");
+    write(&file, b"[1]").unwrap();
+    assert_eq!(
+        serde_json::from_slice::<Vec<u8>>(&fs::read(&file).unwrap()).unwrap(),
+        [1]
+    );
+    fs::write(&file, b"[2]").unwrap();
+    scrub::mend_records(folder.path());
+    assert_eq!(inspect(&file).unwrap(), Condition::Intact(b"[2]".to_vec()));
+    assert!(scrub::noticed(folder.path()).is_empty());
+    fs::remove_file(&file).unwrap();
+    assert_eq!(read(&file).unwrap(), None);
+}
+
+#[test]
+fn a_file_without_an_intact_copy_is_kept_and_stays_reported() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("ledger.json");
+    fs::write(&file, b"Z1]").unwrap();
+    assert_eq!(read(&file).unwrap_err().kind(), ErrorKind::InvalidData);
+    write(&file, b"[]").unwrap();
+    assert_eq!(fs::read(lost_content(&file).unwrap()).unwrap(), b"Z1]");
+    assert!(scrub::noticed(folder.path())[0].is_loss);
+}
