@@ -17,6 +17,8 @@ use crate::error::{Error, Result};
 pub const TOO_MANY: &str = "too_many";
 /// The pause before each attempt in the slow queue.
 const SLOW_PAUSE: Duration = Duration::from_secs(1);
+/// Each attempt that waits holds a connection, and a flood must not take them all.
+const SLOW_ATTEMPTS_MAX: usize = 32;
 
 #[derive(Clone, Copy)]
 pub struct Visitor {
@@ -52,6 +54,7 @@ pub struct Attempts {
     places: Semaphore,
     /// All addresses that have failed too often share this one place.
     slow_queue: Semaphore,
+    slow_attempts: Semaphore,
 }
 
 impl Attempts {
@@ -60,16 +63,21 @@ impl Attempts {
             failures,
             places: Semaphore::new(at_once),
             slow_queue: Semaphore::new(1),
+            slow_attempts: Semaphore::new(SLOW_ATTEMPTS_MAX),
         }
     }
 
-    /// Makes the attempt. An address that has failed too often is slowed down and not refused, because a member may share it.
+    /// Makes the attempt. An address that has failed too often is at first only slowed down, because a member may share it.
     pub async fn make<T>(
         &self,
         visitor: IpAddr,
         attempt: impl Future<Output = client::Result<T>>,
     ) -> Result<T> {
         if !self.failures.is_within_limit(visitor, Instant::now()) {
+            let _waiting = self.slow_attempts.try_acquire().map_err(|_| {
+                let hint = "use another network, or pair this device with `cordon session pair`";
+                mark_too_many(Error::invalid("too many attempts come from your address", hint).0)
+            })?;
             let _turn = self.slow_queue.acquire().await;
             tokio::time::sleep(SLOW_PAUSE).await;
             let _place = self.places.acquire().await;
@@ -122,6 +130,20 @@ mod tests {
                 expected
             );
         }
+    }
+
+    #[tokio::test]
+    async fn a_flood_holds_few_connections_and_delays_no_other_address() {
+        let attempts = Attempts::new(Refusals::new(1, Duration::from_secs(3600)), 3);
+        let stranger = || Box::pin(attempts.make::<()>([192, 0, 2, 1].into(), std::future::pending()));
+        let mut waiting = Vec::from_iter(std::iter::repeat_with(stranger).take(100));
+        waiting.retain_mut(|attempt| attempt.now_or_never().is_none());
+        assert!(waiting.len() <= SLOW_ATTEMPTS_MAX + 2, "{}", waiting.len());
+        attempts
+            .make([192, 0, 2, 2].into(), async { Ok(()) })
+            .now_or_never()
+            .unwrap()
+            .unwrap();
     }
 
     #[tokio::test]
