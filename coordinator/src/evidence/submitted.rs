@@ -62,12 +62,17 @@ impl Evidence {
         Ok(sha256)
     }
 
+    /// Refuses if the disk has no room for new evidence.
+    pub(crate) fn check_room(&self) -> Result<(), EvidenceError> {
+        self.inner.store.check_room()
+    }
+
     /// Starts receiving a file of at most `size_bytes_max` bytes, if the disk has room.
     pub(crate) async fn begin_submission(
         &self,
         size_bytes_max: u64,
     ) -> Result<PendingSubmission, EvidenceError> {
-        self.inner.store.check_room()?;
+        self.check_room()?;
         let drawn = uuid::Uuid::now_v7().to_string();
         let name = partial_name(&["handed-in", &drawn]);
         Ok(PendingSubmission {

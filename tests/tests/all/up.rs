@@ -136,7 +136,11 @@ fn up_survives_a_restart_and_grows_to_three() {
     }
     let known = computer.home.path().join("agent/coordinators");
     until("the agent knows all", || {
-        std::fs::read_to_string(&known).unwrap().lines().count() == 3
+        std::fs::read_to_string(&known)
+            .unwrap()
+            .split_whitespace()
+            .count()
+            == 3
     });
     computer.ok("up");
     computer.ok("down");

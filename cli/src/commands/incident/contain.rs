@@ -91,7 +91,12 @@ pub(super) async fn run(out: Output, client: &mut Client, args: ContainIncident)
         warn(&plan.warnings);
     }
     if args.dry_run {
-        return out.one(&text, &answer).map(|()| exit_codes::OK);
+        out.one(&text, &answer)?;
+        return Ok(if proposal.gaps.is_empty() {
+            exit_codes::OK
+        } else {
+            exit_codes::INCOMPLETE
+        });
     }
     print_stderr(text);
     runs::agree(&plan, None, !args.confirm)

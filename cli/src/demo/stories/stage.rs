@@ -177,9 +177,12 @@ impl<'a> Stage<'a> {
             String::from_utf8_lossy(&output.stdout),
             String::from_utf8_lossy(&output.stderr),
         );
+        let exits_with = |code: u8| output.status.code() == Some(code.into());
         ensure!(
-            // Finding an intruder is no failure.
-            output.status.success() || output.status.code() == Some(crate::exit_codes::FOUND.into()),
+            // Finding an intruder is no failure, and neither is a plan that names its gaps.
+            output.status.success()
+                || exits_with(crate::exit_codes::FOUND)
+                || (exits_with(crate::exit_codes::INCOMPLETE) && arguments.contains(&"--dry-run")),
             "`cordon {}` failed: {stdout}{stderr}",
             arguments.join(" ")
         );

@@ -24,16 +24,18 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
     let run = run_of(&state, task)?;
     let view = state.view_of_step(run, task.assignment.key.task.step);
     let incident = incident_for(&state, run, &view, &incident)?;
+    context.evidence.check_room().map_err(|error| {
+        let why = format!("a plan and its story are kept as evidence, but {error}. Free some space. `cordon isolate` works without it");
+        CallError::failed(codes::REFUSED, why)
+    })?;
     let story = kept_story(context, incident, &view).await?;
-    let (_, story) = story
-        .filter(|(kept, _)| incident.attack.innocent.keys().eq(&kept.innocent))
-        .ok_or_else(|| {
-            let id = incident.id;
-            CallError::failed(
-                codes::REFUSED,
-                format!("{id} has no story since its last correction: run `cordon trace {id}`"),
-            )
-        })?;
+    let (_, story) = story.filter(|_| !incident.attack.is_corrected()).ok_or_else(|| {
+        let id = incident.id;
+        CallError::failed(
+            codes::REFUSED,
+            format!("{id} has no story that is up to date: run `cordon trace {id}`"),
+        )
+    })?;
     let affected = state
         .hosts_of_incident(incident)
         .into_iter()

@@ -31,8 +31,8 @@ pub(in crate::actions) async fn keep(context: &Context, task: &Task<'_>) -> Resu
     let mut traced = story_of(context, &state, run, &step).await?;
     let innocent = BTreeSet::from_iter(incident.attack.innocent.keys().cloned());
     match kept_story(context, incident, &view).await {
-        // A story from before a mark has what followed from the innocent step.
-        Ok(Some((story, earlier))) if innocent.is_subset(&story.innocent) => {
+        // A story from before a mark or a split has what followed from the innocent step or the other alerts.
+        Ok(Some((story, earlier))) if innocent.is_subset(&story.innocent) && !incident.attack.is_split => {
             traced = trace::merge(earlier, traced);
         }
         // A story whose evidence was deleted must not keep the incident from getting a new one.

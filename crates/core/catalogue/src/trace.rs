@@ -270,8 +270,27 @@ outputs! {
 }
 
 impl Traced {
-    /// The hosts on which the intruder logged in as root, or ran a command as root with sudo.
-    pub fn hosts_with_root(&self) -> BTreeSet<&String> {
+    /// The hosts on which the intruder logged in as root, or ran a command as root with sudo. It is only inferred where a
+    /// shell's history alone has the command, because sudo may have refused it.
+    pub fn hosts_with_root(&self, certainty: Certainty) -> BTreeSet<&String> {
+        let recorded = self.hosts_with_recorded_root();
+        if certainty == Certainty::Recorded {
+            return recorded;
+        }
+        let is_typed = |record: &str| {
+            let command = record
+                .strip_prefix("history ")
+                .and_then(|rest| rest.split_once(": ")?.1.strip_prefix("sudo "));
+            command.is_some_and(|rest| !rest.starts_with('-') || ["-i", "-s"].contains(&rest))
+        };
+        let typed = self.steps.iter().filter(|step| is_typed(&step.record));
+        typed
+            .map(|step| &step.host)
+            .filter(|host| !recorded.contains(host))
+            .collect()
+    }
+
+    fn hosts_with_recorded_root(&self) -> BTreeSet<&String> {
         let by_sudo = |record: &str| {
             record.starts_with("sudo ")
                 && record

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::trace::Certainty::Recorded;
+use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
 
 use crate::draft::Draft;
@@ -80,10 +80,12 @@ impl Draft<'_> {
                 named(&readable)
             )
         }));
-        let with_root = self.story.hosts_with_root();
-        tasks.extend((!with_root.is_empty()).then(|| {
-            format!("Decide whether to reinstall {}. The intruder was root there, and root can hide from any check.", named(&with_root))
-        }));
+        for (certainty, was) in [(Recorded, "was"), (Inferred, "was probably")] {
+            let hosts = self.story.hosts_with_root(certainty);
+            tasks.extend((!hosts.is_empty()).then(|| {
+                format!("Decide whether to reinstall {}. The intruder {was} root there, and root can hide from any check.", named(&hosts))
+            }));
+        }
         let collecting =
             (self.story.steps.iter()).filter(|step| step.signs.iter().any(|sign| sign == "collects_data"));
         let hosts = BTreeSet::from_iter(collecting.map(|step| &step.host));

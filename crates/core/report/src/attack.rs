@@ -26,7 +26,7 @@ pub struct Attack {
     pub unread: Option<String>,
     /// The texts of the steps that people have marked as innocent, by their ids.
     pub innocent: BTreeMap<String, String>,
-    /// Whether these marks have changed since the trace.
+    /// Whether these marks have changed, or alerts were split off, since the trace.
     pub is_corrected: bool,
     /// The steps that people have added.
     pub added: Vec<Step>,
@@ -51,6 +51,8 @@ pub struct Response {
     /// What the last look could not read.
     pub look_gaps: Vec<String>,
     pub returns: Vec<Return>,
+    /// The intruder's newest login after a plan. A later plan does not clear it.
+    pub returned_at_ms: Option<u64>,
 }
 
 /// An item of the plan.
@@ -95,7 +97,7 @@ impl Attack {
             run: story.map(|story| story.run),
             sha256: story.map(|story| story.sha256),
             innocent: attack.innocent.clone(),
-            is_corrected: story.is_some_and(|story| attack.innocent.keys().ne(&story.innocent)),
+            is_corrected: story.is_some() && attack.is_corrected(),
             added: added.collect(),
             proposal_sha256: attack.proposal.map(|(_, sha256)| sha256),
             response: Response::of(state, incident),
@@ -153,6 +155,7 @@ impl Response {
             watch_until_ms: incident.watch(state.now()).map(|watch| watch.until.0),
             looked_at_ms: seen.looked_at.map(|at| at.0),
             look_gaps: seen.gaps.clone(),
+            returned_at_ms: seen.logins.iter().map(|login| login.at.0).max(),
             returns: seen
                 .returns
                 .iter()

@@ -160,6 +160,7 @@ impl Overview {
             .other_measures()
             .filter(|line| line.status == MeasureStatus::Lost)
             .count();
+        let lifted = ways.clone().filter(|way| way.status == WayStatus::Lifted).count();
         let mut text = Text::default();
         if response.is_some_and(|response| !response.returns.is_empty()) {
             text += words("There are signs that the intruder is back, or is trying to return. ");
@@ -169,7 +170,12 @@ impl Overview {
         }
         for (number, one, many) in [
             (
-                lost + ways.clone().filter(|way| way.is_broken()).count(),
+                lifted,
+                "measure was lifted or rolled back. ",
+                "measures were lifted or rolled back. ",
+            ),
+            (
+                lost + ways.clone().filter(|way| way.is_broken()).count() - lifted,
                 "measure is not known to hold. ",
                 "measures are not known to hold. ",
             ),
@@ -227,7 +233,7 @@ impl Overview {
         }
         if self.attack.is_corrected {
             text += words(
-                " People have corrected steps since the last trace, so these sentences may be out of date.",
+                " People have corrected the incident since the last trace, so these sentences may be out of date.",
             );
         }
         text + say_if_any(
@@ -278,9 +284,13 @@ fn reach(story: &Traced) -> Text {
                 &visits.filter_map(|visit| visit.account.clone()).collect(),
             )
     });
-    let with_root = Names::from_iter(story.hosts_with_root().into_iter().cloned());
+    let with_root = |certainty| Names::from_iter(story.hosts_with_root(certainty).into_iter().cloned());
     say("The intruder reached {}.", [list_of(story.hosts.len(), hosts)])
-        + say_if_any(" They ran commands as root on {}.", &with_root)
+        + say_if_any(
+            " They ran commands as root on {}.",
+            &with_root(Certainty::Recorded),
+        )
+        + say_if_any(" They were probably root on {}.", &with_root(Certainty::Inferred))
 }
 
 fn hosts_with(story: &Traced, sign: &str) -> Names {
@@ -362,11 +372,17 @@ fn closed(response: &Response) -> Text {
         Some(Kind::Block) => count(*number, "address is blocked", "addresses are blocked"),
         _ => count(*number, "process has ended", "processes have ended"),
     });
+    let came_back = response.returned_at_ms.map_or(String::new(), |at_ms| {
+        format!(
+            "After the first plan, the intruder logged in again on {}. ",
+            time::date_and_minute(at_ms)
+        )
+    });
     words(format!(
-        "A plan to end the intrusion ran on {}. ",
+        "{came_back}The latest plan to end the intrusion ran on {}. ",
         time::date_and_minute(response.at_ms)
     )) + match kinds.len() {
-        0 => words("None of its measures is in force on all its hosts. "),
+        0 => words("No planned measure is in force on all its hosts. "),
         total => say("As verified on {}, {}. ", [list(&hosts), list_of(total, deeds)]),
     }
 }

@@ -64,13 +64,13 @@ impl Intrusion {
 }
 
 impl Fleet {
-    /// Adds all further actors of the same intruder.
-    pub(crate) fn spread(&self, intrusion: &mut Intrusion) {
+    /// Adds all further actors of the same intruder, who is known to have `addresses`.
+    pub(crate) fn spread(&self, intrusion: &mut Intrusion, addresses: &[String]) {
         intrusion.actors.retain(|actor, _| !self.is_innocent(actor));
         loop {
             let before = intrusion.actors.clone();
             before.keys().for_each(|actor| self.look_closer(actor));
-            let marks = self.marks(intrusion);
+            let marks = self.marks(intrusion, addresses);
             let mut found = self.returns(&marks);
             for (actor, certainty) in &before {
                 let further = self
@@ -110,7 +110,7 @@ impl Fleet {
             .unwrap_or(self.now_ms)
     }
 
-    fn marks(&self, intrusion: &Intrusion) -> Marks<'_> {
+    fn marks<'a>(&'a self, intrusion: &Intrusion, addresses: &'a [String]) -> Marks<'a> {
         let mut marks = Marks::default();
         for (actor, certainty) in &intrusion.actors {
             let host = &self.hosts[actor.host];
@@ -144,7 +144,7 @@ impl Fleet {
                 .keys
                 .extend(self.planted_keys(actor).into_iter().map(|key| key.value));
         }
-        let suspects = self.suspects.iter().map(String::as_str);
+        let suspects = addresses.iter().map(String::as_str);
         marks.add_addresses(suspects.filter(|address| is_public(address)), Recorded);
         marks.addresses.retain(|address, _| !self.has_address(address));
         let exposed = self.credentials(intrusion).into_iter().filter(|one| {

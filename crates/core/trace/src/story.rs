@@ -354,11 +354,16 @@ impl Fleet {
             Some((first, rest)) => format!("{} and {} more", first.join(", "), rest.len()),
             None => hosts.join(", "),
         };
-        let mut ends = Vec::from_iter(
-            silent
-                .iter()
-                .map(|(code, hosts)| end(None, code, &format!("No answer from {} ({code}).", names(hosts)))),
-        );
+        let mut ends = Vec::from_iter(silent.iter().map(|(code, hosts)| {
+            end(
+                None,
+                code,
+                &format!(
+                    "No answer from {} ({code}), so the story may lack what happened there.",
+                    names(hosts)
+                ),
+            )
+        }));
         ends.extend(
             self.limits
                 .borrow()

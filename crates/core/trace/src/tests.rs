@@ -160,7 +160,10 @@ impl Site {
     }
 
     fn trace_from(&self, lead: Lead) -> Traced {
-        let leads = [lead];
+        self.trace_from_all(&[lead])
+    }
+
+    fn trace_from_all(&self, leads: &[Lead]) -> Traced {
         let mut answers = Vec::<(&str, Answer)>::new();
         for _ in 0..ROUNDS_MAX {
             let mut fleet = Fleet::new(ALERT_MS - 30 * DAY, ALERT_MS + HOUR);
@@ -171,7 +174,7 @@ impl Site {
                 .iter()
                 .for_each(|(host, answer)| fleet.add_answer(host, answer.clone()));
             fleet.innocent.extend(self.innocent.clone());
-            let traced = follow(fleet, &leads, false);
+            let traced = follow(fleet, leads, false);
             assert_eq!(catalogue::TRACE_FOLLOW.check_output(&traced.to_json()), [""; 0]);
             if traced.done {
                 return traced;
@@ -576,5 +579,33 @@ fn a_shell_of_root_is_followed_with_text_logs_alone() {
     assert!(
         steps.iter().any(|step| step.record.contains("name=svc")),
         "{steps:?}"
+    );
+}
+
+#[test]
+fn a_new_colleague_near_another_alert_is_not_taken_for_the_intruder() {
+    let mut site = Site::with_stolen_key();
+    let own = site.login("app", (-900, 60), "sam", "10.0.0.1", "sam");
+    site.sudo("app", -800, "sam", &own, "/usr/bin/sh");
+    let on = |host: &str, addresses| Lead {
+        host: Some(host.to_owned()),
+        time_ms: Some(ALERT_MS),
+        addresses,
+        ..Lead::default()
+    };
+    let traced = site.trace_from_all(&[on("web", vec![STRANGER.to_owned()]), on("app", Vec::new())]);
+    assert_eq!(traced.hosts, ["web", "db"]);
+}
+
+#[test]
+fn sudo_in_a_history_shows_root_as_inferred() {
+    let mut site = Site::new();
+    site.login("web", (-600, 60), "ann", STRANGER, "ann");
+    site.history("web", 60, "ann", &["sudo cat /etc/shadow"]);
+    let traced = site.trace("web", STRANGER);
+    assert!(traced.hosts_with_root(Certainty::Recorded).is_empty());
+    assert_eq!(
+        Vec::from_iter(traced.hosts_with_root(Certainty::Inferred)),
+        ["web"]
     );
 }

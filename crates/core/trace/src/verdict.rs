@@ -110,7 +110,13 @@ impl Fleet {
             return (Finding::Bystander, intrusion);
         }
         if !is_ordinary || signs.iter().any(|sign| sign.is_strong()) {
-            self.spread(&mut intrusion);
+            // Somebody who was only there at the time must not inherit the deeds of the alert's address.
+            let addresses = if candidate.tie.is_some() {
+                &lead.addresses[..]
+            } else {
+                &[]
+            };
+            self.spread(&mut intrusion, addresses);
             signs = self.all_signs(&intrusion);
         }
         let strong = signs.iter().filter(|sign| sign.is_strong()).count();

@@ -18,6 +18,8 @@ use crate::state::{ApplyContext, State};
 #[serde(default)]
 pub struct Attack {
     pub story: Option<Story>,
+    /// Alerts were split off since the story was told, so a part of it may belong to another incident.
+    pub is_split: bool,
     /// The texts of the steps that people have marked as innocent, by their ids.
     pub innocent: BTreeMap<String, String>,
     /// The steps that people have added, each with that person.
@@ -32,6 +34,15 @@ impl Attack {
     /// The hosts that the intruder reached, in that order.
     pub fn hosts(&self) -> &[AgentId] {
         self.story.as_ref().map_or(&[], |story| &story.hosts)
+    }
+
+    /// Whether people have taken something out of the story, or put it back, since it was told.
+    pub fn is_corrected(&self) -> bool {
+        self.is_split
+            || self
+                .story
+                .as_ref()
+                .is_some_and(|story| self.innocent.keys().ne(&story.innocent))
     }
 
     pub fn story_sha256(&self) -> Option<Digest> {
@@ -192,7 +203,7 @@ impl State {
         // A trace asks the whole fleet, and must not take the incident away from people with a scope.
         incident.triggered.insert(story.run);
         incident.evidence.insert(story.sha256);
-        incident.attack.story = Some(story.clone());
+        (incident.attack.story, incident.attack.is_split) = (Some(story.clone()), false);
         let mut parts = vec![format!("traced: {}", summary.trim_end_matches('.'))];
         let change = IncidentChange {
             observables: indicators.to_vec(),

@@ -112,6 +112,7 @@ impl State {
             )));
         }
         group.is_split = true;
+        (incident.attack.is_split, incident.attack.proposal) = (incident.attack.story.is_some(), None);
         let new = Incident {
             id: new_id,
             title: rows[0].title.clone(),
