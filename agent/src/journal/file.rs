@@ -90,7 +90,19 @@ pub struct FileJournal {
     zeros_end: u64,
     /// Opening it cut off a last frame that was torn or damaged.
     pub(crate) was_cut: bool,
-    _lock: File,
+    _lock: Locked,
+}
+
+/// Closing the file would not release its lock while another thread starts a child, which shares it for a moment.
+#[derive(Debug)]
+struct Locked(File);
+
+impl Drop for Locked {
+    fn drop(&mut self) {
+        if let Err(error) = self.0.unlock() {
+            tracing::warn!(%error, "cannot unlock the journal");
+        }
+    }
 }
 
 /// The in-memory index entry of an attempt.
@@ -143,6 +155,7 @@ impl FileJournal {
         lock.try_lock().map_err(|_| JournalError::InUse {
             path: folder.to_owned(),
         })?;
+        let lock = Locked(lock);
         let numbers = numbers(folder)?;
         let number = numbers.last().copied().unwrap_or(1);
         let path = path_of(folder, number);
