@@ -103,7 +103,9 @@ impl Host {
 
     /// Whether each measure is in force.
     fn observed(&self) -> Vec<bool> {
-        let all = agent::measures::observe(&self.environment.state_dir, &HostStatus::default()).measures;
+        let observed = agent::measures::observe(&self.environment.state_dir, &HostStatus::default());
+        assert_eq!(observed.unread, []);
+        let all = observed.measures;
         all.iter().map(|measure| measure.is_in_force).collect()
     }
 }
@@ -527,7 +529,9 @@ fn setting_loses_a_line_only_on_request() {
         );
         host.run("service.disable", &line("/etc/hosts", true));
         assert_eq!(host.shell("cat d/hosts"), "a\nc\n");
-        let measures = agent::measures::observe(&host.environment.state_dir, &HostStatus::default()).measures;
+        let observed = agent::measures::observe(&host.environment.state_dir, &HostStatus::default());
+        assert_eq!(observed.unread, []);
+        let measures = observed.measures;
         host.run("service.enable", &measures[0].inverse);
         assert_eq!(host.shell("cat d/hosts"), before);
     });
