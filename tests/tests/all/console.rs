@@ -243,7 +243,11 @@ fn search_finds_the_hosts_of_incidents_and_the_badges_of_runs() {
 fn restore_plan_says_why_snapshots_are_not_known() {
     let computer = cluster(0);
     enroll(&computer, &["db-1".to_owned()]);
-    let shown = computer.ok("playbook plan library:ransomware-response --host web-1");
+    let shown = computer.ok(concat!(
+        "playbook plan ",
+        env!("CARGO_MANIFEST_DIR"),
+        "/../library/compat/level-3/ransomware-response.yaml --host web-1"
+    ));
     assert!(
         shown.contains("restore: the snapshots are not known: only the run knows"),
         "{shown}"

@@ -60,16 +60,16 @@ impl Sessions {
         Sessions {
             issuers,
             connected: Mutex::default(),
-            logins: Attempts::new(
+            logins: Attempts::of_logins(
                 Refusals::new(FAILED_LOGINS_MAX, FAILED_LOGIN_PAUSE),
                 LOGINS_AT_ONCE,
             ),
-            others: Attempts::new(Refusals::default(), ATTEMPTS_AT_ONCE),
-            known_logins: Attempts::new(
+            others: Attempts::of_secrets(Refusals::default(), ATTEMPTS_AT_ONCE),
+            known_logins: Attempts::of_logins(
                 Refusals::new(FAILED_LOGINS_MAX, FAILED_LOGIN_PAUSE),
                 LOGINS_AT_ONCE,
             ),
-            known_others: Attempts::new(Refusals::default(), ATTEMPTS_AT_ONCE),
+            known_others: Attempts::of_secrets(Refusals::default(), ATTEMPTS_AT_ONCE),
         }
     }
 

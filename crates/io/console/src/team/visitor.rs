@@ -15,10 +15,10 @@ use crate::error::{Error, Result};
 
 /// The code of a refusal for too many attempts, as coordinators have it.
 pub const TOO_MANY: &str = "too_many";
-/// The pause before each attempt in the slow queue.
+/// The pause before each login in the slow queue.
 const SLOW_PAUSE: Duration = Duration::from_secs(1);
-/// Each attempt that waits holds a connection, and a flood must not take them all.
-const SLOW_ATTEMPTS_MAX: usize = 32;
+/// The logins in each queue. A login that waits holds a connection, and a flood must not take them all.
+const WAITING_LOGINS_MAX: usize = 32;
 
 #[derive(Clone, Copy)]
 pub struct Visitor {
@@ -54,16 +54,30 @@ pub struct Attempts {
     places: Semaphore,
     /// All addresses that have failed too often share this one place.
     slow_queue: Semaphore,
-    slow_attempts: Semaphore,
+    slow_pause: Duration,
+    /// The room in the ordinary queue, and in the slow one.
+    room: [Semaphore; 2],
 }
 
 impl Attempts {
-    pub fn new(failures: Refusals, at_once: usize) -> Attempts {
+    /// For logins. Each costs a call to the provider, and the coordinators pace those that fail.
+    pub fn of_logins(failures: Refusals, at_once: usize) -> Attempts {
+        Attempts {
+            slow_pause: SLOW_PAUSE,
+            room: [WAITING_LOGINS_MAX; 2].map(Semaphore::new),
+            ..Attempts::of_secrets(failures, at_once)
+        }
+    }
+
+    /// For keys and pairing codes. Nobody can guess them, and checking one is quick. So none is turned away unchecked,
+    /// and a member always has this way in.
+    pub fn of_secrets(failures: Refusals, at_once: usize) -> Attempts {
         Attempts {
             failures,
             places: Semaphore::new(at_once),
             slow_queue: Semaphore::new(1),
-            slow_attempts: Semaphore::new(SLOW_ATTEMPTS_MAX),
+            slow_pause: Duration::ZERO,
+            room: [Semaphore::MAX_PERMITS; 2].map(Semaphore::new),
         }
     }
 
@@ -73,13 +87,14 @@ impl Attempts {
         visitor: IpAddr,
         attempt: impl Future<Output = client::Result<T>>,
     ) -> Result<T> {
-        if !self.failures.is_within_limit(visitor, Instant::now()) {
-            let _waiting = self.slow_attempts.try_acquire().map_err(|_| {
-                let hint = "use another network, or pair this device with `cordon session pair`";
-                mark_too_many(Error::invalid("too many attempts come from your address", hint).0)
-            })?;
+        let is_slow = !self.failures.is_within_limit(visitor, Instant::now());
+        let _waiting = self.room[usize::from(is_slow)].try_acquire().map_err(|_| {
+            let hint = "run `cordon auth login` and `cordon session pair` on your computer: pairing does not wait for logins";
+            mark_too_many(Error::invalid("too many logins are waiting", hint).0)
+        })?;
+        if is_slow {
             let _turn = self.slow_queue.acquire().await;
-            tokio::time::sleep(SLOW_PAUSE).await;
+            tokio::time::sleep(self.slow_pause).await;
             let _place = self.places.acquire().await;
             return attempt.await.map_err(mark_too_many);
         }
@@ -134,11 +149,11 @@ mod tests {
 
     #[tokio::test]
     async fn a_flood_holds_few_connections_and_delays_no_other_address() {
-        let attempts = Attempts::new(Refusals::new(1, Duration::from_secs(3600)), 3);
+        let attempts = Attempts::of_logins(Refusals::new(1, Duration::from_secs(3600)), 3);
         let stranger = || Box::pin(attempts.make::<()>([192, 0, 2, 1].into(), std::future::pending()));
         let mut waiting = Vec::from_iter(std::iter::repeat_with(stranger).take(100));
         waiting.retain_mut(|attempt| attempt.now_or_never().is_none());
-        assert!(waiting.len() <= SLOW_ATTEMPTS_MAX + 2, "{}", waiting.len());
+        assert!(waiting.len() <= WAITING_LOGINS_MAX + 2, "{}", waiting.len());
         attempts
             .make([192, 0, 2, 2].into(), async { Ok(()) })
             .now_or_never()
@@ -147,8 +162,29 @@ mod tests {
     }
 
     #[tokio::test]
+    async fn logins_from_many_addresses_hold_few_connections() {
+        let attempts = Attempts::of_logins(Refusals::default(), 2);
+        let stranger = |last| Box::pin(attempts.make::<()>([192, 0, 2, last].into(), std::future::pending()));
+        let mut waiting = Vec::from_iter((0..200).map(stranger));
+        waiting.retain_mut(|attempt| attempt.now_or_never().is_none());
+        assert_eq!(waiting.len(), WAITING_LOGINS_MAX);
+    }
+
+    #[tokio::test]
+    async fn a_pairing_code_is_checked_behind_any_flood_from_its_address() {
+        let (attempts, visitor) = (
+            Attempts::of_secrets(Refusals::default(), 2),
+            [192, 0, 2, 1].into(),
+        );
+        let wrong = async || Err::<(), _>(mark_too_many(Error::invalid("the code is wrong", "").0).0);
+        let flood = futures::future::join_all((0..200).map(|_| attempts.make(visitor, wrong())));
+        let (refused, member) = futures::join!(flood, attempts.make(visitor, async { Ok(()) }));
+        assert!(refused.iter().all(Result::is_err) && member.is_ok());
+    }
+
+    #[tokio::test]
     async fn attempts_of_strangers_slow_their_address_but_let_a_member_in() {
-        let attempts = Attempts::new(Refusals::new(1, Duration::from_secs(3600)), 1);
+        let attempts = Attempts::of_logins(Refusals::new(1, Duration::from_secs(3600)), 1);
         let visitor = [192, 0, 2, 1].into();
         for _ in 0..5 {
             attempts
