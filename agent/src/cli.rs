@@ -34,7 +34,8 @@ use crate::enroll::{self, EnrollError, Enrolment};
 use crate::facts::Facts;
 #[cfg(target_os = "linux")]
 use crate::isolation::IsolationGuard;
-use crate::journal::file::{JournalError, salvage};
+use crate::journal::file::JournalError;
+use crate::journal::frames::salvage;
 use crate::journal::{FileJournal, Journal, dump};
 use crate::renew::Renewal;
 use crate::runner::Actions;

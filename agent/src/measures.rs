@@ -7,6 +7,7 @@ use std::time::Duration;
 use catalogue::measure::Kind;
 use host::ActionError;
 use host::threads::blocking;
+use proto::STATE_DAMAGED;
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
@@ -19,9 +20,8 @@ use crate::stored::scrub;
 /// How often the host is looked at, besides after each task that changes it.
 const OBSERVE_EVERY: Duration = Duration::from_secs(30);
 
-/// The problem codes in the host's status.
+/// The problem code in the host's status.
 const PROBLEM: &str = "measures_not_observed";
-const STATE_DAMAGED: &str = "state_damaged";
 
 /// The measures of a host.
 #[derive(Debug, Default)]

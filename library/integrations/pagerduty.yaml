@@ -1,7 +1,7 @@
 # url = "https://events.pagerduty.com" (Europe: events.eu.pagerduty.com)
 integration: pagerduty
 summary: Pages the people on call for a PagerDuty service, by the Events API v2
-tried_against: No real server. The examples are model-written after PagerDuty's page "Send an Alert Event".
+tried_against: No real server. The examples are model-written after PagerDuty's pages on alert events and change events.
 connection:
   url: {about: the address of the API, default: "https://events.pagerduty.com"}
 calls_per_minute: 120
@@ -27,7 +27,13 @@ preflight:
 actions:
   notify:
     steps:
+      update:                 # a change event is shown beside the service's alerts, and pages nobody
+        when: coalesce(with.severity) == "update"
+        method: POST
+        path: /v2/change/enqueue
+        json: {routing_key: "${secrets.routing_key}", payload: {summary: "${with.text.truncate(1024)}", source: cordon}}
       trigger:
+        when: coalesce(with.severity) != "update"
         method: POST
         path: /v2/enqueue
         json:
@@ -52,6 +58,12 @@ examples:
           path: /v2/enqueue
           json: {routing_key: <routing_key>, dedup_key: *key, payload: {summary: Ransomware on web-1, severity: critical}}
         response: {status: 202, json: {status: success, message: Event processed, dedup_key: *key}}
+  an update:
+    action: notify
+    with: {severity: update, text: Further hosts, key: *key}
+    exchanges:
+      - request: {method: POST, path: /v2/change/enqueue, json: {payload: {summary: Further hosts}}}
+        response: {status: 202, json: {status: success}}
   a link:
     action: notify
     with: {text: hello, key: *key, link: &link "https://cordon.example.org/incidents/INC-7"}

@@ -5,24 +5,21 @@ fleet:
   a2:
   a3:
   crown: {labels: {criticality: critical}}
-  n1: {facts: {peers: [a1]}}
-  n2: {facts: {peers: [a2, other]}}
-  far: {facts: {peers: [n1]}}
-  new: {facts: {addresses: [10.0.0.7]}}
-  gone: {facts: {addresses: [10.0.0.8]}}
 inputs: {hosts: [a1, a2, a3]}
 config: {backup_server: "10.0.0.5:8000", data_paths: [/home, /srv], switch: core-switch}
 fakes:
   incident: {output: {id: INC-9}}
   isolate: {output: {isolated: true, ruleset_sha256: &hash "1111111111111111111111111111111111111111111111111111111111111111"}}
   block_upstream: {output: {status: 200}}
-  scan: {output: {matches: []}}
+  spread: &done {output: {}}
+  spread_cut: *done
+  tell_not_isolated: *done
+  tell_gaps: *done
   sockets: {output: {table: sockets, rows: [], complete: true}}
   isolated: {output: {id: INC-9, status: open}}
-  no_backup: {output: {id: INC-9, status: open}}
+  restored: {output: {id: INC-9, status: open}}
   collect: {output: {}}
-  backups: {output: {host: a1, snapshots: &snapshots [{id: 5f2c9a01, time: "2026-01-03T03:00:00Z", age: 1d}], skipped: []}}
-  restore: {output: {host: a1, restored_from: "2026-01-04T00:00:00Z"}}
+  restore: *done
   report: {output: {reports: []}}
 people:
   choose_restore: {by: bea, after: 1h, fill: {point: "2026-01-04T00:00:00Z"}, reason: the last good one}
@@ -41,18 +38,17 @@ cases:
       steps:
         isolate: {status: succeeded, hosts: {a1: succeeded}}
         block_upstream: {tasks: 0}
-        scan: {status: succeeded, tasks: 1, hosts: {n1: succeeded}}
         collect: {hosts: {a1: succeeded}}
-        spread: skipped
-        choose_restore: {status: succeeded, output: {point: "2026-01-04T00:00:00Z", hosts: [a1]}}
-        restore: {tasks: 1, items: [{item: a1, status: succeeded}]}
+        spread: succeeded
+        choose_restore: {status: succeeded, output: {point: "2026-01-04T00:00:00Z", hosts: []}}
+        restore: succeeded
         report: succeeded
       approvals: {isolate: {times: 0}, choose_restore: answered}
       order: [isolate, collect, choose_restore, restore, report]
       asked:
         - {step: incident, with: {title: Ransomware on 1 host(s), severity: critical}, times: 1}
         - {step: isolate, host: a1, with: {mode: network, allow: [coordinator, dns, "10.0.0.5:8000"]}, times: 1}
-        - {step: restore, host: a1, with: {paths: [/home, /srv], point: "2026-01-04T00:00:00Z", snapshots: *snapshots}, times: 1}
+        - {step: restore, with: {hosts: [a1], point: "2026-01-04T00:00:00Z"}, times: 1}
       notified:
         - {to: "webhook:pagerduty", severity: critical, text: "Ransomware on 1 host(s): INC-9", times: 1}
         - {to: "webhook:slack", times: 1}
@@ -63,7 +59,7 @@ cases:
     fakes: {incident: {error: refused}}
     expect:
       run: succeeded
-      steps: {incident: failed, isolate: succeeded, restore: {tasks: 3}, report: skipped}
+      steps: {incident: failed, isolate: succeeded, restore: succeeded, report: skipped}
       notified: [{to: "webhook:pagerduty", severity: critical, text: "Ransomware on 3 host(s)", times: 1}]
 
   a finding may have its severity, technique and host in the other places of OCSF:
@@ -101,25 +97,17 @@ cases:
       reason: step isolate
       steps: {choose_restore: skipped, restore: skipped, report: succeeded}
 
-  what is found elsewhere has a run of its own:
-    fakes:
-      scan: [{host: n1, output: {matches: [{path: /home/x.locked, rule: ransom, by: yara}]}}, {output: {matches: []}}]
-      spread: {output: {}}
-    expect:
-      run: succeeded
-      steps: {scan: {tasks: 2}, spread: succeeded}
-      asked: [{step: spread, with: {hosts: [n1]}, times: 1}]
-
   what cannot be done does not stop what can:
     fakes:
       isolate: [{host: a3, error: not_permitted}, {output: {isolated: true, ruleset_sha256: *hash}}]
       block_upstream: {error: busy}
-      scan: {fault: silent}
+      spread: {error: too_many, message: too many runs}
       collect: {error: no_space}
       alert: {error: unavailable}
     expect:
       run: succeeded
-      steps: {block_upstream: failed, scan: failed, collect: failed, spread: skipped, restore: {tasks: 3}}
+      steps: {block_upstream: failed, collect: failed, spread: failed, restore: succeeded}
+      asked: [{step: tell_gaps, with: {items: ["peers are not scanned, because too many runs"]}}]
 
   a critical host waits for two people:
     inputs: {hosts: [a1, crown]}
@@ -147,28 +135,21 @@ cases:
       approvals: {isolate: {status: expired, escalated: true}}
       took: {at_least: 20m}
 
-  a host that is not chosen, or has no backup, does not hold back the others:
-    fakes:
-      backups: [{host: a2, error: not_found}, {output: {host: a1, snapshots: *snapshots, skipped: []}}]
-      tell_no_backup: {error: unavailable}
+  only the hosts that people name are restored:
     people: {choose_restore: {by: bea, fill: {point: "2026-01-04T00:00:00Z", hosts: [a1, a2]}, reason: a3 is sound}}
-    expect:
-      run: failed
-      steps: {backups: {hosts: {a1: succeeded, a2: failed, a3: skipped}}}
-      asked: [{step: restore, host: a1, times: 1}, {step: restore, host: a2, times: 0}, {step: restore, host: a3, times: 0}]
+    expect: {run: succeeded, asked: [{step: restore, with: {hosts: [a1, a2]}, times: 1}]}
 
-  without a repository, people hear the cause and approve nothing:
-    inputs: {hosts: [a1]}
-    fakes: {backups: {error: no_repository, message: it has no repository}}
-    expect:
-      run: failed
-      asked: [{step: backups, times: 1}, {step: restore, times: 0}, {step: no_backup, times: 1}]
-      notified: [{to: "webhook:pagerduty", text: "1 host(s) are NOT restored. a1: it has no repository", times: 1}]
+  an answer that names only the hosts of other runs restores none of this one:
+    people: {choose_restore: {by: bea, fill: {point: "2026-01-04T00:00:00Z", hosts: [crown]}, reason: the others are sound}}
+    expect: {run: succeeded, steps: {restore: skipped}}
 
-  a restore that cannot succeed is not tried again:
-    inputs: {hosts: [a1]}
-    fakes: {restore: {error: changed}}
-    expect: {run: failed, asked: [{step: restore, times: 1}]}
+  a restore that fails leaves a task, and fails the run:
+    fakes: {restore: {error: run_failed}}
+    expect: {run: failed, asked: [{step: restored, times: 1}]}
+
+  in an outbreak another run has paged, and the hosts go into the summary:
+    fakes: {alert: {error: duplicate}, tell_further_hosts: *done}
+    expect: {run: succeeded, asked: [{step: tell_further_hosts, with: {severity: update, items: [a1, a2, a3]}, times: 1}]}
 
   nothing is restored when somebody says so:
     people: {choose_restore: {by: bea, deny: the backups are lost}}
@@ -176,6 +157,7 @@ cases:
 
   nothing is restored while nobody looks:
     people: {choose_restore: []}
+    fakes: {tell_no_answer: {error: unavailable}}
     expect: {run: failed, approvals: {choose_restore: expired}, took: {at_least: 4h}}
 
   a false alarm lets the hosts go:
@@ -196,8 +178,6 @@ cases:
 
   what was begun elsewhere is rolled back with it:
     fakes:
-      scan: {output: {matches: [{path: /home/x.locked, rule: ransom, by: yara}]}}
-      spread: {output: {}}
       undo-isolate: {output: {released: true}}
     meanwhile: [{at: 2h, rollback: it was the backup software}]
     expect:
@@ -209,32 +189,24 @@ cases:
     fakes:
       sockets: &open {output: {table: sockets, complete: true, rows: [&new {address: 10.0.0.1, remote_address: 10.0.0.7}]}}
       isolate: &cut {output: {isolated: true, ruleset_sha256: *hash, cut: {connections: [*new, {remote_address: 10.0.0.8}], truncated: false}}}
-      scan_peers: &note {output: {matches: [{path: /srv/README.txt, rule: ransom, by: yara}]}}
-      scan_cut: *note
-      spread: {error: too_deep}
-      spread_cut: {error: too_deep}
     expect:
       run: succeeded
-      steps: {scan_peers: {hosts: {new: succeeded, gone: skipped, far: skipped}}, scan_cut: {hosts: {new: skipped, gone: succeeded}}}
-      asked: [{step: spread, with: {hosts: [new]}}, {step: spread_cut, with: {hosts: [gone]}}]
-      notified: [{to: "webhook:pagerduty", text: no run began for the infected gone, times: 1}]
+      asked: [{step: spread, with: {addresses: [10.0.0.7]}}, {step: spread_cut, with: {addresses: [10.0.0.8]}}]
 
-  people hear of hosts that were not scanned:
-    fleet: {n1: {offline: {from: 1ms}, facts: {peers: [a1]}}}
-    fakes: {sockets: *open, isolate: *cut, scan_peers: {error: io}, scan_cut: {error: io}}
-    expect:
-      run: succeeded
-      steps: {scan: {hosts: {n2: succeeded}}}
-      notified: [{to: "webhook:slack", text: gone is not fully scanned; n1 is not fully scanned; new is not, times: 1}]
+  a search or a summary that fails stops nothing:
+    fakes: {sockets: *open, isolate: *cut, spread_cut: &refused {error: too_many}, alert: {error: duplicate}, tell_further_hosts: *refused}
+    expect: {run: succeeded, steps: {tell_gaps: succeeded, restore: succeeded}}
 
   the only host is away, and all other containment goes on:
     inputs: {hosts: [a1]}
     fleet: {a1: {online: false}}
-    fakes: {scan: *note, spread: {output: {}}, tell_not_isolated: {error: unavailable}, tell_gaps: {error: unavailable}}
+    fakes: {tell_not_isolated: *refused, tell_gaps: *refused}
     expect:
       run: failed
       steps: {block_upstream: {status: succeeded, tasks: 1}, spread: succeeded, restore: skipped}
-      notified: [{text: "NOT isolated: a1. The switch has cut off 1"}, {text: the connections of a1 are not all known}]
+      asked:
+        - {step: tell_not_isolated, with: {to: [pagerduty, slack], items: [a1 (the switch has cut it off)]}}
+        - {step: tell_gaps, with: {items: [the connections of a1 are not all known]}}
 
   with one channel and no backups, hosts are isolated and people are told once:
     config: {backup_server: null, data_paths: [/srv], pager: slack}

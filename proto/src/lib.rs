@@ -5,6 +5,9 @@
 
 mod codec;
 pub mod limits;
+/// The code of the [`v1::Problem`] with which an agent reports damage in its state folder.
+pub const STATE_DAMAGED: &str = "state_damaged";
+
 #[cfg(test)]
 mod released;
 

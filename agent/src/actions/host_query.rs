@@ -79,6 +79,19 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         secrets: secret_paths.map(|_| &check as SecretCheck<'_>),
         cancel: context.cancel.clone(),
     };
+    // Without a place to search, `files` lists only the entries of `/`, and would deny that a file with this path exists.
+    let has_no_place = parameters.table == "files"
+        && query.paths.is_empty()
+        && query.depth.is_none()
+        && query.changed_since_ms.is_none();
+    let exact = query.equals.get("path").filter(|_| has_no_place);
+    let is_exact = exact.is_some();
+    if let Some(paths) = exact {
+        (query.paths, query.depth) = (
+            paths.iter().filter_map(Value::as_str).map(Into::into).collect(),
+            Some(0),
+        );
+    }
     if let Some(name) = &parameters.container
         && let Err(code) = query.narrow_to_container(&parameters.table, name)
     {
@@ -86,7 +99,11 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         gaps.add_missing(Path::new(host::CONTAINERS).join(name), code);
         return Ok((rows, gaps));
     }
-    let gaps = Tracer::default().read(&parameters.table, &query, &mut rows)?;
+    let mut gaps = Tracer::default().read(&parameters.table, &query, &mut rows)?;
+    if is_exact {
+        // A condition that no file meets fails no task.
+        gaps.missing = Default::default();
+    }
     Ok((rows, gaps))
 }
 

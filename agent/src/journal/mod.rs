@@ -5,6 +5,7 @@
 
 pub(crate) mod dump;
 pub mod file;
+pub(crate) mod frames;
 pub mod memory;
 pub mod record;
 

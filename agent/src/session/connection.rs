@@ -23,6 +23,8 @@ const OUTGOING_MAX: usize = 256;
 const MESSAGE_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// The HTTP/2 flow-control windows. They are small to keep an idle agent's memory low.
 const WINDOW_BYTES: u32 = 128 * 1024;
+/// Only a busy coordinator is worth a long wait. The kernel repeats a lost SYN ever more rarely, so a new try is quicker.
+const TCP_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// An event for the driver. Messages are boxed, because a channel allocates 32 slots at a time.
 pub enum Event {
@@ -99,6 +101,7 @@ pub(crate) async fn run_session(
     }
     let options = ConnectOptions {
         connect_timeout: within,
+        tcp_timeout: Some(TCP_TIMEOUT),
         stream_window_bytes: Some(WINDOW_BYTES),
         connection_window_bytes: Some(WINDOW_BYTES),
         ..ConnectOptions::default()

@@ -5,6 +5,7 @@ mod identity;
 mod journal;
 mod members;
 mod messages;
+mod repair;
 mod roots;
 
 use std::collections::BTreeMap;
@@ -137,9 +138,10 @@ struct Driver {
     syncing_roots: Option<AbortOnDropHandle<()>>,
     /// The task that lets the coordinators through the firewall's rules.
     admitting: Option<AbortOnDropHandle<()>>,
+    /// The task that rebuilds lost records from those of the cluster.
+    repairing: Option<AbortOnDropHandle<()>>,
     /// Whether a rotation of CAs waits for a session with the next certificate.
     reconnects_when_renewed: bool,
-    connect_within: Duration,
     renewal: Option<Renewal>,
     /// Whether a coordinator rejected the identity.
     is_identity_refused: bool,
@@ -262,9 +264,8 @@ impl Driver {
             roots_file: parts.roots_file,
             syncing_roots: None,
             admitting: None,
+            repairing: None,
             reconnects_when_renewed: false,
-            // Slightly shorter than the state machine's timeout, so that it receives the actual error.
-            connect_within: Duration::from_millis(settings.times.connect_ms_max).mul_f32(0.9),
             renewal: parts.renewal,
             is_identity_refused: false,
             cluster: parts.cluster,

@@ -2,12 +2,17 @@
 //!
 //! A round tries each coordinator once. The backoff lies between rounds, and stays short, so that a host is back within
 //! seconds of its cluster. Only an agent that the cluster has turned away waits longer.
+//!
+//! When a whole fleet returns, an agent may stand in a coordinator's queue for longer than its timeout. If all gave up and
+//! queued again, the coordinators would only shake hands with agents that have left. So a try after a timeout waits longer.
 
 use super::jitter::Jitter;
 
 /// The allowed ranges for the intervals that a coordinator requests.
 const HEARTBEAT_MS: (u64, u64) = (200, 600_000);
 const LEASE_MS: (u64, u64) = (1_000, 3_600_000);
+/// How often the timeouts of a try double, while one try after another runs out of time.
+const PATIENCE_DOUBLINGS_MAX: u32 = 3;
 
 /// Connection timeouts and delays. The defaults suit a fleet; a simulation may use shorter ones.
 #[derive(Clone, Debug)]
@@ -66,6 +71,9 @@ pub struct Link {
     failures: u32,
     refusals: u32,
     round_began_ms: u64,
+    try_began_ms: u64,
+    /// The tries since the last session that ran out of time.
+    timeouts: u32,
     /// A session broke here, and its coordinator is tried once more before the others.
     returning: bool,
     phase: Phase,
@@ -145,6 +153,8 @@ impl Link {
             failures: 0,
             refusals: 0,
             round_began_ms: now_ms,
+            try_began_ms: now_ms,
+            timeouts: 0,
             returning: false,
             phase: Phase::Waiting {
                 until_ms: now_ms + jitter.between(0, times.spread_ms / 4),
@@ -209,7 +219,7 @@ impl Link {
             return false;
         };
         self.phase = Phase::Greeting {
-            deadline_ms: now_ms + self.times.greeting_ms_max,
+            deadline_ms: now_ms + self.with_patience(self.times.greeting_ms_max),
         };
         true
     }
@@ -226,7 +236,7 @@ impl Link {
         let heartbeat_ms = heartbeat_ms.clamp(HEARTBEAT_MS.0, HEARTBEAT_MS.1);
         let lease_ms = lease_ms.clamp(LEASE_MS.0, LEASE_MS.1);
         let message_bytes_max = message_bytes_max.clamp(128 * 1024, 4 * 1024 * 1024) as usize;
-        self.returning = false;
+        (self.returning, self.timeouts) = (false, 0);
         match &mut self.phase {
             Phase::Greeting { .. } => {
                 self.phase = Phase::Live(Live {
@@ -284,6 +294,9 @@ impl Link {
             jitter.between(0, self.times.spread_ms)
         } else if loss == Loss::Failed {
             self.failures = self.failures.saturating_add(1);
+            // The driver gives up a little before the deadline. A host that cannot be reached at all fails sooner.
+            let is_timeout = now_ms.saturating_sub(self.try_began_ms) >= self.connect_ms_max() * 7 / 8;
+            self.timeouts = self.timeouts.saturating_add(is_timeout.into());
             let next_ms = jitter.between(self.times.next_ms_max / 2, self.times.next_ms_max);
             match self.is_between_rounds() {
                 false => next_ms,
@@ -302,6 +315,15 @@ impl Link {
             self.cursor = (self.cursor + 1) % self.order.len();
         }
         self.wait(now_ms, pause_ms)
+    }
+
+    /// The connect timeout of the current try.
+    pub(crate) fn connect_ms_max(&self) -> u64 {
+        self.with_patience(self.times.connect_ms_max)
+    }
+
+    fn with_patience(&self, timeout_ms: u64) -> u64 {
+        timeout_ms << self.timeouts.min(PATIENCE_DOUBLINGS_MAX)
     }
 
     fn round_length(&self) -> u32 {
@@ -339,12 +361,13 @@ impl Link {
         match &mut self.phase {
             Phase::Waiting { until_ms } if *until_ms <= now_ms && !self.order.is_empty() => {
                 self.connection += 1;
+                self.try_began_ms = now_ms;
                 if self.is_between_rounds() {
                     self.round_began_ms = now_ms;
                 }
                 let within_ms = match self.returning {
                     true => self.times.return_ms_max.min(self.times.connect_ms_max),
-                    false => self.times.connect_ms_max,
+                    false => self.connect_ms_max(),
                 };
                 self.phase = Phase::Connecting {
                     deadline_ms: now_ms + within_ms,
@@ -382,5 +405,31 @@ impl Link {
             Phase::Live(live) => Some(live.next_heartbeat_ms.min(live.heard_ms + live.lease_ms)),
             Phase::Closed => None,
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_try_after_a_timeout_waits_longer_until_a_session_begins() {
+        let (mut jitter, mut now_ms) = (Jitter::new(1), 1_000);
+        let mut link = Link::new(3, None, LinkTimes::default(), 0, &mut jitter);
+        for (took_ms, next_limit_ms) in [
+            (10, 6_000),
+            (5_400, 12_000),
+            (5_000, 12_000),
+            (10_800, 24_000),
+            (24_000, 48_000),
+            (48_000, 48_000),
+        ] {
+            assert!(matches!(link.due(now_ms), Some(TimerAction::Connect { .. })));
+            now_ms += took_ms + link.lost(now_ms + took_ms, Loss::Failed, &mut jitter);
+            assert_eq!(link.connect_ms_max(), next_limit_ms);
+        }
+        assert!(link.due(now_ms).is_some() && link.connected(now_ms));
+        link.handle_welcome(now_ms, 1_000, 3_000, 0, &mut jitter);
+        assert_eq!(link.connect_ms_max(), 6_000);
     }
 }

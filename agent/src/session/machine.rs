@@ -230,6 +230,11 @@ impl Machine {
         self.link.candidates()
     }
 
+    /// How long the last `Output::Connect` may take.
+    pub(crate) fn connect_ms_max(&self) -> u64 {
+        self.link.connect_ms_max()
+    }
+
     fn recover(&mut self, recovered: Recovered, now: Now) {
         for record in recovered.records {
             let key = record.key;

@@ -4,7 +4,7 @@
 //! |---|---|
 //! | `copy-of-NAME` | the same bytes. It counts only while the file exists, so root can still delete a file to forget it |
 //! | `damaged-NAME` | an empty mark: the file or its copy was found damaged at this time |
-//! | `lost-NAME` | the file as it was found when neither it nor its copy was intact |
+//! | `lost-NAME` | the file as it was found when neither it nor its copy was intact. A further loss adds `+` |
 
 pub(crate) mod scrub;
 mod seal;
@@ -83,10 +83,26 @@ pub(crate) fn remove(file: &Path) -> io::Result<()> {
 
 /// Keeps a file that cannot be used, so that a later write does not destroy it. Returns the error for its reader.
 pub(crate) fn keep_as_lost(file: &Path) -> io::Error {
-    match fs::hard_link(file, beside(file, LOST)) {
-        Err(error) if error.kind() != ErrorKind::AlreadyExists => error,
-        _ => io::Error::new(ErrorKind::InvalidData, "it is damaged, and has no intact copy"),
+    let mut kept = beside(file, LOST);
+    loop {
+        match fs::hard_link(file, &kept) {
+            Err(error) if error.kind() != ErrorKind::AlreadyExists => return error,
+            // That is an earlier loss, which nobody has dealt with yet.
+            Err(_) if fs::read(&kept).ok() != fs::read(file).ok() => kept.as_mut_os_string().push("+"),
+            _ => return io::Error::new(ErrorKind::InvalidData, "it is damaged, and has no intact copy"),
+        }
     }
+}
+
+/// Whether neither a file nor its copy is intact now.
+pub(crate) fn is_lost(file: &Path) -> bool {
+    matches!(inspect(file), Ok(Condition::Lost))
+}
+
+/// Turns the loss of a file into damage that was repaired.
+pub(crate) fn note_rebuilt(file: &Path) -> io::Result<()> {
+    mark_damaged(file);
+    remove_if_present(&beside(file, LOST))
 }
 
 /// Where an earlier content of this file is kept, if that was lost.

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use host::lock::Lock;
 
-use super::{COPY, Condition, DAMAGED, LOST, beside, inspect, keep_as_lost, mark_damaged, write};
+use super::{COPY, Condition, DAMAGED, LOST, beside, inspect, is_lost, keep_as_lost, mark_damaged, write};
 
 /// How long damage is reported after its repair. A disk that has failed once tends to fail again.
 const REPAIR_REPORTED_FOR: Duration = Duration::from_secs(7 * 86_400);
@@ -77,10 +77,16 @@ pub(crate) fn noticed(state_dir: &Path) -> Vec<Damage> {
         .filter(is_recent)
         .map(|file| Damage {
             is_loss: false,
-            text: format!(
-                "{} was damaged, and the agent has recovered: check the disk",
-                file.display()
-            ),
+            text: match is_lost(&file) {
+                true => format!(
+                    "{} is damaged, and has no intact copy: check the disk, and delete the file",
+                    file.display()
+                ),
+                false => format!(
+                    "{} was damaged, and the agent has recovered: check the disk",
+                    file.display()
+                ),
+            },
         });
     lost.chain(repaired).collect()
 }

@@ -57,5 +57,16 @@ fn a_file_without_an_intact_copy_is_kept_and_stays_reported() {
     assert_eq!(read(&file).unwrap_err().kind(), ErrorKind::InvalidData);
     write(&file, b"[]").unwrap();
     assert_eq!(fs::read(lost_content(&file).unwrap()).unwrap(), b"Z1]");
+    for again in [&file, &beside(&file, COPY)] {
+        replace(again, b"Z2]", SECRET_MODE).unwrap();
+    }
+    assert!(read(&file).is_err() && read(&file).is_err());
+    assert_eq!(
+        scrub::noticed(file.parent().unwrap())
+            .iter()
+            .filter(|damage| damage.is_loss)
+            .count(),
+        2
+    );
     assert!(scrub::noticed(folder.path())[0].is_loss);
 }

@@ -326,6 +326,13 @@ impl AgentService for Service {
         Ok(Response::new(v1::ResolveMemberReply { addresses }))
     }
 
+    async fn list_own_orders(
+        &self,
+        _: Request<v1::ListOwnOrdersRequest>,
+    ) -> Result<Response<v1::ListOwnOrdersReply>, Status> {
+        Err(Status::unimplemented("as a released coordinator"))
+    }
+
     type GetNamedEvidenceStream = futures::stream::Empty<Result<v1::NamedEvidenceData, Status>>;
 
     async fn get_named_evidence(

@@ -29,6 +29,8 @@ use crate::{leaf::Leaf, spiffe::Role};
 pub struct ConnectOptions {
     /// The limit for the name look-up, TCP and TLS together.
     pub connect_timeout: Duration,
+    /// A shorter limit for the name look-up and TCP alone.
+    pub tcp_timeout: Option<Duration>,
     /// The endpoint's addresses, if the caller knows them. None: look its name up.
     pub address: Option<SocketAddr>,
     /// How often to ping, also while idle. Our servers allow this rate.
@@ -74,6 +76,7 @@ impl Default for ConnectOptions {
     fn default() -> ConnectOptions {
         ConnectOptions {
             connect_timeout: Duration::from_secs(5),
+            tcp_timeout: None,
             address: None,
             keepalive_interval: Duration::from_secs(20),
             keepalive_timeout: Duration::from_secs(10),
@@ -177,7 +180,12 @@ async fn dial_patiently(
         stream.set_nodelay(true)?;
         io::Result::Ok(stream)
     };
-    let tcp = tcp.await.map_err(|source| ConnectError::Tcp {
+    let after = options.tcp_timeout.unwrap_or(options.connect_timeout);
+    let tcp = timeout(after, tcp).await.map_err(|_| ConnectError::Timeout {
+        endpoint: endpoint.to_owned(),
+        after,
+    })?;
+    let tcp = tcp.map_err(|source| ConnectError::Tcp {
         endpoint: endpoint.to_owned(),
         source,
     })?;

@@ -151,6 +151,20 @@ pub enum Incident {
         #[arg(long, group = "change")]
         stop: bool,
     },
+    /// Undo all runs of an incident, and cancel those that are active. Shows the plan and asks first.
+    ///
+    /// Each run is rolled back as by `cordon run rollback`, the newest first. The command waits for all of them. The exit
+    /// code is 1 unless everything was undone.
+    #[command(after_help = example(r#"cordon incident rollback INC-7 --reason "it was the backup software""#))]
+    Rollback {
+        id: String,
+        /// Why, for the audit.
+        #[arg(long)]
+        reason: String,
+        /// Do not ask for confirmation.
+        #[arg(long)]
+        confirm: bool,
+    },
     /// Open an incident.
     ///
     /// It offers the runs that touched the chosen hosts. Runs belong to it if they start with --incident or

@@ -1,10 +1,11 @@
 //! `incident list|show|assign|note|task|set|report|accuracy`. `by_hand` has `open` and `attach`, `attack` has `story` and
-//! `watch`, `contain` has its namesake, and `regroup` the rest.
+//! `watch`, `contain` and `rollback` have their namesakes, and `regroup` the rest.
 
 mod attack;
 mod by_hand;
 mod contain;
 mod regroup;
+mod rollback;
 
 use client::{Api, Client, request_id, view};
 use proto::v1;
@@ -34,6 +35,9 @@ client::view! {
 pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<u8> {
     match command {
         Incident::Contain(args) => return Box::pin(contain::run(out, client, args)).await,
+        Incident::Rollback { id, reason, confirm } => {
+            return Box::pin(rollback::run(out, client, id, &reason, confirm)).await;
+        }
         Incident::Story(args) => attack::story(out, client, args).await,
         Incident::Watch { id, duration, .. } => attack::watch(out, client, id, duration).await,
         Incident::Open(args) => by_hand::open(out, client, args).await,

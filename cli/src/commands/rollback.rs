@@ -63,7 +63,7 @@ pub async fn cancel(
     done(out, &id, &status, &plan)
 }
 
-async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackReply> {
+pub(super) async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackReply> {
     let request = PlanRollbackRequest {
         run_id: id.to_owned(),
     };
@@ -79,9 +79,11 @@ fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Resu
     if out.format == Format::Table || (asks && !can_ask()) {
         out.one(&plan_text(out, &planned), &planned)?;
     }
-    if !asks {
-        return Ok(());
-    }
+    if asks { confirm_tasks(tasks) } else { Ok(()) }
+}
+
+/// Has the operator type the number of tasks.
+pub(super) fn confirm_tasks(tasks: u32) -> Result<()> {
     let refusal = |why: &str| {
         let what = format!("this rollback runs {}, and {why}", plural(tasks, "task"));
         CliError::new(exit_codes::REFUSED, what).with_hint("add --confirm to proceed")

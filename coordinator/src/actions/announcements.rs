@@ -134,7 +134,9 @@ fn position(context: &Context, to: &str) -> Option<usize> {
 /// Whether recipients should hear of a request. A quick review must not keep them from learning what was done.
 fn is_news(state: &State, approval: &Approval) -> bool {
     let is_recent = approval.created_at.plus_ms(REVIEW_NEWS_MS) > state.now();
-    (!approval.status.is_end() && !state.follows_staged_request(approval))
+    (!approval.status.is_end()
+        && !state.follows_staged_request(approval)
+        && state.request_standing_for(approval).is_none())
         || (approval.is_review() && is_recent)
 }
 

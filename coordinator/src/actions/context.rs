@@ -16,6 +16,7 @@ use serde_json::Value;
 
 use super::Task;
 use super::connection_tests::ConnectionTests;
+use super::incident::reports::LastReport;
 use super::incident::tickets::Tickets;
 use super::outbox::Outbox;
 use crate::config::{Config, LiveConfig};
@@ -36,6 +37,7 @@ pub struct Context {
     pub(crate) connection_tests: ConnectionTests,
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
+    pub(super) last_report: LastReport,
     /// Held while a run reads and replaces the list of raised findings.
     pub(super) raising_findings: Arc<tokio::sync::Mutex<()>>,
     /// Triage has seen all alerts and runs up to this index of the log.
@@ -64,6 +66,7 @@ impl Context {
             connection_tests: ConnectionTests::default(),
             intel: Intel::default(),
             tickets: Tickets::default(),
+            last_report: LastReport::default(),
             raising_findings: Arc::default(),
             triaged_index: tokio::sync::watch::Sender::new(0),
             connections: Arc::default(),

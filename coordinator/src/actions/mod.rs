@@ -78,7 +78,9 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::EmailParse => email::parse(context, task).await?.to_json(),
         CoordinatorAction::FileScan => file::scan(context, task).await?.to_json(),
         CoordinatorAction::IncidentOpen => incident::open(context, task).await?.to_json(),
-        CoordinatorAction::IncidentReport => incident::report(context, task).await?.to_json(),
+        CoordinatorAction::IncidentReport => Box::pin(incident::reports::report(context, task))
+            .await?
+            .to_json(),
         CoordinatorAction::IncidentUpdate => incident::update(context, task).await?.to_json(),
         CoordinatorAction::IntelLookup => intel::run(context, task).await?.to_json(),
         CoordinatorAction::InventoryFind => inventory::find(context, task).await?.to_json(),

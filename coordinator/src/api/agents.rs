@@ -110,6 +110,30 @@ impl AgentService for Agents {
         Ok(Response::new(v1::ResolveMemberReply { addresses }))
     }
 
+    async fn list_own_orders(
+        &self,
+        request: Request<v1::ListOwnOrdersRequest>,
+    ) -> Result<Response<v1::ListOwnOrdersReply>, Status> {
+        let (agent, now) = (
+            enrolled(&self.control, &request).await?,
+            self.control.raft().now(),
+        );
+        let state = self
+            .control
+            .query(engine::State::clone)
+            .await
+            .map_err(ApiError::from)?;
+        let orders = engine::active::leased_orders(&state, &agent, now).into_iter();
+        let orders = orders.map(|(run, action, parameters)| v1::OwnOrder {
+            run_id: run.to_string(),
+            action: action.to_owned(),
+            parameters_json: parameters.to_string(),
+        });
+        Ok(Response::new(v1::ListOwnOrdersReply {
+            orders: orders.collect(),
+        }))
+    }
+
     type GetNamedEvidenceStream = BoxStream<'static, Result<v1::NamedEvidenceData, Status>>;
 
     async fn get_named_evidence(

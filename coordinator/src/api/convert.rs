@@ -184,7 +184,7 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
             true => children(state, run),
             false => Vec::new(),
         },
-        children_total: state.children(run.id).count() as u32,
+        children_total: state.started_by(run.id).count() as u32,
     }
 }
 
@@ -207,18 +207,17 @@ fn text_of(value: &serde_json::Value, wanted: bool) -> String {
 
 /// The first runs that the steps of this one began.
 pub fn children(state: &State, run: &Run) -> Vec<v1::ChildRun> {
-    let first = state.children(run.id).take(CHILDREN_MAX);
-    first.map(|it| child(run, it)).collect()
+    let first = state.started_by(run.id).take(CHILDREN_MAX);
+    first.map(|(attempt, it)| child(run, attempt, it)).collect()
 }
 
 /// A run that a step of this one began.
-fn child(run: &Run, child: &Run) -> v1::ChildRun {
-    let of = child.parent.map(|parent| parent.attempt);
+fn child(run: &Run, of: engine::id::AttemptKey, child: &Run) -> v1::ChildRun {
     v1::ChildRun {
         run_id: child.id.to_string(),
-        step: of.map_or(String::new(), |key| run.declared(key.task.step).name.clone()),
-        item: of.map_or(0, |key| key.task.item),
-        attempt: of.map_or(0, |key| key.attempt),
+        step: run.declared(of.task.step).name.clone(),
+        item: of.task.item,
+        attempt: of.attempt,
         playbook: child.manifest().playbook.clone(),
         version: child.manifest().version,
         status: child.status_name().into(),
@@ -308,8 +307,8 @@ pub fn task(state: &State, run: &Run, view: &TaskView<'_>) -> v1::Task {
                     item: view.item,
                 };
                 state
-                    .children_of_task(task)
-                    .map(|child| child.id.to_string())
+                    .started_by_tasks(task, task)
+                    .map(|(_, child)| child.id.to_string())
                     .collect()
             }
             false => Vec::new(),

@@ -28,8 +28,8 @@ impl Deployment {
         Deployment::start_in(loopback()).await
     }
 
-    /// The same with roles and the policy on, for a team of one.
-    pub async fn start_with_policy() -> anyhow::Result<Deployment> {
+    /// The same with roles and the policy on, for a team of one. `config` is added to each coordinator's file.
+    pub async fn start_with_policy(config: &str) -> anyhow::Result<Deployment> {
         let mut world = World::new(loopback(), std::env::current_exe()?).await?;
         let cluster = Cluster::prepare_with(&mut world, NODES, testbed::Roles::On).await?;
         for node in &cluster.nodes {
@@ -43,6 +43,7 @@ impl Deployment {
                 .insert("approvers".into(), 0.into());
             std::fs::write(path, config.to_string())?;
         }
+        cluster.configure(config)?;
         Deployment::launch(world, cluster).await
     }
 

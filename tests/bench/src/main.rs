@@ -15,6 +15,7 @@ mod memory;
 mod outbreak;
 mod peers;
 mod processor;
+mod reconnect;
 mod search;
 mod steps;
 mod swarm;

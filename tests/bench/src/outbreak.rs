@@ -1,108 +1,330 @@
-//! An alert for each of a tenth of the hosts, until each has its order to isolate, beside one run over those hosts.
+//! The library's `ransomware-response` in an outbreak, from the alerts to the last report and the rollback.
 //!
-//! The policy is on, with its caps raised to the size of the fleet. So far below a cap it need not count hosts.
+//! The policy is on, with its caps raised to the size of the fleet. A round has three outbreaks on different hosts: of a
+//! hundredth and of a tenth of the fleet at once, and of a tenth within a minute.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
 use futures::{StreamExt as _, TryStreamExt as _, stream};
 use proto::v1;
 use serde_json::{Value, json};
-use testbed::{HookClient, request_id};
+use testbed::{HookClient, Receiver, level, request_id};
 
 use crate::compare::rounds::Rounds;
+use crate::compare::rows::{command, used_bytes};
 use crate::deployment::{self, Deployment, Usage};
 use crate::door;
 use crate::fanout::ATTACH_MAX;
-use crate::swarm::Swarm;
+use crate::swarm::{BACKUP_TIME, Done, FILE_SERVER, Swarm};
 
-const PLAYBOOK: &str = r#"
-playbook: bench-outbreak
+/// The yardstick: one run that only isolates.
+const ISOLATE: &str = r#"
+playbook: bench-isolate
 version: 1
-triggers:
-  - event: detection_finding
-    when: event.finding_info.attacks.exists(a, a.technique.uid == "T1486")
-    dedupe: {key: "${event.finding_info.uid}", window: 4h}
-inputs:
-  hosts: {type: list<host>, from: "${[event.device]}", max: 10000}
-limits: {lock: {each: "${inputs.hosts}", on_conflict: drop_item}}
-targets:
-  infected: {hosts: "${inputs.hosts}"}
-steps:
-  isolate: {do: host.isolate, targets: infected, with: {mode: network, ttl: 10m}}
+inputs: {hosts: {type: list<host>}}
+targets: {infected: {hosts: "${inputs.hosts}"}}
+steps: {isolate: {do: host.isolate, targets: infected, with: {mode: network, ttl: 10m}}}
 "#;
-/// How long the hosts may wait for their orders, and the runs may take to end.
-const ROUND_MAX: Duration = Duration::from_secs(120);
+/// How long any part of an outbreak may take.
+const PART_MAX: Duration = Duration::from_secs(300);
 /// Hosts that are being confirmed at once.
 const CONFIRMING: usize = 16;
+/// The memory that a coordinator should stay below.
+const LIMIT_MIB: u64 = 1_024;
+const BACKUP_ADMIN: &str = "backups";
 
-/// Prints the rows of `compare`.
-pub async fn compare(agents: u32, count: u16) -> anyhow::Result<()> {
-    let deployment = Deployment::start_with_policy().await?;
-    let mut swarm = Swarm::enroll(&deployment, agents as usize).await?;
-    swarm.attach(&deployment, ATTACH_MAX).await?;
-    let hosts = BTreeSet::from_iter(swarm.ids().step_by(10));
-    allow_isolation(&deployment, &hosts, agents).await?;
-    let clients = door::hook(&deployment, "outbreak", "").await?;
-    for (kind, playbook) in [
-        ("without select", PLAYBOOK.to_owned()),
-        ("with the selects of ransomware-response", with_selectors()?),
+/// A fleet on which the story is armed.
+struct Armed {
+    deployment: Deployment,
+    swarm: Swarm,
+    hooks: Vec<HookClient>,
+    /// The pager and the chat.
+    people: Receiver,
+}
+
+pub async fn round(agents: u32, rounds: &mut Rounds) -> anyhow::Result<()> {
+    let armed = Box::pin(Armed::start(agents)).await?;
+    let (deployment, swarm) = (&armed.deployment, &armed.swarm);
+    let sets = [(6, 100), (3, 10), (0, 10)]
+        .map(|(first, every)| BTreeSet::from_iter(swarm.ids().skip(first).step_by(every)));
+    allow_isolation(deployment, &sets.iter().flatten().copied().collect(), agents).await?;
+    let [few, many, slow] = &sets;
+    let one_run = Ok(json!({"longest_wait_us": isolate(deployment, swarm, many).await?.as_micros()}));
+    let small = Ok(Box::pin(armed.outbreak(few, Duration::ZERO)).await?);
+    for (hosts, how, lasting) in [
+        (many, "at once", Duration::ZERO),
+        (slow, "within a minute", Duration::from_secs(60)),
     ] {
         let work = format!(
-            "an alert for each of {} of {agents} simulated agents, until each has its order to isolate; caps raised, {kind}",
+            "ransomware-response, when {} of {agents} simulated agents alert {how}",
             hosts.len()
         );
-        row(&deployment, &swarm, &clients, &playbook, &hosts, &work, count).await?;
+        let ours = Box::pin(armed.outbreak(hosts, lasting)).await?;
+        rounds.record(
+            &work,
+            "one run that isolates those hosts",
+            "longest_wait_us",
+            &ours,
+            &one_run,
+        )?;
+        for figure in ["coordinators_us", "evidence_bytes"]
+            .iter()
+            .filter(|_| lasting.is_zero())
+        {
+            rounds.record(&work, "a tenth of the alerts", figure, &ours, &small)?;
+        }
+        rounds.record(
+            &work,
+            "its budget",
+            "peak_mib",
+            &ours,
+            &Ok(json!({"peak_mib": LIMIT_MIB})),
+        )?;
+        for figure in [
+            "incidents",
+            "pages",
+            "summaries",
+            "questions",
+            "most_scans_of_a_host",
+        ] {
+            rounds.record(&work, "one", figure, &ours, &Ok(json!({figure: 1})))?;
+        }
     }
-    swarm.stop().await?;
-    deployment.stop().await
+    armed.swarm.stop().await?;
+    armed.deployment.stop().await
 }
 
-/// The next version of the playbook, with the target sets that the library's playbook selects.
-fn with_selectors() -> anyhow::Result<String> {
-    let shipped =
-        playbook::library::find("ransomware-response").context("the library lacks ransomware-response")?;
-    let sets = Vec::from_iter(shipped.lines().filter(|line| line.contains("{select:")));
-    ensure!(!sets.is_empty(), "ransomware-response selects no hosts");
-    Ok(PLAYBOOK
-        .replace("version: 1", "version: 2")
-        .replace("steps:", &(sets.join("\n") + "\nsteps:")))
-}
-
-async fn row(
+/// Isolates hosts in one run. Returns the time until the last has its order.
+pub async fn isolate(
     deployment: &Deployment,
     swarm: &Swarm,
-    clients: &[HookClient],
-    playbook: &str,
     hosts: &BTreeSet<&str>,
-    work: &str,
-    count: u16,
-) -> anyhow::Result<()> {
-    door::publish(deployment, playbook).await?;
-    let mut round = 0;
-    Rounds::alternate(count, async |rounds| {
-        round += 1;
-        let (mut api, inputs) = (deployment.api(round).await?, json!({"hosts": hosts}));
-        // Both rows have the same yardstick: a run without `select`.
-        let start = async { deployment::start(&mut api, PLAYBOOK, &inputs).await.map(drop) };
-        let one_run = measure(deployment, swarm, hosts, 1, start).await?;
-        let body: String = hosts.iter().map(|host| alert(host) + "\n").collect();
-        let post = async {
-            let (status, answer) = clients[round % clients.len()].post(body).await?;
-            ensure!(answer["accepted"] == hosts.len(), "{status}: {answer}");
-            Ok(())
+) -> anyhow::Result<Duration> {
+    let mut api = deployment.api(0).await?;
+    let (earlier, began) = (swarm.log().len(), Instant::now());
+    let run = deployment::start(&mut api, ISOLATE, &json!({"hosts": hosts})).await?;
+    deployment::succeeded(&mut api, &run).await?;
+    let done = swarm.log().after(earlier);
+    check_once_each(&done, "isolate", hosts)?;
+    Ok(done.last().context("no host got an order")?.at - began)
+}
+
+impl Armed {
+    async fn start(agents: u32) -> anyhow::Result<Armed> {
+        let people = Receiver::start([127, 0, 0, 1].into(), 200, "{}").await?;
+        let connection = |name| {
+            format!(
+                "[connections.{name}]\nkind = \"http\"\nurl = \"{}/{name}\"\n",
+                people.url()
+            )
         };
-        let outbreak = measure(deployment, swarm, hosts, hosts.len(), post).await?;
-        rounds.record(
-            work,
-            "one run over those hosts",
-            "took_us",
-            &outbreak,
-            &Ok(one_run),
-        )
-    })
-    .await
+        let deployment =
+            Deployment::start_with_policy(&["pagerduty", "slack"].map(connection).concat()).await?;
+        let rules = deployment.world.folder().join("note.yar");
+        std::fs::write(
+            &rules,
+            r#"rule note { strings: $a = "Your files are encrypted" condition: $a }"#,
+        )?;
+        for line in [
+            &format!("ruleset publish ransomware {}", rules.display()),
+            r#"constant set data_paths ["/srv"]"#,
+            "constant set backup_server 192.0.2.5:8000",
+            &format!("role grant {BACKUP_ADMIN} backup-admin"),
+            "playbook publish library:ransomware-response",
+        ] {
+            command(&deployment, line).await?;
+        }
+
+        let mut swarm = Swarm::enroll(&deployment, agents as usize).await?;
+        swarm.attach_in_groups(&deployment, ATTACH_MAX).await?;
+        let hooks = door::hook(&deployment, "outbreak", "").await?;
+        Ok(Armed {
+            deployment,
+            swarm,
+            hooks,
+            people,
+        })
+    }
+
+    /// Fails unless each of these hosts is isolated, restored and released exactly once.
+    async fn outbreak(&self, hosts: &BTreeSet<&str>, lasting: Duration) -> anyhow::Result<Value> {
+        let (deployment, log) = (&self.deployment, self.swarm.log());
+        let (earlier, told) = (log.len(), self.people.requests().len());
+        let (before, evidence_before) = (Usage::of(deployment)?, self.evidence_bytes()?);
+        let sent = self.send_alerts(hosts, lasting).await?;
+        let questions = self.answer_questions(hosts.len()).await?;
+        deployment.active(0, PART_MAX).await?;
+        let evidence_bytes = self.settled_evidence_bytes().await? - evidence_before;
+        let used = Usage::of(deployment)?.since(before);
+        let (done, messages) = (log.after(earlier), self.people.requests().split_off(told));
+        for step in ["isolate", "collect", "restore"] {
+            check_once_each(&done, step, hosts)?;
+        }
+        let scans = times_by_host(&done, "scan");
+        ensure!(
+            self.swarm
+                .ids()
+                .nth(FILE_SERVER)
+                .is_some_and(|id| scans.contains_key(id)),
+            "the file server was not scanned"
+        );
+        let waits = done
+            .iter()
+            .filter(|done| done.key.step == "isolate")
+            .map(|order| order.at - sent[&*order.agent]);
+        let to_pager = messages.iter().filter(|message| message.path == "/pagerduty");
+        let (summaries, pages): (Vec<_>, Vec<_>) =
+            to_pager.partition(|message| message.body.contains(r#""severity":"update""#));
+        ensure!(
+            messages.len() == 2 * (summaries.len() + pages.len()),
+            "the chat got further messages: {messages:?}"
+        );
+        let incidents = self.roll_back().await?;
+        check_once_each(&log.after(earlier), "undo-isolate", hosts)?;
+        Ok(json!({
+            "longest_wait_us": waits.max().map(|wait| wait.as_micros()), "coordinators_us": used.coordinators_us,
+            "evidence_bytes": evidence_bytes, "peak_mib": self.peak_mib()?, "incidents": incidents, "questions": questions,
+            "pages": pages.len(), "summaries": summaries.len(), "most_scans_of_a_host": scans.values().max(),
+        }))
+    }
+
+    /// Sends all in one request, or one by one at even intervals. Returns when each was due.
+    async fn send_alerts<'a>(
+        &self,
+        hosts: &BTreeSet<&'a str>,
+        lasting: Duration,
+    ) -> anyhow::Result<BTreeMap<&'a str, Instant>> {
+        let (began, pause) = (Instant::now(), lasting / u32::try_from(hosts.len())?);
+        let due = Vec::from_iter(
+            (0..)
+                .zip(hosts)
+                .map(|(number, host)| (*host, began + pause * number)),
+        );
+        let requests = due
+            .chunk_by(|one, next| one.1 == next.1)
+            .zip(self.hooks.iter().cycle());
+        futures::future::try_join_all(requests.map(async |(some, hook)| {
+            tokio::time::sleep_until(some[0].1.into()).await;
+            let (status, answer) = hook
+                .post(String::from_iter(some.iter().map(|(host, _)| alert(host) + "\n")))
+                .await?;
+            ensure!(answer["accepted"] == some.len(), "{status}: {answer}");
+            Ok(())
+        }))
+        .await?;
+        Ok(due.into_iter().collect())
+    }
+
+    /// Waits until so many runs ask about the restore, and answers. Returns the number of requests that people saw.
+    async fn answer_questions(&self, runs: usize) -> anyhow::Result<usize> {
+        let person = self.deployment.cluster.person(BACKUP_ADMIN)?;
+        let open = level("the question about the restore", PART_MAX, async || {
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            let list =
+                async |mut api: testbed::Api| api.list_approvals(v1::ListApprovalsRequest::default()).await;
+            let open = person.call("ListApprovals", list).await?.approvals;
+            let has_all = open
+                .iter()
+                .any(|one| one.sentence.contains(&format!("(now {runs})")));
+            Ok(if has_all {
+                Ok(open)
+            } else {
+                Err(format!("{open:?}"))
+            })
+        })
+        .await?;
+        for question in &open {
+            let answer = v1::AnswerApprovalRequest {
+                id: question.id,
+                binding: question.binding.clone(),
+                verdict: "answer".to_owned(),
+                output_json: json!({"point": BACKUP_TIME}).to_string(),
+                reason: "the last backup".to_owned(),
+                request_id: request_id(),
+                ..Default::default()
+            };
+            person
+                .call("AnswerApproval", async |mut api| {
+                    api.answer_approval(answer.clone()).await
+                })
+                .await?;
+        }
+        Ok(open.len())
+    }
+
+    /// Rolls back and closes the open incidents. Returns their number.
+    async fn roll_back(&self) -> anyhow::Result<usize> {
+        let listed: Vec<Value> =
+            serde_json::from_str(&command(&self.deployment, "incident list -o json").await?.1)?;
+        for id in listed.iter().filter_map(|incident| incident["id"].as_str()) {
+            let rollback = command(
+                &self.deployment,
+                &format!("incident rollback {id} --reason over --confirm"),
+            )
+            .await;
+            ensure!(
+                rollback.is_err(),
+                "the rollback claims to have undone the restore"
+            );
+            command(
+                &self.deployment,
+                &format!("incident close {id} --verdict true-positive --reason over"),
+            )
+            .await?;
+        }
+        self.settled_evidence_bytes().await?;
+        Ok(listed.len())
+    }
+
+    /// The leader stores the records of runs after their end, and that is a part of the work.
+    async fn settled_evidence_bytes(&self) -> anyhow::Result<u64> {
+        let mut before = None;
+        loop {
+            let bytes = self.evidence_bytes()?;
+            if before.replace(bytes) == Some(bytes) {
+                return Ok(bytes);
+            }
+            tokio::time::sleep(Duration::from_secs(2)).await;
+        }
+    }
+
+    fn evidence_bytes(&self) -> anyhow::Result<u64> {
+        let nodes = self.deployment.cluster.nodes.iter();
+        nodes
+            .map(|node| used_bytes(&node.home().join("data/evidence")))
+            .sum()
+    }
+
+    /// The highest peak of any coordinator since its start.
+    fn peak_mib(&self) -> anyhow::Result<u64> {
+        self.deployment.cluster.nodes.iter().try_fold(0, |most, node| {
+            let pid = node.pid().context("a coordinator has ended")?.try_into()?;
+            let peak_kib = procfs::process::Process::new(pid)?.status()?.vmhwm;
+            Ok(most.max(peak_kib.context("the kernel names no peak")? / 1024))
+        })
+    }
+}
+
+fn times_by_host<'a>(done: &'a [Done], step: &str) -> BTreeMap<&'a str, u32> {
+    let mut times = BTreeMap::new();
+    for one in done.iter().filter(|one| one.key.step == step) {
+        *times.entry(&*one.agent).or_default() += 1;
+    }
+    times
+}
+
+fn check_once_each(done: &[Done], step: &str, hosts: &BTreeSet<&str>) -> anyhow::Result<()> {
+    let times = times_by_host(done, step);
+    ensure!(
+        times.keys().eq(hosts) && times.values().all(|times| *times == 1),
+        "{step} was done {} times on {} hosts; expected once on each of {}",
+        times.values().sum::<u32>(),
+        times.len(),
+        hosts.len()
+    );
+    Ok(())
 }
 
 /// Raises the caps, and confirms the ids of the hosts.
@@ -129,44 +351,6 @@ async fn allow_isolation(deployment: &Deployment, hosts: &BTreeSet<&str>, cap: u
         api.clone().confirm_agent(request).await.map(drop)
     });
     Ok(confirmed.buffer_unordered(CONFIRMING).try_collect().await?)
-}
-
-/// The time from `cause` to the last order, and the processor time until the runs have ended. Fails unless exactly
-/// these hosts were isolated, once each, by this many runs.
-async fn measure(
-    deployment: &Deployment,
-    swarm: &Swarm,
-    hosts: &BTreeSet<&str>,
-    run_count: usize,
-    cause: impl Future<Output = anyhow::Result<()>>,
-) -> anyhow::Result<Value> {
-    let (log, before) = (swarm.log(), Usage::of(deployment)?);
-    let (earlier, began) = (log.len(), Instant::now());
-    cause.await?;
-    while log.len() < earlier + hosts.len() {
-        ensure!(
-            began.elapsed() < ROUND_MAX,
-            "only {} hosts got their order",
-            log.len() - earlier
-        );
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
-    deployment.active(0, ROUND_MAX).await?;
-    let used = Usage::of(deployment)?.since(before);
-    let orders = log.after(earlier);
-    let ordered = BTreeSet::from_iter(orders.iter().map(|order| &*order.agent));
-    let runs = Vec::from_iter(BTreeSet::from_iter(
-        orders.iter().map(|order| order.key.run_id.clone()),
-    ));
-    let tasks = log.check(&deployment.operator, &runs).await?.tasks;
-    ensure!(
-        ordered == *hosts && runs.len() == run_count && tasks == hosts.len() as u64,
-        "{} runs reached {} hosts, and {tasks} tasks succeeded",
-        runs.len(),
-        ordered.len()
-    );
-    let last = orders.last().context("no host got an order")?;
-    Ok(json!({"took_us": (last.at - began).as_micros(), "processor_us": used.processor_us}))
 }
 
 /// Like an EDR's, it names its device by a full host name and an id that the cluster does not know.

@@ -143,7 +143,11 @@ impl Fleet {
         // One run on each agent warms it up. The peer is warmed up too.
         self.repeat(&apis, Duration::ZERO).await?;
         let (before_us, began) = (self.processor_us()?, Instant::now());
+        let before = deployment::Usage::of(&self.deployment)?;
         let clients = self.repeat(&apis, lasting).await?;
+        let servers_us = deployment::Usage::of(&self.deployment)?
+            .since(before)
+            .coordinators_us;
         let (lasted, processor_us) = (began.elapsed(), self.processor_us()? - before_us);
         let mut steps = 0;
         for (runs, last) in &clients {
@@ -153,6 +157,7 @@ impl Fleet {
         Ok(json!({
             "per_s": (steps as f64 / lasted.as_secs_f64()).round(),
             "processor_us": processor_us / steps as u64,
+            "servers_us": servers_us / steps as u64,
         }))
     }
 

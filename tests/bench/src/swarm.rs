@@ -46,6 +46,11 @@ const GOODBYE_MAX: Duration = Duration::from_secs(30);
 /// Runs that are compared at once.
 const CHECKING: usize = 8;
 
+/// The place in [`Swarm::ids`] of the host to which all hosts have a socket open.
+pub const FILE_SERVER: usize = 9;
+/// When each host was last backed up.
+pub const BACKUP_TIME: &str = "2026-01-03T03:00:00Z";
+
 /// Enrolled agents; started, they attach to the cluster.
 pub struct Swarm {
     members: Vec<Member>,
@@ -286,6 +291,19 @@ impl Executor for Noop {
                     "boot_id": "", "uptime_s": 1, "cpus": 1, "memory_bytes": 1, "interfaces": [], "disks": [],
                 })),
                 "host.query" if context.parameters["table"] == "timeline" => crate::trace::timeline(&context),
+                "host.query" if context.parameters["table"] == "sockets" => Ok(json!({
+                    "table": "sockets", "rows": [{"protocol": "tcp", "remote_address": address_of(FILE_SERVER)}],
+                    "gaps": [], "complete": true, "truncated": false,
+                })),
+                "host.scan" => Ok(json!({"matches": [], "scanned": 1, "skipped": [], "truncated": false})),
+                "host.collect" => {
+                    Ok(json!({"files": [], "logs": [], "skipped": [], "total_bytes": 0, "truncated": false}))
+                }
+                "backup.plan" => Ok(json!({
+                    "host": &*agent, "snapshots": [{"id": "5f2c9a01", "time": BACKUP_TIME, "age": "1d"}], "skipped": [],
+                })),
+                "backup.restore" => Ok(json!({"host": &*agent, "restored_from": BACKUP_TIME})),
+                "host.release" => Ok(json!({"released": true, "was_isolated": true, "foreign_edits": 0})),
                 "host.query" => crate::answers::query(&context).await,
                 "host.check" => crate::answers::check(&context).await,
                 "host.isolate" => Ok(json!({

@@ -40,6 +40,8 @@ targets:
 steps:
   look: {targets: all, do: host.info, timeout: {queue: 20s, attempt: 2s, total: 40s}, on_failure: continue}
   contain: {needs: [look.done], targets: all, do: host.isolate, with: {mode: network, ttl: 1h}, timeout: {queue: 20s, attempt: 2s, total: 40s}}
+  page: {dedupe: {key: all, window: 5s}, notify: {to: ["log:soc"], text: heard}, on_failure: continue}
+  together: {playbook: {name: below}, batch: 8s, with: {hosts: "${inputs.hosts}"}, on_failure: continue}
 "#;
 
 /// The scheduled playbook. It is published when a world begins.

@@ -6,6 +6,7 @@ mod harness;
 mod support;
 
 mod children;
+mod damaged_host;
 mod disk_full;
 mod export;
 mod hooks;
@@ -16,6 +17,7 @@ mod isolation;
 mod library;
 mod library_runs;
 mod oneline;
+mod outbreak;
 mod restore;
 mod rollback;
 mod routes;
@@ -26,6 +28,7 @@ use support::needs;
 fn main() -> std::process::ExitCode {
     let modules = [
         children::TESTS,
+        damaged_host::TESTS,
         disk_full::TESTS,
         export::TESTS,
         hooks::credentials::TESTS,
@@ -37,6 +40,7 @@ fn main() -> std::process::ExitCode {
         library::TESTS,
         library_runs::TESTS,
         oneline::TESTS,
+        outbreak::TESTS,
         restore::TESTS,
         rollback::TESTS,
         routes::TESTS,

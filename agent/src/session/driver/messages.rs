@@ -24,7 +24,9 @@ impl Driver {
         self.disconnect();
         let named = |index: usize| Some((index, self.endpoints.get(index)?.clone()));
         let candidates = Vec::from_iter(self.machine.candidates().into_iter().filter_map(named));
-        let (tls, events, within) = (self.tls.clone(), self.events_in.clone(), self.connect_within);
+        let (tls, events) = (self.tls.clone(), self.events_in.clone());
+        // Slightly shorter than the state machine's timeout, so that it receives the actual error.
+        let within = std::time::Duration::from_millis(self.machine.connect_ms_max()).mul_f32(0.9);
         let (addresses, lapsed) = (self.addresses.clone(), self.lapsed(connection));
         let task = tokio::spawn(Box::pin(async move {
             let ended =
@@ -117,6 +119,7 @@ impl Driver {
             }
             OutgoingMessage::Heartbeat { sequence } => {
                 self.cluster.clock.check(&self.status);
+                self.repair_lost_records();
                 let facts_json = self.changed_facts();
                 Body::Heartbeat(v1::Heartbeat {
                     sequence,

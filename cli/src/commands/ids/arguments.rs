@@ -152,6 +152,7 @@ impl HasIds for Incident {
             Incident::Story(args) => ids::incident(client, &mut args.id).await,
             Incident::Show { id }
             | Incident::Watch { id, .. }
+            | Incident::Rollback { id, .. }
             | Incident::Assign { id, .. }
             | Incident::Note { id, .. }
             | Incident::Task { id, .. }

@@ -161,6 +161,7 @@ pub const RPCS: &[(&str, Option<&str>)] = &[
     ("incident ack", Some("AcknowledgeIncident")),
     ("incident merge", Some("MergeIncidents")),
     ("incident contain", Some("StartRun")),
+    ("incident rollback", Some("RollbackRun")),
     ("incident story", Some("GetIncident")),
     ("incident watch", Some("ChangeIncident")),
     ("incident split", Some("SplitIncident")),

@@ -92,7 +92,11 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>) -> Result<()> {
     let page = ["Ransomware on 1 host(s): INC-1"];
     stage.check_messages("people were paged once", &stage.pagerduty, &page)?;
     stage.check_messages("the team has one message in Slack", &stage.slack, &page)?;
-    stage.check_exactly_once(&[&run], &agents).await
+    // The search for the spread and the restore are runs of their own.
+    let children = run.children().await?;
+    stage
+        .check_exactly_once(&Vec::from_iter([&run].into_iter().chain(&children)), &agents)
+        .await
 }
 
 /// Starts the file server, and two hosts that have a connection to it.
@@ -151,7 +155,7 @@ async fn check_containment(stage: &Stage<'_>, run: &Run<'_>, agents: &[AgentProc
         is_cut_off,
         &(new, open),
     )?;
-    let scans: Vec<catalogue::host::Scanned> = run.outputs("scan").await?;
+    let scans: Vec<catalogue::host::Scanned> = stage.run(1).await?.outputs("scan").await?;
     let clean = scans
         .iter()
         .filter(|scan| scan.scanned > 0 && scan.matches.is_empty());

@@ -38,7 +38,8 @@ impl Stage<'_> {
 
     /// Checks that there are only these runs and one incident, and that the agents' journals agree with the cluster.
     pub(crate) async fn check_exactly_once(&self, runs: &[&Run<'_>], agents: &[AgentProcess]) -> Result<()> {
-        let expected = runs.iter().map(|run| run.id.clone()).collect();
+        let mut expected = Vec::from_iter(runs.iter().map(|run| run.id.clone()));
+        expected.sort();
         self.checks
             .equal("no run started twice", self.run_ids().await?, expected)?;
         let incidents: Vec<IgnoredAny> = self.read_json(&["incident", "list", "--all"]).await?;
@@ -113,6 +114,19 @@ impl Run<'_> {
         let request = self.request(step).await?;
         let command = ["approval", "approve", &request, "--reason", reason];
         self.stage.cordon_as(person, &command).await.map(drop)
+    }
+
+    /// The runs that its steps have started so far.
+    pub async fn children(&self) -> Result<Vec<Self>> {
+        let (stage, run) = (self.stage, self.stage.operator.run(&self.id).await?);
+        Ok(run
+            .children
+            .into_iter()
+            .map(|child| Run {
+                stage,
+                id: child.run_id,
+            })
+            .collect())
     }
 
     /// Waits until the run has succeeded.

@@ -1,14 +1,14 @@
 //! `incident.open`, `incident.update` and `incident.report`. The state machine recognises a repeated call.
 
 pub(crate) mod records;
+pub(super) mod reports;
 pub(crate) mod tickets;
 
-use catalogue::incident::{self, Opened, ReportFile, Reported, Status, Updated};
+use catalogue::incident::{self, Opened, Status, Updated};
 use connect::{CallError, codes};
 use engine::command::incidents::{IncidentChange, IncidentCommand, OpenIncident};
 use engine::{Command, Refusal, State};
 use expr::canonical::canonical_json;
-use report::{Format, Report, Section};
 
 use super::{Context, Task};
 use tickets::TicketStatus;
@@ -97,61 +97,6 @@ pub(super) async fn update(context: &Context, task: &Task<'_>) -> Result<Updated
         url,
         ticket_error,
     })
-}
-
-pub(super) async fn report(context: &Context, task: &Task<'_>) -> Result<Reported, CallError> {
-    context
-        .history
-        .noting_loss(Box::pin(store_reports(context, task)))
-        .await
-        .0
-}
-
-async fn store_reports(context: &Context, task: &Task<'_>) -> Result<Reported, CallError> {
-    let incident::Report::<Format, Section> {
-        incident,
-        mut formats,
-        sections,
-    } = task.parse()?;
-    let (id, run) = (incident.parse().map_err(refused)?, task.assignment.key.task.run);
-    if formats.is_empty() {
-        formats.push(Format::Markdown);
-    }
-    let state = query(context, State::clone).await?;
-    let state = context
-        .history
-        .with_audited_incident(state, id)
-        .await
-        .map_err(unavailable)?;
-    let reader = state.scoped_requester(run);
-    let report = Report::new(&state, state.incident_for(reader, id).map_err(refused)?, reader);
-    let reader = reader.map(str::to_owned);
-    let texts = records::write_report(
-        context,
-        state,
-        report,
-        reader.as_deref(),
-        formats.clone(),
-        sections,
-    );
-    let texts = Box::pin(texts).await.map_err(unavailable)?;
-    let mut reports = Vec::new();
-    for (format, text) in formats.into_iter().zip(texts) {
-        let size_bytes = text.len() as u64;
-        let file = records::File {
-            submission: "incident-report",
-            stem: id.to_string(),
-            format,
-            owner: reader.clone(),
-        };
-        let artifact = records::store(context, file, text.into_bytes()).await?;
-        reports.push(ReportFile {
-            format: format.as_str().to_owned(),
-            artifact: artifact.to_string(),
-            size_bytes,
-        });
-    }
-    Ok(Reported { reports })
 }
 
 /// The leader's work on incidents between calls. It never returns.

@@ -33,6 +33,8 @@ const PAUSE: Duration = Duration::from_millis(100);
 const FAILURE_PAUSE: Duration = Duration::from_secs(2);
 /// How long `incident.open` waits for triage. After that it opens an incident, which triage merges later.
 const OPEN_WAIT: Duration = Duration::from_secs(2);
+/// How often it waits that long, if triage has decided something each time.
+const OPEN_WAITS_MAX: usize = 5;
 
 /// Never returns.
 pub(crate) async fn run(context: &Context) {
@@ -56,12 +58,27 @@ pub(super) async fn wait_for_run(context: &Context, run: RunId) {
     let (Some(index), mut triaged) = (index, context.triaged_index.subscribe()) else {
         return;
     };
-    if tokio::time::timeout(OPEN_WAIT, triaged.wait_for(|done| *done >= index))
-        .await
-        .is_err()
-    {
-        tracing::debug!(%run, "triage is behind, so the run opens its own incident");
+    let progress = |state: &State| {
+        let has_joined = state.incidents().of_run(run).next().is_some();
+        (!has_joined).then_some(state.triage().revision)
+    };
+    let mut revision = None;
+    // In an outbreak triage takes longer. While it gets on, waiting is better than a second incident and a second page.
+    for _ in 0..OPEN_WAITS_MAX {
+        let Some(now) = context.control.local(progress) else {
+            return;
+        };
+        if revision.replace(now) == Some(now) {
+            break;
+        }
+        if tokio::time::timeout(OPEN_WAIT, triaged.wait_for(|done| *done >= index))
+            .await
+            .is_ok()
+        {
+            return;
+        }
     }
+    tracing::debug!(%run, "triage is behind, so the run opens its own incident");
 }
 
 async fn keep_deciding(context: &Context, groups: watch::Sender<Triage>) {

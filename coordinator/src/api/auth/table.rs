@@ -152,6 +152,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.AgentService/Session", Agent),
     ("/cordon.v1.AgentService/EvidenceOffset", Agent),
     ("/cordon.v1.AgentService/ResolveMember", Agent),
+    ("/cordon.v1.AgentService/ListOwnOrders", Agent),
     ("/cordon.v1.AgentService/PutEvidence", Agent),
     ("/cordon.v1.AgentService/PutList", Agent),
     ("/cordon.v1.AgentService/PutUnchanged", Agent),

@@ -42,9 +42,6 @@ pub(crate) struct Health {
     differences: Arc<Mutex<Vec<String>>>,
 }
 
-/// The problem that an agent reports about its own files.
-const STATE_DAMAGED: &str = "state_damaged";
-
 /// What is wrong with the cluster, besides the problems of each member.
 #[derive(Debug, Default)]
 pub(crate) struct Diagnosis {
@@ -188,7 +185,7 @@ impl Health {
             });
             diagnosis.warnings.extend(limited(alarms.collect()));
             let damage = state.agents().filter(|agent| agent.revoked.is_none()).filter_map(|agent| {
-                let problem = agent.observed.problems.iter().find(|problem| problem.code == STATE_DAMAGED)?;
+                let problem = agent.observed.problems.iter().find(|problem| problem.code == proto::STATE_DAMAGED)?;
                 view.has_host(&agent.id).then(|| format!("{} reports: {}", agent.id, problem.message))
             });
             diagnosis.warnings.extend(limited(damage.collect()));

@@ -48,6 +48,7 @@ impl Operators {
         let wanted = state
             .approvals_before(before)
             .filter(|approval| asked.all || !approval.status.is_end())
+            .filter(|approval| asked.all || run.is_some() || !is_represented(&state, &operator, approval))
             .filter(|approval| run.is_none_or(|run| state.is_run_or_descendant(approval.run, run)));
         let (wanted, mut approvals) = (Vec::from_iter(wanted), Vec::new());
         let weigh = |one: &v1::Approval| 512 + one.sentence.len() + 64 * one.can_answer.len();
@@ -227,11 +228,17 @@ fn mark(approval: &engine::state::Approval) -> Mark {
     )
 }
 
+/// Whether the operator sees another request whose answer covers this one.
+fn is_represented(state: &State, operator: &str, approval: &engine::state::Approval) -> bool {
+    let oldest = state.request_standing_for(approval);
+    oldest.is_some_and(|oldest| state.view_of(operator).has_approval(oldest))
+}
+
 /// The newest pending approvals that the operator may see, ordered oldest first.
 fn waiting(state: &State, operator: &str, now: Timestamp) -> Vec<(ApprovalId, Mark, v1::Approval)> {
     let mut all: Vec<_> = state
         .approvals_newest_first()
-        .filter(|approval| !approval.status.is_end())
+        .filter(|approval| !approval.status.is_end() && !is_represented(state, operator, approval))
         .filter(|approval| state.view_of(operator).has_approval(approval))
         .take(CHANGES_MAX)
         .map(|a| (a.id, mark(a), convert::approval(state, a, Detail::Listed, now)))

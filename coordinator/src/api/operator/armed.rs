@@ -1,6 +1,7 @@
 //! What playbooks with triggers lack. Their runs start when nobody is there to read a plan.
 
 use std::collections::BTreeSet;
+use std::sync::Arc;
 
 use engine::State;
 use engine::plan::armed::Armed;
@@ -66,6 +67,36 @@ impl Operators {
         reader: &str,
     ) -> Result<Vec<String>, ApiError> {
         let mut all = self.why_silent(&manifest.playbook, reader).await;
+        let (own, mut batched) = self.own_lacks(permit, manifest, publisher, reader).await?;
+        all.extend(own);
+        let mut seen = BTreeSet::new();
+        batched.retain(|other| seen.insert(other.playbook.clone()));
+        for other in batched {
+            let (mut lacks, _) = self
+                .own_lacks(permit, (*other).clone(), publisher, reader)
+                .await?;
+            // What follows the colon says how to fix it, and once is enough.
+            lacks.retain(|lack| {
+                !all.iter()
+                    .any(|known| known.ends_with(lack.rsplit(": ").next().unwrap_or(lack)))
+            });
+            all.extend(lacks.iter().map(|lack| format!("in {}, {lack}", other.playbook)));
+        }
+        if let more @ 1.. = all.len().saturating_sub(LACKS_MAX) {
+            all.truncate(LACKS_MAX);
+            all.push(format!("and {more} more"));
+        }
+        Ok(all)
+    }
+
+    /// What its own steps lack, and the playbooks that it runs in batches.
+    async fn own_lacks(
+        &self,
+        permit: &CpuPermit,
+        manifest: Manifest,
+        publisher: &str,
+        reader: &str,
+    ) -> Result<(Vec<String>, Vec<Arc<Manifest>>), ApiError> {
         let armed = self.control.local(|state| Armed::of(state, manifest, publisher));
         let connections = self.actions.connections_for(publisher);
         let find = move || {
@@ -78,7 +109,7 @@ impl Operators {
             Ok((calls, armed.lacks()))
         };
         let (calls, lacks) = permit.run(find).await?;
-        all.extend(lacks.settings);
+        let mut all = lacks.settings;
         // Several steps often lack the same connection. The first one stands for all.
         let mut seen = BTreeSet::new();
         let is_new = |call: &&String| seen.insert(call.split_once(": ").map(|(_, why)| why.to_owned()));
@@ -97,10 +128,6 @@ impl Operators {
                 false => all.push("a target set has a problem, which is not shown to people with a scope".to_owned()),
             }
         });
-        if let more @ 1.. = all.len().saturating_sub(LACKS_MAX) {
-            all.truncate(LACKS_MAX);
-            all.push(format!("and {more} more"));
-        }
-        Ok(all)
+        Ok((all, lacks.batched))
     }
 }

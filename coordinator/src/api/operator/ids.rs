@@ -141,7 +141,7 @@ fn describe(run: &Run, operator: &str) -> FoundId {
         .map_or(run.requester.as_str(), |_| "a trigger");
     let about = format!("{}, {}, by {by}", run.manifest().playbook, run.status_name());
     FoundId {
-        is_own: run.requester == operator && run.trigger.is_none(),
+        is_own: run.requester == operator && run.trigger.is_none() && run.batch.is_none(),
         ..found(run.id, about)
     }
 }

@@ -105,10 +105,17 @@ impl Operators {
         let (id, history) = (asked.id.parse()?, self.history());
         let mut state = history.with_incident(history.current().await?, id).await?;
         state.hide_foreign_runs(&operator, id);
-        let mut overview = Overview::of(&state, incident_for(&state, &operator, id)?, Some(&operator));
+        let incident = incident_for(&state, &operator, id)?;
+        let runs = std::collections::BTreeSet::from_iter(incident.runs.iter().copied());
+        let top_runs = runs
+            .iter()
+            .filter(|run| state.line_of(**run).intersection(&runs).count() == 1);
+        let ids = top_runs.map(RunId::to_string).collect();
+        let mut overview = Overview::of(&state, incident, Some(&operator));
         Box::pin(add_story(&self.actions, &mut overview.attack)).await;
         Ok(v1::GetIncidentReply {
             incident_json: json!(overview).to_string(),
+            top_runs: Some(v1::RunIds { ids }),
         })
     }
 

@@ -34,7 +34,8 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ) => {
             return ("agent", "agent-itself");
         }
-        ("SourceService", "WatchSources" | "SendLines") | ("AgentService", "SyncRoots" | "ResolveMember") => {
+        ("SourceService", "WatchSources" | "SendLines")
+        | ("AgentService", "SyncRoots" | "ResolveMember" | "ListOwnOrders") => {
             return ("agent", "agent-itself other-agent");
         }
         ("EventStoreService", "FetchBlocks") | ("ArchiveService", "FetchBatch") => {

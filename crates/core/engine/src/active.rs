@@ -55,6 +55,8 @@ pub struct Order {
     pub is_in_doubt: bool,
     /// Its call is under way, as while an EDR waits for a device that is switched off. It is in doubt too.
     pub is_pending: bool,
+    /// The step and the item of its task.
+    task: (u16, u32),
 }
 
 /// What an agent last said about a measure.
@@ -225,6 +227,28 @@ pub fn active<'a>(
     groups
         .flatten()
         .filter(move |(key, _)| filter.host.is_none_or(|host| key.is_on(host)))
+}
+
+/// The isolations and blocks that a host's agent has carried out and that still last, the oldest first. Each has its run,
+/// its action, and the parameters that give the same order for the time that is left.
+pub fn leased_orders<'a>(state: &'a State, host: &AgentId, now: Timestamp) -> Vec<(RunId, &'a str, Value)> {
+    let (steps, mut changes) = (state.runs_newest_first().flat_map(steps_of), Vec::new());
+    for step in steps.filter(|step| matches!(step.kind, Kind::Isolation | Kind::Block)) {
+        for (item, _) in step.sites().filter(|(_, site)| *site == Site::Host(host)) {
+            step.add_changes(item, &mut changes);
+        }
+    }
+    let mut orders = Vec::from_iter(asked(changes).into_values().flat_map(|measure| measure.asked));
+    orders.sort_by_key(|(_, order)| order.at);
+    let repeat = |(id, order): (RunId, Order)| {
+        let (run, (step, item)) = (state.run(&id).filter(|_| !order.is_in_doubt)?, order.task);
+        let left_s = Some(order.until?.0.saturating_sub(now.0) / 1_000).filter(|left_s| *left_s > 0)?;
+        let shared = &run.steps[usize::from(step)].shared.as_ref()?.parameters;
+        let mut parameters = parsed(run.task(step, item).parameters.as_ref().or(shared.as_ref())?);
+        parameters["ttl"] = format!("{left_s}s").into();
+        Some((id, run.kind(step).1?, parameters))
+    };
+    orders.into_iter().filter_map(repeat).collect()
 }
 
 /// The runs that began measures over a connection, and have lost their tasks. [`active`] lacks those measures.
@@ -398,6 +422,7 @@ impl<'a> MeasureStep<'a> {
                         until: end_of(&place, parameters, output.as_ref(), at),
                         is_in_doubt: done != TaskEffect::Surely,
                         is_pending,
+                        task: (step, item),
                     },
                     inverse_of(kind, parameters, number, &subject),
                 ),

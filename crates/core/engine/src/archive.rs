@@ -2,8 +2,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::Impact;
-
 use crate::active::Holders;
 use crate::command::Selection;
 use crate::command::incidents::IncidentId;
@@ -121,7 +119,13 @@ impl Chooser<'_> {
         let state = self.state;
         // Runs of triggers are counted apart, so that a storm of alerts does not push out what people have started.
         let (mut roots, mut finished) = (Vec::new(), [0_usize; 2]);
-        let kind_of = |root: RunId| usize::from(state.run(&root).is_some_and(|run| run.trigger.is_some()));
+        let kind_of = |root: RunId| {
+            usize::from(
+                state
+                    .run(&root)
+                    .is_some_and(|run| run.trigger.is_some() || run.batch.is_some()),
+            )
+        };
         for run in state.runs.iter() {
             let Some(ended_at) = run.ended_at else { continue };
             finished[kind_of(state.runs.root_of(run.id))] += 1;
@@ -152,7 +156,7 @@ impl Chooser<'_> {
                 .fold(ended_at, Timestamp::max);
             let is_crowded = is_heavy || finished[kind_of(root)] > RETRIABLE_RUNS_KEPT;
             let is_expendable =
-                |run: &&Run| changed_nothing(run) && (is_crowded || has_nothing_to_retry(run));
+                |run: &&Run| run.changed_nothing() && (is_crowded || has_nothing_to_retry(run));
             let is_time = self.is_old(ended_at) || (may_leave_early && tree.iter().all(is_expendable));
             let is_offered = || !is_crowded && tree.iter().any(|run| offers.include(run));
             if is_time && !is_offered() && holders.can_do_without(&tree, &leaving) {
@@ -191,12 +195,6 @@ impl<'a> Offers<'a> {
         let mut hosts = run.targets.values().flatten();
         hosts.any(|host| self.0.get(host).is_some_and(|since| *since <= run.created_at))
     }
-}
-
-/// Whether a rollback would have nothing to do.
-fn changed_nothing(run: &Run) -> bool {
-    (0..run.steps.len() as u16)
-        .all(|step| run.impact(step) <= Impact::Collect && run.declared(step).compensate.is_none())
 }
 
 /// A run succeeds despite the failures that it allows, and those can be retried.

@@ -20,3 +20,5 @@ pub(crate) const PROTECTED: &str = "protected";
 pub(crate) const OUT_OF_SCOPE: &str = "out_of_scope";
 /// The rule of a connection does not let the person behind a call use it.
 pub(crate) const NOT_ALLOWED: &str = "not_allowed";
+/// The task is skipped, because another run with the same `dedupe.key` has it.
+pub const DUPLICATE: &str = "duplicate";

@@ -13,6 +13,7 @@
 //! | 4 | playbooks with named values, defaults, narrowed target sets, or lists and gaps across hosts |
 //! | 4 | approvers for mutes; contacts that were told, by name; priorities that give way to worse alerts |
 //! | 4 | the stories of incidents, their containment and its watch; alerts that people attach; steps with a stage |
+//! | 4 | work and requests that triggered runs share; large incidents; runs that keep their tasks for a rollback |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -50,6 +51,9 @@ pub(crate) const SILENCE_LEVEL: u32 = 4;
 pub(crate) const VERSIONS_LEVEL: u32 = 4;
 /// From this level on, an incident keeps what is known about its attack.
 const ATTACK_LEVEL: u32 = 4;
+/// From this level on, runs share their requests about caps, an incident can grow large, and runs that changed something
+/// are the last to lose their tasks.
+pub(crate) const OUTBREAK_LEVEL: u32 = 4;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,

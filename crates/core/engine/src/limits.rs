@@ -90,6 +90,10 @@ pub(crate) const BATCH_AUDIT_RECORDS_MAX: u64 = 10_000;
 /// Estimated bytes of tasks in finished runs. Above it, the run that finished first loses its tasks and their outputs.
 /// The run, its steps, counts and outputs stay.
 pub(crate) const FINISHED_TASK_BYTES_MAX: usize = 256 * 1024 * 1024;
+/// The same limit for runs that a rollback could undo. They lose their tasks only when no other run has any left.
+pub(crate) const CHANGING_TASK_BYTES_MAX: usize = 2 * FINISHED_TASK_BYTES_MAX;
+/// Tasks of other runs that share one run.
+pub(crate) const BATCHED_TASKS_MAX: usize = 4_000;
 /// Approval requests that are kept once they are over. The oldest makes room; the audit has them all.
 pub(crate) const APPROVALS_OVER_MAX: usize = 10_000;
 /// Roles that operators hold, all together.
@@ -181,6 +185,10 @@ pub const INCIDENTS_BYTES_MAX: usize = 64 * 1024 * 1024;
 pub(crate) const INCIDENT_BYTES_MAX: usize = 2 * 1024 * 1024;
 /// Runs of one incident, without their child runs. From half of it on, the same key opens a new incident.
 pub(crate) const INCIDENT_RUNS_MAX: usize = 2_000;
+/// An incident with this many runs is an outbreak, and must stay one incident.
+pub(crate) const OUTBREAK_RUNS: usize = 100;
+/// An outbreak may have this many times the runs and the bytes of another incident.
+pub(crate) const OUTBREAK_FACTOR: usize = 10;
 /// Mutes in force. As many ended ones are kept.
 pub(crate) const MUTES_MAX: usize = 500;
 /// Every mute ends, so that none is forgotten.

@@ -194,7 +194,9 @@ mod tests {
             let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();
             let needs_its_level = [JUDGE, catalogue::trace::FOLLOW, "do: contain."]
                 .iter()
-                .any(|action| at(3).contains(action));
+                .any(|action| at(3).contains(action))
+                // Only today's `ransomware-response` starts these.
+                || ["ransomware-restore", "ransomware-spread", "summary"].contains(name);
             assert_eq!(reads_coverage, needs_its_level, "{name}");
             // A copy that was saved before an upgrade is made older if need be, but never newer.
             assert_eq!(library::for_level(at(3), 0), Some(at(2)));

@@ -176,7 +176,7 @@ impl RunRecord {
             version: run.manifest().version,
             status: run.status,
             reason: run.reason.clone(),
-            started_by: match (&run.trigger, run.parent) {
+            started_by: match (&run.trigger, run.origin()) {
                 (Some(trigger), _) => format!("trigger/{}", trigger.by),
                 (None, Some(parent)) => format!("run/{}", parent.attempt.task.run),
                 (None, None) => format!("operator/{}", run.requester),

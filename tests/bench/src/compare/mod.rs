@@ -24,8 +24,8 @@ pub struct Options {
     /// The simulated agents of the repeated check.
     #[arg(long, default_value_t = 200, value_parser = clap::value_parser!(u16).range(1..))]
     check_agents: u16,
-    /// The fleet of an outbreak. A tenth of it gets an alert.
-    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(10..=50_000))]
+    /// The fleet that returns, and that of an outbreak. A tenth of it gets an alert.
+    #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(100..=50_000))]
     outbreak_agents: u32,
     /// Stored events, among which one address is searched.
     #[arg(long, default_value_t = 10_000_000, value_parser = clap::value_parser!(u64).range(1_000..))]
@@ -44,6 +44,7 @@ enum Part {
     Query,
     Check,
     Outbreak,
+    Return,
     Address,
 }
 
@@ -66,7 +67,18 @@ pub async fn run(options: Options) -> anyhow::Result<()> {
                 })
                 .await?;
             }
-            Part::Outbreak => Box::pin(crate::outbreak::compare(options.outbreak_agents, count)).await?,
+            Part::Outbreak => {
+                Rounds::alternate(count, async |rounds| {
+                    crate::outbreak::round(options.outbreak_agents, rounds).await
+                })
+                .await?;
+            }
+            Part::Return => {
+                Rounds::alternate(count, async |rounds| {
+                    crate::reconnect::round(options.outbreak_agents, rounds).await
+                })
+                .await?;
+            }
             Part::Address => crate::search::compare(options.events, count).await?,
         }
     }

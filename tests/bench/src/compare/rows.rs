@@ -137,7 +137,7 @@ pub async fn grouped(deployment: &Deployment, agents: usize) -> anyhow::Result<V
 }
 
 /// Runs `cordon`, which must succeed. Returns its figures and its standard output.
-async fn command(deployment: &Deployment, line: &str) -> anyhow::Result<(Value, String)> {
+pub async fn command(deployment: &Deployment, line: &str) -> anyhow::Result<(Value, String)> {
     let (stdout, before) = (tempfile::NamedTempFile::new()?, Usage::of(deployment)?);
     let began = Instant::now();
     let mut child = tokio::process::Command::new(std::env::current_exe()?)
@@ -193,7 +193,7 @@ pub fn stored_bytes(deployment: &Deployment) -> anyhow::Result<u64> {
 }
 
 /// The bytes of the files below a path, without the blocks of zeros with which the log and the databases reserve room.
-fn used_bytes(path: &Path) -> anyhow::Result<u64> {
+pub fn used_bytes(path: &Path) -> anyhow::Result<u64> {
     const ZEROS: [u8; 512] = [0; 512];
     if path.is_dir() {
         return std::fs::read_dir(path)?

@@ -60,8 +60,12 @@ pub async fn round(options: &Options, seconds: u64, rounds: &mut Rounds) -> anyh
         load.runs,
         steps::STEPS
     );
-    let rows = [("one host.info after another", "step_us"), (&many, "per_s")];
-    for (row, (work, figure)) in rows.into_iter().enumerate() {
+    let rows = [
+        (0, "one host.info after another", "step_us"),
+        (1, &many, "per_s"),
+        (1, &many, "servers_us"),
+    ];
+    for (row, work, figure) in rows {
         let work = format!("{work}, real agents, journals {medium}");
         for (peer, lines) in &peers {
             let theirs = lines

@@ -73,6 +73,11 @@ impl Servers {
         crate::processor::used_us(self.children.iter().map(Child::id))
     }
 
+    /// The same for the members of its cluster alone, which are started first.
+    fn nodes_us(&self) -> anyhow::Result<u64> {
+        crate::processor::used_by_others_us(self.children.iter().take(NODES).map(Child::id))
+    }
+
     /// Waits for the end of the processes, so that they take nothing from the next measurement.
     async fn stop(mut self) -> anyhow::Result<()> {
         for child in &mut self.children {

@@ -121,14 +121,16 @@ impl Restate {
     async fn many(&self, clients: usize, lasting: Duration) -> anyhow::Result<Value> {
         let (executed, processor_us) = (self.count("executed").await?, self.servers.processor_us()?);
         let service_us = self.count("used").await?;
-        let began = Instant::now();
+        let (nodes_us, began) = (self.servers.nodes_us()?, Instant::now());
         let steps = self.repeat(clients, lasting).await?;
+        let nodes_us = self.servers.nodes_us()? - nodes_us;
         let (lasted, processor_us) = (began.elapsed(), self.servers.processor_us()? - processor_us);
         let service_us = self.count("used").await? - service_us;
         self.check(executed, steps).await?;
         Ok(json!({
             "per_s": (steps as f64 / lasted.as_secs_f64()).round(),
             "processor_us": processor_us / steps.max(1),
+            "servers_us": nodes_us / steps.max(1),
             "service_cores": service_us as f64 / lasted.as_micros() as f64,
         }))
     }

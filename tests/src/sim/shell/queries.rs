@@ -46,7 +46,7 @@ impl SimNode {
     /// Every run that people started.
     pub fn runs(&self) -> Vec<RunId> {
         let asked_for = |state: &State| {
-            let by_people = |run: &&Run| run.parent.is_none() && run.trigger.is_none();
+            let by_people = |run: &&Run| run.origin().is_none() && run.trigger.is_none();
             let runs = state.runs_newest_first().filter(by_people);
             runs.map(|run| run.id).collect()
         };
@@ -84,12 +84,19 @@ impl SimNode {
         self.with_state(matched).flatten()
     }
 
-    /// Every child run, with the attempt that started it.
+    /// Every child run and shared run, with each attempt that started it.
     pub fn children(&self) -> Vec<(AttemptKey, RunId)> {
         let begun = |state: &State| {
             let runs = state.runs_newest_first();
-            runs.filter_map(|run| Some((run.parent?.attempt, run.id)))
-                .collect()
+            runs.flat_map(|run| {
+                let attempts = run
+                    .parent
+                    .iter()
+                    .map(|parent| &parent.attempt)
+                    .chain(run.batched_attempts());
+                attempts.map(|attempt| (*attempt, run.id))
+            })
+            .collect()
         };
         self.with_state(begun).unwrap_or_default()
     }

@@ -49,6 +49,9 @@ pub enum Decision {
         text: String,
         /// The fields' default values, as the JSON text of an object.
         defaults: Arc<str>,
+        /// The hash of the step's `dedupe.key`, in a triggered run.
+        #[serde(default, skip_serializing_if = "Option::is_none")]
+        dedupe: Option<crate::id::Digest>,
     },
     /// The step begins to wait for an event.
     Listen {

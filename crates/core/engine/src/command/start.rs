@@ -132,6 +132,9 @@ impl Fired {
 pub struct StartChild {
     /// The parent's attempt. Each attempt starts at most one run.
     pub attempt: AttemptKey,
+    /// The further attempts that share the run, for a step with `batch`.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub others: Vec<AttemptKey>,
     /// The plan to carry out.
     pub start: StartRun,
 }

@@ -59,11 +59,36 @@ pub fn request_in_words(state: &State, approval: &Approval) -> String {
         let others = either(&Vec::from_iter(approval.barred_requesters().take(NAMED_MAX)));
         return format!(
             "{what}; {others} had a hand in it, so {requester} must adopt it by approving first, and then the others \
-             must {verb}{until}."
+             must {verb}{until}.{}",
+            reach(state, approval)
         );
     }
     let (who, lacking) = answerers(state, approval);
-    format!("{what}; {who} must {verb}{until}{lacking}.")
+    format!(
+        "{what}; {who} must {verb}{until}{lacking}.{}",
+        reach(state, approval)
+    )
+}
+
+/// What else an answer to a shared request covers. It names no hosts, because they may be outside of the reader's scope.
+fn reach(state: &State, approval: &Approval) -> String {
+    let Some(run) = state.run(&approval.run).filter(|_| approval.shared.is_some()) else {
+        return String::new();
+    };
+    let (playbook, count) = (
+        &run.manifest().playbook,
+        state.requests_shared_with(approval).count(),
+    );
+    let time = catalogue::format_duration(state.answer_stands_ms(approval));
+    match approval.question {
+        Some(_) => format!(
+            " The answer counts for all runs that wait with this question (now {count}), and for those that reach it in the next {time}."
+        ),
+        None => format!(
+            " The policy's caps have stopped {playbook}. An approval lets this step pass them in all runs that wait (now {count}), \
+             and in any number of further runs for {time}. A denial fails the step in all runs that wait."
+        ),
+    }
 }
 
 fn wish(run: &Run, approval: &Approval) -> String {

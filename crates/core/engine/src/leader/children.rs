@@ -8,11 +8,13 @@
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
+use super::batches::Batches;
 use super::calls::Calls;
 use super::proposals::{Purpose, StepContext};
 use super::{DRAFT_PAUSE_MS, Now, Output, ProposalResult, RunRequest};
 use crate::command::{Command, Outcome, StartChild};
 use crate::effect::Reply;
+use crate::error::Refusal;
 use crate::id::{AttemptKey, RunId};
 use crate::plan::child::{ChildRequest, not_begun, refused};
 use crate::state::State;
@@ -25,8 +27,9 @@ const CONCURRENT_DRAFTS_MAX: usize = 2;
 pub(super) struct Children {
     /// Attempts that are being handled.
     known: BTreeSet<AttemptKey>,
-    /// Attempts queued for drafting.
-    waiting: VecDeque<AttemptKey>,
+    /// Attempts queued for drafting, each with the others of its batch.
+    waiting: VecDeque<(AttemptKey, Vec<AttemptKey>)>,
+    batches: Batches,
     /// Attempts to draft again, by retry time.
     later: BTreeSet<(u64, AttemptKey)>,
     planning: usize,
@@ -37,10 +40,10 @@ pub(super) struct Children {
 
 impl Children {
     /// Queues a run's new requests for child runs.
-    pub fn queue_new(&mut self, run: RunId, state: &State) {
+    pub fn queue_new(&mut self, run: RunId, state: &State, now: Now) {
         for call in state.children_wanted(&run) {
-            if self.known.insert(call.key) {
-                self.waiting.push_back(call.key);
+            if self.known.insert(call.key) && !self.batches.add(state, call.key, Some(now.monotonic_ms)) {
+                self.waiting.push_back((call.key, Vec::new()));
             }
         }
     }
@@ -50,7 +53,10 @@ impl Children {
         for (attempt, drafted) in std::mem::take(&mut self.drafted) {
             match drafted {
                 Ok(child) => ctx.propose(Purpose::Child(attempt), Command::StartChild(Box::new(child))),
-                Err(why) => calls.report(not_begun(attempt, *why)),
+                Err(why) => {
+                    self.batches.finish(attempt);
+                    calls.report(not_begun(attempt, *why));
+                }
             }
         }
         for (attempt, why) in std::mem::take(&mut self.refused) {
@@ -66,20 +72,36 @@ impl Children {
             && at <= ctx.now.monotonic_ms
         {
             self.later.pop_first();
-            self.waiting.push_back(attempt);
+            self.batches.finish(attempt);
+            if !self.batches.add(ctx.state, attempt, None) {
+                self.waiting.push_back((attempt, Vec::new()));
+            }
         }
+        let due = self
+            .batches
+            .take_due(ctx.state, ctx.now.monotonic_ms, &mut self.known);
+        self.waiting.extend(due);
         while self.planning < CONCURRENT_DRAFTS_MAX
-            && let Some(attempt) = self.waiting.pop_front()
+            && let Some((attempt, others)) = self.waiting.pop_front()
         {
-            match ChildRequest::of(ctx.state, attempt) {
+            let asked = ChildRequest::of(ctx.state, attempt);
+            if !matches!(asked, Some(Ok(_))) {
+                self.batches.finish(attempt);
+            }
+            match asked {
                 None => {
                     self.known.remove(&attempt);
                 }
                 Some(Err(why)) => calls.report(not_begun(attempt, *why)),
                 Some(Ok(asked)) => {
                     self.planning += 1;
-                    ctx.outputs
-                        .push(Output::Draft(Box::new(RunRequest::Child(asked))));
+                    let others = others
+                        .into_iter()
+                        .filter_map(|other| ChildRequest::of(ctx.state, other)?.ok());
+                    ctx.outputs.push(Output::Draft(Box::new(RunRequest::Child(
+                        asked,
+                        others.collect(),
+                    ))));
                 }
             }
         }
@@ -93,21 +115,21 @@ impl Children {
 
     /// Handles the answer to a proposed child run. Returns true if the attempt is no longer tracked.
     pub fn answered(&mut self, now: Now, attempt: AttemptKey, answer: ProposalResult) -> bool {
-        match answer {
-            ProposalResult::Reply(Reply::Refused(why)) => {
-                self.refused.insert(attempt, why.to_string());
-                false
-            }
-            ProposalResult::TooLarge(why) => {
-                self.refused.insert(attempt, why);
-                false
-            }
-            ProposalResult::Again => {
+        let refusal = match answer {
+            ProposalResult::Again | ProposalResult::Reply(Reply::Refused(Refusal::Stale)) => {
                 self.later.insert((now.monotonic_ms + DRAFT_PAUSE_MS, attempt));
-                false
+                return false;
             }
-            ProposalResult::Reply(_) => self.forget(attempt),
-        }
+            ProposalResult::Reply(Reply::Refused(why)) => Some(why.to_string()),
+            ProposalResult::TooLarge(why) => Some(why),
+            ProposalResult::Reply(_) => None,
+        };
+        self.batches.finish(attempt);
+        let Some(why) = refusal else {
+            return self.forget(attempt);
+        };
+        self.refused.insert(attempt, why);
+        false
     }
 
     /// Stops tracking an attempt. Returns whether it was tracked.
@@ -115,8 +137,9 @@ impl Children {
         self.known.remove(&attempt)
     }
 
-    /// When the next draft is retried.
+    /// When the next draft is retried, or a batch is looked at.
     pub fn next_wake_ms(&self) -> Option<u64> {
-        self.later.first().map(|(at, _)| *at)
+        let retry_ms = self.later.first().map(|(at, _)| *at);
+        retry_ms.into_iter().chain(self.batches.next_wake_ms()).min()
     }
 }

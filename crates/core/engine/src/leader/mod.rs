@@ -9,6 +9,7 @@
 //! - `lists`: the long lists that expressions read.
 //! - `calls`: tasks that run on no host.
 //! - `children`, `firings`: the runs that steps and triggers request, drafted through [`RunRequest`].
+//! - `batches`: when the tasks of many runs start the run that they share.
 //! - `calendar`: when schedules are due.
 //! - `members`: sessions of unreachable nodes.
 //! - `time_watch`: when cluster time is set back.
@@ -18,6 +19,7 @@
 //! planted bugs that the simulation must catch.
 
 mod ahead;
+mod batches;
 mod calendar;
 mod calls;
 mod children;
@@ -303,7 +305,7 @@ impl Leader {
         for run in std::mem::take(&mut self.changed) {
             self.calls.queue_new(run, &mut ctx);
             if !self.runs_are_calls {
-                self.children.queue_new(run, state);
+                self.children.queue_new(run, state, now);
             }
         }
         self.children.step(&mut self.calls, &mut ctx);

@@ -7,8 +7,8 @@ use crate::plan::{CompiledPlaybooks, ReadState, child, firing};
 /// Runs that are asked for.
 #[derive(Clone, Debug)]
 pub enum RunRequest {
-    /// By an attempt of a `playbook` step.
-    Child(child::ChildRequest),
+    /// By an attempt of a `playbook` step, and by the others of its batch.
+    Child(child::ChildRequest, Vec<child::ChildRequest>),
     /// By these firings of one version of a playbook, the oldest first. Never empty.
     Firings(Vec<u64>),
 }
@@ -47,7 +47,7 @@ impl RunRequest {
     /// The id of its first run.
     pub fn id(&self) -> DraftId {
         match self {
-            RunRequest::Child(asked) => DraftId::Child(asked.attempt()),
+            RunRequest::Child(asked, _) => DraftId::Child(asked.attempt()),
             RunRequest::Firings(firings) => DraftId::Firing(firings[0]),
         }
     }
@@ -60,14 +60,24 @@ impl RunRequest {
         mut new_run: impl FnMut(DraftId) -> RunId,
     ) -> DraftResult {
         match self {
-            RunRequest::Child(asked) => {
+            RunRequest::Child(asked, mut others) => {
                 let attempt = asked.attempt();
                 let run = new_run(DraftId::Child(attempt));
-                let planned = asked.bind(playbooks).and_then(|bound| {
-                    let cluster_view = source.read(|state| bound.cluster_view(state));
-                    bound.make_plan(&cluster_view.with_edrs(source.edrs(), None), run)
-                });
-                DraftResult::Child(attempt, planned.map(Box::new))
+                loop {
+                    let planned = asked
+                        .clone()
+                        .joined_with(&others)
+                        .bind(playbooks)
+                        .and_then(|bound| {
+                            let cluster_view = source.read(|state| bound.cluster_view(state));
+                            bound.make_plan(&cluster_view.with_edrs(source.edrs(), None), run)
+                        });
+                    if planned.is_ok() || others.is_empty() {
+                        return DraftResult::Child(attempt, planned.map(Box::new));
+                    }
+                    // No attempt may fail for the fault of another. Those that are left out form the next batch.
+                    others.truncate(others.len() / 2);
+                }
             }
             RunRequest::Firings(firings) => {
                 let new_run = |firing| new_run(DraftId::Firing(firing));

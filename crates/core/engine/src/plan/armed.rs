@@ -38,6 +38,8 @@ pub struct Lacks {
     pub hosts: Vec<String>,
     /// The known parameters of each step that may run, by the step's name.
     pub parameters: Vec<(String, Value)>,
+    /// The playbooks of the steps with `batch` that may run. They do a part of its work, and may lack something too.
+    pub batched: Vec<std::sync::Arc<Manifest>>,
 }
 
 impl Armed {
@@ -94,6 +96,9 @@ impl Armed {
             lacks
                 .settings
                 .extend(self.missing_people(declared, &planned, hosts, &scope));
+            if let (Kind::Playbook { name, version, .. }, Some(_)) = (&declared.kind, declared.batch_ms) {
+                lacks.batched.extend(view.playbook(manifest, name, *version));
+            }
             if let Some(starts) = planned.starts.filter(|starts| starts.found.is_none()) {
                 lacks.settings.push(format!(
                     "step {} starts {}, which is not published: `cordon playbook publish` adds it",

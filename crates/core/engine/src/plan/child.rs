@@ -9,6 +9,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, LazyLock, OnceLock};
 
 use catalogue::Impact;
+use expr::canonical::canonical_json;
 use playbook::manifest::{Kind, Manifest, TriggerOn};
 use serde_json::Value;
 
@@ -16,8 +17,10 @@ use super::{ClusterView, CompiledPlaybooks, Draft, HashedManifest, PlanError};
 use crate::codes::{EXPECTATION, INPUTS, NO_SUCH_PLAYBOOK, REFUSED, TARGETS, TOO_DEEP};
 use crate::command::{CallEnded, Outcome, OutcomeStatus, StartChild, StepMetadata};
 use crate::id::{AgentId, AttemptKey, RunId};
+use crate::limits::PARAMETERS_BYTES_MAX;
 use crate::plan::untrusted_targeting::names_hosts;
 use crate::plan_hash::set_of;
+use crate::sources::parsed;
 use crate::state::runs::RunStatus;
 use crate::state::runs::assignments::assignment_of;
 use crate::state::runs::task_lifecycle::error;
@@ -36,6 +39,8 @@ pub(crate) enum Source {
 #[derive(Clone, Debug)]
 pub struct ChildRequest {
     attempt: AttemptKey,
+    /// The further attempts whose items are in `given`.
+    others: Vec<AttemptKey>,
     source: Source,
     given: Arc<str>,
     config: Arc<Value>,
@@ -81,7 +86,7 @@ impl ChildRequest {
         };
         let version = run.version_begun(step);
         let Some(parent) = run.parent_of_child(&attempt, *depth_max) else {
-            let depth = run.parent.map_or(0, |parent| parent.depth);
+            let depth = run.origin().map_or(0, |parent| parent.depth);
             return Some(Err(failed(
                 TOO_DEEP,
                 format!(
@@ -108,6 +113,7 @@ impl ChildRequest {
         let before = before.filter(|child| goes_on && child.was_tried_again());
         Some(Ok(ChildRequest {
             attempt,
+            others: Vec::new(),
             source,
             given: assignment_of(run, attempt.task, run.task(step, attempt.task.item))?.parameters,
             config: run.config.clone(),
@@ -116,6 +122,36 @@ impl ChildRequest {
             within: parent.from_results.then(hosts),
             done: before.and_then(ChildResult::by),
         }))
+    }
+
+    /// One request for a batch: each list has the items of all, without repeats. It takes as many of `others` as fit.
+    pub(crate) fn joined_with(mut self, others: &[ChildRequest]) -> ChildRequest {
+        if others.is_empty() {
+            return self;
+        }
+        let (mut inputs, mut bytes) = (parsed(&self.given), self.given.len());
+        let mut seen = BTreeSet::from_iter(items_of(&inputs).into_keys());
+        for other in others {
+            let mut items = items_of(&parsed(&other.given));
+            items.retain(|key, _| !seen.contains(key));
+            bytes += items.keys().map(|(_, text)| text.len() + 1).sum::<usize>();
+            if bytes > PARAMETERS_BYTES_MAX {
+                break;
+            }
+            for (key, item) in items {
+                if let Value::Array(list) = &mut inputs[&key.0] {
+                    list.push(item);
+                }
+                seen.insert(key);
+            }
+            if let Some(within) = &mut self.within {
+                within.extend(other.within.iter().flatten().cloned());
+            }
+            self.others.push(other.attempt);
+            self.done = None;
+        }
+        self.given = canonical_json(&inputs).into();
+        self
     }
 
     /// Binds the inputs, and compiles the playbook if it is not among `playbooks`.
@@ -147,6 +183,20 @@ impl ChildRequest {
     }
 }
 
+/// The items of all lists among some inputs, by the input's name and the item's JSON.
+fn items_of(inputs: &Value) -> BTreeMap<(String, String), Value> {
+    let lists = inputs.as_object().into_iter().flatten();
+    lists
+        .flat_map(|(name, list)| {
+            list.as_array()
+                .into_iter()
+                .flatten()
+                .map(move |item| (name, item))
+        })
+        .map(|(name, item)| ((name.clone(), canonical_json(item)), item.clone()))
+        .collect()
+}
+
 impl ChildResult {
     fn by(run: &Run) -> Option<ChildResult> {
         (run.status == RunStatus::Succeeded && run.undo.is_nothing()).then(|| ChildResult {
@@ -160,7 +210,10 @@ impl ChildResult {
 impl BoundChildRequest {
     /// Copies the part of the state that planning reads.
     pub fn cluster_view(&self, state: &State) -> ClusterView {
-        let line = state.line_of(self.asked.attempt.task.run);
+        let line = match self.asked.others.is_empty() {
+            true => state.line_of(self.asked.attempt.task.run),
+            false => BTreeSet::new(),
+        };
         let scope = state.scope_below(self.asked.attempt.task.run);
         self.draft
             .cluster_view(state, &line)
@@ -175,6 +228,7 @@ impl BoundChildRequest {
     pub fn make_plan(self, cluster_view: &ClusterView, run: RunId) -> Result<StartChild, Box<Outcome>> {
         let ChildRequest {
             attempt,
+            others,
             requester,
             within,
             ..
@@ -194,6 +248,7 @@ impl BoundChildRequest {
         }
         Ok(StartChild {
             attempt,
+            others,
             start: plan.start(run, None),
         })
     }

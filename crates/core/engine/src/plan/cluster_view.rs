@@ -76,6 +76,8 @@ pub(super) struct AgentView {
     pub facts: Arc<str>,
     pub version: String,
     pub online: bool,
+    /// Its agent reports an isolation that is in force.
+    pub isolated: bool,
     /// It chose its id itself, and no admin has confirmed it.
     pub unconfirmed: bool,
     /// The host name with which it enrolled.
@@ -316,6 +318,8 @@ impl AgentView {
             facts: agent.facts.clone(),
             version: agent.version.clone(),
             online: agent.is_online(),
+            isolated: (agent.observed.reported())
+                .any(|one| one.kind == catalogue::measure::Kind::Isolation && one.is_in_force),
             unconfirmed: agent.unconfirmed,
             enrolled_as: agent.enrolled_as.clone(),
             platform: agent.platform.clone(),
@@ -346,6 +350,7 @@ impl AgentView {
         agent
             .with("peers", Shared::list(peers.into_iter().map(Shared::text)))
             .with("facts", Shared::new(&Value::Object(facts)))
+            .with("isolated", Shared::new(&self.isolated.into()))
             .with("version", Shared::text(&self.version))
     }
 }

@@ -24,6 +24,7 @@ steps:
 
 fn known(number: usize, labels: &[(&str, &str)]) -> AgentView {
     AgentView {
+        isolated: false,
         id: format!("h{number}").parse().expect("an id"),
         labels: labels
             .iter()
@@ -277,7 +278,7 @@ fn the_examples_can_be_planned() {
     let mut cluster_view = cluster_view();
     cluster_view.agents[0].facts = r#"{"addresses":["10.0.0.1","fd00::1"]}"#.into();
     cluster_view.agents[1].facts = r#"{"os":"linux","connected":["10.0.0.9","fd00::1"]}"#.into();
-    let text = include_str!("../../../../../library/playbooks/ransomware-response.yaml");
+    let text = include_str!("../../../../../library/compat/level-3/ransomware-response.yaml");
     let plan = planned(text, &json!({"hosts": ["h1"]}), &cluster_view).expect("a plan");
     let sets: Vec<_> = plan.targets.values().flatten().map(AgentId::as_str).collect();
     assert_eq!(sets, ["h2", "h1"], "h2 is connected to h1, which is infected");
@@ -309,7 +310,7 @@ fn a_plan_names_the_snapshots_of_a_restore_or_warns() {
 
 #[test]
 fn what_another_run_has_locked_is_left_out() {
-    let text = include_str!("../../../../../library/playbooks/ransomware-response.yaml");
+    let text = include_str!("../../../../../library/compat/level-3/ransomware-response.yaml");
     let mut cluster_view = cluster_view();
     cluster_view.agents[1].facts = r#"{"os":"linux","peers":["h1"]}"#.into();
     let other = RunId(uuid::Uuid::from_u128(7));

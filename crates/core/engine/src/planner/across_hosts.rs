@@ -113,7 +113,13 @@ impl RunPlanner<'_> {
                 (_, Some(_)) => true,
                 (Some(host), None) if state.chosen().is_some_and(|chosen| !chosen.contains(host)) => true,
                 (Some(_), None) => is_skipped && [RULED_OUT, super::NO_HOSTS].contains(&self.reason(step)),
-                (None, _) => [RULED_OUT, super::ALL_RULED_OUT, super::NO_HOSTS].contains(&self.reason(step)),
+                (None, _) => [
+                    RULED_OUT,
+                    super::ALL_RULED_OUT,
+                    super::DONE_BY_OTHERS,
+                    super::NO_HOSTS,
+                ]
+                .contains(&self.reason(step)),
             };
             if is_meant {
                 return true;

@@ -97,13 +97,14 @@ impl RunPlanner<'_> {
 
     /// Opens an `ask` step. Returns true if it failed immediately.
     pub(super) fn ask(&mut self, step: u16, text: Option<&Template>, form: &BTreeMap<String, Field>) -> bool {
-        match self.question(text, form) {
-            Ok((text, defaults)) => {
+        match (self.question(text, form)).and_then(|question| Ok((question, self.dedupe_key(step)?))) {
+            Ok(((text, defaults), dedupe)) => {
                 self.decisions.push(Decision::Ask {
                     run: self.run.id,
                     step,
                     text,
                     defaults,
+                    dedupe,
                 });
                 self.set_running(step);
                 false

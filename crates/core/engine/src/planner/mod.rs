@@ -7,6 +7,7 @@
 mod across_hosts;
 mod child_outputs;
 mod compute;
+mod dedupe;
 mod evaluate;
 mod gate;
 mod judge;
@@ -41,6 +42,8 @@ pub use undo::{ROLLBACK, UndoTask, UndoView, rolled_back, undo_plan};
 pub const RULED_OUT: &str = "its condition was false";
 /// Why a step is skipped whose `when` is false for each of its tasks.
 pub const ALL_RULED_OUT: &str = "every task's condition was false";
+/// The reason of a step with `dedupe` whose tasks were all skipped.
+const DONE_BY_OTHERS: &str = "other runs have done it";
 /// Why a step is skipped whose narrowed target set has no hosts.
 pub const NO_HOSTS: &str = "its target set has no hosts";
 

@@ -99,6 +99,7 @@ impl RunPlanner<'_> {
             parameters: None,
             routed: Default::default(),
             chosen: None,
+            dedupe: self.dedupe_key(step)?,
         };
         Ok(Opening {
             shared,

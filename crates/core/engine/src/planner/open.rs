@@ -240,6 +240,7 @@ impl RunPlanner<'_> {
             parameters: same,
             routed: BTreeSet::new(),
             chosen: chosen.clone(),
+            dedupe: self.dedupe_key(step)?,
         };
         let mut groups = self.run.groups(step, shared.total);
         if declared.follows_together() && self.run.has_all_hosts(step) {

@@ -465,6 +465,7 @@ impl RunPlanner<'_> {
             parameters: None,
             routed: BTreeSet::new(),
             chosen: None,
+            dedupe: None,
         };
         let parameters = self.all_parameters(of, &items, &with, PASS_EVAL_STEPS_MAX);
         // The next planning pass opens the rest.
@@ -533,6 +534,7 @@ impl RunPlanner<'_> {
                 parameters: None,
                 routed: BTreeSet::new(),
                 chosen: None,
+                dedupe: None,
             },
             tasks: NewTasks::Each(tasks),
             gated,

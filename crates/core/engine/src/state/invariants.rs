@@ -153,7 +153,7 @@ impl State {
             let at = format!("run {}", run.id);
             let task = parent.attempt.task;
             let above = self.runs.get(&task.run).expect("runs are kept");
-            let depth = above.parent.map_or(0, |above| above.depth);
+            let depth = above.origin().map_or(0, |above| above.depth);
             assert_eq!(
                 parent.depth,
                 depth + 1,

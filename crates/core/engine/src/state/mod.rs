@@ -137,6 +137,7 @@ impl State {
                 archived: None,
             };
         }
+        let last_request = self.approvals.last();
         let reply = self
             .dispatch(&envelope.command, &mut ctx)
             .unwrap_or_else(|refusal| {
@@ -144,6 +145,7 @@ impl State {
                 Reply::Refused(refusal)
             });
         self.cascade(&mut ctx);
+        self.share_requests_after(last_request, &mut ctx);
         self.pause_for_stop(&mut ctx);
         self.cover_children(&ctx.out.runs);
         self.note_unrecorded(&ctx.out.runs);

@@ -24,7 +24,7 @@ impl State {
     /// Whether a trigger or an event started the root of this run's tree, so that no person saw a plan.
     pub(crate) fn is_unattended(&self, run: &Run) -> bool {
         let root = self.runs.get(&self.runs.root_of(run.id));
-        root.is_some_and(|root| root.trigger.is_some() || !root.event.is_null())
+        root.is_some_and(|root| root.trigger.is_some() || root.batch.is_some() || !root.event.is_null())
     }
 
     /// The stored reply to a request. None if it was never applied, or its reply was evicted.
@@ -191,9 +191,12 @@ impl State {
     /// The open approval requests of a run and its active descendants.
     pub fn approvals_waiting_below(&self, run: RunId) -> Vec<&Approval> {
         let mut all: Vec<_> = self.approvals_waiting(run).collect();
-        for child in self.children(run).filter(|child| !child.status.is_end()) {
+        for (_, child) in self.started_by(run).filter(|(_, child)| !child.status.is_end()) {
             all.extend(self.approvals_waiting_below(child.id));
         }
+        // Several tasks may share one run.
+        let mut seen = std::collections::BTreeSet::new();
+        all.retain(|approval| seen.insert(approval.id));
         all
     }
 

@@ -89,6 +89,22 @@ fn requesters_are_all_who_chose_what_a_run_does() {
 }
 
 #[test]
+fn triggered_runs_share_work_and_requests() {
+    let cases = include_str!("../access/outbreak.txt")
+        .replace("CAPPED", "newest-level\npolicy {\"hosts_isolated\":1}")
+        .replace("ON_ALERT", "triggers: [{event: authentication}], inputs: {host: {type: host, from: '${event.host}'}}, targets: {hosts: {hosts: ['${inputs.host}']}}")
+        .replace("OVER_HOSTS", "inputs: {hosts: {type: list<host>}}, targets: {hosts: {hosts: '${inputs.hosts}'}}")
+        .replace("BATCHED", "playbook: {name: kid}, batch: 1m, with: {hosts: ['${inputs.host}']}");
+    let alert = |cases: String, number| {
+        cases.replace(
+            &format!("@a{number}"),
+            &json!({"class_uid": 3002, "host": format!("a{number}")}).to_string(),
+        )
+    };
+    assert!(check(&(0..10).fold(cases, alert)) > 0);
+}
+
+#[test]
 fn broken_glass_only_tightens() {
     let cases = include_str!("../access/glass.txt")
         .replace("ALLOWED", "newest-level\nsigned-policy on {\"break_glass\":true}")
@@ -449,6 +465,26 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
             joined(
                 asked.map(|asked| engine::explain::request_in_words(state, asked)),
                 "",
+            )
+        }
+        // The open requests that people see.
+        ["listed"] => {
+            let open = state.approvals_newest_first().filter(|one| !one.status.is_end());
+            joined(
+                open.filter(|one| state.request_standing_for(one).is_none())
+                    .map(|one| one.id),
+                " ",
+            )
+        }
+        // The hosts of each run of a playbook.
+        ["runs-of", playbook] => {
+            let runs = state
+                .runs_newest_first()
+                .filter(|run| run.manifest().playbook == playbook);
+            joined(
+                runs.map(|run| joined(run.targets.values().flatten(), " "))
+                    .collect::<BTreeSet<_>>(),
+                "; ",
             )
         }
         ["team-warning"] => joined(state.team_warning(), ""),

@@ -14,7 +14,7 @@ use crate::manifest::Expression;
 pub struct Candidate {
     /// The agent's id.
     pub id: String,
-    /// The agent as conditions see it: `{id, online, labels, facts, version, peers}`. May be null if no set uses
+    /// The agent as conditions see it: `{id, online, labels, facts, version, peers, isolated}`. May be null if no set uses
     /// `select`.
     pub agent: Shared,
     /// `agent` without `id`, if the host chose its own id. Conditions that select hosts for an impact above `collect`

@@ -114,7 +114,7 @@ expr::constructs! {
         "within": "The window, at most 31 days." => refer("duration"),
     }
     DEDUPE, dedupe, required ["key", "window"] {
-        "key": "Firings with the same key are duplicates." => refer("value"),
+        "key": "Firings or tasks with the same key are duplicates." => refer("value"),
         "window": "How long duplicates are ignored. At most 31 days." => refer("duration"),
     }
     TARGETS, targets, required [] {
@@ -171,6 +171,9 @@ expr::constructs! {
             => refer("compensate"),
         "probe": "A read-only action and a condition on its output, which check whether an unknown task took effect."
             => refer("probe"),
+        "dedupe": "Triggered runs with the same key send the message, ask the question or examine a host only once." => dedupe(),
+        "batch": "Triggered runs share one run of this step's playbook, which starts at most once in this time."
+            => refer("duration"),
     }
     FOREACH, foreach, required ["in", "as"] {
         "in": "The list: an expression, or its items." => json!({"anyOf": [refer("condition"), {"type": "array"}]}),

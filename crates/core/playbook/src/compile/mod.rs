@@ -23,6 +23,7 @@ mod reach;
 mod schema;
 mod secrets;
 mod sets;
+mod sharing;
 mod source_map;
 mod standalone;
 mod step;
@@ -111,6 +112,8 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
             .found
             .extend(second.found.into_iter().filter(|problem| !problem.is_warning()));
     }
+    let mut paths = compiler.uses.iter().flat_map(|used| &used.parsed.paths);
+    compiler.needs_level_4 |= paths.any(|path| *path == ["agent", "isolated"]);
     match &mut manifest {
         Some(manifest) if compiler.needs_level_4 => manifest.format = FORMAT,
         Some(manifest) if compiler.reads_coverage => manifest.format = compat::FORMAT_COVERED,

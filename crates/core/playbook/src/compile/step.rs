@@ -221,9 +221,14 @@ impl Compiler {
             // That of `foreach` is the step's own too, and so goes before a default.
             strategy.max_parallel = parallel.or(strategy.max_parallel);
         }
+        let kind = kind?;
         let step = Step {
             name: name.to_owned(),
-            kind: kind?,
+            dedupe: fields
+                .get("dedupe")
+                .and_then(|n| self.step_dedupe(n, &kind, &over, &step_place)),
+            batch_ms: fields.get("batch").and_then(|n| self.batch(n, &kind)),
+            kind,
             needs,
             when,
             when_per_task,

@@ -136,7 +136,9 @@ impl Compiler {
                 name: self.named(fields["webhook"])?,
             },
         };
-        let dedupe = fields.get("dedupe").and_then(|n| self.dedupe(n));
+        let dedupe = fields
+            .get("dedupe")
+            .and_then(|n| self.dedupe(n, &Context::Trigger));
         Some(Trigger { on, dedupe })
     }
 
@@ -209,7 +211,7 @@ impl Compiler {
         Some(name)
     }
 
-    fn dedupe(&mut self, node: &Node) -> Option<Dedupe> {
+    pub(super) fn dedupe(&mut self, node: &Node, context: &Context) -> Option<Dedupe> {
         let fields = self.fields(node, "`dedupe`", fields::DEDUPE)?;
         let (Some(key), Some(window)) = (fields.get("key"), fields.get("window")) else {
             self.problem(
@@ -221,12 +223,12 @@ impl Compiler {
             return None;
         };
         Some(Dedupe {
-            key: self.template(key, &Context::Trigger)?,
+            key: self.template(key, context)?,
             window_ms: self.window(window, "`window`")?,
         })
     }
 
-    fn window(&mut self, node: &Node, what: &str) -> Option<u64> {
+    pub(super) fn window(&mut self, node: &Node, what: &str) -> Option<u64> {
         let ms = self.deadline(node, what)?;
         if ms > WINDOW_MS_MAX {
             self.problem("E0106", node.place, format!("{what} must be at most 31 days"), "");

@@ -140,6 +140,7 @@ impl<'a> View<'a> {
                     ("facts", map()),
                     ("version", json!({})),
                     ("peers", json!({"type": "array"})),
+                    ("isolated", json!({"type": "boolean"})),
                 ]),
                 1,
             ),

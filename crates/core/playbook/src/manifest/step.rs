@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Expression, Gate, Kind, Narrowing, Retry, Strategy, Template, Timeout};
+use super::{Dedupe, Expression, Gate, Kind, Narrowing, Retry, Strategy, Template, Timeout};
 
 /// One step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -52,6 +52,12 @@ pub struct Step {
     /// Checks a task whose outcome is unknown. None: a person settles the task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub probe: Option<Probe>,
+    /// Triggered runs with the same key do the step's work once between them.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dedupe: Option<Dedupe>,
+    /// The tasks of triggered runs share one run of the step's playbook, which starts at most once in this time.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch_ms: Option<u64>,
 }
 
 impl Step {
@@ -89,6 +95,8 @@ impl Step {
             gate: None,
             compensate: None,
             probe: None,
+            dedupe: None,
+            batch_ms: None,
         }
     }
 }

@@ -61,11 +61,11 @@ pub enum TriggerOn {
     },
 }
 
-/// Suppresses repeated firings with the same key.
+/// Suppresses the repeated firings of a trigger, or the repeated work of a step.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Dedupe {
-    /// The deduplication key; `event` and `group` are in scope.
+    /// The deduplication key.
     pub key: Template,
-    /// How long a key suppresses further firings.
+    /// How long a key suppresses repeats.
     pub window_ms: u64,
 }

@@ -7,7 +7,7 @@ use serde_json::Value;
 use values::shorten;
 
 use super::RunPlanner;
-use crate::planner::{ALL_RULED_OUT, NO_HOSTS};
+use crate::planner::{ALL_RULED_OUT, DONE_BY_OTHERS, NO_HOSTS};
 use crate::sources::Sources;
 use crate::state::runs::running::OUT_OF_TIME;
 use crate::state::runs::tasks::{TaskCounts, TaskStatus};
@@ -117,7 +117,20 @@ impl RunPlanner<'_> {
             return (StepStatus::Cancelled, "the run has failed".into());
         }
         if counts.total() > 0 && counts.skipped == counts.total() {
-            return (StepStatus::Skipped, ALL_RULED_OUT.into());
+            let mut tasks = self.run.tasks(step, 0);
+            let has_duplicate = tasks.any(|task| {
+                task.error()
+                    .is_some_and(|why| why.code == crate::codes::DUPLICATE)
+            });
+            return (
+                StepStatus::Skipped,
+                if has_duplicate {
+                    DONE_BY_OTHERS
+                } else {
+                    ALL_RULED_OUT
+                }
+                .into(),
+            );
         }
         (StepStatus::Succeeded, String::new())
     }

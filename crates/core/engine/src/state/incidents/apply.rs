@@ -16,8 +16,8 @@ use crate::command::triage::TRIAGE_LEVEL;
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::{Digest, RunId, TaskKey};
-use crate::level::SILENCE_LEVEL;
-use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX};
+use crate::level::{OUTBREAK_LEVEL, SILENCE_LEVEL};
+use crate::limits::{INCIDENT_RUNS_MAX, INCIDENTS_BYTES_MAX, MESSAGE_BYTES_MAX, OUTBREAK_RUNS};
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::{ApplyContext, State};
 
@@ -269,6 +269,10 @@ impl State {
                     (!runs.is_empty()).then(|| format!("attached: {named}")),
                 )
             }
+            // The timeline of an outbreak has these runs already, and each entry becomes a comment on its ticket.
+            Cause::Join(run, _) if incident.is_outbreak && incident.triggered.contains(&run) => {
+                ("incident.join", Some(run), None)
+            }
             Cause::Join(run, title) => ("incident.join", Some(run), Some(format!("joined: {title}"))),
             Cause::Update(run) => (change_verb, Some(run), None),
             Cause::Person => (change_verb, None, None),
@@ -302,7 +306,11 @@ impl State {
         // Closing is the way to make room, so no limit may prevent it. It happens once to an incident.
         let mut dropped = Vec::new();
         if !closes {
-            within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+            within(
+                "bytes of one incident",
+                incident.size_bytes(),
+                incident.bytes_max(),
+            )?;
             dropped = self.in_the_way_of(&incident)?;
         }
         let runs = match cause {
@@ -363,6 +371,8 @@ impl State {
     }
 
     pub(in crate::state) fn store_incident(&mut self, mut prepared: Prepared, ctx: &ApplyContext<'_>) {
+        prepared.incident.is_outbreak |=
+            prepared.incident.runs.len() >= OUTBREAK_RUNS && self.feature_level() >= OUTBREAK_LEVEL;
         self.draw_attention(&mut prepared.incident, ctx);
         if prepared.incident.closure.is_some() && prepared.incident.alerts.is_some() {
             self.incidents.triage.revision += 1;

@@ -9,7 +9,7 @@ use crate::command::attack::{AddedStep, AttackCommand, Correction, Response, Sto
 use crate::command::incidents::{IncidentChange, IncidentId, Observable};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
-use crate::limits::{INCIDENT_BYTES_MAX, MESSAGE_BYTES_MAX};
+use crate::limits::MESSAGE_BYTES_MAX;
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::people::access::{acting_person, check_not_person};
 use crate::state::{ApplyContext, State};
@@ -102,7 +102,11 @@ impl State {
         match command {
             AttackCommand::Correct(correction) => {
                 let text = self.correct(&mut incident.attack, correction, acting_person(ctx)?)?;
-                within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+                within(
+                    "bytes of one incident",
+                    incident.size_bytes(),
+                    incident.bytes_max(),
+                )?;
                 self.store_noted(incident, "incident.update", text, ctx);
             }
             AttackCommand::Proposed(run, sha256) => {
@@ -210,7 +214,11 @@ impl State {
             ..IncidentChange::default()
         };
         incident.extend_lists(&change, &mut parts);
-        within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+        within(
+            "bytes of one incident",
+            incident.size_bytes(),
+            incident.bytes_max(),
+        )?;
         self.store_noted_by(
             format!("run/{}", story.run),
             incident,

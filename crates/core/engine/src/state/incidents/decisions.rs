@@ -13,10 +13,13 @@ use crate::command::triage::{TriageCommand, TriageDecision};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::id::RunId;
-use crate::level::SILENCE_LEVEL;
-use crate::limits::MESSAGE_BYTES_MAX;
+use crate::level::{OUTBREAK_LEVEL, SILENCE_LEVEL};
+use crate::limits::{MESSAGE_BYTES_MAX, OUTBREAK_RUNS};
 use crate::state::people::access::check_not_person;
 use crate::state::{ApplyContext, State};
+
+/// The runs that one entry of the timeline names.
+const NAMED_RUNS_MAX: usize = 3;
 
 /// The alerts of an incident. The events themselves are in the event store.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -82,7 +85,7 @@ impl State {
             .run(&run)
             .and_then(|run| triage::incident_of_event(&run.event)?.parse().ok());
         if let Some(id) = named.filter(|_| self.triage().settings.is_on) {
-            self.join_triggered(self.incidents.resolve(id), run, ctx);
+            self.join_triggered(self.incidents.resolve(id), &[run], ctx);
         }
     }
 
@@ -106,15 +109,24 @@ impl State {
             let of_playbook = runs.find_map(|(run, _)| self.opened_by_playbook(*run));
             self.change_alerts(change, of_playbook, ctx)?;
         }
-        for (run, group) in &decision.runs {
-            let id = self.incidents.with_group(*group).ok_or(Refusal::Stale)?;
-            self.join_triggered(id, *run, ctx);
-            let has_room = |id| self.incidents.get(id).is_some_and(Incident::has_room_to_join);
-            if let Some(other) = self
-                .opened_by_playbook(*run)
-                .filter(|other| has_room(id) && has_room(*other))
-            {
-                self.merge(id, other, ctx);
+        let together = if self.feature_level() >= OUTBREAK_LEVEL {
+            OUTBREAK_RUNS
+        } else {
+            1
+        };
+        let by_group = decision.runs.chunk_by(|one, next| one.1 == next.1);
+        for some in by_group.flat_map(|all| all.chunks(together)) {
+            let id = self.incidents.with_group(some[0].1).ok_or(Refusal::Stale)?;
+            let runs = Vec::from_iter(some.iter().map(|(run, _)| *run));
+            self.join_triggered(id, &runs, ctx);
+            for run in runs {
+                let has_room = |id| self.incidents.get(id).is_some_and(Incident::has_room_to_join);
+                if let Some(other) = self
+                    .opened_by_playbook(run)
+                    .filter(|other| has_room(id) && has_room(*other))
+                {
+                    self.merge(id, other, ctx);
+                }
             }
         }
         if decision.missed_blocks > 0 {
@@ -187,21 +199,41 @@ impl State {
         Ok(())
     }
 
-    fn join_triggered(&mut self, id: IncidentId, run: RunId, ctx: &ApplyContext<'_>) {
-        let incident = self
+    pub(in crate::state) fn join_triggered(
+        &mut self,
+        id: IncidentId,
+        runs: &[RunId],
+        ctx: &ApplyContext<'_>,
+    ) {
+        let Some(mut incident) = self
             .incidents
             .get(id)
-            .filter(|one| one.has_room_to_join() && !one.triggered.contains(&run));
-        let (Some(mut incident), Some(known)) = (incident.cloned(), self.run(&run)) else {
+            .filter(|one| one.has_room_to_join())
+            .cloned()
+        else {
             return;
         };
-        let mut text = String::new();
-        if !incident.runs.contains(&run) {
-            text = format!("attached: {run} ({})", known.manifest().playbook);
-            incident.runs.push(run);
+        let (before, mut named) = (incident.triggered.len(), Vec::new());
+        for run in runs.iter().filter_map(|id| self.run(id)) {
+            if !incident.triggered.insert(run.id) {
+                continue;
+            }
+            incident.attached.insert(run.id);
+            if !incident.runs.contains(&run.id) {
+                named.push(format!("{} ({})", run.id, run.manifest().playbook));
+                incident.runs.push(run.id);
+            }
         }
-        incident.triggered.insert(run);
-        incident.attached.insert(run);
+        let text = match named.len() {
+            _ if incident.triggered.len() == before => return,
+            0 => String::new(),
+            1..=NAMED_RUNS_MAX => format!("attached: {}", named.join(", ")),
+            all => format!(
+                "attached: {} and {} more",
+                named[..NAMED_RUNS_MAX].join(", "),
+                all - NAMED_RUNS_MAX
+            ),
+        };
         self.store_noted(incident, "incident.attach", text, ctx);
     }
 }

@@ -10,7 +10,7 @@ use super::{Alerts, Attack, Attention};
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict, Observable, Severity, Ticket};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
-use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX};
+use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX, OUTBREAK_FACTOR};
 use crate::state::Run;
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::time::Timestamp;
@@ -71,6 +71,9 @@ pub struct Incident {
     pub(super) chosen: BTreeSet<Field>,
     #[serde(default, skip_serializing_if = "Attack::is_unknown")]
     pub attack: Attack,
+    /// It has had so many runs that higher limits apply to it.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_outbreak: bool,
 }
 
 /// How an incident ended.
@@ -145,7 +148,15 @@ impl Incident {
 
     /// Whether another run may join. Half of the capacity is reserved for updates.
     pub fn has_room_to_join(&self) -> bool {
-        self.runs.len() < INCIDENT_RUNS_MAX / 2 && self.size_bytes() < INCIDENT_BYTES_MAX / 2
+        self.runs.len() < self.runs_max() / 2 && self.size_bytes() < self.bytes_max() / 2
+    }
+
+    pub(super) fn runs_max(&self) -> usize {
+        INCIDENT_RUNS_MAX * if self.is_outbreak { OUTBREAK_FACTOR } else { 1 }
+    }
+
+    pub(super) fn bytes_max(&self) -> usize {
+        INCIDENT_BYTES_MAX * if self.is_outbreak { OUTBREAK_FACTOR } else { 1 }
     }
 
     pub(super) fn add_call(&mut self, run: RunId, call: Digest) -> Result<(), Refusal> {
@@ -157,7 +168,7 @@ impl Incident {
         if !self.runs.contains(&run) {
             self.runs.push(run);
         }
-        within("runs of one incident", self.runs.len(), INCIDENT_RUNS_MAX)
+        within("runs of one incident", self.runs.len(), self.runs_max())
     }
 
     /// Applies a change, and describes each part that made a difference. After an error, discard the incident.

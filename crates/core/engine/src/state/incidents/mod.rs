@@ -205,7 +205,14 @@ impl Incidents {
     /// Adds an incident, or replaces the one of its number.
     pub(in crate::state) fn put(&mut self, incident: Incident) {
         let id = incident.id;
-        self.take(id);
+        // The runs of an outbreak join one by one, so only the new ones are indexed.
+        let known = self.get(id).map_or(&[][..], |known| &known.runs);
+        let kept = if incident.runs.starts_with(known) {
+            known.len()
+        } else {
+            0
+        };
+        self.remove(id, kept);
         let index = &mut self.index;
         if incident.closure.is_some() {
             index.closed.insert(id);
@@ -217,7 +224,9 @@ impl Incidents {
                 .by_group
                 .extend(incident.alerts.as_ref().map(|alerts| (alerts.group.id, id)));
         }
-        index.by_run.extend(incident.runs.iter().map(|run| (*run, id)));
+        index
+            .by_run
+            .extend(incident.runs[kept..].iter().map(|run| (*run, id)));
         index
             .ticket_behind
             .extend(incident.is_ticket_behind().then_some(id));
@@ -227,7 +236,12 @@ impl Incidents {
     }
 
     pub(in crate::state) fn take(&mut self, id: IncidentId) -> Option<Incident> {
-        let incident = Arc::unwrap_or_clone(self.by_id.remove(&id)?);
+        self.remove(id, 0).map(Arc::unwrap_or_clone)
+    }
+
+    /// Leaves the incident's first `kept` runs in the index.
+    fn remove(&mut self, id: IncidentId, kept: usize) -> Option<Arc<Incident>> {
+        let incident = self.by_id.remove(&id)?;
         let index = &mut self.index;
         index
             .open
@@ -235,7 +249,7 @@ impl Incidents {
         if let (None, Some(alerts)) = (index.closed.remove(&id), &incident.alerts) {
             index.by_group.remove(&alerts.group.id);
         }
-        for run in &incident.runs {
+        for run in &incident.runs[kept..] {
             index.by_run.remove(&(*run, id));
         }
         index.ticket_behind.remove(&id);

@@ -9,7 +9,6 @@ use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
 use crate::error::Refusal;
 use crate::id::RunId;
 use crate::level::SILENCE_LEVEL;
-use crate::limits::{INCIDENT_BYTES_MAX, INCIDENT_RUNS_MAX};
 use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::people::access::acting_person;
 use crate::state::{ApplyContext, State};
@@ -47,12 +46,12 @@ impl State {
             within(
                 "runs of one incident",
                 into.runs.len() + other.runs.len(),
-                INCIDENT_RUNS_MAX,
+                into.runs_max().max(other.runs_max()),
             )?;
             within(
                 "bytes of one incident",
                 into.size_bytes() + other.size_bytes(),
-                INCIDENT_BYTES_MAX,
+                into.bytes_max().max(other.bytes_max()),
             )?;
             self.merge(into.id, other.id, ctx);
         }
@@ -192,7 +191,11 @@ impl State {
                 });
             }
         }
-        within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+        within(
+            "bytes of one incident",
+            incident.size_bytes(),
+            incident.bytes_max(),
+        )?;
         self.in_the_way_of(&incident)?
             .into_iter()
             .for_each(|id| self.drop_incident(id));

@@ -10,7 +10,6 @@ use crate::command::attack::{AddedStep, Look, Response, Watch, Way};
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
 use crate::error::Refusal;
 use crate::id::AgentId;
-use crate::limits::INCIDENT_BYTES_MAX;
 use crate::state::fleet::enrolment::within;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
@@ -166,7 +165,11 @@ impl State {
         // The timeline counts the tasks, because the incident lists them.
         parts.extend((!change.tasks.is_empty()).then(|| format!("new tasks: {}", change.tasks.len())));
         incident.extend_lists(&change, &mut Vec::new());
-        within("bytes of one incident", incident.size_bytes(), INCIDENT_BYTES_MAX)?;
+        within(
+            "bytes of one incident",
+            incident.size_bytes(),
+            incident.bytes_max(),
+        )?;
         self.store_noted_by(
             format!("run/{run}"),
             incident,

@@ -111,6 +111,9 @@ pub struct Approval {
     /// The recipients who were told about the request since it was opened or escalated.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub announced_to: BTreeSet<String>,
+    /// Requests of different runs with the same key are asked and answered as one.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub shared: Option<Digest>,
 }
 
 /// The quorums of the policy and of the step's own gate. Both must be met, so a playbook cannot choose its own
@@ -212,6 +215,7 @@ impl Approval {
             needs_signatures: false,
             change: None,
             announced_to: BTreeSet::new(),
+            shared: None,
         }
     }
 

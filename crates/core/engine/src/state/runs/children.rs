@@ -92,14 +92,19 @@ impl State {
         let steps = (0u16..).zip(&run.steps).filter(|(step, _)| run.begins_run(*step));
         steps
             .flat_map(|(step, state)| state.calls.iter().map(move |item| run.attempt(step, *item)))
-            .filter(|key| !self.runs.children.contains_key(key))
+            .filter(|key| self.child_of(key).is_none())
             .filter_map(|key| assignment_of(run, key.task, run.task(key.task.step, key.task.item)))
             .collect()
     }
 
-    /// The run that an attempt began.
+    /// The run that an attempt began, by itself or in a batch.
     pub fn child_of(&self, attempt: &AttemptKey) -> Option<&Run> {
-        self.runs.children.get(attempt).and_then(|id| self.runs.get(id))
+        self.runs.get(
+            self.runs
+                .children
+                .get(attempt)
+                .or_else(|| self.runs.batched.get(attempt))?,
+        )
     }
 
     /// The child runs of a task, in order of attempt.
@@ -151,8 +156,8 @@ impl State {
         if run.paused_at.is_some() {
             return Err("the run is paused".to_owned());
         }
-        match self.runs.children.get(key) {
-            Some(child) => Err(format!("it has begun run {child}")),
+        match self.child_of(key) {
+            Some(child) => Err(format!("it has begun run {}", child.id)),
             None => Ok(run),
         }
     }
@@ -170,6 +175,7 @@ impl State {
         }
         let (key, start) = (child.attempt, &child.start);
         let above = self.wants_child(&key).map_err(Refusal::State)?;
+        self.check_batch(child)?;
         let declared = above.declared(key.task.step);
         let version = above.version_begun(key.task.step);
         let Kind::Playbook {
@@ -199,23 +205,26 @@ impl State {
             self.end_attempt(&key, &ended(OutcomeStatus::Failed, Value::Null, why), ctx);
             return Ok(Reply::Done);
         }
-        let reply = self.begin_run(start, &manifest, requester, Some(parent), ctx)?;
-        let detail = json!({
-            "step": name, "item": key.task.item, "attempt": key.attempt, "run": start.run,
-            "playbook": manifest.playbook, "version": manifest.version,
-        });
-        ctx.events.note("task.run", key.task.run, detail);
-        if !wait {
-            let output = json!({"run": start.run});
-            self.end_attempt(&key, &ended(OutcomeStatus::Succeeded, output, None), ctx);
+        let reply = self.begin_run(start, &manifest, requester, Some(parent), &child.others, ctx)?;
+        self.inherit_from_batch(start.run, ctx);
+        for key in std::iter::once(key).chain(child.others.iter().copied()) {
+            let detail = json!({
+                "step": name, "item": key.task.item, "attempt": key.attempt, "run": start.run,
+                "playbook": manifest.playbook, "version": manifest.version,
+            });
+            ctx.events.note("task.run", key.task.run, detail);
+            if !wait {
+                let output = json!({"run": start.run});
+                self.end_attempt(&key, &ended(OutcomeStatus::Succeeded, output, None), ctx);
+            }
+            ctx.out.runs.insert(key.task.run);
         }
-        ctx.out.runs.insert(key.task.run);
         Ok(reply)
     }
 
     /// Ends the task that waits for a finished child run.
     pub(super) fn child_ended(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) {
-        let Some((child, parent)) = self.runs.get(&id).and_then(|run| Some((run, run.parent?))) else {
+        let Some((child, parent)) = self.runs.get(&id).and_then(|run| Some((run, run.origin()?))) else {
             return;
         };
         let output = child.outputs.as_deref().cloned().unwrap_or(Value::Null);
@@ -233,7 +242,9 @@ impl State {
             RunStatus::Cancelled => ended(OutcomeStatus::Cancelled, output, why(RUN_CANCELLED)),
             _ => ended(OutcomeStatus::Failed, output, why(RUN_FAILED)),
         };
-        self.end_attempt(&parent.attempt, &outcome, ctx);
+        for attempt in [&[parent.attempt], child.batched_attempts()].concat() {
+            self.end_attempt(&attempt, &outcome, ctx);
+        }
         let above = self.runs.get(&parent.attempt.task.run);
         for undoing in above.map_or_else(Vec::new, |run| run.undoing(parent.attempt.task)) {
             self.end_undoing(&undoing, ctx);
@@ -297,7 +308,7 @@ impl State {
                 )),
             }
         });
-        let outcome = match left {
+        let outcome = match left.or_else(|| self.left_by_batch(task)) {
             None => ended(OutcomeStatus::Succeeded, Value::Null, None),
             Some(why) => ended(
                 OutcomeStatus::Failed,
@@ -421,6 +432,22 @@ impl State {
     }
 
     fn stop_child(&mut self, key: &AttemptKey, stop: Stop, ctx: &mut ApplyContext<'_>) {
+        if let Some(shared) = self.runs.batched.get(key).copied() {
+            let why = error(
+                "cancelled",
+                format!("it no longer waits for run {shared}, which other runs share"),
+            );
+            self.end_attempt(key, &ended(OutcomeStatus::Cancelled, Value::Null, Some(why)), ctx);
+            if !self.is_awaited(shared) {
+                self.cancel_child(
+                    shared,
+                    "none of the runs that began it waits for it any more",
+                    None,
+                    ctx,
+                );
+            }
+            return;
+        }
         match self.runs.children.get(key).copied() {
             Some(child) => {
                 let above = key.task.run;
@@ -508,7 +535,7 @@ impl Run {
     /// The parent link for an attempt's child run. None if the child would be nested too deep.
     pub(crate) fn parent_of_child(&self, attempt: &AttemptKey, depth_max: u32) -> Option<Parent> {
         let step = attempt.task.step;
-        let (depth, below, alike) = match &self.parent {
+        let (depth, below, alike) = match self.origin() {
             None => (0, DEPTH_MAX, 1),
             Some(parent) => (parent.depth, parent.below, parent.alike),
         };
@@ -536,7 +563,7 @@ impl Run {
         if let FanOut::ForEach { list, .. } = &declared.over {
             sources.add(Some(list));
         }
-        let inherited = self.parent.as_ref().is_some_and(|parent| parent.from_results);
+        let inherited = self.origin().is_some_and(|parent| parent.from_results);
         sources.has("steps") || (inherited && sources.has("inputs"))
     }
 }

@@ -6,6 +6,7 @@ use std::sync::Arc;
 use playbook::manifest::Gate;
 use serde_json::json;
 
+use super::duplicates::Duplicates;
 use super::steps::{Shared, StepStatus};
 use super::tasks::{Task, TaskStatus};
 use super::{Run, RunStatus, failure_of};
@@ -28,10 +29,12 @@ impl State {
         for decision in decisions {
             let id = decision.run();
             ctx.out.decided.insert(id);
+            let duplicates = self.runs.duplicates(decision, self.now);
+            let has_key = duplicates.is_some();
             let took = self
                 .with_run(id, ctx, |run, ctx| {
                     let fresh = !run.status.is_end() && run.reopened_at <= seen_index;
-                    let took = fresh && run.decide(decision, ctx);
+                    let took = fresh && run.decide(decision, &duplicates.unwrap_or_default(), ctx);
                     if took {
                         run.touch(ctx);
                     }
@@ -40,6 +43,8 @@ impl State {
                 .unwrap_or(false);
             if !took {
                 stale += 1;
+            } else if has_key {
+                self.runs.index_duplicates(id);
             } else if matches!(decision, Decision::End { .. }) {
                 self.run_ended(id, ctx);
             } else if let Decision::Close { step, status, .. } = decision {
@@ -62,7 +67,8 @@ impl State {
     pub(in crate::state) fn run_ended(&mut self, id: RunId, ctx: &mut ApplyContext<'_>) {
         self.cover_files_of(id);
         let spares_held = self.feature_level() >= crate::level::SAFEKEEPING_LEVEL;
-        self.runs.finish(id, |run| {
+        let spares_changes = self.feature_level() >= crate::level::OUTBREAK_LEVEL;
+        self.runs.finish(id, spares_changes, |run| {
             spares_held && self.holds.covers(crate::command::Kept::Run(run))
         });
         let Some(run) = self.runs.get(&id) else { return };
@@ -78,7 +84,7 @@ impl State {
 
 impl Run {
     /// Applies a decision. Returns false, and changes nothing, if it is stale.
-    fn decide(&mut self, decision: &Decision, ctx: &mut RunContext<'_>) -> bool {
+    fn decide(&mut self, decision: &Decision, duplicates: &Duplicates, ctx: &mut RunContext<'_>) -> bool {
         if let Some(step) = decision.step()
             && usize::from(step) >= self.steps.len()
         {
@@ -97,10 +103,21 @@ impl Run {
                 tasks,
                 gated,
                 ..
-            } => self.open(*step, shared.as_ref(), *from, tasks, gated.as_ref(), ctx),
+            } => self.open(
+                *step,
+                shared.as_ref(),
+                (*from, tasks),
+                gated.as_ref(),
+                duplicates,
+                ctx,
+            ),
             Decision::Ask {
-                step, text, defaults, ..
-            } => self.ask_question(*step, text, defaults, ctx),
+                step,
+                text,
+                defaults,
+                dedupe,
+                ..
+            } => self.ask_question(*step, text, defaults, *dedupe, ctx),
             Decision::Listen { step, .. } => self.listen(*step, ctx),
             Decision::Assign { step, .. } => {
                 let state = &self.steps[usize::from(*step)];
@@ -178,9 +195,9 @@ impl Run {
         &mut self,
         step: u16,
         shared: Option<&Shared>,
-        from: u32,
-        tasks: &NewTasks,
+        (from, tasks): (u32, &NewTasks),
         gated: Option<&Gated>,
+        duplicates: &Duplicates,
         ctx: &mut RunContext<'_>,
     ) -> bool {
         let over = self.status == RunStatus::Cancelling || self.failed;
@@ -245,7 +262,7 @@ impl Run {
         match tasks {
             NewTasks::Hosts { count } => {
                 for host in (from..hosts).take((*count).min(groups.free_slots()) as usize) {
-                    self.open_task(step, make(host, host), ctx);
+                    self.open_task(step, duplicates.skip(self, step, make(host, host)), ctx);
                 }
             }
             NewTasks::Each(tasks) => {
@@ -265,7 +282,7 @@ impl Run {
                             task.error = Some(Box::new(why.clone()));
                         }
                     }
-                    self.open_task(step, task, ctx);
+                    self.open_task(step, duplicates.skip(self, step, task), ctx);
                 }
             }
         }

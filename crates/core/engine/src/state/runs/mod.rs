@@ -2,12 +2,14 @@
 
 mod active;
 pub mod assignments;
+pub mod batches;
 pub mod call_retries;
 pub mod children;
 pub(crate) mod chosen;
 pub mod claims;
 mod deadlines;
 mod decisions;
+mod duplicates;
 mod follow;
 pub(crate) mod groups;
 mod manifests;
@@ -42,7 +44,7 @@ use crate::access::Scope;
 use crate::command::{LabelRule, TaskError};
 use crate::host_set::HostSets;
 use crate::id::{AgentId, AttemptKey, Digest, RunId, TaskKey, TriggerId};
-use crate::limits::{CALLS_PARALLEL_DEFAULT, DEPTH_MAX, FINISHED_TASK_BYTES_MAX};
+use crate::limits::{CALLS_PARALLEL_DEFAULT, CHANGING_TASK_BYTES_MAX, DEPTH_MAX, FINISHED_TASK_BYTES_MAX};
 use crate::lists::large_bytes;
 use crate::route::Routes;
 use crate::time::Timestamp;
@@ -153,6 +155,9 @@ pub struct Run {
     /// The link to the parent run. None if a person or an event started this run.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub parent: Option<Parent>,
+    /// The tasks of other runs that share this one. It then has no parent.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub batch: Option<Arc<batches::Batch>>,
     /// The planned versions of the playbooks that its steps start, by step number. Later publications do not affect the
     /// run. An entry is missing if the playbook did not exist yet, or the run predates this field.
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
@@ -345,6 +350,13 @@ impl Run {
         !self.is_finally(step) && self.declared(step).on_failure != OnFailure::Continue
     }
 
+    /// Whether a rollback would have nothing to do.
+    pub(crate) fn changed_nothing(&self) -> bool {
+        (0..self.steps.len() as u16).all(|step| {
+            self.impact(step) <= catalogue::Impact::Collect && self.declared(step).compensate.is_none()
+        })
+    }
+
     /// The estimated memory of its tasks, in bytes.
     pub(crate) fn task_bytes(&self) -> usize {
         let text = self.trigger.as_ref().and_then(|trigger| trigger.text.as_ref());
@@ -371,6 +383,9 @@ pub struct Runs {
     pub(crate) finished_bytes: usize,
     /// Derived: the child run of each attempt.
     pub(crate) children: OrdMap<AttemptKey, RunId>,
+    /// Derived: the shared run of each attempt that is part of a batch.
+    batched: OrdMap<AttemptKey, RunId>,
+    deduping: duplicates::DedupeIndex,
     /// Derived: the number of active descendants of each root run that has any.
     active_below: OrdMap<RunId, usize>,
 }
@@ -465,6 +480,9 @@ impl Runs {
         if let Some(parent) = &run.parent {
             self.children.insert(parent.attempt, run.id);
         }
+        self.batched
+            .extend(run.batched_attempts().iter().map(|attempt| (*attempt, run.id)));
+        self.deduping.add(&run);
         *self.manifest_uses.entry(run.manifest_hash).or_default() += 1;
         self.by_id.insert(run.id, Arc::new(run));
     }
@@ -477,6 +495,10 @@ impl Runs {
             if let Some(parent) = &run.parent {
                 self.children.remove(&parent.attempt);
             }
+            for attempt in run.batched_attempts() {
+                self.batched.remove(attempt);
+            }
+            self.deduping.remove(run);
             if let Entry::Occupied(mut uses) = self.manifest_uses.entry(run.manifest_hash) {
                 *uses.get_mut() -= 1;
                 if *uses.get() == 0 {
@@ -507,8 +529,8 @@ impl Runs {
     }
 
     /// Marks a run as finished. Drops the tasks of the runs that finished first while the memory limit is exceeded,
-    /// unless they are held.
-    pub(crate) fn finish(&mut self, id: RunId, is_held: impl Fn(RunId) -> bool) {
+    /// unless they are held. With `spares_changes`, a run that a rollback could undo keeps them up to a higher limit.
+    pub(crate) fn finish(&mut self, id: RunId, spares_changes: bool, is_held: impl Fn(RunId) -> bool) {
         if let Some(run) = self.by_id.get(&id) {
             self.active.remove(run);
         }
@@ -524,7 +546,15 @@ impl Runs {
         self.finished.push_back(id);
         self.finished_bytes += self.get(&id).map_or(0, Run::task_bytes);
         while self.finished_bytes > FINISHED_TASK_BYTES_MAX {
-            let Some(at) = self.finished.iter().position(|run| *run != id && !is_held(*run)) else {
+            let first = |spares_changes: bool| {
+                let is_spared = |run: &Run| {
+                    spares_changes && !run.changed_nothing() && run.rollback_status() != "succeeded"
+                };
+                (self.finished.iter())
+                    .position(|run| *run != id && !self.get(run).is_some_and(is_spared) && !is_held(*run))
+            };
+            let is_full = self.finished_bytes > CHANGING_TASK_BYTES_MAX;
+            let Some(at) = first(spares_changes).or_else(|| is_full.then(|| first(false))?) else {
                 break;
             };
             let oldest = self.finished.remove(at);

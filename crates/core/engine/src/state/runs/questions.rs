@@ -11,6 +11,8 @@ use serde_json::{Value, json};
 use super::steps::StepStatus;
 use super::{Run, RunStatus};
 use crate::error::Refusal;
+use crate::hash::digest_of;
+use crate::id::Digest;
 use crate::limits::OUTPUT_BYTES_MAX;
 use crate::state::Approval;
 use crate::state::fleet::enrolment::within;
@@ -24,6 +26,7 @@ impl Run {
         step: u16,
         text: &str,
         defaults: &Arc<str>,
+        dedupe: Option<Digest>,
         ctx: &mut RunContext<'_>,
     ) -> bool {
         let over = self.failed || self.status != RunStatus::Running;
@@ -49,6 +52,8 @@ impl Run {
             Approval {
                 roles,
                 quorum: 1,
+                // People see only one of the questions, so the others must be the same.
+                shared: dedupe.map(|key| digest_of(&format!("{key} {defaults} {text}"))),
                 ..request
             },
             ctx,

@@ -4,6 +4,7 @@ use expr::canonical::sorted;
 use playbook::manifest::{Kind, Manifest, Step};
 use serde_json::json;
 
+use super::batches::Batch;
 use super::children::{Cascade, Parent};
 use super::steps::{StepState, StepStatus};
 use super::undo::Undo;
@@ -12,7 +13,7 @@ use crate::command::{Actor, Custody, StartRun, SubmittedEvidence};
 use crate::effect::Reply;
 use crate::error::Refusal;
 use crate::host_set::{HostSet, HostSets};
-use crate::id::{AgentId, Digest, RunId};
+use crate::id::{AgentId, AttemptKey, Digest, RunId};
 use crate::limits::{
     ACTIVE_RUNS_MAX, CUSTODY_RECORDS_MAX, HANDED_IN_TEXT_BYTES_MAX, MESSAGE_BYTES_MAX, RUN_TARGETS_MAX,
     STEPS_MAX,
@@ -47,7 +48,7 @@ impl State {
         let manifest = self.manifest_of(start)?;
         let attachment = start.incident.map(|id| self.prepare_start_in(id, start, ctx));
         let attachment = attachment.transpose()?;
-        let reply = self.begin_run(start, &manifest, requester.clone(), None, ctx)?;
+        let reply = self.begin_run(start, &manifest, requester.clone(), None, &[], ctx)?;
         if let Some(attachment) = attachment {
             self.store_incident(attachment, ctx);
         }
@@ -57,15 +58,19 @@ impl State {
         Ok(reply)
     }
 
-    /// Starts a run on behalf of `requester`. `parent` is set for a child run.
+    /// Starts a run on behalf of `requester`. `origin` is set if a step starts it, and `others` are the further
+    /// attempts of a batch.
     pub(in crate::state) fn begin_run(
         &mut self,
         start: &StartRun,
         manifest: &Manifest,
         requester: String,
-        parent: Option<Parent>,
+        origin: Option<Parent>,
+        others: &[AttemptKey],
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
+        let batch = origin.and_then(|first| Batch::of(first, others));
+        let parent = origin.filter(|_| batch.is_none());
         if self.runs.get(&start.run).is_some() {
             return Err(Refusal::Exists {
                 what: "run".into(),
@@ -133,7 +138,7 @@ impl State {
                 }
             }
         }
-        let scope = self.check_targets_in_scope(start, &targets, &requester, parent)?;
+        let scope = self.check_targets_in_scope(start, &targets, &requester, origin)?;
         let plan_hash = self.plan_hash(start, &targets, manifest)?;
         let line = parent.map_or_else(BTreeSet::new, |parent| self.line_of(parent.attempt.task.run));
         self.check_claims(manifest, &start.claims, &line)?;
@@ -212,6 +217,7 @@ impl State {
             reopened_at: 0,
             settled: false,
             parent,
+            batch,
             begins: begins(start, manifest),
             claims: start.claims.clone(),
             left_out: start.left_out.clone(),

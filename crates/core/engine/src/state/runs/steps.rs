@@ -76,6 +76,9 @@ pub struct Shared {
     /// Over a narrowed target set: the hosts of `set` that get a task.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub chosen: Option<ChosenHosts>,
+    /// The hash of the step's `dedupe.key`, in a triggered run.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dedupe: Option<crate::id::Digest>,
 }
 
 impl Shared {

@@ -404,7 +404,7 @@ impl State {
         }
         let published = self.playbooks.get(&firing.trigger.playbook, Some(firing.version));
         let requester = published.map_or(String::new(), |published| published.published_by.clone());
-        let reply = self.begin_run(start, manifest, requester, None, ctx)?;
+        let reply = self.begin_run(start, manifest, requester, None, &[], ctx)?;
         self.add_requesters(start.run, firing.senders);
         let now = self.now;
         if let Some(trigger) = self.triggers.by_id.get_mut(&firing.trigger)

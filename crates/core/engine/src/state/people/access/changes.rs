@@ -333,6 +333,7 @@ impl State {
             "policy".to_owned(),
             &json!({"policy": policy, "reason": reason}),
         );
+        self.access.shared_requests.end_standing_answers(|_| true);
         let before = self.access.policy.replace(policy.clone()).unwrap_or_default();
         if policy.console_url != before.console_url {
             self.end_sessions(|_| true, "the console's URL has changed", ctx);

@@ -52,6 +52,7 @@ use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
 use crate::limits::MESSAGE_BYTES_MAX;
 use crate::state::fleet::enrolment::within;
+use crate::state::people::gates::sharing::SharedRequests;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
@@ -100,6 +101,8 @@ pub struct Access {
     signed_changes: BTreeSet<Digest>,
     /// Steps whose held tasks have no approval request yet, with the deadline for opening one.
     pub(in crate::state) gathering: BTreeMap<(RunId, u16), Timestamp>,
+    #[serde(default, skip_serializing_if = "SharedRequests::is_unused")]
+    pub(in crate::state) shared_requests: SharedRequests,
 }
 
 impl Access {

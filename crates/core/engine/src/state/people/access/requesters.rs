@@ -173,6 +173,15 @@ impl State {
         }
     }
 
+    /// Whoever is behind a root run is behind the run that it shares with others too.
+    pub(in crate::state) fn inherit_people(&mut self, from: RunId, to: RunId) {
+        for all in [&mut self.access.publishers, &mut self.access.choices.by_run] {
+            if let Some(people) = all.get(&from).cloned() {
+                all.entry(to).or_default().extend(people);
+            }
+        }
+    }
+
     /// Nobody reads the plan of a triggered run. So whoever set the constants and labels that it reads has chosen for it.
     pub(in crate::state) fn add_requesters_of_settings(
         &mut self,

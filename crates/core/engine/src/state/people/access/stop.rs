@@ -70,6 +70,7 @@ impl State {
         let by = acting_person(ctx)?;
         check_reason(reason)?;
         self.record(ctx, "cluster.stop", String::new(), &json!({"reason": reason}));
+        self.access.shared_requests.end_standing_answers(|_| true);
         if self.access.stop.is_some() {
             return Ok(());
         }
@@ -88,6 +89,7 @@ impl State {
     /// Stops a restored cluster, so that an admin can repeat lost revocations before anything starts.
     pub(in crate::state) fn stop_after_restore(&mut self, backup_at: Timestamp, ctx: &ApplyContext<'_>) {
         self.end_sessions(|_| true, "the cluster was restored", ctx);
+        self.access.shared_requests.end_standing_answers(|_| true);
         let reason = format!("every change after {backup_at} is lost: repeat the revocations since then");
         self.record(ctx, "cluster.stop", String::new(), &json!({"reason": reason}));
         self.access.stop = Some(EmergencyStop {

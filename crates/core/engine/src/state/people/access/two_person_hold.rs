@@ -70,6 +70,9 @@ struct TwoPersonTasks {
 impl State {
     /// Voids this person's approvals for tasks that have not started.
     pub(in crate::state) fn void_agreements_of(&mut self, operator: &str, ctx: &mut ApplyContext<'_>) {
+        self.access
+            .shared_requests
+            .end_standing_answers(|person| person == operator);
         for id in self.runs.active().clone() {
             self.with_run(id, ctx, |run, ctx| {
                 for step in 0..run.steps.len() as u16 {
@@ -276,8 +279,23 @@ impl Run {
             && !self.undoes_runs(step)
     }
 
+    /// Whether only the caps on all runs together hold these tasks back: per hour, or on isolated hosts.
+    pub(in crate::state) fn is_only_capped(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> bool {
+        self.covered_by(false, step, items, ctx).is_none()
+    }
+
     /// Selects the tasks that need two people and are not yet approved.
     fn covered(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Option<TwoPersonTasks> {
+        self.covered_by(true, step, items, ctx)
+    }
+
+    fn covered_by(
+        &self,
+        counts_other_runs: bool,
+        step: u16,
+        items: &[u32],
+        ctx: &RunContext<'_>,
+    ) -> Option<TwoPersonTasks> {
         let agreed = &self.steps[usize::from(step)].oversight.agreed;
         let mut items = items.to_vec();
         // While a task is being probed, its impact is the probe's.
@@ -287,7 +305,10 @@ impl Run {
         }
         let devices = self.devices_at(step, &items, ctx);
         let policy = ctx.access.policy()?;
-        let footprint = self.footprint(step, &items, &devices, policy, ctx);
+        let mut footprint = self.footprint(step, &items, &devices, policy, ctx);
+        if !counts_other_runs {
+            (footprint.in_hour, footprint.isolated) = (0, 0);
+        }
         let is_alone = policy.lets_act_alone(footprint.breaks_glass);
         let mut reasons = policy.reasons(footprint);
         reasons.extend(self.guard_reasons(step, &items, ctx));

@@ -20,6 +20,18 @@ impl State {
         let Actor::Operator(operator) = ctx.actor else {
             return Err(Refusal::Invalid("only people answer".into()));
         };
+        self.answer_as(operator, given, ctx)?;
+        self.share_answer(operator, given, ctx);
+        Ok(Reply::Done)
+    }
+
+    /// Validates and applies the answer to one request.
+    pub(super) fn answer_as(
+        &mut self,
+        operator: &str,
+        given: &GiveAnswer,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<(), Refusal> {
         let id = given.approval;
         let approval = self.known_approval(id)?;
         let (run, is_change) = (approval.run, approval.change.is_some());
@@ -32,13 +44,13 @@ impl State {
         {
             self.check_answer(given)?;
             self.adopt(given, ctx);
-            return Ok(Reply::Done);
+            return Ok(());
         }
         let (role, other_roles) = self.may_answer(operator, id)?;
         self.check_answer(given)?;
         self.check_signed(operator, given)?;
         let answer = Answer {
-            operator: operator.clone(),
+            operator: operator.to_owned(),
             role,
             other_roles,
             yes: given.said != AnswerContent::Deny,
@@ -47,7 +59,7 @@ impl State {
             signature: given.signature.clone(),
         };
         if let AnswerContent::Fill(_) = given.said {
-            self.add_requesters(run, self.chooser(ctx.actor));
+            self.add_requesters(run, self.chooser(&Actor::Operator(operator.to_owned())));
         }
         if is_change {
             self.answer_change(id, answer, ctx);
@@ -57,7 +69,7 @@ impl State {
                 run.touch(ctx);
             });
         }
-        Ok(Reply::Done)
+        Ok(())
     }
 
     /// The role by which a person may answer a request, and the further roles for which the answer counts.

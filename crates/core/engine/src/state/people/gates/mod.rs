@@ -6,6 +6,7 @@
 
 mod answering;
 mod open_request;
+pub(in crate::state) mod sharing;
 pub(in crate::state) mod signing;
 mod voiding;
 mod withdrawing;

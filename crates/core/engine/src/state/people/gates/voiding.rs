@@ -82,6 +82,9 @@ impl State {
         why: &str,
         ctx: &mut ApplyContext<'_>,
     ) {
+        self.access
+            .shared_requests
+            .end_standing_answers(|person| person == operator);
         for id in
             self.open_requests(|approval| approval.answers.iter().any(|answer| answer.operator == operator))
         {
@@ -207,9 +210,9 @@ impl Run {
     }
 }
 
-/// Gives a request a new binding, and drops its answers.
+/// Gives a request a new binding, and drops its answers. It is no longer like those of other runs.
 pub(super) fn void(approval: &mut Approval, binding: Digest, why: &str, events: &mut TaskEvents) {
-    approval.binding = binding;
+    (approval.binding, approval.shared) = (binding, None);
     let operators: Vec<String> = approval.answers.drain(..).map(|answer| answer.operator).collect();
     let detail = json!({
         "approval": approval.id, "operators": operators, "binding": binding, "quorum": approval.quorum, "why": why,
