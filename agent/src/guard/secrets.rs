@@ -51,34 +51,39 @@ impl Secrets {
                 .entry(path.clone())
                 .or_insert_with(|| identify(path, fence).is_some_and(|(kind, _)| kind.is_dir()))
         };
+        let is_named = |path: &Path| is_secret(&bytes_of(path), own);
+        let mut add = |mut left: Vec<PathBuf>| {
+            while let Some(path) = left
+                .pop()
+                .filter(|_| names.len() + folders.len() < SECRET_FILES_MAX)
+            {
+                let Some((found, id)) = identify(&path, fence) else {
+                    continue;
+                };
+                // Some patterns cover a file, but not what is in a folder of that name.
+                if found.is_dir() && is_named(&path.join("file")) && folders.insert(id) {
+                    left.extend(entries(&path));
+                } else if found.is_file() && is_named(&path) {
+                    files.insert(id);
+                    names.push(path);
+                }
+            }
+        };
         for place in std::iter::once(String::new()).chain(host::layout::secret_places()) {
             let patterns = default_patterns()
                 .chain(own.iter().map(String::as_str))
                 .map(values::path::canonical);
             // Patterns that fit at any depth are looked for in the usual places, to learn the other names of their files.
             for pattern in patterns.filter(|pattern| place.is_empty() == pattern.starts_with('/')) {
-                let mut left = expand(
-                    &path_of(format!("{place}/{}", pattern.trim_start_matches('/')).as_bytes()),
-                    &mut is_folder,
-                );
-                while let Some(path) = left
-                    .pop()
-                    .filter(|_| names.len() + folders.len() < SECRET_FILES_MAX)
-                {
-                    let Some((found, id)) = identify(&path, fence) else {
-                        continue;
-                    };
-                    let is_named = |path: &Path| is_secret(&bytes_of(path), own);
-                    // Some patterns cover a file, but not what is in a folder of that name.
-                    if found.is_dir() && is_named(&path.join("file")) && folders.insert(id) {
-                        left.extend(entries(&path));
-                    } else if found.is_file() && is_named(&path) {
-                        files.insert(id);
-                        names.push(path);
-                    }
-                }
+                let pattern = format!("{place}/{}", pattern.trim_start_matches('/'));
+                add(expand(&path_of(pattern.as_bytes()), &mut is_folder));
             }
         }
+        // Kubernetes and Docker mount each secret on the host, and then show it to a container under any name.
+        let mount_points = fence.mounts().all().iter().map(|mount| mount.point.clone());
+        add(mount_points
+            .filter(|point| is_named(&point.join("file")))
+            .collect());
         Secrets {
             own: Some(own.to_vec()),
             files,

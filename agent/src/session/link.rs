@@ -11,8 +11,8 @@ use super::jitter::Jitter;
 /// The allowed ranges for the intervals that a coordinator requests.
 const HEARTBEAT_MS: (u64, u64) = (200, 600_000);
 const LEASE_MS: (u64, u64) = (1_000, 3_600_000);
-/// How often the timeouts of a try double, while one try after another runs out of time.
-const PATIENCE_DOUBLINGS_MAX: u32 = 3;
+/// The timeouts of a try are multiplied by these, after no, one and more tries that ran out of time.
+const PATIENCE: [u64; 3] = [1, 4, 8];
 
 /// Connection timeouts and delays. The defaults suit a fleet; a simulation may use shorter ones.
 #[derive(Clone, Debug)]
@@ -73,7 +73,7 @@ pub struct Link {
     round_began_ms: u64,
     try_began_ms: u64,
     /// The tries since the last session that ran out of time.
-    timeouts: u32,
+    timeouts: usize,
     /// A session broke here, and its coordinator is tried once more before the others.
     returning: bool,
     phase: Phase,
@@ -323,7 +323,7 @@ impl Link {
     }
 
     fn with_patience(&self, timeout_ms: u64) -> u64 {
-        timeout_ms << self.timeouts.min(PATIENCE_DOUBLINGS_MAX)
+        timeout_ms * PATIENCE[self.timeouts.min(PATIENCE.len() - 1)]
     }
 
     fn round_length(&self) -> u32 {
@@ -418,10 +418,9 @@ mod tests {
         let mut link = Link::new(3, None, LinkTimes::default(), 0, &mut jitter);
         for (took_ms, next_limit_ms) in [
             (10, 6_000),
-            (5_400, 12_000),
-            (5_000, 12_000),
-            (10_800, 24_000),
-            (24_000, 48_000),
+            (5_400, 24_000),
+            (5_000, 24_000),
+            (21_600, 48_000),
             (48_000, 48_000),
         ] {
             assert!(matches!(link.due(now_ms), Some(TimerAction::Connect { .. })));

@@ -47,6 +47,20 @@ async fn host_info_fits_its_schema() {
 }
 
 #[tokio::test]
+async fn a_condition_on_the_path_searches_that_path() {
+    let folder = tempfile::tempdir().expect("a folder");
+    write(folder.path(), "deep/there", "abc");
+    let paths = ["deep/there", "deep/absent"].map(|name| folder.path().join(name));
+    let output = run_in(
+        "host.query",
+        &[folder.path()],
+        json!({"table": "files", "equals": {"path": paths}}),
+    )
+    .await;
+    assert_eq!(names(&output["rows"]), ["there"]);
+}
+
+#[tokio::test]
 async fn find_by_glob_size_age_and_hash() {
     let folder = tempfile::tempdir().expect("a folder");
     let root = folder.path();

@@ -67,6 +67,10 @@ fn with_container(test: impl FnOnce(&Container) + Send) {
             &state.to_string(),
         );
         write("/var/lib/only-on-host".into(), "host");
+        let secret = Path::new("/var/lib/k0s/kubelet/pods/1/volumes/kubernetes.io~secret/db");
+        std::fs::create_dir_all(secret).expect("made");
+        mount("tmpfs", secret, "tmpfs", MountFlags::empty(), None).expect("mounts");
+        write(secret.join("password"), "secret");
         write(disk.path().join("srv/dropped-in-container.elf"), "inside");
         write(disk.path().join("etc/shadow"), "secret");
         write(disk.path().join("var/log/app.log"), "from 203.0.113.9\n");
@@ -76,8 +80,10 @@ fn with_container(test: impl FnOnce(&Container) + Send) {
         command
             .args(["-m", "sh"])
             .env("DISK", disk.path())
+            .env("SECRET", secret)
             .stdin(Stdio::piped());
         let script = "mount --bind $DISK $DISK && cd $DISK && mkdir old data && mount -t tmpfs volume data \
+            && mkdir etc/db && mount --bind $SECRET etc/db \
             && echo volume >data/kept.elf && PATH=$PATH:/sbin:/usr/sbin pivot_root . old";
         let shell = Shell::start(&mut command, script);
         // The container must not see the host's file systems.
@@ -178,7 +184,12 @@ fn containers_are_entered_by_path_and_no_link_leads_out() {
             "{listed}"
         );
 
-        let others = ["srv/out/only-on-host", "var/lib/only-on-host", "etc/shadow"];
+        let others = [
+            "srv/out/only-on-host",
+            "var/lib/only-on-host",
+            "etc/shadow",
+            "etc/db/password",
+        ];
         let mut paths = others.map(|path| format!("/proc/containers/web/{path}")).to_vec();
         paths.push(dropped.clone());
         let wanted = json!({"paths": paths, "max_bytes": 100, "missing": "allow"});

@@ -3,6 +3,9 @@
 //! One task accepts connections, and a short task does each handshake. A slow or hostile client uses at most one of
 //! [`Limits::pending_max`] places, for [`Limits::handshake`]. While all places are taken, new connections wait in the
 //! kernel's backlog. If there are no file descriptors left, the loop waits.
+//!
+//! When a whole fleet connects at once, the backlog is its queue. Waiting there costs nothing, while each client that is let
+//! in too early slows down all others, until their handshakes time out.
 
 use std::{
     io,
@@ -14,10 +17,10 @@ use std::{
 };
 
 use tokio::{
-    io::{AsyncRead, AsyncWrite, ReadBuf},
+    io::{AsyncRead, AsyncWrite, Interest, ReadBuf},
     net::{TcpListener, TcpStream},
     sync::{Semaphore, mpsc},
-    time::timeout,
+    time::{Instant, timeout},
 };
 use tokio_rustls::TlsAcceptor;
 use tokio_stream::Stream;
@@ -34,6 +37,10 @@ const BACKLOG: u32 = 4096;
 
 /// How many verified connections wait for the server.
 const READY_MAX: usize = 64;
+
+/// Setting up HTTP/2 and a session takes further round trips. So a client keeps its place for this many times the duration
+/// of its handshake, and new clients are let in more slowly as handshakes slow down.
+const SETUP_FACTOR: u32 = 4;
 
 /// How long to wait if the system has no descriptors or no memory for another connection.
 const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
@@ -159,11 +166,13 @@ async fn accept_loop(listener: TcpListener, tls: ServerTls, limits: Limits, read
         let (acceptor, ready) = (acceptor.clone(), ready.clone());
         tokio::spawn(async move {
             // Keep the permit until the server takes the stream, so that a slow server also limits new connections.
-            let _place = place;
+            let (_place, began) = (place, Instant::now());
             match timeout(limits.handshake, handshake(acceptor, stream, addr)).await {
                 Ok(Ok(stream)) => {
                     // If the listener was closed in the meantime, the stream closes too.
                     let _closed = ready.send(stream).await;
+                    tokio::time::sleep_until(began + limits.handshake.min(began.elapsed() * SETUP_FACTOR))
+                        .await;
                 }
                 // The error may contain text from the client, so log it at DEBUG only.
                 Ok(Err(error)) => tracing::debug!(%addr, %error, "a handshake failed"),
@@ -174,6 +183,10 @@ async fn accept_loop(listener: TcpListener, tls: ServerTls, limits: Limits, read
 }
 
 async fn handshake(acceptor: TlsAcceptor, stream: TcpStream, addr: SocketAddr) -> io::Result<TlsStream> {
+    // The greeting of a client that gave up in the backlog can still be read, but answering it would waste a signature.
+    if stream.ready(Interest::READABLE).await?.is_read_closed() {
+        return Err(io::Error::other("the client has left"));
+    }
     stream.set_nodelay(true)?;
     let stream = Box::new(acceptor.accept(stream).await?);
     let (_, session) = stream.get_ref();

@@ -101,20 +101,23 @@ impl History {
         })
     }
 
-    /// The state with a run, its custody records, and the audit's records about it.
-    pub fn with_audited_run(&self, state: State, id: RunId) -> Recalled<'_> {
+    /// The state with runs, their custody records, and the audit's records about them.
+    pub fn with_audited_runs(&self, state: State, ids: Vec<RunId>) -> Recalled<'_> {
         let oldest = state.audit_after(0, 1).next();
         let has_all = |run: &engine::state::Run| oldest.is_some_and(|record| record.at < run.created_at);
-        if state.run(&id).is_some_and(has_all) {
+        if ids.iter().all(|id| state.run(id).is_some_and(has_all)) {
             return Box::pin(ready(Ok(state)));
         }
+        let wanted = ids.clone();
         let recalled = self.recall(state, move |recall| {
-            recall.runs(&[id])?;
-            recall.custody_of_runs(&[id])?;
-            recall.audit_of(&[id])
+            recall.runs(&wanted)?;
+            recall.custody_of_runs(&wanted)?;
+            recall.audit_of(&wanted)
         });
         self.depending(recalled, move |state| {
-            Some(state.run(&id).map_or(EVER, |run| run.created_at))
+            ids.iter()
+                .map(|id| state.run(id).map_or(EVER, |run| run.created_at))
+                .min()
         })
     }
 

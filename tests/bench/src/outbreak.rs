@@ -274,6 +274,13 @@ impl Armed {
             )
             .await?;
         }
+        let active = command(&self.deployment, "active -o json").await?.1;
+        let active: Vec<Value> = serde_json::from_str(&active)?;
+        let runs = BTreeSet::from_iter(active.iter().map(|measure| measure["run"].to_string()));
+        ensure!(
+            runs.len() <= 1,
+            "more runs than the yardstick still isolate hosts: {runs:?}"
+        );
         self.settled_evidence_bytes().await?;
         Ok(listed.len())
     }

@@ -7,6 +7,7 @@ use anyhow::{Context as _, ensure};
 use proto::v1;
 use serde_json::json;
 use testbed::level;
+use tokio::runtime::Runtime;
 
 use crate::compare::rounds::Rounds;
 use crate::deployment::Deployment;
@@ -14,9 +15,19 @@ use crate::swarm::Swarm;
 
 /// The time in which all should be online.
 const BUDGET: Duration = Duration::from_secs(120);
+/// By then the queues are full.
+const ISOLATE_AFTER: Duration = Duration::from_secs(15);
 const GIVE_UP: Duration = Duration::from_secs(300);
 
 pub async fn round(agents: u32, rounds: &mut Rounds) -> anyhow::Result<()> {
+    // On one runtime, the operator's calls would queue behind the simulated agents before they even left this process.
+    let hosts = Runtime::new()?;
+    let measured = Box::pin(measure(agents, &hosts, rounds)).await;
+    hosts.shutdown_background();
+    measured
+}
+
+async fn measure(agents: u32, hosts: &Runtime, rounds: &mut Rounds) -> anyhow::Result<()> {
     let deployment = Deployment::start().await?;
     let mut swarm = Swarm::enroll(&deployment, agents as usize).await?;
     let allowed = procfs::process::Process::myself()?.status()?.cpus_allowed_list;
@@ -26,7 +37,10 @@ pub async fn round(agents: u32, rounds: &mut Rounds) -> anyhow::Result<()> {
         &allowed.first().context("no core may be used")?.0.to_string(),
     )?;
     let began = Instant::now();
+    let entered = hosts.enter();
     swarm.start();
+    drop(entered);
+    tokio::time::sleep(ISOLATE_AFTER).await;
     let first = first_online(&deployment).await?;
     let waited = crate::outbreak::isolate(&deployment, &swarm, &BTreeSet::from([first.as_str()])).await?;
     deployment.online(swarm.len(), GIVE_UP).await?;

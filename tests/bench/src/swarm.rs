@@ -303,7 +303,7 @@ impl Executor for Noop {
                     "host": &*agent, "snapshots": [{"id": "5f2c9a01", "time": BACKUP_TIME, "age": "1d"}], "skipped": [],
                 })),
                 "backup.restore" => Ok(json!({"host": &*agent, "restored_from": BACKUP_TIME})),
-                "host.release" => Ok(json!({"released": true, "was_isolated": true, "foreign_edits": 0})),
+                "host.release" => Ok(json!({"released": true, "was_isolated": true, "foreign_edits": []})),
                 "host.query" => crate::answers::query(&context).await,
                 "host.check" => crate::answers::check(&context).await,
                 "host.isolate" => Ok(json!({

@@ -10,7 +10,7 @@ use engine::command::incidents::{IncidentCommand, StoredRecord};
 use engine::id::{Digest, RunId};
 use engine::state::Run;
 use futures::{StreamExt, TryStreamExt};
-use report::{Attack, Format, Report, RunRecord, Section};
+use report::{Attack, Format, Interventions, Report, RunRecord, Section};
 use serde::de::DeserializeOwned;
 
 use crate::actions::Context;
@@ -42,9 +42,11 @@ pub(crate) async fn add_runs(
     mut report: Report,
 ) -> Result<(State, Report), ApiError> {
     add_story(context, report.attack_mut()).await;
-    for id in report.runs() {
+    let runs = report.runs();
+    let interventions = Interventions::of(&state, &runs);
+    for id in runs {
         let run = state.run(&id).expect("a report names only runs of its state");
-        let record = record_of(context, &state, run).await;
+        let record = record_of(context, &state, run, &interventions).await;
         report = off_thread(move || {
             report.add_run(&record);
             report
@@ -87,27 +89,35 @@ pub(crate) async fn write_report(
 pub(super) async fn keep_recorded(context: &Context) {
     loop {
         tokio::time::sleep(RECORD_INTERVAL).await;
-        let due = context
-            .control
-            .local(|state| state.incidents().unrecorded().clone());
-        let results = futures::stream::iter(due).map(|run| store_record(context, run));
-        let results: Vec<_> = results.buffer_unordered(CONCURRENT_RECORDS).collect().await;
-        if let Some(error) = results.into_iter().find_map(Result::err) {
+        if let Err(error) = store_due_records(context).await {
             tracing::warn!(%error, "the record of an incident's run is not stored yet");
             tokio::time::sleep(RECORD_RETRY).await;
         }
     }
 }
 
-async fn store_record(context: &Context, run: RunId) -> Result<(), CallError> {
-    let state = context
-        .history
-        .with_audited_run(context.control.local(State::clone), run);
+/// Runs that end together have their audit records in the same parts of the archive, so those are read once for all.
+async fn store_due_records(context: &Context) -> Result<(), CallError> {
+    let state = context.control.local(State::clone);
+    let due = Vec::from_iter(state.incidents().unrecorded().iter().copied());
+    let state = context.history.with_audited_runs(state, due.clone());
     let state = state.await.map_err(super::unavailable)?;
+    let interventions = Interventions::of(&state, &due);
+    let results = futures::stream::iter(due).map(|run| store_record(context, &state, run, &interventions));
+    let results: Vec<_> = results.buffer_unordered(CONCURRENT_RECORDS).collect().await;
+    results.into_iter().collect()
+}
+
+async fn store_record(
+    context: &Context,
+    state: &State,
+    run: RunId,
+    interventions: &Interventions,
+) -> Result<(), CallError> {
     let found = state
         .run(&run)
         .ok_or_else(|| super::unavailable(format!("run {run} is gone")))?;
-    let record = record_of(context, &state, found).await;
+    let record = record_of(context, state, found, interventions).await;
     let revision = record.revision;
     let content = off_thread(move || serde_json::to_vec(&record)).await;
     let content = content.map_err(|error| CallError::failed(codes::INTERNAL, error.to_string()))?;
@@ -126,12 +136,12 @@ async fn store_record(context: &Context, run: RunId) -> Result<(), CallError> {
 }
 
 /// The fullest record of a run, from the state and from its stored record.
-async fn record_of(context: &Context, state: &State, run: &Run) -> RunRecord {
+async fn record_of(context: &Context, state: &State, run: &Run, interventions: &Interventions) -> RunRecord {
     let stored = match state.incidents().record_of(run.id) {
         Some(record) => read(context, record.sha256).await.map(Some),
         None => Ok(None),
     };
-    RunRecord::fullest(state, run, stored)
+    RunRecord::fullest(state, run, interventions, stored)
 }
 
 /// Reads the story of an attack and its proposal, or notes why that failed.

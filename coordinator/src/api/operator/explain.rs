@@ -25,7 +25,7 @@ impl Operators {
         };
         let now = self.control.raft().now();
         let state = self.history().current().await?;
-        let state = &self.history().with_audited_run(state, id).await?;
+        let state = &self.history().with_audited_runs(state, vec![id]).await?;
         let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
         // An error would name the host.
         let host = host

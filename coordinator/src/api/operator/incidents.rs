@@ -310,7 +310,9 @@ impl Operators {
             return Err(invalid("run_id", "name an incident or a run, not both"));
         }
         let id = parse("run_id", run)?;
-        let state = history.with_audited_run(history.current().await?, id).await?;
+        let state = history
+            .with_audited_runs(history.current().await?, vec![id])
+            .await?;
         let run = state.run(&id).ok_or_else(|| not_found("run", id))?;
         let report = Report::of_run(&state, run, Some(operator));
         Ok((state, report))

@@ -47,7 +47,7 @@ pub use findings::FindingLine;
 pub use measures::{MeasureLine, MeasureStatus};
 pub use overview::{OfferedRun, Overview};
 pub use page::STYLE;
-pub use record::RunRecord;
+pub use record::{Interventions, RunRecord};
 pub use render::Format;
 pub use run_summary::{HostCost, RunSummary, StepSummary, is_one_line};
 pub use section::Section;

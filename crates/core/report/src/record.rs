@@ -1,6 +1,7 @@
 //! What a report needs of one run. Records are stored as JSON, so a new field needs `#[serde(default)]`.
 
 use std::cmp::Reverse;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use catalogue::Impact;
@@ -107,12 +108,40 @@ pub(crate) struct FileRecord {
     pub sha256: Digest,
 }
 
+/// The audit's records about changes of the course of runs, by the run's id. The audit is read once for many runs.
+#[derive(Debug, Default)]
+pub struct Interventions(BTreeMap<String, Vec<AuditRecord>>);
+
+impl Interventions {
+    /// Finds those since the first of these runs began.
+    pub fn of(state: &State, runs: &[RunId]) -> Interventions {
+        let since = runs.iter().filter_map(|id| Some(state.run(id)?.created_at)).min();
+        let audit = state
+            .audit_before(u64::MAX, None)
+            .take_while(|record| since.is_some_and(|since| record.at >= since));
+        let mut found = Interventions::default();
+        for record in audit.filter(|record| INTERVENTIONS.contains(&record.verb.as_str())) {
+            found
+                .0
+                .entry(record.subject.clone())
+                .or_default()
+                .push(record.clone());
+        }
+        found
+    }
+}
+
 impl RunRecord {
     /// The fullest record of a run, from the state and from the run's stored record. `stored` is an error, in words, if
     /// that record exists and cannot be read.
-    pub fn fullest(state: &State, run: &Run, stored: Result<Option<RunRecord>, String>) -> RunRecord {
+    pub fn fullest(
+        state: &State,
+        run: &Run,
+        interventions: &Interventions,
+        stored: Result<Option<RunRecord>, String>,
+    ) -> RunRecord {
         match stored {
-            Ok(None) => RunRecord::of(state, run),
+            Ok(None) => RunRecord::of(state, run, interventions),
             Ok(Some(stored)) if stored.revision == run.revision => stored,
             Ok(Some(mut stored)) if run.trimmed => {
                 stored
@@ -121,12 +150,12 @@ impl RunRecord {
                 stored
             }
             Ok(Some(stored)) => {
-                let mut record = RunRecord::of(state, run);
+                let mut record = RunRecord::of(state, run, interventions);
                 record.inherit(stored);
                 record
             }
             Err(why) => {
-                let mut record = RunRecord::of(state, run);
+                let mut record = RunRecord::of(state, run, interventions);
                 record
                     .gaps
                     .push(format!("its stored record cannot be read: {why}"));
@@ -148,7 +177,7 @@ impl RunRecord {
     }
 
     /// The record of a run as the state has it now.
-    fn of(state: &State, run: &Run) -> RunRecord {
+    fn of(state: &State, run: &Run, interventions: &Interventions) -> RunRecord {
         let mut recorder = Recorder {
             state,
             run,
@@ -163,12 +192,6 @@ impl RunRecord {
         let approvals = state
             .approvals_newest_first()
             .take_while(|approval| approval.created_at >= run.created_at);
-        let audit = state
-            .audit_before(u64::MAX, None)
-            .take_while(|record| record.at >= run.created_at);
-        let subject = run.id.to_string();
-        let interventions =
-            audit.filter(|record| record.subject == subject && INTERVENTIONS.contains(&record.verb.as_str()));
         let mut record = RunRecord {
             id: run.id,
             revision: run.revision,
@@ -197,7 +220,11 @@ impl RunRecord {
                 .filter(|approval| approval.run == run.id)
                 .cloned()
                 .collect(),
-            interventions: interventions.cloned().collect(),
+            interventions: interventions
+                .0
+                .get(&run.id.to_string())
+                .cloned()
+                .unwrap_or_default(),
             files: recorder.files(),
             gaps: recorder.gaps,
         };

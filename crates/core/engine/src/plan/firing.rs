@@ -25,7 +25,8 @@ use crate::state::events::triggers::Firing;
 /// The size of a batch of several firings.
 const BATCH_BYTES_MAX: usize = 256 << 10;
 /// A batch ends when its plans have looked at this many steps and hosts, because its first run waits for its last.
-const BATCH_WORK_MAX: usize = 256;
+/// Small batches delay the last run of an outbreak: each waits behind the later steps of all earlier runs.
+const BATCH_WORK_MAX: usize = 4_096;
 /// Reading a host of the fleet costs about this much work. A batch that has read the fleet may take as long again.
 const HOST_WORK: usize = 4;
 /// `apply` hashes the hosts of every run, and an emergency stop waits behind it.

@@ -600,7 +600,13 @@ fn look(world: &World, person: &str, words: &[&str]) -> Option<String> {
 
 /// The report of a run's incident, once the state has lost the run's tasks, approvals and audit records.
 fn pruned_report(state: &State, run: &engine::state::Run, is_stored: bool) -> String {
-    let stored = json!(RunRecord::fullest(state, run, Ok(None))).to_string();
+    let stored = json!(RunRecord::fullest(
+        state,
+        run,
+        &report::Interventions::of(state, &[run.id]),
+        Ok(None)
+    ))
+    .to_string();
     let stored =
         serde_json::from_str(if is_stored { &stored } else { "" }).map_err(|error| error.to_string());
     let mut pruned = run.clone();
@@ -611,7 +617,12 @@ fn pruned_report(state: &State, run: &engine::state::Run, is_stored: bool) -> St
         state.incidents().of_run(run.id).next().expect("an incident"),
         None,
     );
-    report.add_run(&RunRecord::fullest(&State::default(), &pruned, stored));
+    report.add_run(&RunRecord::fullest(
+        &State::default(),
+        &pruned,
+        &report::Interventions::default(),
+        stored,
+    ));
     report.finish().render(Format::Markdown, &[])
 }
 

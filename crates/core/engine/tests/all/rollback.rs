@@ -1,7 +1,9 @@
-//! Decisions that were on their way when people asked for a rollback.
+//! Rollbacks while decisions are on their way, and after a night of many other runs.
 
 use crate::world::World;
-use engine::{Actor, Reply};
+use engine::command::{Outcome, OutcomeStatus, Report, ReportBody};
+use engine::id::NodeId;
+use engine::{Actor, Command, Reply};
 
 /// A run whose only task has succeeded, and what a leader decides of that, which is not applied yet.
 fn about_to_end() -> (World, Vec<engine::Command>) {
@@ -63,4 +65,53 @@ fn what_was_decided_before_a_rollback_changes_nothing_in_it() {
     world.line("leader on");
     world.line("ended r/undo-cut/0 succeeded");
     assert_eq!(status(&world), ("succeeded", "succeeded"));
+}
+
+#[test]
+fn an_isolation_can_be_undone_after_later_runs_have_lost_their_tasks() {
+    let (mut world, node) = (World::with_agents(100), NodeId(1));
+    let finish = |world: &mut World, step: &str, output_bytes| {
+        let reports = Vec::from_iter((0..100).map(|item| {
+            let key = world.key(&format!("{step}/{item}"));
+            let agent = world
+                .state
+                .run(&key.task.run)
+                .and_then(|run| run.agent_of(key.task.step, item));
+            let output = "x".repeat(output_bytes).into();
+            let body = ReportBody::Ended(Outcome {
+                status: OutcomeStatus::Succeeded,
+                output,
+                error: None,
+            });
+            Report {
+                agent: agent.expect("its host").clone(),
+                key,
+                body,
+            }
+        }));
+        world.apply(Actor::Node(node), Command::Reports { node, reports });
+        world.unchecked_line("tick 1");
+        world.log.clear();
+    };
+    let isolate = r#"step cut action=host.isolate | with mode "network" | with ttl "1h""#;
+    for line in [
+        "level 4",
+        "playbook p",
+        isolate,
+        "run r p",
+        "playbook q",
+        "step look",
+    ] {
+        world.unchecked_line(line);
+    }
+    finish(&mut world, "r/cut", 1);
+    for number in 0..45 {
+        world.unchecked_line(&format!("run q{number} q"));
+        finish(&mut world, &format!("q{number}/look"), 64_000);
+    }
+    assert!(world.state.runs_newest_first().any(|run| run.trimmed));
+    world.unchecked_line("rollback r");
+    finish(&mut world, "r/undo-cut", 1);
+    let run = world.state.run(&world.key("r/cut/0").task.run).expect("the run");
+    assert_eq!(run.rollback_status(), "succeeded");
 }

@@ -259,7 +259,7 @@ fn batches(world: &World) -> Vec<&Vec<engine::command::Fired>> {
 fn firings_share_entries_and_their_manifest() {
     let mut world = outbreak(3, "timeout: 1h", &[&["a0"][..]; 300]);
     world.lead(true);
-    assert_eq!((world.state.runs_active(), batches(&world).len()), (300, 3));
+    assert_eq!((world.state.runs_active(), batches(&world).len()), (300, 1));
     for batch in batches(&world) {
         let manifests = batch.iter().filter_map(|fired| fired.start()?.manifest.as_ref());
         assert_eq!(manifests.count(), 1);
