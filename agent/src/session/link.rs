@@ -11,8 +11,9 @@ use super::jitter::Jitter;
 /// The allowed ranges for the intervals that a coordinator requests.
 const HEARTBEAT_MS: (u64, u64) = (200, 600_000);
 const LEASE_MS: (u64, u64) = (1_000, 3_600_000);
-/// The timeouts of a try are multiplied by these, after no, one and more tries that ran out of time.
-const PATIENCE: [u64; 3] = [1, 4, 8];
+/// How many connect timeouts a try waits longer, after one timeout and after several. The time is drawn from the range, so
+/// that the agents in a queue do not all give up together.
+const PATIENCE: [(u64, u64); 2] = [(1, 5), (4, 19)];
 
 /// Connection timeouts and delays. The defaults suit a fleet; a simulation may use shorter ones.
 #[derive(Clone, Debug)]
@@ -72,8 +73,8 @@ pub struct Link {
     refusals: u32,
     round_began_ms: u64,
     try_began_ms: u64,
-    /// The tries since the last session that ran out of time.
-    timeouts: usize,
+    /// What is added to the timeouts of a try, because an earlier one since the last session ran out of time.
+    patience_ms: u64,
     /// A session broke here, and its coordinator is tried once more before the others.
     returning: bool,
     phase: Phase,
@@ -154,7 +155,7 @@ impl Link {
             refusals: 0,
             round_began_ms: now_ms,
             try_began_ms: now_ms,
-            timeouts: 0,
+            patience_ms: 0,
             returning: false,
             phase: Phase::Waiting {
                 until_ms: now_ms + jitter.between(0, times.spread_ms / 4),
@@ -219,7 +220,7 @@ impl Link {
             return false;
         };
         self.phase = Phase::Greeting {
-            deadline_ms: now_ms + self.with_patience(self.times.greeting_ms_max),
+            deadline_ms: now_ms + self.times.greeting_ms_max + self.patience_ms,
         };
         true
     }
@@ -236,7 +237,7 @@ impl Link {
         let heartbeat_ms = heartbeat_ms.clamp(HEARTBEAT_MS.0, HEARTBEAT_MS.1);
         let lease_ms = lease_ms.clamp(LEASE_MS.0, LEASE_MS.1);
         let message_bytes_max = message_bytes_max.clamp(128 * 1024, 4 * 1024 * 1024) as usize;
-        (self.returning, self.timeouts) = (false, 0);
+        (self.returning, self.patience_ms) = (false, 0);
         match &mut self.phase {
             Phase::Greeting { .. } => {
                 self.phase = Phase::Live(Live {
@@ -295,8 +296,13 @@ impl Link {
         } else if loss == Loss::Failed {
             self.failures = self.failures.saturating_add(1);
             // The driver gives up a little before the deadline. A host that cannot be reached at all fails sooner.
-            let is_timeout = now_ms.saturating_sub(self.try_began_ms) >= self.connect_ms_max() * 7 / 8;
-            self.timeouts = self.timeouts.saturating_add(is_timeout.into());
+            if now_ms.saturating_sub(self.try_began_ms) >= self.connect_ms_max() * 7 / 8 {
+                let (least, most) = PATIENCE[usize::from(self.patience_ms > 0)];
+                self.patience_ms = jitter.between(
+                    least * self.times.connect_ms_max,
+                    most * self.times.connect_ms_max,
+                );
+            }
             let next_ms = jitter.between(self.times.next_ms_max / 2, self.times.next_ms_max);
             match self.is_between_rounds() {
                 false => next_ms,
@@ -319,11 +325,7 @@ impl Link {
 
     /// The connect timeout of the current try.
     pub(crate) fn connect_ms_max(&self) -> u64 {
-        self.with_patience(self.times.connect_ms_max)
-    }
-
-    fn with_patience(&self, timeout_ms: u64) -> u64 {
-        timeout_ms * PATIENCE[self.timeouts.min(PATIENCE.len() - 1)]
+        self.times.connect_ms_max + self.patience_ms
     }
 
     fn round_length(&self) -> u32 {
@@ -417,15 +419,17 @@ mod tests {
         let (mut jitter, mut now_ms) = (Jitter::new(1), 1_000);
         let mut link = Link::new(3, None, LinkTimes::default(), 0, &mut jitter);
         for (took_ms, next_limit_ms) in [
-            (10, 6_000),
-            (5_400, 24_000),
-            (5_000, 24_000),
-            (21_600, 48_000),
-            (48_000, 48_000),
+            (10, 6_000..=6_000),
+            (5_400, 12_000..=36_000),
+            (5_000, 12_000..=36_000),
+            (36_000, 30_000..=120_000),
         ] {
             assert!(matches!(link.due(now_ms), Some(TimerAction::Connect { .. })));
             now_ms += took_ms + link.lost(now_ms + took_ms, Loss::Failed, &mut jitter);
-            assert_eq!(link.connect_ms_max(), next_limit_ms);
+            assert!(
+                next_limit_ms.contains(&link.connect_ms_max()),
+                "after {took_ms} ms"
+            );
         }
         assert!(link.due(now_ms).is_some() && link.connected(now_ms));
         link.handle_welcome(now_ms, 1_000, 3_000, 0, &mut jitter);

@@ -146,7 +146,7 @@ fn containers_are_listed_with_their_image_and_processes() {
         let output = ask(|_| {}, json!({"table": "mounts", "container": "web"}));
         assert_eq!(
             lines(items(&output, "rows"), "path"),
-            ["/", "/data"].map(str::to_owned).into()
+            ["/", "/data", "/etc/db"].map(str::to_owned).into()
         );
 
         let (shelf, query) = (

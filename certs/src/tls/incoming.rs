@@ -20,7 +20,7 @@ use tokio::{
     io::{AsyncRead, AsyncWrite, Interest, ReadBuf},
     net::{TcpListener, TcpStream},
     sync::{Semaphore, mpsc},
-    time::{Instant, timeout},
+    time::timeout,
 };
 use tokio_rustls::TlsAcceptor;
 use tokio_stream::Stream;
@@ -38,9 +38,8 @@ const BACKLOG: u32 = 4096;
 /// How many verified connections wait for the server.
 const READY_MAX: usize = 64;
 
-/// Setting up HTTP/2 and a session takes further round trips. So a client keeps its place for this many times the duration
-/// of its handshake, and new clients are let in more slowly as handshakes slow down.
-const SETUP_FACTOR: u32 = 4;
+/// A client that is slower than this goes on with its handshake, but gives its turn to the next.
+const TURN_MAX: Duration = Duration::from_secs(2);
 
 /// How long to wait if the system has no descriptors or no memory for another connection.
 const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
@@ -48,10 +47,22 @@ const EXHAUSTED_PAUSE: Duration = Duration::from_millis(100);
 /// Limits of a listener.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// From the TCP accept to the end of the handshake.
+    /// From the TCP accept to the end of the handshake, without the wait for a turn.
     pub handshake: Duration,
-    /// How many handshakes run at once.
+    /// How many connections are accepted, and not yet verified.
     pub pending_max: usize,
+    /// How many of them are answered at once. A client that has sent nothing takes no turn.
+    pub turns: usize,
+}
+
+impl Limits {
+    /// For a listener to which thousands connect at once.
+    pub fn for_fleet() -> Limits {
+        Limits {
+            turns: 32,
+            ..Limits::default()
+        }
+    }
 }
 
 impl Default for Limits {
@@ -59,6 +70,7 @@ impl Default for Limits {
         Limits {
             handshake: Duration::from_secs(5),
             pending_max: 256,
+            turns: 256,
         }
     }
 }
@@ -124,7 +136,7 @@ pub fn incoming(listener: TcpListener, tls: ServerTls) -> Incoming {
     incoming_with(listener, tls, Limits::default())
 }
 
-/// Accepts with other limits, for tests.
+/// Accepts with other limits.
 pub fn incoming_with(listener: TcpListener, tls: ServerTls, limits: Limits) -> Incoming {
     let (ready, verified) = mpsc::channel(READY_MAX);
     tokio::spawn(accept_loop(listener, tls, limits, ready));
@@ -146,6 +158,7 @@ impl Stream for Incoming {
 
 async fn accept_loop(listener: TcpListener, tls: ServerTls, limits: Limits, ready: mpsc::Sender<TlsStream>) {
     let places = Arc::new(Semaphore::new(limits.pending_max));
+    let turns = Arc::new(Semaphore::new(limits.turns));
     let acceptor = TlsAcceptor::from(tls.config);
     loop {
         let accept_one = async {
@@ -163,30 +176,53 @@ async fn accept_loop(listener: TcpListener, tls: ServerTls, limits: Limits, read
                 continue;
             }
         };
-        let (acceptor, ready) = (acceptor.clone(), ready.clone());
+        let (acceptor, ready, turns) = (acceptor.clone(), ready.clone(), turns.clone());
         tokio::spawn(async move {
             // Keep the permit until the server takes the stream, so that a slow server also limits new connections.
-            let (_place, began) = (place, Instant::now());
-            match timeout(limits.handshake, handshake(acceptor, stream, addr)).await {
-                Ok(Ok(stream)) => {
+            let _place = place;
+            match handshake_in_turn(acceptor, stream, addr, &turns, limits.handshake).await {
+                Ok(stream) => {
                     // If the listener was closed in the meantime, the stream closes too.
                     let _closed = ready.send(stream).await;
-                    tokio::time::sleep_until(began + limits.handshake.min(began.elapsed() * SETUP_FACTOR))
-                        .await;
                 }
                 // The error may contain text from the client, so log it at DEBUG only.
-                Ok(Err(error)) => tracing::debug!(%addr, %error, "a handshake failed"),
-                Err(_) => tracing::debug!(%addr, "a handshake took too long"),
+                Err(error) => tracing::debug!(%addr, %error, "a handshake failed"),
             }
         });
     }
 }
 
-async fn handshake(acceptor: TlsAcceptor, stream: TcpStream, addr: SocketAddr) -> io::Result<TlsStream> {
-    // The greeting of a client that gave up in the backlog can still be read, but answering it would waste a signature.
-    if stream.ready(Interest::READABLE).await?.is_read_closed() {
-        return Err(io::Error::other("the client has left"));
+async fn handshake_in_turn(
+    acceptor: TlsAcceptor,
+    stream: TcpStream,
+    addr: SocketAddr,
+    turns: &Semaphore,
+    within: Duration,
+) -> io::Result<TlsStream> {
+    let accepted_at = tokio::time::Instant::now();
+    timeout(within, check_greeting(&stream)).await??;
+    let left = within.saturating_sub(accepted_at.elapsed());
+    let turn = turns.acquire().await;
+    let mut done = std::pin::pin!(timeout(left, async {
+        check_greeting(&stream).await?;
+        handshake(acceptor, stream, addr).await
+    }));
+    if let Ok(done) = timeout(TURN_MAX, &mut done).await {
+        return done?;
     }
+    drop(turn);
+    done.await?
+}
+
+/// Waits for the client's first bytes. Those of a client that has given up can still be read, but an answer would be wasted.
+async fn check_greeting(stream: &TcpStream) -> io::Result<()> {
+    match stream.ready(Interest::READABLE).await?.is_read_closed() {
+        true => Err(io::Error::other("the client has left")),
+        false => Ok(()),
+    }
+}
+
+async fn handshake(acceptor: TlsAcceptor, stream: TcpStream, addr: SocketAddr) -> io::Result<TlsStream> {
     stream.set_nodelay(true)?;
     let stream = Box::new(acceptor.accept(stream).await?);
     let (_, session) = stream.get_ref();

@@ -380,6 +380,7 @@ async fn pending_handshakes_are_bounded() {
     let limits = Limits {
         handshake: Duration::from_secs(600),
         pending_max: 2,
+        turns: 1,
     };
     let server = Server::start(house.server_tls(Role::Agent), limits);
     let silent = [

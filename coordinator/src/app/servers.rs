@@ -52,8 +52,12 @@ pub(super) fn start(
     ] {
         let authorizer = node.authorizer.clone();
         let router = limits::server(party).layer(authorizer.clone()).add_routes(routes);
-        let incoming =
-            certs::tls::incoming(listener, tls.clone()).map_ok(move |stream| authorizer.supervise(stream));
+        let admission = match party {
+            Party::Agent => certs::tls::Limits::for_fleet(),
+            _ => certs::tls::Limits::default(),
+        };
+        let incoming = certs::tls::incoming_with(listener, tls.clone(), admission)
+            .map_ok(move |stream| authorizer.supervise(stream));
         let serving = router.serve_with_incoming_shutdown(incoming, closing.clone().cancelled_owned());
         tasks.spawn("a gRPC server", async move {
             if let Err(error) = serving.await {

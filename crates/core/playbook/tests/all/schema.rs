@@ -56,7 +56,7 @@ fn a_field_with_a_slip_of_the_pen_is_refused_wherever_it_stands() {
             map.insert("tagrets".to_owned(), json!("all"));
             let taken = validator.is_valid(&broken);
             // There, names are the author's own.
-            assert_eq!(taken, is_open(&pointer), "{pointer}");
+            assert_eq!(taken, is_open(&playbook, &pointer), "{pointer}");
             seen += usize::from(!taken);
         }
     }
@@ -85,13 +85,13 @@ fn maps(value: &Value, at: String) -> Vec<String> {
 }
 
 /// Values of the author's, and maps of names in which `"all"` is a value.
-fn is_open(pointer: &str) -> bool {
+fn is_open(playbook: &Value, pointer: &str) -> bool {
     let last = pointer.rsplit('/').next().unwrap_or_default();
     ["/outputs", "/let"].contains(&pointer)
         || ["set", "else", "json"].contains(&last)
         || pointer.contains("/json/")
         // A sub-playbook's inputs.
-        || ["/steps/spread/with", "/steps/spread_cut/with", "/steps/other/with"].contains(&pointer)
+        || pointer.strip_suffix("/with").is_some_and(|step| playbook.pointer(&format!("{step}/playbook")).is_some())
 }
 
 #[test]
@@ -100,12 +100,16 @@ fn slips_are_refused() {
     for (text, good, bad) in [
         (RANSOMWARE, "do: host.isolate", "do: host.isolat"),
         (RANSOMWARE, "ttl: 24h", "ttl: 24h\n      mode: net"),
-        (RANSOMWARE, "within: infected", "within: infected, select: 'true'"),
+        (
+            RANSOMWARE,
+            "infected: {hosts:",
+            "infected: {select: 'true', hosts:",
+        ),
         (RANSOMWARE, "  notify: {retry:", "  notify: {gate:"),
         (RANSOMWARE, "      ttl: 24h\n", ""),
         (RANSOMWARE, "ttl: 24h", "connection: edr"),
         (RANSOMWARE, "ttl: 24h", "ttl: a day"),
-        (RANSOMWARE, "max_cpu: 30%", "max_cpu: 300%"),
+        (SPREAD, "max_cpu: 30%", "max_cpu: 300%"),
         (RANSOMWARE, "max_parallel: 50", "canary: 0"),
         (RANSOMWARE, "quorum: 2", "quorum: two"),
         (RANSOMWARE, "type: list<host>", "type: list<hosts>"),
@@ -148,6 +152,8 @@ fn slips_are_refused() {
         assert!(!validator.is_valid(&broken), "taken: {bad}");
     }
 }
+
+const SPREAD: &str = include_str!("../../../../../library/playbooks/ransomware-spread.yaml");
 
 /// What the examples leave out.
 const WHOLE: &str = r#"
