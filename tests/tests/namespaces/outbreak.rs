@@ -64,17 +64,17 @@ fn outbreak_isolates_each_host_once_and_asks_once() {
         let active = list("active")?;
         assert_eq!((active.len(), list("incident list --all")?.len()), (count, 1));
 
-        run("lift isolation host-0 --reason clean --confirm")?;
+        run("lift isolation host-0 --reason examined --confirm")?;
         let single = list("run list --host host-1")?
             .pop()
             .context("host-1 has no run")?;
         let single = single["id"].as_str().context("no id")?;
         run(&format!(
-            "run cancel {single} --rollback --reason clean --confirm"
+            "run cancel {single} --rollback --reason examined --confirm"
         ))?;
         assert_eq!(operator.ended(single, RUN_MAX).await?.rollback, "succeeded");
         only_request(&operator, "choose_restore", count - 1).await?;
-        run("incident rollback INC-1 --reason drill --confirm")?;
+        run("incident rollback INC-1 --reason exercise --confirm")?;
         level("the end of all isolations", RUN_MAX, async || {
             Ok(match list("active") {
                 Ok(active) if active.is_empty() => Ok(()),

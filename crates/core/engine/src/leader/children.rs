@@ -99,7 +99,7 @@ impl Children {
                         .into_iter()
                         .filter_map(|other| ChildRequest::of(ctx.state, other)?.ok());
                     ctx.outputs.push(Output::Draft(Box::new(RunRequest::Child(
-                        asked,
+                        Box::new(asked),
                         others.collect(),
                     ))));
                 }

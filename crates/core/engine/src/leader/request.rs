@@ -8,7 +8,7 @@ use crate::plan::{CompiledPlaybooks, ReadState, child, firing};
 #[derive(Clone, Debug)]
 pub enum RunRequest {
     /// By an attempt of a `playbook` step, and by the others of its batch.
-    Child(child::ChildRequest, Vec<child::ChildRequest>),
+    Child(Box<child::ChildRequest>, Vec<child::ChildRequest>),
     /// By these firings of one version of a playbook, the oldest first. Never empty.
     Firings(Vec<u64>),
 }
