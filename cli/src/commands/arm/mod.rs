@@ -94,7 +94,15 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
             arming.name_other_readers(&name).await?;
         }
     }
-    for name in words_after("ruleset://", &yaml) {
+    // The playbooks of the library that it starts need their rules too.
+    let mut rule_sets = words_after("ruleset://", &yaml);
+    for name in words_after("library:", &yaml) {
+        rule_sets.extend(words_after(
+            "ruleset://",
+            playbook::library::find(name).unwrap_or_default(),
+        ));
+    }
+    for name in rule_sets {
         let outcome = arming.publish_rules(name).await;
         arming.allow_waiting(outcome)?;
     }
