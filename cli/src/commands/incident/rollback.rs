@@ -45,6 +45,7 @@ pub(super) async fn run(
         )
         .with_hint("upgrade it, or use `cordon run rollback` for each run")
     })?;
+    check_role(client).await?;
     let (mut plans, mut outcome, mut awaited) = (Vec::new(), Outcome::default(), Vec::new());
     for run in runs.ids.into_iter().rev() {
         let known = get(client, &run).await?;
@@ -92,6 +93,21 @@ pub(super) async fn run(
     } else {
         exit_codes::FAILED
     })
+}
+
+/// Everybody may read the plans, so without this a person would be refused only after confirming them all.
+async fn check_role(client: &mut Client) -> Result<()> {
+    let caller = client.call(Api::who_am_i, &v1::WhoAmIRequest {}).await?;
+    let request = v1::TestPolicyRequest {
+        operator_id: caller.user.unwrap_or_default().id,
+        rpc: "RollbackRun".to_owned(),
+        ..Default::default()
+    };
+    let verdict = client.call(Api::test_policy, &request).await?;
+    match verdict.allowed {
+        true => Ok(()),
+        false => Err(CliError::new(exit_codes::DENIED, verdict.why)),
+    }
 }
 
 impl Outcome {
