@@ -267,6 +267,8 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
     let _held = Config::state_dir_to_hold(&file.path)
         .map(|state_dir| IsolationGuard::start(&state_dir, status.clone()));
     daemon::log_start();
+    #[cfg(target_os = "linux")]
+    crate::containers::require_host().map_err(|why| Failed::new(EXIT_CONFIG, why))?;
     let mut config = file.load()?;
     // The next step refuses a folder that is not private.
     if certs::files::check_private_folder(&config.state_dir).is_ok() {
@@ -317,6 +319,8 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         stop_on_signals(&stop)?;
         let requests = daemon::reload_requests().map_err(|error| Failed::new(EXIT_UNEXPECTED, error))?;
         tokio::spawn(crate::measures::watch(config.state_dir.clone(), status.clone()));
+        #[cfg(target_os = "linux")]
+        tokio::spawn(crate::containers::watch(status.clone()));
         tokio::spawn(reload::serve(requests, file.path, config, status, reloaded));
         parts.facts = Facts::Host(Arc::new(Abilities::probe(parts.isolation).await.with(&tested)));
         // The agent is ready without a coordinator: absence is normal.
@@ -487,6 +491,8 @@ fn enroll(
 }
 
 fn check(config: &Config) -> Result<(), Failed> {
+    #[cfg(target_os = "linux")]
+    crate::containers::require_host().map_err(|why| Failed::new(EXIT_CONFIG, why))?;
     let mut damage = scrub::examine(&config.state_dir);
     damage.extend(scrub::noticed(&config.state_dir));
     for damage in &damage {

@@ -48,6 +48,8 @@ pub mod child;
 pub mod cli;
 pub mod cluster;
 pub mod config;
+#[cfg(target_os = "linux")]
+mod containers;
 pub mod context;
 mod dial;
 pub mod disk_reserve;

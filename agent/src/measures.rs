@@ -83,9 +83,14 @@ fn report(state_dir: &Path, status: &HostStatus) {
 }
 
 /// All measures of this host but its isolation. It blocks.
-#[cfg_attr(windows, expect(unused_variables, reason = "only blocks need the status"))]
+#[cfg_attr(
+    windows,
+    expect(unused_variables, reason = "only firewall rules need the status")
+)]
 pub fn observe(state_dir: &Path, status: &HostStatus) -> Observed {
     let mut all = Observed::default();
+    #[cfg(target_os = "linux")]
+    all.add(crate::isolation::containers::observe(state_dir, status));
     #[cfg(target_os = "linux")]
     all.add(actions::account::observe(state_dir));
     for of_ledger in removal::observe(state_dir) {

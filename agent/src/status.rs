@@ -25,6 +25,7 @@ struct Observed {
     changed: Arc<Notify>,
     /// How many signatures the host demands.
     signatures: u32,
+    containers: Vec<v1::Container>,
     /// By code.
     problems: BTreeMap<&'static str, String>,
 }
@@ -79,6 +80,17 @@ impl HostStatus {
         if !is_same {
             observed.measures = measures;
             observed.version += 1;
+        }
+    }
+
+    /// Reports the running containers. A restart among them may have undone a measure.
+    #[cfg(target_os = "linux")]
+    pub(crate) fn set_containers(&self, containers: Vec<v1::Container>) {
+        let mut observed = self.lock();
+        if observed.containers != containers {
+            observed.containers = containers;
+            observed.version += 1;
+            observed.changed.notify_one();
         }
     }
 
@@ -142,6 +154,7 @@ impl HostStatus {
         let observed = self.lock();
         v1::HostStatus {
             signatures: observed.signatures,
+            containers: observed.containers.clone(),
             measures: observed
                 .measures
                 .as_ref()

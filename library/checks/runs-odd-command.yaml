@@ -5,8 +5,8 @@ technique: T1059
 why: Installers and tools for remote commands do that for a moment, and implants for longer.
 table: processes
 where: >-
-  container == "" && behaviour.exists(one, one in ["runs_download", "runs_encoded", "obfuscated", "steals_secrets"])
+  behaviour.exists(one, one in ["runs_download", "runs_encoded", "obfuscated", "steals_secrets"])
 remove: false
 advice: If nobody on your team started it, end the process.
-fires: {container: "", behaviour: [runs_encoded]}
-passes: {container: "", behaviour: [detaches]}
+fires: {behaviour: [runs_encoded]}
+passes: {behaviour: [detaches]}

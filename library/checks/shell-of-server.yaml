@@ -5,8 +5,9 @@ technique: T1505.003
 why: Web shells run their commands this way.
 table: processes
 where: >-
-  exe.matches('/(ba|da|z|k)?sh$') && (ancestors.exists(a, a.matches('^(nginx|apache2|httpd|php-fpm|lighttpd)'))
-  || user in ["www-data", "apache", "nginx"] && !ancestors.exists(a, a.matches('^(cron|sudo|su$|runuser|sshd|supervisor)')))
+  (exe.matches('/(ba|da|z|k)?sh$') || exe.endsWith("/busybox") && name in ["sh", "ash"])
+  && (ancestors.exists(a, a.matches('^(nginx|apache2|httpd|php-fpm|lighttpd)'))
+  || container_name == null && user in ["www-data", "apache", "nginx"] && !ancestors.exists(a, a.matches('^(cron|sudo|su$|runuser|sshd|supervisor)')))
 remove: false
 advice: Some applications run their own commands this way. If this is not one of those, end the process.
 fires: {exe: /usr/bin/dash, user: ann, ancestors: [nginx]}

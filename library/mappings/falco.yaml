@@ -6,6 +6,8 @@ rules:
     let:
       fields: record.output_fields
       levels: "{'emergency': 6, 'alert': 5, 'critical': 5, 'error': 4, 'warning': 3, 'notice': 2, 'informational': 1, 'info': 1, 'debug': 1}"
+      pod: coalesce(fields['k8s.pod.name'], fields['k8smeta.pod.name'], '')
+      pod_namespace: coalesce(fields['k8s.ns.name'], fields['k8smeta.ns.name'], '')
       severity: string(record.priority)
       level: coalesce(levels[severity.lowerAscii().extract('^\\s*([a-z]+)[\\s.]*$')])
     class: detection_finding
@@ -23,7 +25,11 @@ rules:
         file: {path: "${coalesce(coalesce(fields['fd.name'], '').extract('^/.*'), fields['fs.path.name'])}"}
         container:
           uid: "${coalesce(fields['container.id'], 'host') == 'host' ? null : fields['container.id']}"
-          image: {name: "${fields['container.image.repository']}"}
+          name: "${coalesce(fields['container.id'], 'host') == 'host' ? null : coalesce(fields['container.name'])}"
+          image:
+            name: ${fields['container.image.repository']}
+            tag: ${fields['container.image.tag']}
+            uid: ${fields['container.image.digest']}
         # For a socket, `fd.name` is CLIENT:PORT->SERVER:PORT.
         src_endpoint:
           ip: >-
@@ -46,6 +52,7 @@ rules:
         analytic: {type_id: 1, name: "${record.rule}"}
       # Other sources, such as audit logs of a cloud, are not about the host on which Falco runs.
       device: {hostname: "${coalesce(record.source, 'syscall') == 'syscall' ? coalesce(record.hostname) : null}"}
+      resources: "${pod in ['', '<NA>'] ? null : [{'type': 'Pod', 'name': pod, 'namespace': pod_namespace}]}"
       metadata: {product: {name: Falco}}
       unmapped: >-
         ${record.merge({'time': null, 'rule': null, 'priority': null, 'output': null, 'tags': null, 'uuid': null})}
@@ -63,6 +70,16 @@ examples:
         device: {hostname: node-3}
         finding_info: {title: Read sensitive file, attacks: [{technique: {uid: T1555}, tactic: {uid: TA0006}}]}
         evidences: [{process: {name: cat}, file: {path: /etc/shadow}, container: null}]
+  - name: a pod
+    origin: model-written after Falco's list of fields
+    input: |
+      {"hostname":"node-3","rule":"r","priority":"Critical","output_fields":{"container.id":"679f6a219c5b","container.name":"app",
+       "container.image.repository":"example.org/web","container.image.tag":"2","k8s.ns.name":"shop","k8s.pod.name":"web-0"}}
+      {"hostname":"node-3","rule":"r","priority":"Critical","output_fields":{"container.id":"host","k8s.pod.name":null}}
+    events:
+      - resources: [{type: Pod, name: web-0, namespace: shop}]
+        evidences: [{container: {uid: 679f6a219c5b, name: app, image: {name: example.org/web, tag: "2"}}}]
+      - {resources: null}
   - name: a padded priority, a number as text, and a priority that is not known
     origin: model-written
     input: |

@@ -6,6 +6,7 @@ info: {category: triage, impact: 10, owner: soc, description: Find out how an in
 inputs:                       # where the trace starts: an incident, something on a host, or an address
   incident: {type: string, default: ""}
   host:     {type: string, default: ""}
+  container: {type: string, default: ""}     # on the host: NAMESPACE/POD, or the name of a container
   pid:      {type: int, default: 0, min: 0}
   path:     {type: string, default: ""}
   account:  {type: string, default: ""}
@@ -32,6 +33,7 @@ steps:
           with: &start
             incident: ${inputs.incident}
             host: ${inputs.host}
+            container: ${inputs.container}
             pid: ${inputs.pid}
             path: ${inputs.path}
             account: ${inputs.account}

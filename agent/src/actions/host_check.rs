@@ -1,5 +1,7 @@
 //! `host.check`: tests the rows of [`host::table`] with [`checks`].
 
+#[cfg(target_os = "linux")]
+mod containers;
 mod content;
 mod own;
 mod secrets;
@@ -20,7 +22,7 @@ use host::table::{Query, SecretCheck};
 use host::threads::blocking;
 
 use self::own::Own;
-use self::tester::Tested;
+use self::tester::{Part, Tested};
 use super::output::Listing;
 use super::whole_list::LongList;
 use super::{parameters, rules};
@@ -150,9 +152,10 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
     let disabled = disabled.into_iter().filter(|measure| measure.is_in_force);
     // Without its path, the agent only reports itself.
     let agent = std::env::current_exe().map(|program| Own::new(program, &context.environment.state_dir));
-    let mut tested = tester::test(
+    let mut tested = test_with_containers(
         &checks,
         &query,
+        &parameters.containers,
         agent.unwrap_or_default(),
         disabled.map(|measure| measure.subject).collect(),
     )?;
@@ -169,6 +172,54 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
     for check in refused {
         tested.gaps.add(format!("check {}", check.name), "invalid_rules");
     }
+    Ok(tested)
+}
+
+/// Tests the host and its containers, or only the containers that are `named`.
+fn test_with_containers(
+    checks: &[Check],
+    query: &Query<'_>,
+    named: &[String],
+    own: Own,
+    disabled: Vec<String>,
+) -> Result<Tested, ActionError> {
+    #[cfg(target_os = "linux")]
+    let (mut within, skipped_pids) = containers::test(checks, query, named)?;
+    #[cfg(windows)]
+    let (mut within, skipped_pids): (Tested, _) = match named {
+        [] => Default::default(),
+        _ => {
+            return Err(ActionError::new(
+                "unsupported",
+                "agents on Windows do not examine containers",
+            ));
+        }
+    };
+    let of_host = Vec::from_iter(
+        checks
+            .iter()
+            .filter(|check| named.is_empty() && !check.is_for_containers_only()),
+    );
+    let mut tested = tester::test(
+        &of_host,
+        query,
+        &Part {
+            skipped_pids,
+            ..Part::default()
+        },
+        own,
+        disabled,
+    )?;
+    tested.rows += within.rows;
+    tested.gaps.all.append(&mut within.gaps.all);
+    let inventory = &mut tested.inventory;
+    inventory.checks = checks.iter().map(|check| check.name().to_owned()).collect();
+    inventory.inventory_checks = (checks.iter().filter(|check| check.lists_inventory()))
+        .map(|check| check.name().to_owned())
+        .collect();
+    inventory.matches.append(&mut within.inventory.matches);
+    inventory.not_searched.append(&mut within.inventory.not_searched);
+    (inventory.containers, inventory.is_partial) = (within.inventory.containers, !named.is_empty());
     Ok(tested)
 }
 
@@ -192,7 +243,7 @@ pub(crate) fn test_without_cluster(
     checks.retain(|check| check.platform() == std::env::consts::OS && !unseen.contains(&check.table.name));
     // An agent that is installed here is another program, and is listed like any other.
     let own = std::env::current_exe().map(|program| Own::new(program, "/".as_ref()));
-    let tested = tester::test(&checks, query, own.unwrap_or_default(), Vec::new())?;
+    let tested = test_with_containers(&checks, query, &[], own.unwrap_or_default(), Vec::new())?;
     let unseen = unseen
         .iter()
         .map(|table| (format!("table {table}"), "not_on_a_disk"));

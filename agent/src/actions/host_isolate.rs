@@ -12,6 +12,7 @@ use catalogue::table::sockets::Socket;
 use host::ActionError;
 use serde::Deserialize;
 
+use super::container::Keeper;
 use super::parameters;
 use super::whole_list::LongList;
 use crate::context::{Context, Environment, IsolationMode};
@@ -65,16 +66,15 @@ pub async fn run(context: Context) -> Result<Isolated, ActionError> {
         confirm_within: parameters.confirm_within.0,
     };
     let environment = isolation_environment(&context.environment, parameters.dry_run)?;
+    let keeper = Keeper::of_node(&context, !parameters.dry_run).await;
     let isolated = isolate(order, &environment, &context.cancel).await?;
     let output = Isolated {
         isolated: isolated.isolated,
         lease_until_ms: isolated.lease_until_ms,
         allowed: isolated.allowed,
         connections_cut: isolated.cut.count as u64,
-        cut: match isolated.cut.count {
-            0 => None,
-            _ => Some(list(isolated.cut.rows, &context).await),
-        },
+        cut: list(isolated.cut.rows, "host.isolate", &context).await,
+        kept: keeper.finish().await,
         ruleset_sha256: isolated.ruleset_sha256,
         warnings: Some(isolated.warnings.into_iter().map(str::to_owned).collect()),
         ..Isolated::default()
@@ -85,8 +85,9 @@ pub async fn run(context: Context) -> Result<Isolated, ActionError> {
     }
 }
 
-/// The output's `cut`. The host is isolated, so nothing here may fail the task.
-async fn list(rows: Vec<Socket>, context: &Context) -> Cut {
+/// The output's `cut`. The rules are in force, so nothing here may fail the task.
+pub(super) async fn list(rows: Vec<Socket>, action: &str, context: &Context) -> Option<Cut> {
+    rows.first()?;
     let mut list = LongList::new(LISTING_LENGTH_MAX as usize, CUT_BYTES_MAX);
     for mut row in rows {
         row.shorten(&mut |_| {});
@@ -96,14 +97,14 @@ async fn list(rows: Vec<Socket>, context: &Context) -> Cut {
     }
     let connections = list.shown().to_vec();
     let listed = list
-        .finish(context, "host.isolate/connections.jsonl", false)
+        .finish(context, &format!("{action}/connections.jsonl"), false)
         .await;
     let (whole_list, truncated) = listed.map_or((None, true), |listed| (listed.whole, listed.truncated));
-    Cut {
+    Some(Cut {
         connections,
         whole_list,
         truncated,
-    }
+    })
 }
 
 /// Returns the environment to use. For a dry run, it only checks rules.

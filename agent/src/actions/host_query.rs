@@ -1,7 +1,6 @@
 //! `host.query`: the rows of one table of [`host::table`].
 
 use std::cell::LazyCell;
-use std::path::Path;
 
 use catalogue::Gap;
 use catalogue::query::{PACKED_ROWS, Rows, Since};
@@ -92,14 +91,22 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
             Some(0),
         );
     }
-    if let Some(name) = &parameters.container
-        && let Err(code) = query.narrow_to_container(&parameters.table, name)
-    {
-        let mut gaps = Gaps::default();
-        gaps.add_missing(Path::new(host::CONTAINERS).join(name), code);
-        return Ok((rows, gaps));
+    let mut container_name = None;
+    if let Some(name) = &parameters.container {
+        match query.narrow_to_container(&parameters.table, name) {
+            Ok(found) => container_name = found,
+            Err(code) => {
+                let mut gaps = Gaps::default();
+                gaps.add_missing(catalogue::container::root_of(name), code);
+                return Ok((rows, gaps));
+            }
+        }
     }
-    let mut gaps = Tracer::default().read(&parameters.table, &query, &mut rows)?;
+    let mut sink = Named {
+        rows: &mut rows,
+        container_name,
+    };
+    let mut gaps = Tracer::default().read(&parameters.table, &query, &mut sink)?;
     if is_exact {
         // A condition that no file meets fails no task.
         gaps.missing = Default::default();
@@ -122,8 +129,19 @@ pub(crate) fn time_ms(since: Since) -> Result<i64, ActionError> {
     }
 }
 
-impl Sink for LongList<Value> {
+/// Takes rows. Those from the files of a container get its name.
+struct Named<'a> {
+    rows: &'a mut LongList<Value>,
+    container_name: Option<String>,
+}
+
+impl Sink for Named<'_> {
     fn take(&mut self, row: &impl Serialize) -> bool {
-        self.push_as_json(row)
+        let Some(name) = &self.container_name else {
+            return self.rows.push_as_json(row);
+        };
+        let mut row = serde_json::json!(row);
+        row["container_name"] = name.as_str().into();
+        self.rows.push_as_json(&row)
     }
 }

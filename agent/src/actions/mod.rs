@@ -13,6 +13,8 @@
 pub(crate) mod account;
 #[cfg(target_os = "linux")]
 mod backup_restore;
+#[cfg(target_os = "linux")]
+mod container;
 mod file_collect;
 mod file_find;
 mod file_hash;
@@ -105,6 +107,9 @@ fn implementation(action: HostAction) -> Option<Start> {
         HostAction::AccountEnable => start!(account::enable, if target_os = "linux"),
         HostAction::BackupPlan => start!(backup_restore::plan, if target_os = "linux"),
         HostAction::BackupRestore => start!(backup_restore::run, if target_os = "linux"),
+        HostAction::ContainerCollect => start!(container::collect, if target_os = "linux"),
+        HostAction::ContainerIsolate => start!(container::isolate, if target_os = "linux"),
+        HostAction::ContainerRelease => start!(container::release, if target_os = "linux"),
         HostAction::FileCollect => start!(file_collect::run),
         HostAction::FileFind => start!(file_find::run),
         HostAction::FileHash => start!(file_hash::run),
@@ -122,9 +127,13 @@ fn implementation(action: HostAction) -> Option<Start> {
         HostAction::NetBlock => start!(net::block, if target_os = "linux"),
         HostAction::NetUnblock => start!(net::unblock, if target_os = "linux"),
         HostAction::ProcessDump => start!(process_dump::run, if target_os = "linux"),
-        HostAction::ProcessKill => start!(process_kill::run),
+        HostAction::ProcessKill => {
+            start!(container::kill, if target_os = "linux").or(start!(process_kill::run, if windows))
+        }
         HostAction::ProcessList => start!(process_list::run),
-        HostAction::ProcessPause => start!(removal::pause::pause),
+        HostAction::ProcessPause => {
+            start!(container::pause, if target_os = "linux").or(start!(removal::pause::pause, if windows))
+        }
         HostAction::ProcessResume => start!(removal::pause::resume),
         HostAction::ScanIndicators => start!(scan_indicators::run),
         HostAction::ScanYara => start!(scan_yara::run, if feature = "yara"),

@@ -21,7 +21,7 @@ pub(super) async fn unblock(context: Context) -> Result<Unblocked, ActionError> 
     blocks::unblock(&context.environment, undone_run, &address).await
 }
 
-fn require_enforcing(context: &Context) -> Result<(), ActionError> {
+pub(super) fn require_enforcing(context: &Context) -> Result<(), ActionError> {
     match context.environment.isolation {
         IsolationMode::Enforce => Ok(()),
         IsolationMode::Check => Err(ActionError::new(

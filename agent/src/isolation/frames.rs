@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use host::firewall::document::{Builder, NETDEV, any_of};
 
-use super::ruleset::{Direction, Frames, Spec, accept_remote, address_sets};
+use super::ruleset::{Direction, Frames, Spec, Subject, accept_remote, address_sets};
 
 /// Ethernet's header and ARP's 28 bytes: an ARP frame that carries nothing else.
 const ARP_FRAME_BYTES: u16 = 42;
@@ -75,11 +75,16 @@ pub fn guard(spec: &Spec, lease_s: u64) -> Option<Builder> {
         builder.chain(chain);
         // This family has no key that is the same for all packets, so one is made: any mark, masked to 0.
         builder.rule(chain, "meta mark & 0 != @lease accept");
-        accept_link_control(&mut builder, chain, direction);
+        if spec.subject == Subject::Host {
+            accept_link_control(&mut builder, chain, direction);
+        }
         accept_arp(&mut builder, chain, direction);
         accept_remote(&mut builder, chain, direction, spec);
         if direction == Direction::In {
             accept_fragments(&mut builder, chain, spec);
+        }
+        if spec.subject == Subject::Pod {
+            super::pod_rules::pass_frames(&mut builder, chain, direction, spec);
         }
         builder.rule(chain, "drop");
         for link in spec.guarded.iter().filter(|link| link.can_be_guarded()) {

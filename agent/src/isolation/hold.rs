@@ -43,7 +43,7 @@ const NOTE_EVERY: Duration = Duration::from_secs(60);
 const ENDING: Duration = Duration::from_secs(2);
 
 /// The problem codes in the host's status.
-const NOT_HELD: &str = "isolation_not_held";
+pub(super) const NOT_HELD: &str = "isolation_not_held";
 const BYPASSED: &str = "isolation_bypassed";
 
 /// The result of one pass.

@@ -1,4 +1,4 @@
-//! Holds the isolation and the blocks on their own thread, so that a hang elsewhere in the agent cannot stop that.
+//! Holds the isolations and the blocks on their own thread, so that a hang elsewhere in the agent cannot stop that.
 
 use std::path::Path;
 use std::sync::mpsc::channel;
@@ -29,7 +29,12 @@ impl IsolationGuard {
                 .build()?;
             runtime.spawn({
                 let (state_dir, status) = (state_dir.clone(), status.clone());
-                async move { super::blocks::hold(&state_dir, &status).await }
+                async move {
+                    tokio::join!(
+                        super::blocks::hold(&state_dir, &status),
+                        super::containers::hold(&state_dir, &status)
+                    )
+                }
             });
             runtime.block_on(hold(&state_dir, status, stop_thread, false, move || {
                 // The agent may have stopped waiting.

@@ -20,6 +20,7 @@ mod apply;
 pub(crate) mod blocks;
 mod boot;
 mod compat;
+pub(crate) mod containers;
 mod cut;
 mod frames;
 mod hold;
@@ -29,6 +30,7 @@ pub(crate) mod members;
 mod observed;
 mod orders;
 mod owned;
+mod pod_rules;
 mod ruleset;
 mod state;
 mod tampering;
@@ -54,7 +56,7 @@ pub use self::holder_thread::IsolationGuard;
 use self::lease::{Lease, seconds};
 use self::observed::{foreign_edits, observe};
 use self::orders::{RunOrder, longest};
-use self::ruleset::{Frames, Spec};
+use self::ruleset::{Frames, Spec, Subject};
 use self::state::Saved;
 use crate::context::{Environment, IsolationMode};
 use crate::peer::Peer;
@@ -148,6 +150,13 @@ pub async fn isolate(
         guarded: links::links()?,
         frames: Frames::Both,
         programs: order.programs,
+        subject: Subject::Host,
+        // With such programs the pods stay on the network, and would be a way out for the host.
+        probes: if order.programs {
+            BTreeSet::new()
+        } else {
+            containers::probes_of_node().await
+        },
     };
     let mut warnings = look_for_programs(&spec)?;
     if let Some(ttl_max) = environment.isolation_ttl_max {

@@ -104,6 +104,13 @@ impl Observed {
             let is_lease = kind == "set" && body["name"] == "lease";
             if let Some(body) = body.as_object_mut() {
                 body.remove("handle");
+                if body
+                    .get("name")
+                    .and_then(Value::as_str)
+                    .is_some_and(|name| name.starts_with(super::pod_rules::SEEN))
+                {
+                    body.retain(|key, _| key != "elem" && key != "count");
+                }
                 if is_lease && let Some(Value::Array(elements)) = body.remove("elem") {
                     self.leased |= !elements.is_empty();
                     let left = elements

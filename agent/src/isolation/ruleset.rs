@@ -19,14 +19,14 @@ use host::firewall::links::Link;
 use serde::{Deserialize, Serialize};
 use sha2::{Digest, Sha256};
 
-use super::frames;
+use super::{frames, pod_rules};
 use crate::peer::{Peer, PeerPort};
 
 /// The longest payload of an IPv6 packet that finds neighbours: a solicitation with two options has 40 bytes.
 const NEIGHBOUR_BYTES_MAX: u16 = 64;
 
 /// Matches a packet that opens a TCP connection.
-const OPENS: &str = "tcp flags & (fin | syn | rst | ack) == syn";
+pub(super) const OPENS: &str = "tcp flags & (fin | syn | rst | ack) == syn";
 
 /// Matches any other TCP packet.
 pub(super) const OPENS_NOT: &str = "tcp flags & (fin | syn | rst | ack) != syn";
@@ -50,6 +50,29 @@ pub(crate) struct Spec {
     /// Whether programs on the links that may bypass the firewall are tolerated.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub programs: bool,
+    /// What is isolated.
+    #[serde(default, skip_serializing_if = "Subject::is_host")]
+    pub subject: Subject,
+    /// The address of the node and of a pod, for each way on which the probes of Kubernetes pass.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub probes: BTreeSet<(IpAddr, IpAddr)>,
+}
+
+/// Whose network namespace the rules are for.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub(crate) enum Subject {
+    #[default]
+    Host,
+    Pod,
+    /// It has neither probes nor a Service.
+    Container,
+}
+
+impl Subject {
+    fn is_host(&self) -> bool {
+        *self == Subject::Host
+    }
 }
 
 /// The directions in which link frames are filtered.
@@ -84,6 +107,10 @@ pub fn isolation(spec: &Spec, lease_s: u64) -> NftTransaction {
     builder.rule("input", "meta nfproto != @lease accept");
     builder.rule("input", "iif lo accept");
     accept_remote(&mut builder, "input", Direction::In, spec);
+    if spec.subject == Subject::Pod {
+        pod_rules::note_callers(&mut builder, spec);
+        pod_rules::answer_callers(&mut builder, "input", Direction::In);
+    }
     builder.rule("input", "drop");
 
     builder.base_chain("output", "output", None);
@@ -96,6 +123,9 @@ pub fn isolation(spec: &Spec, lease_s: u64) -> NftTransaction {
         "output",
         "meta l4proto udp reject with icmpx type admin-prohibited",
     );
+    if spec.subject == Subject::Pod {
+        pod_rules::answer_callers(&mut builder, "output", Direction::Out);
+    }
     builder.rule("output", "drop");
 
     builder.base_chain("forward", "forward", None);
@@ -112,11 +142,13 @@ impl Spec {
 
     /// Describes the allowed traffic.
     pub fn allowed(&self) -> Vec<String> {
-        let mut allowed = vec![
-            "loopback".to_owned(),
-            "neighbour discovery".to_owned(),
-            "dhcp (link-local)".to_owned(),
-        ];
+        let mut allowed = vec!["loopback".to_owned(), "neighbour discovery".to_owned()];
+        allowed.extend(self.subject.is_host().then(|| "dhcp (link-local)".to_owned()));
+        allowed.extend(
+            self.probes
+                .first()
+                .map(|_| "tcp from the node to its pods, for probes".to_owned()),
+        );
         allowed.extend(self.coordinators.iter().map(|address| format!("tcp {address}")));
         allowed.extend(self.resolvers.iter().map(|address| format!("dns {address}")));
         allowed.extend(self.peers.iter().map(Peer::to_string));
@@ -139,7 +171,8 @@ impl Spec {
     /// The IPv6 destinations to which neighbour discovery may be sent.
     fn neighbours(&self) -> Vec<String> {
         let coordinators = self.coordinators.iter().map(SocketAddr::ip);
-        let single = coordinators.chain(self.resolvers.iter().copied());
+        let probing = self.probes.iter().flat_map(|(node, pod)| [*node, *pod]);
+        let single = coordinators.chain(self.resolvers.iter().copied()).chain(probing);
         let single: BTreeSet<IpAddr> = single.filter(IpAddr::is_ipv6).collect();
         let peers = self.peers.iter().map(|peer| peer.net);
         let peers: BTreeSet<_> = peers
@@ -163,6 +196,7 @@ impl Spec {
 
 /// The sets that [`accept_remote`] looks addresses up in.
 pub(crate) fn address_sets(builder: &mut Builder, spec: &Spec) {
+    pod_rules::probe_sets(builder, spec);
     for (version, kind, is_v4) in [("4", "ipv4_addr", true), ("6", "ipv6_addr", false)] {
         let coordinators = spec.coordinators.iter();
         let endpoints: Vec<String> = coordinators
@@ -194,7 +228,10 @@ pub(crate) fn accept_remote(builder: &mut Builder, chain: &str, direction: Direc
         builder.rule(chain, "icmpv6 type packet-too-big accept");
     }
     accept_neighbours(builder, chain, direction, spec);
-    accept_dhcp(builder, chain, direction);
+    if spec.subject.is_host() {
+        accept_dhcp(builder, chain, direction);
+        pod_rules::accept_probes_of_node(builder, chain, direction, spec);
+    }
 }
 
 /// Accepts traffic with coordinators and resolvers. They may not open TCP connections to this host.

@@ -165,6 +165,12 @@ pub enum EnrollToken {
         /// Re-enroll an existing agent after its machine was reinstalled. The agent keeps its id and labels.
         #[arg(long, requires = "agent_id", conflicts_with_all = ["uses", "labels"])]
         replace: bool,
+        /// Hosts whose ids begin with this need no confirmation, as for the nodes that an autoscaler adds.
+        #[arg(long, value_name = "TEXT", conflicts_with = "agent_id", value_parser = clap::builder::NonEmptyStringValueParser::new())]
+        confirm_prefix: Option<String>,
+        /// Its hosts leave the fleet once they have been offline for this long. One that comes back is taken in again.
+        #[arg(long, value_name = "DURATION", conflicts_with = "replace", value_parser = super::oneline::wait_ms)]
+        retire_after: Option<u64>,
     },
     /// List tokens, without their secrets.
     List,

@@ -7,7 +7,9 @@ use clap::{ArgGroup, Args};
 use super::HostFlags;
 
 /// The flags that say how hosts are checked.
-const HOW: [&str; 6] = [
+const HOW: [&str; 8] = [
+    "namespace",
+    "container",
     "since_baseline",
     "checks",
     "kind_label",
@@ -23,6 +25,8 @@ pub(crate) struct Check {
     pub hosts: Vec<String>,
     #[command(flatten)]
     pub chosen: HostFlags,
+    #[command(flatten)]
+    pub within: super::ContainerFlags,
     /// Show only what the baseline lacks. A host without a baseline is a gap.
     #[arg(long)]
     pub since_baseline: bool,

@@ -1,6 +1,7 @@
 //! The flags that choose hosts, in every command that takes hosts.
 
 use clap::Args;
+use clap::builder::NonEmptyStringValueParser;
 
 const HEADING: &str = "Choose hosts";
 
@@ -32,4 +33,15 @@ impl HostFlags {
             ..self.clone()
         }
     }
+}
+
+// The flags of the commands that also take pods and containers in the place of hosts.
+#[derive(Clone, Debug, Default, Args)]
+pub(crate) struct ContainerFlags {
+    /// The names are those of pods or workloads in this namespace. See docs/guides/containers.md.
+    #[arg(short, long, value_name = "NAME", help_heading = HEADING, value_parser = NonEmptyStringValueParser::new())]
+    pub namespace: Option<String>,
+    /// Only this container of the named pods or hosts.
+    #[arg(short, long, value_name = "NAME", help_heading = HEADING, value_parser = NonEmptyStringValueParser::new())]
+    pub container: Option<String>,
 }

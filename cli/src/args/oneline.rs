@@ -35,9 +35,6 @@ pub(crate) enum OneLine {
         /// Only files that changed since this time, or in this duration before now.
         #[arg(long, value_name = "TIME", value_parser = super::time::moment_ms)]
         changed_since: Option<u64>,
-        /// List the folders of this container.
-        #[arg(long, value_name = "NAME", help_heading = super::RARE)]
-        container: Option<String>,
         #[command(flatten)]
         view: ViewFlags,
         #[command(flatten)]
@@ -125,18 +122,16 @@ pub(crate) enum OneLine {
         /// Only files that changed since this time, or in this duration before now.
         #[arg(long, value_name = "TIME", value_parser = super::time::moment_ms)]
         changed_since: Option<u64>,
-        /// Read the table of this container.
-        #[arg(long, value_name = "NAME", help_heading = super::RARE)]
-        container: Option<String>,
         #[command(flatten)]
         view: ViewFlags,
         #[command(flatten)]
         run: RunFlags,
     },
-    /// Isolate hosts from the network.
+    /// Isolate hosts, pods or containers from the network.
     ///
     /// Runs library:isolate, which asks the EDR of a Windows host. `cordon lift isolation` or a rollback ends it.
-    #[command(after_help = example("cordon isolate web-2 --ttl 4h"))]
+    /// For pods and containers, see docs/guides/containers.md.
+    #[command(after_help = example("cordon isolate web-2 --ttl 4h\ncordon isolate shop/web-5479745f77-gmbwx"))]
     Isolate {
         #[arg(value_name = "HOST")]
         hosts: Vec<String>,
@@ -146,6 +141,9 @@ pub(crate) enum OneLine {
         /// An address that stays reachable besides the coordinators, such as `10.0.9.7:22` or `dns`.
         #[arg(long, value_name = "ADDRESS")]
         allow: Vec<String>,
+        /// Cut a pod off from its node too. Its probes then fail, and Kubernetes may restart its containers.
+        #[arg(long, help_heading = super::RARE)]
+        cut_probes: bool,
         /// The connection to the EDR that isolates hosts with Windows [default: the only one that can isolate]
         #[arg(long, value_name = "NAME")]
         connection: Option<String>,
@@ -227,6 +225,8 @@ pub(crate) struct Lift {
 pub(crate) struct RunFlags {
     #[command(flatten)]
     pub chosen: HostFlags,
+    #[command(flatten)]
+    pub within: super::ContainerFlags,
     /// Wait this long for hosts that are offline, such as `7d` [default: 1m]
     #[arg(long, alias = "until", value_name = "DURATION", value_parser = wait_ms, help_heading = super::RARE)]
     pub wait_offline: Option<u64>,

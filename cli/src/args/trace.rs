@@ -13,9 +13,11 @@ const ON_A_HOST: [&str; 4] = ["pid", "path", "account", "at"];
 
 #[derive(Debug, Args)]
 pub(crate) struct Trace {
-    /// An incident, such as INC-7. With --pid, --path, --account or --at, a host.
+    /// An incident, such as INC-7, or a pod or a container. With --pid, --path, --account or --at, a host.
     #[arg(value_name = "INCIDENT|HOST", required_unless_present_any = ["address", "run"])]
     pub start: Option<String>,
+    #[command(flatten)]
+    pub within: super::ContainerFlags,
     /// Start from this process.
     #[arg(long, value_name = "PID", requires = "start", value_parser = clap::value_parser!(i32).range(1..=4_194_304))]
     pub pid: Option<i32>,
@@ -50,6 +52,8 @@ pub(crate) struct Timeline {
     pub hosts: Vec<String>,
     #[command(flatten)]
     pub chosen: HostFlags,
+    #[command(flatten)]
+    pub within: super::ContainerFlags,
     /// From this time on, or from this duration before now.
     #[arg(long, value_name = "TIME", default_value = "1d", value_parser = super::time::moment_ms)]
     pub since: u64,

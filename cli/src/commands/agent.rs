@@ -192,6 +192,7 @@ async fn list(
     ];
     out.list(&agents, columns, |agent| {
         let state = match (agent.revoked, agent.online) {
+            (true, _) if agent.retired => "retired",
             (true, _) => "revoked",
             (false, true) => "online",
             (false, false) => "offline",

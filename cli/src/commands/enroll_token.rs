@@ -1,5 +1,6 @@
 //! `enroll-token create|list|revoke`.
 
+use adhoc::library::Library;
 use client::{Api, Client, request_id, view};
 use proto::v1::{
     CreateEnrollTokenReply, CreateEnrollTokenRequest, ListEnrollTokensRequest, RevokeEnrollTokenRequest,
@@ -21,11 +22,25 @@ pub async fn run(out: Output, client: &mut Client, command: EnrollToken) -> Resu
             labels,
             agent_id,
             replace,
+            confirm_prefix,
+            retire_after,
         } => {
-            let names_host = agent_id.is_some();
+            let names_host = agent_id.is_some() || confirm_prefix.is_some();
+            // An older coordinator would ignore them.
+            if (confirm_prefix.is_some() || retire_after.is_some())
+                && !Library::of(client).await?.is_current()
+            {
+                return Err(CliError::new(
+                    exit_codes::REFUSED,
+                    "this cluster cannot confirm or retire hosts by a rule yet",
+                )
+                .with_hint("upgrade all coordinators, so that the cluster has feature level 4"));
+            }
             let request = CreateEnrollTokenRequest {
                 agent_id: agent_id.unwrap_or_default(),
                 replace,
+                confirm_prefix: confirm_prefix.unwrap_or_default(),
+                retire_after_ms: retire_after.unwrap_or(0),
                 ..request(uses, &ttl, &labels)?
             };
             show(out, &create(client, request).await?, names_host)?;

@@ -61,6 +61,11 @@ impl Choice {
         Ok(choice)
     }
 
+    /// Whether the command line has this name, and not a file.
+    pub(super) fn is_typed(&self, name: &str) -> bool {
+        self.typed.contains(name)
+    }
+
     /// Replaces short names by ids, and keeps each name once.
     pub(super) async fn expand_names(&mut self, client: &mut Client) -> Result<()> {
         let typed = std::mem::take(&mut self.typed);

@@ -21,6 +21,7 @@ mod completion;
 mod confirm;
 mod connection;
 mod constant;
+mod containers;
 mod doctor;
 mod documents;
 mod enroll_token;

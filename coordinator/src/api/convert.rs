@@ -46,6 +46,8 @@ pub fn agent(state: &State, agent: &Agent) -> v1::Agent {
             .collect::<Vec<_>>()
             .join("; "),
         revoked: agent.revoked.is_some(),
+        retired: agent.is_retired(),
+        containers: Vec::new(),
         unconfirmed: agent.unconfirmed,
         signatures: agent.observed.signatures,
         warnings: Vec::new(),
@@ -93,6 +95,8 @@ pub fn token(token: &Token) -> v1::EnrollToken {
         expires_at_ms: token.expires_at.0,
         labels: token.labels.clone().into_iter().collect(),
         revoked: token.revoked,
+        confirm_prefix: token.rule.confirm_prefix.clone().unwrap_or_default(),
+        retire_after_ms: token.rule.retire_after_ms.unwrap_or(0),
         created_by: token.created_by.clone(),
     }
 }

@@ -263,8 +263,8 @@ impl UploadTrailer {
 }
 
 fn keeps_files(assignment: &Assignment) -> bool {
-    let containment = catalogue::find(&assignment.action).and_then(catalogue::Action::containment);
-    assignment.impact == catalogue::Impact::Collect || containment.is_some_and(|it| it.keeps_evidence)
+    assignment.impact == catalogue::Impact::Collect
+        || catalogue::find(&assignment.action).is_some_and(catalogue::Action::keeps_evidence)
 }
 
 fn gives_whole_lists(action: &str) -> bool {

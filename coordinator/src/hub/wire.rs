@@ -2,6 +2,7 @@
 
 use std::net::SocketAddr;
 
+use catalogue::container::Summary;
 use engine::Assignment;
 use engine::Timestamp;
 use engine::command::{HostStatus, Measure, Measures, Problem, ReportedIsolation, ShownMachine};
@@ -17,6 +18,15 @@ use crate::attempt::NamedAttempt;
 pub(crate) fn host_status(status: v1::HostStatus) -> HostStatus {
     HostStatus {
         signatures: status.signatures,
+        containers: Vec::from_iter(status.containers.into_iter().map(|one| Summary {
+            id: one.id,
+            name: one.name,
+            pod: one.pod,
+            owner: one.owner,
+            is_critical: one.critical,
+            has_host_network: one.host_network,
+            is_privileged: one.privileged,
+        })),
         measures: status.measures.map(|reported| Measures {
             measures: Vec::from_iter(reported.measures.into_iter().map(|measure| Measure {
                 kind: measure.kind,

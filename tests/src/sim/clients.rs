@@ -428,6 +428,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
         let id = SimAgent::id_of(agent);
         let secret = digest(&format!("token of {id}"));
         commands.push(Command::CreateToken {
+            rule: Default::default(),
             id: format!("token-{agent}"),
             hash: secret,
             uses: 1,

@@ -128,7 +128,9 @@ impl AgentProcess {
     /// Starts the agent with a modified launch, without waiting for it to be ready.
     pub async fn start_with(&self, change: impl FnOnce(Launch) -> Launch) -> Result<(), WorldError> {
         let launch = Launch::own([AGENT_ARGUMENT, "run", "--config", &self.config.to_string_lossy()]);
-        self.machine.spawn(PROCESS, change(launch)).await.map(drop)
+        // The demo and the tests may run in a container.
+        let launch = change(launch).with_env("CORDON_CONTAINER_IS_HOST", "1");
+        self.machine.spawn(PROCESS, launch).await.map(drop)
     }
 
     /// SIGKILL.

@@ -18,6 +18,7 @@ mod library;
 mod library_runs;
 mod oneline;
 mod outbreak;
+mod pods;
 mod restore;
 mod rollback;
 mod routes;
@@ -41,6 +42,7 @@ fn main() -> std::process::ExitCode {
         library_runs::TESTS,
         oneline::TESTS,
         outbreak::TESTS,
+        pods::TESTS,
         restore::TESTS,
         rollback::TESTS,
         routes::TESTS,

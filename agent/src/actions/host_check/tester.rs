@@ -25,7 +25,21 @@ pub struct Tested {
     pub gaps: Gaps,
 }
 
+/// The part of a system that is tested. By default, all of it.
+#[derive(Default)]
+pub struct Part<'a> {
+    /// The processes that are tested with their containers.
+    pub skipped_pids: BTreeSet<i64>,
+    /// For a container: its row of the table `containers`.
+    pub container: Option<Value>,
+    /// For a container: whether a read enters a folder.
+    pub enters: Option<FolderChoice<'a>>,
+}
+
+type FolderChoice<'a> = &'a dyn Fn(&Source, &Path) -> bool;
+
 struct Tester<'a> {
+    part: &'a Part<'a>,
     query: &'a Query<'a>,
     own: Own,
     /// The accounts that Cordon has disabled. They count as removed.
@@ -43,13 +57,15 @@ struct Tester<'a> {
 
 /// Tests the system that `base` reads. A table that fails is a gap.
 pub fn test(
-    checks: &[Check],
+    checks: &[&Check],
     base: &Query<'_>,
+    part: &Part<'_>,
     own: Own,
     disabled: Vec<String>,
 ) -> Result<Tested, ActionError> {
     let mut tracer = Tracer::default();
     let mut tester = Tester {
+        part,
         query: base,
         disabled,
         own,
@@ -69,9 +85,10 @@ pub fn test(
     for (table, source, checks) in reads(checks) {
         let include = BTreeSet::from_iter(checks.iter().flat_map(|check| check.include()));
         let search = RefCell::new(Search::new(runtimes.clone()));
+        let is_chosen = |folder: &Path, _: u64| part.enters.is_none_or(|enters| enters(source, folder));
         let enters = |folder: &Path, entries| {
             let is_system_root = || host::layout::is_system_root(&base.fence, folder);
-            search.borrow_mut().enters(folder, entries, is_system_root)
+            is_chosen(folder, entries) && search.borrow_mut().enters(folder, entries, is_system_root)
         };
         let mut query = Query {
             include: include.into_iter().map(str::to_owned).collect(),
@@ -84,8 +101,24 @@ pub fn test(
             query.paths = Search::paths();
             query.depth.get_or_insert(usize::MAX);
             query.enters = Some(&enters);
+        } else if table == "files" && part.enters.is_some() {
+            query.enters = Some(&is_chosen);
         }
         tester.checks = checks;
+        if let Some(row) = &part.container {
+            if table == "containers" {
+                tester.take(row);
+                continue;
+            }
+            // An image also has the application, whose changed files are read like new ones.
+            if let Some(wanted) = query
+                .equals
+                .get_mut("provenance")
+                .filter(|wanted| wanted.contains(&"unowned".into()))
+            {
+                wanted.push("modified".into());
+            }
+        }
         match tracer.read(table, &query, &mut tester) {
             // A folder or a list of accounts that does not exist hides nothing.
             Ok(gaps) => (tester.tested.gaps.all).extend(
@@ -126,10 +159,6 @@ pub fn test(
     tester.tested.inventory = Inventory {
         originals,
         not_watched: tracer.not_watched(),
-        checks: checks.iter().map(|check| check.name().to_owned()).collect(),
-        inventory_checks: (checks.iter().filter(|check| check.lists_inventory()))
-            .map(|check| check.name().to_owned())
-            .collect(),
         packages: tracer.packages().iter().cloned().collect(),
         matches: tester
             .matches
@@ -150,7 +179,7 @@ pub fn test(
 }
 
 /// Each table and source with its checks. What is gone soonest comes first.
-fn reads(checks: &[Check]) -> Vec<(&'static str, &Source, Vec<&Check>)> {
+fn reads<'a>(checks: &[&'a Check]) -> Vec<(&'static str, &'a Source, Vec<&'a Check>)> {
     let mut reads: Vec<(&str, &Source, Vec<&Check>)> = Vec::new();
     for check in checks {
         let source = check.source();
@@ -169,6 +198,17 @@ fn reads(checks: &[Check]) -> Vec<(&'static str, &Source, Vec<&Check>)> {
 impl Sink for Tester<'_> {
     fn take(&mut self, row: &impl Serialize) -> bool {
         let mut row = json!(row);
+        let is_of_process = self
+            .checks
+            .first()
+            .is_some_and(|check| matches!(check.table.name, "processes" | "sockets"));
+        if is_of_process
+            && row["pid"]
+                .as_i64()
+                .is_some_and(|pid| self.part.skipped_pids.contains(&pid))
+        {
+            return true;
+        }
         self.tested.rows += 1;
         if let Some(folder) = row["application"].as_str()
             && row["role"] == "code"

@@ -55,6 +55,10 @@ struct Record<T> {
     /// It is put back when the last of them is undone.
     runs: BTreeSet<String>,
     thing: T,
+    /// The container that it was taken from.
+    #[cfg(target_os = "linux")]
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    container: Option<super::container::Instance>,
 }
 
 /// The records of one ledger, oldest first, with its lock.
@@ -93,6 +97,8 @@ impl<T: Removed> Records<T> {
             return Err(ActionError::new("limit", message));
         }
         self.all.push(Record {
+            #[cfg(target_os = "linux")]
+            container: super::container::Instance::of(kind, &subject),
             kind,
             subject,
             runs: BTreeSet::new(),
@@ -155,8 +161,14 @@ pub(crate) fn observe(state_dir: &Path) -> Vec<Result<Vec<Measure>, ActionError>
     fn of<T: Removed>(state_dir: &Path, fence: &Fence) -> Result<Vec<Measure>, ActionError> {
         let records: Vec<Record<T>> = Ledger::peek(state_dir, T::LEDGER)?;
         let measure = |record: Record<T>| {
+            let observed = record.thing.observe(state_dir, fence);
+            #[cfg(target_os = "linux")]
+            let observed = record
+                .container
+                .filter(|one| one.was_undone(fence))
+                .map_or(observed, |_| Some(false));
             Some(Measure {
-                is_in_force: record.thing.observe(state_dir, fence)?,
+                is_in_force: observed?,
                 inverse: record.thing.inverse(&record.subject),
                 kind: record.kind,
                 subject: record.subject,

@@ -16,8 +16,10 @@ use client::{Api, Client, request_id, view, words::named};
 use proto::v1::{ListPlaybooksRequest, PublishPlaybookRequest};
 
 use super::{
-    documents, hosts, ids, inputs::Inputs, plan, playbook, published, ruleset, run as runs, warn, watch,
-    with_client,
+    containers::{self, Targets, Unit},
+    documents, hosts, ids,
+    inputs::Inputs,
+    plan, playbook, published, ruleset, run as runs, warn, watch, with_client,
 };
 use crate::{
     args::{Check, Global, HostFlags},
@@ -67,10 +69,23 @@ pub(super) fn run(out: Output, global: &Global, args: &Check) -> Result<u8> {
     with_client(global, async |client| {
         let options = options(client, args).await?;
         if let Some(schedule) = &schedule {
+            if args.within.namespace.is_some()
+                || args.within.container.is_some()
+                || args.hosts.iter().any(|name| name.contains('/'))
+            {
+                return Err(hosts::usage(
+                    "a regular check is of whole hosts, with all their containers",
+                ));
+            }
             return arm(out, client, &options, choice, schedule).await;
         }
-        let job = options.job(Library::of(client).await?)?;
-        let id = start(client, job, choice, args).await?;
+        let library = Library::of(client).await?;
+        let targets = containers::choose(client, choice, &args.within, Unit::Container).await?;
+        let job = match &targets.containers[..] {
+            [] => options.job(library)?,
+            containers => options.job_for_containers(library, containers)?,
+        };
+        let id = start(client, job, targets, args).await?;
         follow(out, client, id, &[]).await
     })
 }
@@ -91,8 +106,8 @@ async fn options(client: &mut Client, args: &Check) -> Result<Options> {
 }
 
 /// Starts the run and returns its id.
-async fn start(client: &mut Client, mut job: Job, choice: hosts::Choice, args: &Check) -> Result<String> {
-    job.set_hosts(choice.resolve(client).await?);
+async fn start(client: &mut Client, mut job: Job, targets: Targets, args: &Check) -> Result<String> {
+    job.set_hosts(targets.hosts);
     warn(&job.warnings);
     let yaml = job.yaml();
     let checked = playbook::check(PLAYBOOK, &yaml)?;
@@ -106,7 +121,10 @@ async fn start(client: &mut Client, mut job: Job, choice: hosts::Choice, args: &
         .map_err(|error| hosts::explain_targets(error.into()))?;
     warn(&plan.warnings);
     let id = runs::submit(client, request, plan.plan_sha256).await?.run_id;
-    let hosts = plural(plan.hosts_total as u32, "host");
+    let hosts = match targets.containers.len() {
+        0 => plural(plan.hosts_total as u32, "host"),
+        count => plural(count as u32, "container"),
+    };
     print_stderr(clean(&format!(
         "Checking {hosts}. To see the result later: cordon check --run {id}"
     )));

@@ -168,6 +168,15 @@ impl Page<'_> {
                     .map(|one| remedy::words(one, str::to_owned)),
             ),
         };
+        let container = group[0].r#match.container.iter().filter(|_| {
+            self.source.run().is_some() && is_sign(&group[0]) && group[0].r#match.table != "containers"
+        });
+        let isolation = container.map(|one| checks::containers::isolate_command(&group[0].host, one));
+        add(
+            "  To cut it off, and keep its evidence:".to_owned(),
+            "    ",
+            isolation.collect(),
+        );
         add("  To remove it:".to_owned(), "    ", steps);
         let heading = format!("  To remove it, as root on {} (no rollback):", group[0].host);
         add(heading, "      ", texts(self.source.host_commands(group)));
@@ -226,7 +235,11 @@ impl Page<'_> {
         let has_news = judged.with_baseline < judged.checked
             || !judged.findings.is_empty()
             || judged.inventory_total > Some(0);
-        if let Some(run) = self.source.run().filter(|_| has_news && !is_compromised) {
+        if let Some(run) = self
+            .source
+            .run()
+            .filter(|_| has_news && !is_compromised && judged.only_containers.is_none())
+        {
             lines.push(format!(
                 "If all is as it should be, make it the baseline: cordon check --accept {}",
                 run.id
@@ -248,6 +261,15 @@ impl Page<'_> {
 fn signs(entry: &Entry<'_>) -> Vec<String> {
     let severity = entry.findings()[0].severity.as_str().to_uppercase();
     let mut lines = vec![format!("{severity} on {}", named(&entry.hosts()))];
+    if let Some(container) = &entry.findings()[0].r#match.container {
+        let of_owner = if container.owner.is_empty() {
+            String::new()
+        } else {
+            format!(" of {}", container.owner)
+        };
+        lines[0] += &format!(", in {}{of_owner}", container.name);
+        lines.push(format!("  Image: {} {}", container.image, container.image_id));
+    }
     for finding in entry.findings() {
         let Match {
             title,

@@ -22,6 +22,14 @@ use crate::{
 
 /// The file's name as the user typed it, if the order is for one file of one host.
 pub(super) fn single_name(order: &Order, hosts: &[String]) -> Option<PathBuf> {
+    if order
+        .job
+        .inputs
+        .get(adhoc::containers::INPUT)
+        .is_some_and(|all| all[1].is_object())
+    {
+        return None;
+    }
     let ([_], [path]) = (hosts, order.job.inputs.get("paths")?.as_array()?.as_slice()) else {
         return None;
     };

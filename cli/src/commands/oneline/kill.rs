@@ -1,6 +1,6 @@
 //! `kill`: looks at processes, shows them, and orders the end of exactly those.
 
-use adhoc::{job::Job, output::entry, results::Outcome};
+use adhoc::{containers::Target, job::Job, output::entry, results::Outcome};
 use catalogue::process::ListedProcess;
 use client::Client;
 use serde_json::{Value, json};
@@ -28,8 +28,17 @@ pub(super) fn outline(kill: &Kill) -> Result<Order> {
 }
 
 /// Looks at the processes in a run of its own, and returns the order for what it saw.
-pub(super) async fn aim(out: Output, client: &mut Client, kill: &Kill, hosts: &[String]) -> Result<Order> {
+pub(super) async fn aim(
+    out: Output,
+    client: &mut Client,
+    kill: &Kill,
+    hosts: &[String],
+    containers: &[Target],
+) -> Result<Order> {
     let host = hosts::only(hosts.to_vec(), "`kill`")?;
+    if !containers.is_empty() {
+        Box::pin(check_within(out, client, kill, hosts, containers)).await?;
+    }
     let look = Order::new(
         action("kill-look", "process.list", json!({}))?,
         hosts,
@@ -91,6 +100,44 @@ pub(super) async fn aim(out: Output, client: &mut Client, kill: &Kill, hosts: &[
         parameters,
     });
     Ok(order)
+}
+
+/// A pid as a container sees it is that of another process on the host.
+async fn check_within(
+    out: Output,
+    client: &mut Client,
+    kill: &Kill,
+    hosts: &[String],
+    containers: &[Target],
+) -> Result<()> {
+    let mut job = action("kill-look", "host.query", json!({"table": "processes"}))?;
+    job.set_containers(containers)?;
+    let seen = carry_out(
+        out,
+        client,
+        Order::new(job, hosts, &RunFlags::default())?,
+        hosts.to_vec(),
+    )
+    .await?;
+    let rows = seen
+        .iter()
+        .flat_map(|seen| &seen.steps)
+        .flat_map(|step| &step.rows);
+    let name = &containers[0].name;
+    match split(kill)?.1.into_iter().find(|pid| {
+        !rows
+            .clone()
+            .any(|row| row.get("pid").is_some_and(|own| own == pid))
+    }) {
+        Some(pid) => Err(CliError::new(
+            exit_codes::NOT_FOUND,
+            format!("nothing was ended, because {name} lists no process {pid}"),
+        )
+        .with_hint(format!(
+            "give the id that the host has for it, which `cordon ps {name}` shows"
+        ))),
+        None => Ok(()),
+    }
 }
 
 /// What the agent compares with the process before it sends the signal.

@@ -1,5 +1,8 @@
 //! `lift`: finds a row of `cordon active`, and orders its inverse.
 
+use std::collections::BTreeSet;
+
+use adhoc::containers::{Target, hosts_of, locate};
 use adhoc::library::Library;
 use catalogue::measure::Kind;
 use client::{Api, Client, view};
@@ -8,7 +11,7 @@ use proto::v1::ListActiveRequest;
 use super::order::Order;
 use crate::{
     args::Lift,
-    commands::hosts,
+    commands::{containers, hosts},
     error::{CliError, Result},
     exit_codes,
     output::clean,
@@ -78,6 +81,122 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
             `cordon run rollback` chooses one by its run".to_owned()]);
     }
     Order::new(job, row.host, &lift.run)
+}
+
+/// The order for the isolated pods or containers that one word names, with their hosts. None: it names none.
+///
+/// They may be gone by now, so the measures are searched, and not only what runs.
+pub(super) async fn aim_at_containers(
+    client: &mut Client,
+    lift: &Lift,
+) -> Result<Option<(Order, Vec<String>)>> {
+    let ([word], Kind::Container | Kind::Isolation, false) =
+        (&lift.words[..], lift.kind, lift.run.chosen.is_given())
+    else {
+        return Ok(None);
+    };
+    let name = lift
+        .run
+        .within
+        .namespace
+        .as_ref()
+        .map_or(word.clone(), |namespace| format!("{namespace}/{word}"));
+    if lift.kind == Kind::Isolation && !name.contains('/') {
+        return Ok(None);
+    }
+    let request = ListActiveRequest {
+        kinds: vec![Kind::Container.as_str().to_owned()],
+        ..ListActiveRequest::default()
+    };
+    let all = view::Active::new(&client.call(Api::list_active, &request).await?).measures;
+    let running = locate(client, &name).await?;
+    containers::refuse_ambiguous(&name, &running)?;
+    let mut targets = Vec::from_iter(all.into_iter().filter_map(|row| {
+        Some(Target {
+            host: row.host?,
+            name: row.subject,
+        })
+    }));
+    targets.retain(|row| {
+        row.name == name
+            || running
+                .iter()
+                .any(|one| one.host == row.host && one.container.is_called(&row.name))
+    });
+    let hosts = hosts_of(&targets);
+    Ok(release_containers(lift, &targets)?.map(|order| (order, hosts)))
+}
+
+fn release_containers(lift: &Lift, targets: &[Target]) -> Result<Option<Order>> {
+    let Some(first) = targets.first() else {
+        return Ok(None);
+    };
+    let with = serde_json::json!({"container": first.name});
+    let mut job = adhoc::lift::job(
+        Library::NEWEST,
+        Kind::Container,
+        None,
+        &with,
+        Row::of(lift).reason,
+    )?;
+    job.set_containers(targets)?;
+    Order::new(job, &hosts_of(targets), &lift.run).map(Some)
+}
+
+/// Whether the command means every isolation of what it has chosen.
+pub(super) fn ends_isolations(lift: &Lift) -> bool {
+    matches!(lift.kind, Kind::Isolation | Kind::Container) && Row::of(lift).subject.is_empty()
+}
+
+/// The order for those of the chosen hosts or containers that are isolated. It narrows `hosts` to theirs.
+pub(super) async fn aim_at_isolated(
+    client: &mut Client,
+    lift: &Lift,
+    hosts: &mut Vec<String>,
+    containers: &[Target],
+) -> Result<Order> {
+    let kind = if containers.is_empty() {
+        lift.kind
+    } else {
+        Kind::Container
+    };
+    let request = ListActiveRequest {
+        kinds: vec![kind.as_str().to_owned()],
+        ..ListActiveRequest::default()
+    };
+    let reply = client.call(Api::list_active, &request).await?;
+    // Only what a person has typed may be another name of a host than its id.
+    if !lift.run.chosen.host.is_empty() {
+        for host in hosts.iter_mut() {
+            *host = crate::commands::agent::get(client, host).await?.id;
+        }
+    }
+    let chosen = BTreeSet::from_iter(std::mem::take(hosts));
+    let is_chosen = |row: &Target| {
+        let has = |one: &Target| {
+            one.host == row.host && format!("{}/", one.name).starts_with(&format!("{}/", row.name))
+        };
+        chosen.contains(&row.host) && (containers.is_empty() || containers.iter().any(has))
+    };
+    let (elsewhere, on_hosts): (Vec<_>, Vec<_>) =
+        reply.measures.into_iter().partition(|row| row.host.is_empty());
+    let rows = on_hosts.into_iter().map(|row| Target {
+        host: row.host,
+        name: row.subject,
+    });
+    let rows = Vec::from_iter(rows.filter(is_chosen));
+    let staying = elsewhere.len() + reply.left_out as usize;
+    if staying > 0 {
+        crate::commands::warn(&[format!(
+            "{staying} other isolations stay, such as those over a connection: `cordon active` lists them"
+        )]);
+    }
+    *hosts = hosts_of(&rows);
+    let order = match kind {
+        Kind::Isolation if !hosts.is_empty() => Some(outline(Library::of(client).await?, lift)?),
+        _ => release_containers(lift, &rows)?,
+    };
+    order.ok_or_else(|| not_found("what was chosen", kind.as_str(), "", &[]))
 }
 
 /// Ends the isolation of a host. `rows` are its isolations. The release needs none, because the cluster may not have

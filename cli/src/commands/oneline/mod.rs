@@ -24,7 +24,7 @@ use adhoc::{
 use client::{Client, view};
 
 pub(super) use self::{order::Order, show::print_problems};
-use super::{hosts, lists, plan, playbook, run as runs, warn, watch, with_client};
+use super::{containers::Targets, hosts, lists, plan, playbook, run as runs, warn, watch, with_client};
 use crate::{
     args::{self, Global, OneLine},
     error::Result,
@@ -37,9 +37,18 @@ const RECONNECT: Duration = Duration::from_secs(3);
 
 pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8> {
     // Mistakes show before the cluster is asked anything.
-    let order = Order::of(command)?;
+    let mut order = Order::of(command)?;
     with_client(global, async |client| {
-        let hosts = order.choose_hosts(client).await?;
+        if let OneLine::Lift(args) = command
+            && let Some((order, hosts)) = Box::pin(lift::aim_at_containers(client, args)).await?
+        {
+            let results = Box::pin(carry_out(out, client, order, hosts)).await?;
+            return results.map_or(Ok(exit_codes::OK), |results| show::show(out, &results));
+        }
+        let Targets {
+            mut hosts,
+            containers,
+        } = Box::pin(order.choose_targets(client, command)).await?;
         if !order.files.unread_on_windows.is_empty() && adhoc::hosts::any_has_windows(client, &hosts).await? {
             return Err(super::inputs::refuse_unread(&order.files));
         }
@@ -50,14 +59,24 @@ pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8>
                 allow,
                 connection,
                 run,
-            } => {
+                ..
+            } if containers.is_empty() => {
                 let job = Job::isolate(Library::of(client).await?, ttl, allow)?;
                 Order {
                     edr_connection: connection.clone().unwrap_or_default(),
                     ..Order::new(job, given, run)?
                 }
             }
-            OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts)).await?,
+            OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts, &containers)).await?,
+            OneLine::Lift(args)
+                if lift::ends_isolations(args) && (hosts.len() > 1 || !containers.is_empty()) =>
+            {
+                Box::pin(lift::aim_at_isolated(client, args, &mut hosts, &containers)).await?
+            }
+            OneLine::Lift(_) if !containers.is_empty() => {
+                return Err(hosts::usage("a pod or a container has no such measure")
+                    .with_hint("name the measure as its row of `cordon active` does"));
+            }
             OneLine::Lift(args) => Box::pin(lift::aim(client, args, &hosts)).await?,
             OneLine::Do { action, .. } if action == adhoc::snapshots::RESTORE => {
                 Box::pin(restore::aim(out, client, order, &hosts)).await?

@@ -3,6 +3,7 @@
 use std::path::Path;
 
 use adhoc::{
+    containers::Target,
     job::{Job, WAIT_MS_DEFAULT},
     library::Library,
     parameters,
@@ -17,6 +18,7 @@ use crate::{
     args::{CollectFlags, OneLine, RunFlags, ViewFlags},
     commands::{
         confirm::can_ask,
+        containers::{self, Targets, Unit},
         hosts::{self, Choice, usage},
         inputs::{self, Inputs},
     },
@@ -52,14 +54,12 @@ impl Order {
                 places,
                 depth,
                 changed_since,
-                container,
                 view,
                 run,
             } => {
                 let Places { hosts, paths } = Places::parse(places)?;
                 let since = changed_since.map(moment);
-                let with =
-                    json!({"paths": paths, "depth": depth, "changed_since": since, "container": container});
+                let with = json!({"paths": paths, "depth": depth, "changed_since": since, "container": run.within.container});
                 Order::new(query("ls", "files", with, view)?, &hosts, run)
             }
             OneLine::Query {
@@ -69,13 +69,12 @@ impl Order {
                 paths,
                 depth,
                 changed_since,
-                container,
                 view,
                 run,
             } => {
                 let with = json!({
                     "include": include, "paths": paths, "depth": depth,
-                    "changed_since": changed_since.map(moment), "container": container,
+                    "changed_since": changed_since.map(moment), "container": run.within.container,
                 });
                 Order::new(query(&format!("query-{table}"), table, with, view)?, hosts, run)
             }
@@ -144,7 +143,7 @@ impl Order {
         }
     }
 
-    pub(super) fn new(mut job: Job, named: &[String], flags: &RunFlags) -> Result<Order> {
+    pub(super) fn new(job: Job, named: &[String], flags: &RunFlags) -> Result<Order> {
         let chosen = flags.chosen.with(named.iter().cloned());
         let choice = if job.is_on_hosts() {
             let mut choice = hosts::require(&chosen)?;
@@ -162,12 +161,8 @@ impl Order {
         } else {
             None
         };
-        job.wait_for_hosts(flags.wait_offline.unwrap_or(WAIT_MS_DEFAULT));
-        if let Some(reason) = &flags.reason {
-            job.set_input("reason", json!(reason));
-        }
         Ok(Order {
-            job,
+            job: with_flags(job, flags),
             flags: flags.clone(),
             choice,
             seen: None,
@@ -192,12 +187,62 @@ impl Order {
         self
     }
 
-    /// Empty for an action of the coordinators.
-    pub(in crate::commands) async fn choose_hosts(&self, client: &mut Client) -> Result<Vec<String>> {
-        match self.choice.clone() {
-            Some(choice) => choice.resolve(client).await,
-            None => Ok(Vec::new()),
+    /// Whether the command line itself shows that it is about pods or containers.
+    pub(in crate::commands) fn names_containers(&self) -> bool {
+        let (within, mut names) = (
+            &self.flags.within,
+            self.choice.iter().flat_map(|choice| &choice.selection.names),
+        );
+        within.namespace.is_some() || within.container.is_some() || names.any(|name| name.contains('/'))
+    }
+
+    /// Finds the hosts, or the pods and containers, and aims the job at the latter. An action of the coordinators has none.
+    pub(in crate::commands) async fn choose_targets(
+        &mut self,
+        client: &mut Client,
+        command: &OneLine,
+    ) -> Result<Targets> {
+        let Some(choice) = self.choice.clone() else {
+            return Ok(Targets::default());
+        };
+        let is_isolation = matches!(command, OneLine::Isolate { .. })
+            || matches!(command, OneLine::Do { action, .. } if action == catalogue::CONTAINER_ISOLATE.name);
+        let unit = if is_isolation {
+            Unit::Network
+        } else {
+            Unit::Container
+        };
+        let targets = containers::choose(client, choice, &self.flags.within, unit).await?;
+        // Hosts look for the container of `--container` themselves, as they did before the cluster knew containers.
+        let is_parameter = |one: &Target| {
+            self.job
+                .inputs
+                .get("container")
+                .is_some_and(|own| *own == one.name)
+        };
+        match command {
+            OneLine::Isolate { cut_probes: true, .. } if targets.containers.is_empty() => {
+                return Err(usage("`--cut-probes` is for pods, and hosts were named"));
+            }
+            // A pid is that of the host, and a measure is named by its row.
+            OneLine::Kill(_) | OneLine::Lift(_) => {}
+            _ if targets.containers.iter().all(is_parameter) => {}
+            OneLine::Isolate {
+                allow, connection, ..
+            } if !allow.is_empty() || connection.is_some() => {
+                return Err(usage("`--allow` and `--connection` are for hosts")
+                    .with_hint("`kubectl exec` and `docker exec` still reach an isolated container"));
+            }
+            OneLine::Isolate { ttl, cut_probes, .. } => {
+                let with =
+                    json!({"container": targets.containers[0].name, "ttl": ttl, "probes": !cut_probes});
+                let job = action("isolate-container", catalogue::CONTAINER_ISOLATE.name, with)?;
+                self.job = with_flags(job, &self.flags);
+                self.job.set_containers(&targets.containers)?;
+            }
+            _ => self.job.set_containers(&targets.containers)?,
         }
+        Ok(targets)
     }
 
     /// The playbook and its inputs.
@@ -209,6 +254,14 @@ impl Order {
         self.files.values = self.job.inputs;
         (yaml, self.files)
     }
+}
+
+fn with_flags(mut job: Job, flags: &RunFlags) -> Job {
+    job.wait_for_hosts(flags.wait_offline.unwrap_or(WAIT_MS_DEFAULT));
+    if let Some(reason) = &flags.reason {
+        job.set_input("reason", json!(reason));
+    }
+    job
 }
 
 pub(super) fn view(flags: &ViewFlags) -> View {
@@ -286,6 +339,21 @@ fn any_action(name: &str, named: &[String], words: &[String], flags: &RunFlags) 
     }
     if flags.reason.is_some() && pairs.iter().any(|(key, _)| *key == "reason") {
         return Err(usage("both `--reason` and `reason=` are given").with_hint("give one of them"));
+    }
+    // The pods that stand in the place of hosts fill this parameter.
+    let takes_container = action
+        .parameters()
+        .iter()
+        .any(|one| one.name == "container" && one.required);
+    if takes_container && pairs.iter().all(|(key, _)| *key != "container") {
+        pairs.extend(
+            flags
+                .within
+                .container
+                .as_ref()
+                .or(named.first())
+                .map(|name| ("container", name.as_str())),
+        );
     }
     let files = inputs::of_action(action.name, parameters::parse(action, &pairs)?)?;
     for (key, text) in &pairs {

@@ -62,7 +62,7 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
             notes: Vec::new(),
         });
     };
-    let order = match line.whole() {
+    let mut order = match line.whole() {
         Some(Command::OneLine(command)) => match Order::of(&command) {
             // Like any other argument, the hosts may be missing.
             Err(error) if error.what == hosts::NO_HOST => None,
@@ -78,6 +78,12 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
     with_client(&global, async |client| {
         let mut request = request(person, rpc, &line);
         request.expand_ids(client).await?;
+        if let (Some(order), Some(choice), Some(Command::OneLine(command))) =
+            (&mut order, &mut choice, line.whole())
+            && order.names_containers()
+        {
+            choice.selection.names = Box::pin(order.choose_targets(client, &command)).await?.hosts;
+        }
         if let Some(choice) = &mut choice {
             choice.expand_names(client).await?;
             request.hosts.clone_from(&choice.selection.names);

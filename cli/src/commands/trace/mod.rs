@@ -4,8 +4,10 @@ mod disks;
 mod show;
 pub(super) mod timeline;
 
+use std::collections::BTreeSet;
 use std::ops::ControlFlow;
 
+use adhoc::containers::Target;
 use adhoc::job::Job;
 use adhoc::library::Library;
 use catalogue::trace::Follow;
@@ -13,7 +15,12 @@ use client::Client;
 use serde_json::{Map, Value, json};
 use trace::{Answer, Fleet, Lead};
 
-use super::{hosts, ids, inputs::Inputs, plan, playbook, run as runs, warn, watch, with_client};
+use super::{
+    containers::{self, Unit},
+    hosts, ids,
+    inputs::Inputs,
+    plan, playbook, run as runs, warn, watch, with_client,
+};
 use crate::{
     args::{Global, HostFlags, Trace},
     error::{CliError, Result},
@@ -36,7 +43,7 @@ pub(super) fn run(out: Output, global: &Global, args: &Trace) -> Result<u8> {
         if let Some(incident) = args
             .start
             .as_ref()
-            .filter(|_| code == exit_codes::FOUND && !starts_on_host(args))
+            .filter(|name| code == exit_codes::FOUND && !starts_on_host(args) && is_incident(name))
         {
             print_stderr(clean(&format!(
                 "To end this intrusion: cordon incident contain {incident}"
@@ -82,29 +89,24 @@ fn parameters(args: &Trace) -> Result<Map<String, Value>> {
 
 async fn start(client: &mut Client, args: &Trace) -> Result<String> {
     let mut inputs = parameters(args)?;
-    match args.start.clone() {
-        Some(host) if starts_on_host(args) => {
-            let chosen = hosts::require(&HostFlags::default().with([host]))?
-                .resolve(client)
-                .await?;
-            inputs.insert("host".into(), hosts::only(chosen, "a trace")?.into());
-        }
-        Some(mut incident) => {
-            ids::incident(client, &mut incident).await?;
-            if !incident
-                .to_ascii_uppercase()
-                .trim_start_matches("INC-")
-                .bytes()
-                .all(|byte| byte.is_ascii_digit())
-            {
-                return Err(
-                    hosts::usage(format!("`{incident}` is not the number of an incident"))
-                        .with_hint("to start on a host, add --pid, --path, --account, --address or --at"),
-                );
+    if let Some(mut name) = args.start.clone() {
+        if starts_on_host(args) || !is_incident(&name) {
+            let choice = hosts::require(&HostFlags::default().with([name.clone()]))?;
+            let targets = containers::choose(client, choice, &args.within, Unit::Container).await?;
+            if starts_on_host(args) || !targets.containers.is_empty() {
+                inputs
+                    .extend(only_pod(&targets.containers)?.map(|name| ("container".to_owned(), name.into())));
+                inputs.insert("host".into(), hosts::only(targets.hosts, "a trace")?.into());
             }
-            inputs.insert("incident".into(), incident.into());
         }
-        None => {}
+        if !inputs.contains_key("host") {
+            ids::incident(client, &mut name).await?;
+            if !is_incident(&name) {
+                return Err(hosts::usage(format!("`{name}` is not the number of an incident"))
+                    .with_hint("to start on a host, add --pid, --path, --account, --address or --at"));
+            }
+            inputs.insert("incident".into(), name.into());
+        }
     }
     let mut job = adhoc::trace::job(Library::of(client).await?, inputs)?;
     job.wait_offline_ms = args.wait_offline;
@@ -113,6 +115,29 @@ async fn start(client: &mut Client, args: &Trace) -> Result<String> {
         "Tracing. To see the story later: cordon trace --run {id}"
     )));
     Ok(id)
+}
+
+fn is_incident(name: &str) -> bool {
+    name.to_ascii_uppercase()
+        .trim_start_matches("INC-")
+        .bytes()
+        .all(|byte| byte.is_ascii_digit())
+}
+
+/// The one container or pod of these targets. None: there is no target.
+fn only_pod(targets: &[Target]) -> Result<Option<&str>> {
+    let pods = BTreeSet::from_iter(
+        targets
+            .iter()
+            .map(|one| one.name.rsplit_once('/').map_or(&*one.name, |(pod, _)| pod)),
+    );
+    match (targets, pods.len()) {
+        ([only], _) => Ok(Some(&only.name)),
+        (_, 0 | 1) => Ok(pods.first().copied()),
+        _ => Err(hosts::usage(
+            "a trace starts from one pod, and several were named",
+        )),
+    }
 }
 
 /// Starts a run that only reads, and returns its id.

@@ -13,7 +13,13 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::{disks, show::second};
-use crate::commands::{check_span, hosts, oneline::print_problems, with_client};
+use crate::commands::{
+    check_span,
+    containers::{self, Unit},
+    hosts,
+    oneline::print_problems,
+    with_client,
+};
 use crate::{
     args::{Global, Timeline},
     error::{CliError, Result},
@@ -61,7 +67,10 @@ pub(in crate::commands) fn run(out: Output, global: &Global, args: &Timeline) ->
         );
         [
             time,
-            line.host.clone(),
+            line.row
+                .container_name
+                .clone()
+                .unwrap_or_else(|| line.host.clone()),
             line.row.kind.to_owned(),
             cell(&line.row.user),
             cell(&line.row.session),
@@ -136,7 +145,18 @@ fn of_hosts(out: Output, global: &Global, args: &Timeline, question: &Question) 
     job.wait_for_hosts(args.wait_offline.unwrap_or(WAIT_MS_DEFAULT));
     let mut rows = Vec::new();
     let exit_code = with_client(global, async |client| {
-        job.set_hosts(choice.resolve(client).await?);
+        let targets = containers::choose(client, choice, &args.within, Unit::Container).await?;
+        if !targets.containers.is_empty() {
+            job.set_containers(&targets.containers)?;
+            // No log says what a container has started, so its processes are listed.
+            if let Some(kinds) = job.inputs["equals"]["kind"]
+                .as_array_mut()
+                .filter(|_| args.kind.is_empty())
+            {
+                kinds.push("process".into());
+            }
+        }
+        job.set_hosts(targets.hosts);
         let id = super::submit(client, job).await?;
         let run = super::wait(out, client, &id).await?;
         let mut results = Results::load(client, run, None, &View::default()).await?;

@@ -63,7 +63,17 @@ pub(in crate::actions) fn incident_for<'a>(
 pub(super) fn of_alerts(incident: &Incident) -> Vec<Lead> {
     let mut rows = Vec::from_iter(incident.rows().iter().filter(|row| !row.is_answer));
     rows.sort_by_key(|row| (std::cmp::Reverse(row.severity), row.first_ms));
-    rows.into_iter().map(of_alert).collect()
+    let on_each_node = |row: &triage::Row| {
+        // The replicas of a workload run on several nodes.
+        let (first, others) = (of_alert(row), row.agents.iter().skip(1));
+        let others = others.filter(|_| matches!(row.subject, Some(Entity::Workload(_))));
+        let others = Vec::from_iter(others.map(|node| Lead {
+            host: Some(node.clone()),
+            ..first.clone()
+        }));
+        std::iter::once(first).chain(others)
+    };
+    rows.into_iter().flat_map(on_each_node).collect()
 }
 
 fn of_alert(row: &triage::Row) -> Lead {
@@ -79,6 +89,7 @@ fn of_alert(row: &triage::Row) -> Lead {
         title: Some(row.title.clone()),
         addresses: names("address"),
         accounts: names("account"),
+        containers: names("container"),
         ..Lead::default()
     }
 }

@@ -111,6 +111,7 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
     }
     for (label, names) in [
         ("Hosts", hosts),
+        ("Containers", names("container")),
         ("Accounts", names("account")),
         ("Addresses", names("address")),
     ] {

@@ -1,4 +1,4 @@
-//! Finds hosts by name, labels and state, so that a client need not read the whole fleet.
+//! Finds hosts by name, labels, state and containers, so that a client need not read the whole fleet.
 
 use engine::Timestamp;
 use engine::state::Agent;
@@ -14,6 +14,8 @@ pub(super) struct Search {
     /// In lower case.
     name_part: String,
     labels: Vec<v1::LabelTest>,
+    /// Empty: none is sought.
+    container: String,
     is_in_state: fn(&Agent, Timestamp) -> bool,
 }
 
@@ -40,8 +42,31 @@ impl Search {
         Ok(Search {
             name_part: asked.name_part.to_lowercase(),
             labels: asked.labels,
+            container: asked.container,
             is_in_state,
         })
+    }
+
+    /// The containers of a host that have the name that is sought.
+    pub fn containers(&self, agent: &Agent) -> Vec<v1::Container> {
+        let all = agent
+            .observed
+            .containers
+            .iter()
+            .filter(|_| !self.container.is_empty() && agent.revoked.is_none());
+        Vec::from_iter(
+            all.filter(|one| one.is_called(&self.container))
+                .cloned()
+                .map(|one| v1::Container {
+                    id: one.id,
+                    name: one.name,
+                    pod: one.pod,
+                    owner: one.owner,
+                    critical: one.is_critical,
+                    host_network: one.has_host_network,
+                    privileged: one.is_privileged,
+                }),
+        )
     }
 
     pub fn fits(&self, agent: &Agent, now: Timestamp) -> bool {
@@ -50,6 +75,7 @@ impl Search {
             values::has_label(&agent.labels, &test.key, value) != test.is_negated
         };
         (self.is_in_state)(agent, now)
+            && (self.container.is_empty() || !self.containers(agent).is_empty())
             && self.labels.iter().all(passes)
             && is_called(agent.id.as_str(), &agent.facts, &self.name_part)
     }

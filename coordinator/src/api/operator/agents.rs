@@ -36,8 +36,13 @@ impl Operators {
                         && (!asked.isolated_only || agent.observed.isolation.is_some())
                         && search.fits(agent, state.now())
                 });
-                let agents = agents.map(|agent| convert::agent(state, agent));
-                fill(agents, page(asked.limit), |agent| 256 + agent.facts_json.len())
+                let agents = agents.map(|agent| v1::Agent {
+                    containers: search.containers(agent),
+                    ..convert::agent(state, agent)
+                });
+                fill(agents, page(asked.limit), |agent| {
+                    256 * (1 + agent.containers.len()) + agent.facts_json.len()
+                })
             })
             .await?;
         let last = agents.last().filter(|_| is_more);

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 
 use engine::Command;
+use engine::command::JoinRule;
+use engine::id::AgentId;
 use engine::labels::typo_warnings;
 use proto::v1;
 use rand::RngExt as _;
@@ -34,6 +36,7 @@ impl Operators {
             "" => None,
             agent => Some(parse("agent_id", agent)?),
         };
+        let rule = join_rule(&asked)?;
         let labels = trimmed(asked.labels, &BTreeMap::new())?;
         let warnings = self
             .control
@@ -47,13 +50,16 @@ impl Operators {
                 expires_at,
                 labels,
                 agent,
+                rule,
             },
-            (true, Some(agent)) if asked.uses <= 1 && labels.is_empty() => Command::CreateReplacement {
-                id: id.clone(),
-                hash: token_hash(&secret),
-                expires_at,
-                agent,
-            },
+            (true, Some(agent)) if asked.uses <= 1 && labels.is_empty() && rule.is_unused() => {
+                Command::CreateReplacement {
+                    id: id.clone(),
+                    hash: token_hash(&secret),
+                    expires_at,
+                    agent,
+                }
+            }
             (true, _) => {
                 return Err(invalid(
                     "replace",
@@ -106,4 +112,16 @@ impl Operators {
             .await?;
         Ok(v1::RevokeEnrollTokenReply {})
     }
+}
+
+fn join_rule(asked: &v1::CreateEnrollTokenRequest) -> Result<JoinRule, ApiError> {
+    let prefix = &asked.confirm_prefix;
+    if format!("{prefix}1").parse::<AgentId>().is_err() {
+        let why = "no id of an agent begins like this: use lower-case letters, digits and `-`, without a `*`";
+        return Err(invalid("confirm_prefix", why));
+    }
+    Ok(JoinRule {
+        confirm_prefix: Some(prefix.clone()).filter(|prefix| !prefix.is_empty()),
+        retire_after_ms: Some(asked.retire_after_ms).filter(|ms| *ms > 0),
+    })
 }

@@ -46,6 +46,13 @@ impl Action {
         }
     }
 
+    /// Whether the agent may upload evidence although the action does not collect: what it takes away, or what
+    /// Kubernetes may delete because of it.
+    pub fn keeps_evidence(&self) -> bool {
+        self.containment().is_some_and(|it| it.keeps_evidence)
+            || self.output_schema()["properties"]["kept"].is_object()
+    }
+
     /// See [`Containment::verb`]. None: it changes neither a host nor another system.
     pub fn verb(&self) -> Option<&'static str> {
         match self.effect {

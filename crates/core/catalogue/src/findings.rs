@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::container::{self, Described};
 use crate::coverage::{self, Coverage, Covered, Ending};
 use crate::declaration::*;
 use crate::output::{Gap, WholeList, outputs};
@@ -27,10 +28,13 @@ pub const EXAMPLES_MAX: usize = 3;
 
 pub static HOST_CHECK: Action = Action {
     name: CHECK,
-    summary: "Tests the host's tables for signs of an intruder. Runs no program of the host.",
+    summary: "Tests the tables of the host and of its containers for signs of an intruder. Runs no program of the host.",
     success: "Every check saw every row of its table, or `gaps` names what was left out.",
     example: r#"{"tables": ["startup", "processes"]}"#,
-    levels: Levels::since(3),
+    levels: Levels {
+        action: 3,
+        parameters: &[("containers", 4)],
+    },
     impact: Impact::Observe,
     impact_if: None,
     effect: Effect::Reads,
@@ -123,6 +127,8 @@ parameters! {
         checks: Option<String> = None => or_empty(ruleset()),
         /// Only the checks of these tables. Default: all.
         tables: Vec<String> = Vec::new() => list(table_name(), 64),
+        /// Only these pods or containers. Default: the host, and all its containers.
+        containers: Vec<String> = Vec::new() => list(crate::schema::container(), container::REPORTED_MAX as u64),
         /// Whether to store the evidence that `check.judge` needs. Default: true.
         inventory: bool = true => boolean(),
         /// Once the inventory is stored, `findings` repeats only the matches of high severity. Default: false.
@@ -203,6 +209,8 @@ outputs! {
         reinstall: Option<String> => text(TEXT_BYTES_MAX as u64),
         /// What else to know or to do.
         advice: Option<String> => sentence(),
+        /// The container that has it. Missing on the host itself.
+        container: Option<Described>,
     }
 
     /// An action with its parameters. A host proposes it, so it can name nothing beyond that host.
@@ -236,7 +244,11 @@ outputs! {
         inventory_total: Option<u64>,
         /// How many hosts were judged.
         checked: u64,
-        /// How many of them have a baseline.
+        /// How many containers were examined on them, if any.
+        containers: Option<u64>,
+        /// True if only these were examined, and not the hosts themselves.
+        only_containers: Option<bool>,
+        /// How many of the hosts have a baseline.
         with_baseline: u64,
         /// How many of them had enough hosts of their kind for anything to be rare.
         with_peers: u64,

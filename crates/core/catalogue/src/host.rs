@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::container::Kept;
 use crate::coverage::{self, Coverage, Covered, Ending};
 use crate::declaration::*;
 use crate::file::CollectedFile;
@@ -134,7 +135,7 @@ pub static HOST_RELEASE: Action = Action {
     }),
     parameters: Release::schema,
     check: None,
-    output: returns_without_gaps::<Released>(),
+    output: returns::<Released>(),
     schemas: OnceLock::new(),
 };
 
@@ -445,6 +446,8 @@ outputs! {
         /// Codes of limits and differences, e.g. `isolated_by_another_run`: the host stays isolated as long as any run
         /// isolates it.
         warnings: Option<Vec<String>> => list(code(), 32),
+        /// On a node of Kubernetes: the evidence of its pods.
+        kept: Option<Kept>,
     }
 
     /// The connections that an isolation has cut.
@@ -467,6 +470,8 @@ outputs! {
         foreign_edits: Vec<String> => list(text(1024), 100),
         /// After an undo: other runs that still isolate the host, the newest first.
         isolated_by: Option<Vec<String>> => list(text(64), 100),
+        /// On a node of Kubernetes: the evidence of its pods.
+        kept: Option<Kept>,
     }
 
     /// The output of `host.scan`.
@@ -592,11 +597,23 @@ impl Covered for Info {
     }
 }
 
-impl Covered for Isolated {
-    fn coverage(&self, _: Ending) -> Coverage {
-        self.cut.as_ref().map_or(Coverage::new(0), |cut| {
+impl Cut {
+    pub(crate) fn coverage(cut: Option<&Cut>) -> Coverage {
+        cut.map_or(Coverage::new(0), |cut| {
             Coverage::listed(&cut.connections).lists(cut.truncated, &[cut.whole_list.as_ref()])
         })
+    }
+}
+
+impl Covered for Isolated {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Cut::coverage(self.cut.as_ref()).kept(self.kept.as_ref())
+    }
+}
+
+impl Covered for Released {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(0).kept(self.kept.as_ref())
     }
 }
 

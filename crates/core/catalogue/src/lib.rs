@@ -7,7 +7,7 @@
 //! - `declaration`: [`Action`], whose fields are all that other code knows about an action. `agent`, `effect`, `placement`
 //!   and `reach` have the types of these fields.
 //! - `list`: all actions, and the enums on which the agent and the coordinator dispatch.
-//! - `host`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
+//! - `host`, `container`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
 //! - `query`, [`table`]: the action that reads a host's tables, and their columns.
 //! - `findings`: the actions that check these tables for signs of an intruder.
 //! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
@@ -41,6 +41,7 @@ pub mod artifact;
 pub mod backup;
 mod check;
 pub mod contain;
+pub mod container;
 pub mod coverage;
 mod declaration;
 mod effect;

@@ -7,8 +7,8 @@ use std::sync::LazyLock;
 use serde_json::Value;
 
 use crate::{
-    Action, Json, account, alert, artifact, backup, contain, email, events, file, findings, host, http,
-    identity, incident, indicators, intel, inventory, mail, net, process, query, removal, scan, trace,
+    Action, Json, account, alert, artifact, backup, contain, container, email, events, file, findings, host,
+    http, identity, incident, indicators, intel, inventory, mail, net, process, query, removal, scan, trace,
 };
 
 /// An entry is `Variant(OUTPUT) = DECLARATION`. It has no `(OUTPUT)` if another entry names the same type.
@@ -76,6 +76,9 @@ actions! {
         AccountEnable(account::Enabled) = account::ACCOUNT_ENABLE,
         BackupPlan(backup::Planned) = backup::BACKUP_PLAN,
         BackupRestore(backup::Restored) = backup::BACKUP_RESTORE,
+        ContainerCollect(container::Kept) = container::CONTAINER_COLLECT,
+        ContainerIsolate(container::Isolated) = container::CONTAINER_ISOLATE,
+        ContainerRelease(container::Released) = container::CONTAINER_RELEASE,
         FileCollect(file::Collected) = file::FILE_COLLECT,
         FileFind(file::Found) = file::FILE_FIND,
         FileHash(file::Hashed) = file::FILE_HASH,

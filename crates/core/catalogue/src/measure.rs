@@ -27,6 +27,8 @@ pub const INVERSE_BYTES_MAX: usize = 2048;
 pub enum Kind {
     /// An isolated host.
     Isolation,
+    /// An isolated pod or container.
+    Container,
     /// A disabled account.
     Account,
     /// A paused process.
@@ -43,8 +45,9 @@ pub enum Kind {
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Kind; 7] = [
+    pub const ALL: [Kind; 8] = [
         Kind::Isolation,
+        Kind::Container,
         Kind::Account,
         Kind::Process,
         Kind::Service,
@@ -57,6 +60,7 @@ impl Kind {
     pub fn as_str(self) -> &'static str {
         match self {
             Kind::Isolation => "isolation",
+            Kind::Container => "container",
             Kind::Account => "account",
             Kind::Process => "process",
             Kind::Service => "service",
@@ -88,6 +92,7 @@ impl Kind {
         };
         let subject = match self {
             Kind::Isolation => text("device").to_owned(),
+            Kind::Container => text("container").to_owned(),
             Kind::Account => text("user").to_owned(),
             Kind::Service if parameters["unit"].is_string() => text("unit").to_owned(),
             Kind::Service => format!("{}: {}", text("path"), text("text").trim()),
@@ -128,6 +133,7 @@ impl Kind {
             _ if subject.chars().count() >= SUBJECT_CHARS_MAX => return None,
             Kind::Isolation if subject.is_empty() => json!({}),
             Kind::Isolation => json!({"device": subject}),
+            Kind::Container => json!({"container": subject}),
             Kind::Account => json!({"user": subject}),
             Kind::Block => json!({"address": subject}),
             Kind::Service if !subject.contains(": ") => json!({"unit": subject}),

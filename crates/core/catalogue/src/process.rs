@@ -2,6 +2,7 @@
 
 use serde_json::Value;
 
+use crate::container::Restart;
 use crate::coverage::{self, Coverage, Covered, Ending};
 use crate::declaration::*;
 use crate::output::{Gap, Schema, WholeList, outputs};
@@ -204,6 +205,8 @@ outputs! {
         refused: Vec<Refused>,
         /// Only if a list is too long for an answer, and was cut: the true lengths.
         counts: Option<KillCounts>,
+        /// Programs in containers that were started again, or whose container has ended with them.
+        restarts: Option<Vec<Restart>>,
     }
 
     /// A process that the signal has ended.

@@ -2,6 +2,8 @@
 
 use serde_json::{Value, json};
 
+use crate::container::Kept;
+use crate::coverage::{Coverage, Covered, Ending};
 use crate::declaration::*;
 use crate::output::{ExactPath, Schema, outputs};
 use crate::parameters::{choice, parameters};
@@ -315,7 +317,7 @@ pub static PROCESS_PAUSE: Action = Action {
     connections: Connections::None,
     parameters: Pause::schema,
     check: None,
-    output: returns_without_gaps::<Paused>(),
+    output: returns::<Paused>(),
     schemas: OnceLock::new(),
 };
 
@@ -465,6 +467,8 @@ outputs! {
         refused: Vec<Refused>,
         /// Only if a list is too long for an answer, and was cut: the true lengths.
         counts: Option<PauseCounts>,
+        /// The evidence of the pods in which processes were paused. Kubernetes restarts one whose probe then fails.
+        kept: Option<Kept>,
     }
 
     /// A process that is now stopped.
@@ -515,4 +519,10 @@ fn lines() -> Value {
         list(RemovedLine::schema(), 100),
         "The first lines that were taken out, each with the time at which its file had last been changed.",
     )
+}
+
+impl Covered for Paused {
+    fn coverage(&self, _: Ending) -> Coverage {
+        Coverage::new(0).kept(self.kept.as_ref())
+    }
 }

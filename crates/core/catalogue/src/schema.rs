@@ -37,7 +37,7 @@ pub(crate) const NAME_PATTERN: &str = "^[a-z0-9][a-z0-9_.-]{0,62}$";
 /// A path beneath the address of a connection, without a query.
 pub const REQUEST_PATH_PATTERN: &str = "^/[^\\x00-\\x20\\x7f#?]*$";
 /// The name or the id of a container.
-pub(crate) const CONTAINER_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9_.-]{0,252}$";
+pub(crate) const CONTAINER_PATTERN: &str = "^[A-Za-z0-9][A-Za-z0-9_./-]{0,380}$";
 /// The most entries in a map with free keys.
 pub(crate) const MAP_LENGTH_MAX: u64 = 256;
 
@@ -149,7 +149,7 @@ pub(crate) fn secrets() -> Value {
 pub(crate) fn container() -> Value {
     about(
         json!({"type": "string", "pattern": CONTAINER_PATTERN}),
-        "Look in this container instead of the host: its name, or the beginning of its id. Paths are as the container sees them.",
+        "Look in this container instead of the host: its name, the beginning of its id, or `NAMESPACE/POD[/CONTAINER]`. Paths are as the container sees them.",
     )
 }
 

@@ -110,6 +110,8 @@ parameters! {
         incident: Option<String> = None => or_empty(text(32)),
         /// The host of `pid`, `path`, `account` or `at`. Empty: none.
         host: Option<String> = None => or_empty(text(253)),
+        /// A container on `host`, as `NAMESPACE/POD[/CONTAINER]` or by its name. Empty: none.
+        container: Option<String> = None => or_empty(text(crate::container::NAME_CHARS_MAX as u64)),
         /// A process. 0: none.
         pid: i32 = 0 => pid(),
         /// A file. Empty: none.

@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::container::Described;
 use catalogue::findings::{Finding, Severity, Signal};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use crate::judge::{TREE_CHECK, finding_id, is_related};
-use crate::{Baseline, Inventory, on_host, remedy};
+use crate::{Baseline, Inventory, containers, on_host, remedy};
 
 /// The most findings of one host that are remembered. Beyond it, all may be raised again.
 const REMEMBERED_MAX: usize = 5_000;
@@ -54,7 +55,7 @@ impl Raised {
     /// Compares what a host has now with what was raised and accepted.
     pub fn gone(&self, host: &str, inventory: &Inventory, baseline: &Baseline) -> Gone {
         let (standing, accepted) = (self.raised.get(host), baseline.severe(host));
-        if standing.is_none() && accepted.is_none() {
+        if inventory.is_partial || (standing.is_none() && accepted.is_none()) {
             return Gone::default();
         }
         let present = BTreeSet::from_iter(inventory.matches.iter().map(|found| finding_id(host, found)));
@@ -154,7 +155,14 @@ pub fn event(finding: &Finding, run: &str, time_ms: u64) -> Value {
         .map(|remedy| remedy::command(&finding.host, remedy));
     let on_host = on_host::of_group(std::slice::from_ref(finding)).into_iter();
     let commands = commands.chain(on_host.map(|command| format!("On the host: {command}")));
-    let steps = Vec::from_iter(within_limit(commands.chain(found.advice.clone())));
+    let steps = Vec::from_iter(within_limit(
+        commands.chain(found.advice.clone()).chain(
+            found
+                .container
+                .iter()
+                .map(|one| containers::isolate_command(&finding.host, one)),
+        ),
+    ));
     let evidences =
         within_limit(found.links.iter().cloned()).filter_map(|link| match link.split_once(':')? {
             ("file", path) => Some(json!({"file": {"path": path}})),
@@ -162,7 +170,10 @@ pub fn event(finding: &Finding, run: &str, time_ms: u64) -> Value {
             ("user", name) => Some(json!({"user": {"name": name}})),
             _ => None,
         });
-    json!({
+    let container = found.container.iter().map(|one| {
+        json!({"container": {"uid": one.id, "name": one.name, "image": {"name": one.image, "uid": one.image_id}}})
+    });
+    let mut event = json!({
         "class_uid": 2004,
         "category_uid": 2,
         "activity_id": 1,
@@ -183,13 +194,17 @@ pub fn event(finding: &Finding, run: &str, time_ms: u64) -> Value {
             "analytic": {"type_id": 1, "uid": found.check, "name": found.check},
             "attacks": [{"technique": {"uid": found.technique}}],
         },
-        "evidences": Vec::from_iter(evidences),
+        "evidences": Vec::from_iter(evidences.chain(container)),
         "remediation": {"desc": steps.join("\n")},
         "unmapped": {
             "run": run, "place": found.place, "detail": found.detail,
             "signals": finding.signals, "hosts": finding.hosts, "peers": finding.peers,
         },
-    })
+    });
+    if let Some((namespace, name)) = found.container.as_ref().and_then(Described::pod) {
+        event["resources"] = json!([{"type": "Pod", "namespace": namespace, "name": name}]);
+    }
+    event
 }
 
 fn within_limit(texts: impl Iterator<Item = String>) -> impl Iterator<Item = String> {

@@ -25,6 +25,9 @@ impl Inventory {
 
 /// The folder of the application that has or runs the match, or else words for its kind.
 pub(crate) fn name_of(applications: &BTreeSet<String>, found: &Match) -> String {
+    if let Some(container) = &found.container {
+        return crate::short(&format!("container {}", container.workload()));
+    }
     let (own, kind) = (file_of(found), found.table.as_str());
     if matches!(kind, "accounts" | "ssh_keys") {
         return "accounts, keys and sudo rules".to_owned();

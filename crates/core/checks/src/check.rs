@@ -51,6 +51,8 @@ struct Document {
     technique: String,
     why: String,
     platform: Option<String>,
+    #[serde(default)]
+    containers_only: bool,
     table: String,
     #[serde(default)]
     with: Source,
@@ -140,6 +142,11 @@ impl Check {
     /// The operating system of the hosts that it is for.
     pub fn platform(&self) -> &str {
         self.document.platform.as_deref().unwrap_or("linux")
+    }
+
+    /// Whether it says nothing about a host itself.
+    pub fn is_for_containers_only(&self) -> bool {
+        self.document.containers_only
     }
 
     /// Whether its matches count only in comparison with others.

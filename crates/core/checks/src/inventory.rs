@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read, Write};
 
 use catalogue::Json;
+use catalogue::container::{self, Described};
 use catalogue::findings::{Match, PARTS_MAX, Remedy, Removal, Running};
 use flate2::Compression;
 use flate2::read::GzDecoder;
@@ -11,7 +12,7 @@ use flate2::write::GzEncoder;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
-use crate::{Originals, digest, on_host};
+use crate::{Originals, containers, digest, on_host};
 
 /// The most bytes of an inventory's JSON.
 const UNPACKED_BYTES_MAX: u64 = 32 << 20;
@@ -45,6 +46,12 @@ pub struct Inventory {
     pub if_hostile: BTreeMap<String, Vec<Remedy>>,
     #[serde(default)]
     pub originals: Originals,
+    /// The containers that were examined. Their matches are among `matches`.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub containers: BTreeSet<Described>,
+    /// Only `containers` were examined, and not the host itself.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_partial: bool,
 }
 
 impl Inventory {
@@ -72,7 +79,10 @@ impl Inventory {
             .read_to_end(&mut text)?;
         let inventory: Inventory = serde_json::from_slice(&text)?;
         let has_digests = inventory.matches.iter().all(|found| found.digest.len() == 32);
-        match has_digests && inventory.checks.len().max(inventory.packages.len()) <= NAMES_MAX {
+        match has_digests
+            && inventory.containers.len() <= container::REPORTED_MAX
+            && inventory.checks.len().max(inventory.packages.len()) <= NAMES_MAX
+        {
             true => Ok(inventory),
             false => Err(io::Error::other("the inventory exceeds a limit")),
         }
@@ -129,7 +139,8 @@ impl Inventory {
         let checks = self.checks.iter().map(|name| check_digest(name));
         let packages = self.packages.iter().flat_map(|package| package_digests(package));
         let matches = self.matches.iter().map(|found| found.digest.clone());
-        checks.chain(packages).chain(matches).collect()
+        let kinds = self.containers.iter().map(containers::kind_of);
+        checks.chain(packages).chain(matches).chain(kinds).collect()
     }
 }
 

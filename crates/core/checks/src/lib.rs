@@ -9,6 +9,7 @@
 //! | `places` | the folders that a [`Search`] for files reads | hosts |
 //! | `trees` | the files of large applications, combined into few matches: [`Trees`] | hosts |
 //! | `originals` | what a file with a sign may have been before: a [`Survey`] finds the [`Originals`] | hosts, the leader |
+//! | [`containers`] | the matches of a container, among those of its host | hosts, the leader |
 //! | `inventory` | all matches of one host: an [`Inventory`] | hosts, the leader |
 //! | `applications` | the application that a match belongs to | the leader, clients |
 //! | `examined` | the inventory and the gaps of a check without a cluster: [`Examined`] | hosts, clients |
@@ -19,12 +20,13 @@
 //! # Invariants
 //! - The crate is pure. The agent reads the tables, and the leader reads the evidence.
 //! - A host may lie. Nothing that it sends changes the findings of another host, except by one count towards rarity
-//!   or towards a deployment.
+//!   or towards a deployment, and by one for each container that it claims.
 
 pub mod alerts;
 mod applications;
 mod baseline;
 mod check;
+pub mod containers;
 mod examined;
 mod inventory;
 pub mod judge;

@@ -73,10 +73,14 @@ pub fn without_host_parts(column: &str, cell: &Value) -> Value {
 /// Where a person finds the thing. Matches in one place become one finding.
 pub fn place(table: &Table, row: &Value, identity: &[String]) -> String {
     let cell = |column| cells(row, [column]);
+    let within = row["container_name"]
+        .as_str()
+        .map(|name| format!(" in {name}"))
+        .unwrap_or_default();
     match table.name {
-        "processes" => format!("process {} {}", cell("pid"), cell("exe")),
+        "processes" => format!("process {} {}{within}", cell("pid"), cell("exe")),
         "sockets" => format!(
-            "{} {}:{} of process {}",
+            "{} {}:{} of process {}{within}",
             cell("protocol"),
             cell("address"),
             cell("port"),
@@ -99,6 +103,9 @@ pub fn detail(table: &Table, row: &Value, identity: &[String], is_compared: bool
         "accounts" if row["kind"] == "sudo" => &["header", "rule_details"],
         "accounts" if row["kind"] == "group" => &["groupname", "members"],
         "accounts" => &["username", "uid", "shell"],
+        "containers" if identity.iter().any(|column| column == "privileges") => {
+            &["privileges", "host_mounts"]
+        }
         "files" => &["mode", "user", "traits", "target"],
         "kernel" => &["detail", "exe"],
         "package_changes" => &["package_name", "changes"],
@@ -151,7 +158,9 @@ pub fn links(table: &Table, row: &Value, identity: &[String], is_removed: bool) 
         "files" | "mounts" | "package_changes" | "startup" => link("file", "path"),
         _ => {}
     }
-    if row["provenance"] != "packaged" && row["container"].as_str().is_none_or(str::is_empty) {
+    // The program of a container that was not entered is unknown, and is not the host's file of that name.
+    let is_here = row["container"].as_str().is_none_or(str::is_empty) || row["provenance"] != "unknown";
+    if row["provenance"] != "packaged" && is_here {
         link("file", "exe");
     }
     if row["kind"] == "sudo" || row["kind"] == "authority" {

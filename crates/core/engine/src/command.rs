@@ -41,8 +41,8 @@ pub use events::{Cause, Duplicates, Hit, NewEvent, Schedule, TakeEvents};
 pub use evidence::{Custody, CustodyRecord, FileMetadata, NewPack, QuarantineChange, SubmittedEvidence};
 pub use hooks::{ChangeHook, Delivery, HookChange, HookCredential, HookFormat, HookSettings, HookSignature};
 pub use hosts::{
-    HostStatus, Measure, Measures, Problem, RenewIdentity, ReportedIsolation, SessionClosed, SessionOpened,
-    ShownMachine,
+    HostStatus, JoinRule, Measure, Measures, Problem, RenewIdentity, ReportedIsolation, SessionClosed,
+    SessionOpened, ShownMachine,
 };
 pub use plan_metadata::{PlanMetadata, StepMetadata};
 pub(crate) use report::FOUND_DONE;
@@ -152,6 +152,9 @@ pub enum Command {
         labels: BTreeMap<String, String>,
         /// Fixes the id of its one agent.
         agent: Option<AgentId>,
+        /// How its agents are confirmed and retired.
+        #[serde(default, skip_serializing_if = "JoinRule::is_unused")]
+        rule: JoinRule,
     },
     /// Creates a join token with which a reinstalled machine replaces its agent. This is a separate variant because an
     /// old reader would refuse a token for an existing agent.

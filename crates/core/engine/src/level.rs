@@ -14,6 +14,7 @@
 //! | 4 | approvers for mutes; contacts that were told, by name; priorities that give way to worse alerts |
 //! | 4 | the stories of incidents, their containment and its watch; alerts that people attach; steps with a stage |
 //! | 4 | work and requests that triggered runs share; large incidents; runs that keep their tasks for a rollback |
+//! | 4 | the containers of hosts; alerts about workloads; join tokens that confirm and retire their agents |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -54,6 +55,8 @@ const ATTACK_LEVEL: u32 = 4;
 /// From this level on, runs share their requests about caps, an incident can grow large, and runs that changed something
 /// are the last to lose their tasks.
 pub(crate) const OUTBREAK_LEVEL: u32 = 4;
+/// From this level on, the state knows the containers of hosts, alerts name workloads, and agents can retire.
+pub(crate) const CONTAINERS_LEVEL: u32 = 4;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -75,6 +78,7 @@ impl Command {
             Command::Access(command) => command.feature_level(),
             Command::StartRun(start) => start.feature_level(),
             Command::StartChild(child) => child.start.feature_level(),
+            Command::CreateToken { rule, .. } if !rule.is_unused() => CONTAINERS_LEVEL,
             Command::Firings(_) => STARTS_LEVEL,
             Command::Publish(publish) if publish.needs_level_4 => LANGUAGE_LEVEL,
             Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,

@@ -3,7 +3,8 @@
 //! Names are resolved to agent ids once, when a request or event arrives; the log has only ids. An exact id always
 //! wins. Next come names that match an id, then the `device_uid` labels that admins set. Self-reported host names and
 //! addresses come last, and set [`ResolvedHost::is_reported`]: nothing above `collect` may rely on them. A host therefore
-//! cannot shadow another by claiming its name.
+//! cannot shadow another by claiming its name. A name with a slash, such as `shop/web-1`, means the host that reports that
+//! pod or container.
 
 mod aliases;
 mod directory;
@@ -13,6 +14,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
 use std::net::IpAddr;
 
+use catalogue::container::Summary;
 use expr::nearest;
 use serde::Deserialize;
 use serde_json::Value;
@@ -48,6 +50,8 @@ pub struct HostNames<'a> {
     pub labels: &'a BTreeMap<String, String>,
     /// What it reports of itself, a JSON object.
     pub facts: &'a str,
+    /// The containers that it reports.
+    pub containers: &'a [Summary],
 }
 
 /// The host that a name means.
@@ -188,6 +192,7 @@ impl HostNames<'_> {
             enrolled_as: &agent.enrolled_as,
             labels: &agent.labels,
             facts: &agent.facts,
+            containers: &agent.observed.containers,
         }
     }
 
@@ -338,6 +343,19 @@ impl<'a> Names<'a> {
 
     /// The hosts that match a name, and whether the match relies on self-reported data.
     fn fits(&self, name: &str) -> (BTreeSet<usize>, bool) {
+        if is_of_container(name) {
+            let runs_it = |at: &usize| {
+                self.hosts[*at]
+                    .containers
+                    .iter()
+                    .any(|one| one.is_called(name.trim()))
+            };
+            let fits = BTreeSet::from_iter((0..self.hosts.len()).filter(runs_it));
+            // The id of a machine in a cloud has slashes too.
+            if !fits.is_empty() {
+                return (fits, true);
+            }
+        }
         let name = normal(name);
         if name.is_empty() {
             return (BTreeSet::new(), false);
@@ -406,6 +424,11 @@ impl Index {
     }
 }
 
+/// Whether a name has the form of a pod's, a workload's or a container's.
+pub(crate) fn is_of_container(name: &str) -> bool {
+    !name.starts_with('/') && (1..=2).contains(&name.matches('/').count())
+}
+
 /// Normalises case, surrounding whitespace and the trailing dot.
 fn normal(name: &str) -> String {
     trimmed(name).to_ascii_lowercase()
@@ -451,6 +474,7 @@ mod tests {
             })
             .collect();
         let all = Names::new(hosts.iter().map(|(id, enrolled_as, labels, facts)| HostNames {
+            containers: &[],
             id,
             enrolled_as,
             labels,

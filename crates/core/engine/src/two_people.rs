@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::container::Summary;
 use playbook::manifest::Gate;
 
 use crate::access::{APPROVERS_DEFAULT, Policy};
@@ -55,6 +56,14 @@ pub(crate) fn asks_approvers(gate: &Gate, policy: &Policy) -> bool {
 pub(crate) fn is_critical(labels: &BTreeMap<String, String>) -> bool {
     let (name, value) = CRITICAL_LABEL;
     crate::labels::has(labels, name, value)
+}
+
+/// Whether a task on a host with these containers may change a critical one. It may, unless it names another.
+pub(crate) fn has_critical_container(containers: &[Summary], name: Option<&str>) -> bool {
+    let name = name.filter(|name| containers.iter().any(|one| one.is_called(name)));
+    containers
+        .iter()
+        .any(|one| one.is_critical && name.is_none_or(|name| one.is_called(name)))
 }
 
 /// Whether new labels take away the name by which another system knows a host.

@@ -13,9 +13,11 @@ macro_rules! library {
 
 library![
     "check",
+    "check-containers",
     "contain",
     "contain-propose",
     "contain-watch",
+    "container-response",
     "cryptominer",
     "enrich-incident",
     "failed-logins",

@@ -145,6 +145,7 @@ impl<'a> World<'a> {
         self.must(
             Actor::Leader,
             Command::CreateToken {
+                rule: Default::default(),
                 id: id.clone(),
                 hash: digest(&id),
                 uses: 1,

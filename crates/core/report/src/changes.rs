@@ -52,6 +52,7 @@ pub(crate) fn is_held(output: &Output) -> bool {
     match output {
         Output::AccountEnable(output) => any(&output.disabled_by),
         Output::HostRelease(output) => any(&output.isolated_by),
+        Output::ContainerRelease(output) => !output.isolated_by.is_empty(),
         Output::NetUnblock(output) => any(&output.blocked_by),
         Output::Restore(output) => !output.held_by.is_empty(),
         Output::MailMove(output) => output.purged_by_other_runs > Some(0),

@@ -164,7 +164,7 @@ fn objects(parameters: &Value, output: Option<&Output>) -> Names {
     }
     let fields: &[&str] = match parameters["method"].is_string() {
         true => &[catalogue::CONNECTION],
-        false => &["user", "address", "unit", "program", "path"],
+        false => &["user", "address", "unit", "program", "path", "container"],
     };
     Names::from_iter(fields.iter().find_map(|field| text(field)).map(str::to_owned))
 }

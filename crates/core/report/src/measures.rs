@@ -134,6 +134,7 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
         .map(|((status, kind, places), (subjects, ends))| {
             let measure = match kind {
                 Kind::Isolation => "The isolation of {}",
+                Kind::Container => "The isolation of the container {}",
                 Kind::Account => "The lock on the account {}",
                 Kind::Process => "The pause of the process {}",
                 Kind::Service => "The disabling of {}",

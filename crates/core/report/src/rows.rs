@@ -335,6 +335,7 @@ impl RunRows<'_> {
                 is_held: Output::read(action.name, &output).is_ok_and(|output| is_held(&output)),
                 until_ms: match Output::read(action.name, &output) {
                     Ok(Output::NetBlock(block)) => block.until_ms,
+                    Ok(Output::ContainerIsolate(isolation)) => Some(isolation.lease_until_ms),
                     Ok(Output::HostIsolate(isolation)) => Some(isolation.lease_until_ms),
                     _ => None,
                 }

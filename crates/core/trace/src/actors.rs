@@ -12,7 +12,7 @@ use crate::classify::{
 use crate::erased::is_erased;
 use crate::fleet::{Fleet, HostId, Topic};
 use crate::host::{Host, RowId, file_name, names_file, program, words};
-use crate::{HOUR, MINUTE, SECOND};
+use crate::{HOUR, MINUTE, SECOND, containers};
 
 /// The kinds of rows that have a command line and a time.
 pub(crate) const COMMANDS: [&str; 5] = ["command", "history", "job", "su", "sudo"];
@@ -56,7 +56,7 @@ pub(crate) enum Who {
     Job(RowId),
     /// The address of a web server's client, with what its requests make the server do.
     Client(String),
-    /// What runs under an account without a login.
+    /// What runs under an account without a login, or in a container.
     Service(String),
 }
 
@@ -81,6 +81,7 @@ impl Fleet {
     pub(crate) fn author(&self, host: HostId, id: RowId) -> Option<&Tie> {
         let row = &self.hosts[host].rows[id];
         let find = || match row.kind {
+            _ if row.container_name.is_some() => tie(containers::who(row)?, Recorded),
             "login" => tie(Who::Session(id), Recorded),
             "job" => tie(job_of(&self.hosts[host], row), Recorded),
             "service" => tie(Who::Job(id), Recorded),
@@ -237,6 +238,9 @@ impl Fleet {
             .rfind(|(_, command)| is_cause(command) && row.kind != "log_cleared")
         {
             return effect_of(*command);
+        }
+        if let Some(container) = self.escaped_at(id, time_ms) {
+            return tie(container, Inferred);
         }
         // systemd notes a service that only runs once when it has ended.
         let timer = self.timer_runs(id, time_ms - SECOND, time_ms + EFFECT_MS).pop();
@@ -406,6 +410,7 @@ impl Fleet {
                 self.need(actor.host, Topic::Files, from_ms, to_ms);
             }
             Who::Job(_) => self.need(actor.host, Topic::Files, from_ms - HOUR, from_ms),
+            Who::Service(_) if actor.container().is_some() => self.look_into_container(actor),
             Who::Service(_) => self.need(actor.host, Topic::Details, from_ms, from_ms),
         }
     }

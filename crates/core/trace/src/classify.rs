@@ -73,7 +73,9 @@ pub(crate) fn is_odd_for_service(row: &Record) -> bool {
                     )
                 })
         }
-        "process" => is_odd_program,
+        "process" => {
+            is_odd_program || row.escaped.is_some() || (row.container.is_some() && row.status.is_some())
+        }
         "connection" => false,
         _ => true,
     }

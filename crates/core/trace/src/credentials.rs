@@ -92,7 +92,7 @@ impl Fleet {
         let read = self.secrets_read(actor);
         for (id, secret) in host
             .all("secret_file")
-            .filter(|(_, secret)| may_read(&accounts, secret))
+            .filter(|(_, secret)| self.may_read(actor, &accounts, secret))
         {
             let naming = deeds.iter().filter(|deed| {
                 let deed = &host.rows[**deed];
@@ -109,7 +109,7 @@ impl Fleet {
                         Exposure::Readable
                     },
                     certainty: named.unwrap_or(Inferred),
-                    ..self.credential(actor.host, &secret.text, secret.fingerprint.as_ref())
+                    ..self.credential(actor.host, &place_of(secret), secret.fingerprint.as_ref())
                 });
             }
         }
@@ -211,12 +211,21 @@ impl Fleet {
                 secret.untimed.is_none()
                     && secret.text != "/etc/shadow"
                     && !is_host_key(secret)
-                    && may_read(&accounts, secret)
+                    && self.may_read(actor, &accounts, secret)
                     && !is_of_others(secret.time_ms)
             });
         read.filter(|(id, _)| !matches!(actor.who, Who::Job(_)) && !host.innocent.contains(id))
             .map(|(id, _)| id)
             .collect()
+    }
+
+    /// A container has its own secrets. It gets at those of its host only once it has left.
+    fn may_read(&self, actor: &Actor, accounts: &BTreeSet<&str>, secret: &Record) -> bool {
+        match actor.container() {
+            Some(name) if secret.container_name.as_deref() == Some(name) => true,
+            Some(_) if self.escapes(actor).next().is_none() => false,
+            _ => has_permission(accounts, secret),
+        }
     }
 
     /// Whether the actor has used sudo before. su then logs the name of the login, although root may have run it.
@@ -267,7 +276,14 @@ fn is_host_key(secret: &Record) -> bool {
     file_name(&secret.text).starts_with("ssh_host_")
 }
 
-fn may_read(accounts: &BTreeSet<&str>, secret: &Record) -> bool {
+fn place_of(secret: &Record) -> String {
+    match &secret.target {
+        Some(account) => format!("the token of the service account {account} ({})", secret.text),
+        None => secret.text.clone(),
+    }
+}
+
+fn has_permission(accounts: &BTreeSet<&str>, secret: &Record) -> bool {
     let is_owner = secret
         .user
         .as_deref()

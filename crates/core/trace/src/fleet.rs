@@ -37,6 +37,8 @@ pub(crate) enum Topic {
     Session(String),
     /// One file.
     Path(String),
+    /// The files and the secrets of one container.
+    Container(String),
 }
 
 /// What came of one question to one host.
@@ -319,6 +321,7 @@ impl Fleet {
             Topic::Details => (&["command", "connection", "failed_login", "job", "login", "request", "sudo"], None),
             Topic::Session(number) => (&["command", "connection"], Some(("session", number))),
             Topic::Path(path) => (&["command", "file_changed", "file_created"], Some(("path", path))),
+            Topic::Container(name) => (&["file_changed", "file_created", "secret_file"], Some(("container_name", name))),
         };
         let more = more.map(|(column, value)| (column.to_owned(), vec![value.clone()]));
         let host = &self.hosts[id];

@@ -1,6 +1,6 @@
 //! Finds the actors that could have caused an alert.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
 use catalogue::table::timeline::Record;
@@ -11,7 +11,7 @@ use crate::actors::{Actor, Who};
 use crate::classify::{is_odd_for_service, is_public, is_system_program};
 use crate::fleet::{Fleet, HostId, Topic};
 use crate::host::{RowId, mentions, names_file, words};
-use crate::{HOUR, MINUTE, SECOND};
+use crate::{HOUR, MINUTE, SECOND, containers};
 
 /// The most actors that are followed for one lead.
 const CANDIDATES_MAX: usize = 12;
@@ -38,6 +38,8 @@ pub struct Lead {
     pub title: Option<String>,
     pub addresses: Vec<String>,
     pub accounts: Vec<String>,
+    /// Pods as `NAMESPACE/NAME`, or containers.
+    pub containers: Vec<String>,
     pub pid: Option<i32>,
     pub path: Option<String>,
 }
@@ -68,6 +70,7 @@ impl Lead {
             title: None,
             addresses: Vec::from_iter(address.map(|address| address.to_canonical().to_string())),
             accounts: Vec::from_iter(parameters.account.clone()),
+            containers: Vec::from_iter(parameters.container.clone()),
             pid: Some(parameters.pid).filter(|pid| *pid > 0),
             path: parameters.path.clone(),
         };
@@ -75,6 +78,7 @@ impl Lead {
             None if lead.pid.is_some() || lead.path.is_some() || !lead.accounts.is_empty() => {
                 Err("`pid`, `path` and `account` need a `host`".to_owned())
             }
+            None if !lead.containers.is_empty() => Err("`container` needs a `host`".to_owned()),
             None if lead.addresses.is_empty() => Ok(None),
             _ => Ok(Some(lead)),
         }
@@ -91,6 +95,19 @@ pub(crate) struct Candidate {
 impl Fleet {
     pub(crate) fn candidates(&self, lead: &Lead) -> Vec<Candidate> {
         let host = lead.host.as_deref().and_then(|id| self.with_id(id));
+        // The work of the node's admins must not explain an alert about a pod, also if that pod is gone.
+        if let Some(host) = host.filter(|_| !lead.containers.is_empty()) {
+            let processes = self.examine(host).all("process").map(|(_, row)| row);
+            let own = processes.filter(|row| lead.containers.iter().any(|name| containers::is_in(row, name)));
+            let candidate = |who| Candidate {
+                actor: Actor { host, who },
+                tie: Some(Recorded),
+            };
+            return BTreeSet::from_iter(own.filter_map(containers::who))
+                .into_iter()
+                .map(candidate)
+                .collect();
+        }
         let mut rows = Vec::new();
         if let Some(id) = host {
             self.examine(id);

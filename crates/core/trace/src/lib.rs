@@ -10,6 +10,7 @@
 //! | `classify` | What kind of file, request or address is this? |
 //! | `erased` | Which logins are missing from logs that were cleared? |
 //! | `actors` | Which session, job, client or service has caused a row? |
+//! | `containers` | Which container has caused a row, also on its host? |
 //! | `history` | Which session has typed a line of a shell history, which has no times? |
 //! | `leads` | Which actors could have caused an alert? |
 //! | `origin` | Where has an actor come from? |
@@ -30,6 +31,7 @@
 
 mod actors;
 mod classify;
+mod containers;
 mod credentials;
 mod erased;
 mod extent;

@@ -31,9 +31,12 @@ pub(crate) enum Sign {
     RunsImplant,
     GuessesPassword,
     ControlsService,
+    LeavesContainer,
     /// The first of those that are an admin's work too.
     AddsAccess,
     AddsStartup,
+    /// It is not in the image of its container.
+    BringsProgram,
     ReadsSecrets,
     CollectsData,
     CallsOutside,
@@ -71,6 +74,8 @@ impl Sign {
             Sign::RunsImplant => "runs_implant",
             Sign::GuessesPassword => "guesses_password",
             Sign::ControlsService => "controls_service",
+            Sign::LeavesContainer => "leaves_container",
+            Sign::BringsProgram => "brings_program",
             Sign::AddsAccess => "adds_access",
             Sign::AddsStartup => "adds_startup",
             Sign::ReadsSecrets => "reads_secrets",
@@ -88,6 +93,8 @@ impl Sign {
             Sign::RunsImplant => "ran or left a program as implants do",
             Sign::GuessesPassword => "guessed a password",
             Sign::ControlsService => "made a service run their commands",
+            Sign::LeavesContainer => "left a container for its host",
+            Sign::BringsProgram => "brought a program into a container",
             Sign::AddsAccess => "added an account, a key or a privilege",
             Sign::AddsStartup => "made something start by itself",
             Sign::ReadsSecrets => "read or looked for secrets",
@@ -157,6 +164,11 @@ impl Fleet {
         let tests = [
             (Sign::ClearsLogs, row.kind == "log_cleared"),
             (Sign::RunsImplant, is_implant),
+            (Sign::LeavesContainer, row.escaped.is_some()),
+            (
+                Sign::BringsProgram,
+                row.container.is_some() && (row.status.is_some() || (is_file && is_code(row))),
+            ),
             (
                 Sign::AddsAccess,
                 row.kind == "account" || changes(&["/authorized_keys", "/etc/sudoers", "/etc/pam.d/"]),

@@ -341,6 +341,10 @@ impl Fleet {
                     row.remote_port.unwrap_or(0)
                 )
             }
+            "process" if row.escaped.is_some() => format!(
+                "left the container, and started {text} on its host, where it still runs as process {}",
+                row.pid.unwrap_or(0)
+            ),
             "process" => format!(
                 "started {text}, which still runs as process {}",
                 row.pid.unwrap_or(0)

@@ -179,7 +179,18 @@ pub(crate) fn tell(fleet: &Fleet, leads: &[Lead], judgement: &Judgement) -> Trac
 
 fn summary(verdict: Verdict, judgement: &Judgement, first: Option<&Step>) -> String {
     let deeds = Vec::from_iter(judgement.signs.iter().map(|sign| sign.words())).join("; ");
-    let who = first.map_or_else(String::new, |step| {
+    let in_container = || {
+        judgement
+            .intrusion
+            .actors
+            .keys()
+            .find_map(crate::actors::Actor::container)
+            .map(|name| format!("in the container {name}"))
+    };
+    let who = first.map(|step| {
+        if let Some(name) = step.account.as_deref().and_then(crate::containers::name_in) {
+            return format!("on {}, in the container {name}", step.host);
+        }
         let account = step.account.iter().map(|account| format!(" as {account}"));
         let address = step.address.iter().map(|address| format!(" from {address}"));
         let job = step
@@ -192,6 +203,7 @@ fn summary(verdict: Verdict, judgement: &Judgement, first: Option<&Step>) -> Str
             String::from_iter(account.chain(address).chain(job))
         )
     });
+    let who = who.or_else(in_container).unwrap_or_default();
     match verdict {
         Verdict::Intrusion => format!("An intruder came in {who}. They {deeds}."),
         Verdict::Explained => format!("Ordinary activity explains it: work {who}, which is usual there."),
@@ -318,6 +330,12 @@ impl Fleet {
                 Who::Job(_) => Some((
                     "no_origin",
                     "Nothing shows who has set up or changed the job.".to_owned(),
+                )),
+                Who::Service(account) if crate::containers::name_in(account).is_some() => Some((
+                    "no_origin",
+                    format!(
+                        "Nothing on the host shows how the {account} was entered. Read its log. In Kubernetes, also read the cluster's audit log."
+                    ),
                 )),
                 Who::Service(account) => Some((
                     "no_origin",

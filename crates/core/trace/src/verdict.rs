@@ -104,6 +104,7 @@ impl Fleet {
             candidate.tie.is_some() || (!is_tied && self.fits(lead, &candidate.actor, is_ordinary));
         // A visitor of a web page is no suspect for that.
         let is_idle = signs.is_empty()
+            && lead.containers.is_empty()
             && chain.actors.len() == 1
             && matches!(chain.root().who, Who::Client(_) | Who::Service(_));
         if is_idle || (signs.is_empty() && !is_cause && (is_ordinary || is_tied)) {

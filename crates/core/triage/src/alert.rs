@@ -8,6 +8,7 @@ use serde_json::Value;
 use values::first_bytes;
 
 use crate::attack::{self, Technique};
+use crate::workload::{self, Pod};
 use crate::{CRITICAL, GroupId, HIGH, Rule, common, extend_distinct, key_of};
 
 /// The OCSF classes of alerts: security, detection, incident and data security findings.
@@ -43,6 +44,11 @@ pub enum Entity {
     Address(String),
     Account(String),
     Hash(String),
+    /// The pods of one controller, as `NAMESPACE/NAME`.
+    Workload(String),
+    /// A pod as `NAMESPACE/NAME`, or a container outside of Kubernetes.
+    Container(String),
+    Image(String),
 }
 
 /// What a cluster knows beyond the alerts.
@@ -54,6 +60,11 @@ pub trait Inventory {
 
     fn is_critical(&self, _agent: &str) -> bool {
         false
+    }
+
+    /// Whether incidents can store workloads, containers and images.
+    fn takes_workloads(&self) -> bool {
+        true
     }
 
     /// Names who may see an alert about these agents. Alerts with different audiences never share a group.
@@ -136,11 +147,20 @@ impl Entity {
             Entity::Address(_) => "address",
             Entity::Account(_) => "account",
             Entity::Hash(_) => "hash",
+            Entity::Workload(_) => "workload",
+            Entity::Container(_) => "container",
+            Entity::Image(_) => "image",
         }
     }
 
     pub fn name(&self) -> &str {
-        let (Entity::Host(name) | Entity::Address(name) | Entity::Account(name) | Entity::Hash(name)) = self;
+        let (Entity::Host(name)
+        | Entity::Address(name)
+        | Entity::Account(name)
+        | Entity::Hash(name)
+        | Entity::Workload(name)
+        | Entity::Container(name)
+        | Entity::Image(name)) = self;
         name
     }
 
@@ -152,7 +172,7 @@ impl Entity {
                 let name = name.rsplit('\\').next().unwrap_or(name);
                 name.split(['@', '(']).next().unwrap_or(name)
             }
-            Entity::Address(name) | Entity::Hash(name) => name,
+            _ => self.name(),
         }
     }
 
@@ -162,7 +182,7 @@ impl Entity {
 
     /// Whether it is a host or an address of the organisation.
     pub(crate) fn is_ours(&self) -> bool {
-        matches!(self, Entity::Host(_)) || is_internal(self)
+        matches!(self, Entity::Host(_) | Entity::Workload(_)) || is_internal(self)
     }
 }
 
@@ -249,6 +269,10 @@ impl Alert {
             cleaned_at_ms: 0,
         };
         alert.read_entities(event, inventory);
+        let pod = Pod::of(event).filter(|_| inventory.takes_workloads());
+        if inventory.takes_workloads() {
+            alert.read_container(event, pod.as_ref());
+        }
         // Without a technique, a lesser alert that names a success is usually a login.
         alert.is_success = (technique.is_probe || (alert.is_probe && severity >= HIGH))
             && alert.category.as_deref() != Some(attack::RECONNAISSANCE)
@@ -257,7 +281,12 @@ impl Alert {
             alert.rule.id = alert.untitled_rule();
         }
         alert.is_on_critical_host = alert.agents.iter().any(|agent| inventory.is_critical(agent));
-        alert.audience = key_of(&[&inventory.audience(&alert.agents)]);
+        let audience = inventory.audience(&alert.agents);
+        alert.audience = match &pod {
+            // Namespaces belong to different teams.
+            Some(pod) => key_of(&[&audience, &pod.namespace]),
+            None => key_of(&[&audience]),
+        };
         alert.fingerprint = alert.uid.as_ref().map(|uid| key_of(&[&alert.rule.product, uid]));
         let time = event["time"].as_u64().unwrap_or(time_ms);
         alert.occurrence = key_of(&[&format!("{time} {}", alert.row_key())]);
@@ -366,6 +395,21 @@ impl Alert {
         }
     }
 
+    /// Makes a pod's workload the subject. Its node and its image are only named, because other workloads have them too.
+    fn read_container(&mut self, event: &Value, pod: Option<&Pod>) {
+        let mut named = Vec::from_iter(workload::parts(event, pod));
+        if let Some(pod) = pod {
+            match self.subject.replace(pod.workload()) {
+                Some(node @ Entity::Host(_)) => named.push(node),
+                other => self.entities.extend(other),
+            }
+            self.own_address = None;
+        }
+        self.shared.extend(named.clone());
+        self.entities.truncate(LIST_MAX - named.len());
+        self.entities.extend(named);
+    }
+
     fn read_direction(&mut self, source: Option<Entity>, destination: Option<Entity>) {
         let source = source.filter(|one| !self.shared.contains(one));
         if source.is_some() && (source == self.subject || source == self.own_address) {
@@ -431,11 +475,11 @@ fn indicator(event: &Value) -> Option<String> {
     first_text([&bad["value"], &bad["name"]], NAME_BYTES_MAX)
 }
 
-fn items(list: &Value) -> impl Iterator<Item = &Value> {
+pub(crate) fn items(list: &Value) -> impl Iterator<Item = &Value> {
     list.as_array().into_iter().flatten()
 }
 
-fn first_text<const N: usize>(fields: [&Value; N], bytes_max: usize) -> Option<String> {
+pub(crate) fn first_text<const N: usize>(fields: [&Value; N], bytes_max: usize) -> Option<String> {
     fields.into_iter().find_map(|field| match field {
         Value::String(text)
             if !PLACEHOLDERS

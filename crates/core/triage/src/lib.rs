@@ -42,6 +42,7 @@ mod sweeps;
 #[cfg(test)]
 mod tests;
 mod title;
+mod workload;
 
 pub use alert::{Alert, CLASSES, Entity, Inventory, NoInventory, PRODUCT, incident_of_event, is_internal};
 pub use group::{Group, GroupId, Row, Rule};

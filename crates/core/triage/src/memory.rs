@@ -106,7 +106,7 @@ impl Memory {
                 .subjects as u32,
         };
         let here = match alert.subject {
-            Some(Entity::Host(_)) => self.habits.see(alert.row_key(), time_ms, 0),
+            Some(Entity::Host(_) | Entity::Workload(_)) => self.habits.see(alert.row_key(), time_ms, 0),
             _ => self.foreign_habits.see(alert.row_key(), time_ms, 0),
         };
         let named = self.see_entities(alert, subject);

@@ -127,6 +127,25 @@ impl Columns {
         Err(invalid(format!("there is no column `{name}`"), hint))
     }
 
+    /// Shows the container of each row after its host.
+    pub(crate) fn with_container(mut self, table: &Table) -> Columns {
+        let name = if table.name == "containers" {
+            "pod"
+        } else {
+            "container_name"
+        };
+        self.0.retain(|column| column.name != name);
+        self.0.insert(
+            1,
+            Column {
+                name: name.to_owned(),
+                schema: json!({"type": "string"}),
+                is_default: true,
+            },
+        );
+        self
+    }
+
     fn with_agent(columns: impl Iterator<Item = Column>) -> Columns {
         let agent = Column {
             name: AGENT.to_owned(),

@@ -5,6 +5,7 @@
 
 use catalogue::{
     Action, CONNECTION, Impact, RunsOn,
+    container::PARAMETER as CONTAINER,
     query::{PACK, PACK_LEVEL},
 };
 use client::{Client, ErrorKind, Result};
@@ -13,7 +14,7 @@ use serde_json::{Map, Value, json};
 
 use crate::{
     columns::{self, Columns},
-    compat,
+    compat, containers,
     library::Library,
     one_action::OneAction,
     parameters::{self, misfit},
@@ -205,6 +206,50 @@ impl Job {
         self.inputs.insert("hosts".into(), hosts.into());
     }
 
+    /// Gives each of these pods or containers a task of its own. Their hosts must become the targets.
+    ///
+    /// # Errors
+    /// The job's action takes no container.
+    pub fn set_containers(&mut self, targets: &[containers::Target]) -> Result<()> {
+        if let Source::Action(one) = &mut self.source {
+            let table = self
+                .inputs
+                .get("table")
+                .and_then(|name| catalogue::table::find(name.as_str()?));
+            let takes_one =
+                parameters::action(one.action)?.parameters_schema()["properties"][CONTAINER].is_object();
+            if one.action == catalogue::FILE_COLLECT.name {
+                // Actions on files reach a container by the path.
+                let root = format!(
+                    "'{}/' + container.name.replace('/', '_')",
+                    catalogue::container::FOLDER
+                );
+                for (name, template) in one
+                    .with
+                    .iter_mut()
+                    .filter(|(name, _)| ["paths", "roots"].contains(&name.as_str()))
+                {
+                    *template = format!("${{inputs.{name}.map(path, {root} + path)}}").into();
+                }
+            } else if takes_one && table.is_none_or(|table| table.takes.contains(&CONTAINER)) {
+                self.inputs.remove(CONTAINER);
+                one.with.insert(CONTAINER.into(), "${container.name}".into());
+            } else {
+                let what = table.map_or(one.action.to_owned(), |table| {
+                    format!("the table `{}`", table.name)
+                });
+                let hosts = containers::hosts_of(targets).join(", ");
+                return Err(crate::invalid(
+                    format!("{what} is for a whole host, and not for a container"),
+                    format!("to use it there, name {hosts}"),
+                ));
+            }
+            one.is_for_each_container = true;
+        }
+        self.set_input(containers::INPUT, json!(targets));
+        Ok(())
+    }
+
     /// Lets a query of many hosts pack its rows, if the cluster can. Returns whether it does.
     ///
     /// # Errors
@@ -212,7 +257,7 @@ impl Job {
     pub async fn pack_rows(&mut self, client: &mut Client, hosts: usize) -> Result<bool> {
         const STEP: &str = "host_query";
         let is_packed = hosts >= PACK_HOSTS_MIN
-            && matches!(&self.source, Source::Action(one) if one.step_name() == STEP)
+            && matches!(&self.source, Source::Action(one) if one.step_name() == STEP && !one.is_for_each_container)
             && !self.inputs.contains_key(PACK)
             // The action refuses to pack secrets.
             && !self.inputs.contains_key("secrets")

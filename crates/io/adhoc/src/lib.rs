@@ -38,6 +38,7 @@ pub mod check;
 pub mod columns;
 mod compat;
 pub mod contain;
+pub mod containers;
 pub mod export;
 pub mod gaps;
 pub mod groups;

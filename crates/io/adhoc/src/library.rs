@@ -30,7 +30,7 @@ impl Library {
     }
 
     /// Whether the cluster runs today's texts, and takes the options of a run that go with them.
-    pub(crate) fn is_current(self) -> bool {
+    pub fn is_current(self) -> bool {
         self.level >= CURRENT_LEVEL
     }
 

@@ -17,6 +17,8 @@ pub(crate) struct OneAction {
     pub wait_ms: u64,
     /// How long a task may take in all. It replaces the other timeouts.
     pub total_ms: Option<u64>,
+    /// Each of the input `containers` gets a task, in place of each host.
+    pub is_for_each_container: bool,
 }
 
 impl OneAction {
@@ -27,6 +29,7 @@ impl OneAction {
             with: Map::new(),
             wait_ms,
             total_ms: None,
+            is_for_each_container: false,
         }
     }
 
@@ -52,6 +55,9 @@ impl OneAction {
                 step["timeout"]["heartbeat"] = "1m".into();
                 step["retry"] = json!({"max": 2, "initial": "1s", "when": "error.code == \"interrupted\""});
             }
+        }
+        if self.is_for_each_container {
+            step["foreach"] = json!({"in": "inputs.containers", "as": "container", "host": "container.host"});
         }
         if let Some(ms) = self.total_ms {
             playbook["limits"] = json!({"timeout": format_duration(ms.saturating_mul(2))});

@@ -539,6 +539,9 @@ fn columns_and_filter(
     let included = inputs["include"].as_array().map_or(&[][..], Vec::as_slice);
     let table = action.and_then(|action| queried_table(action, answers, inputs));
     let columns = match (table, action) {
+        (Some(table), _) if inputs[crate::containers::INPUT].is_array() => {
+            Columns::of_table(table, included).with_container(table)
+        }
         (Some(table), _) => Columns::of_table(table, included),
         (None, Some(action)) => Columns::of_action(action),
         (None, None) => {

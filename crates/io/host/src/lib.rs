@@ -56,4 +56,4 @@ compile_error!("Cordon's agent runs only on Linux and Windows");
 
 /// `FOLDER/NAME/etc/passwd` is a file of the container `NAME`. The folder does not exist: it is in `/proc` because
 /// nobody can make a real one there.
-pub const CONTAINERS: &str = "/proc/containers";
+pub const CONTAINERS: &str = catalogue::container::FOLDER;

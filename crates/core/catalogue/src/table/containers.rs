@@ -2,7 +2,7 @@
 
 super::table! {
     /// The containers that have a process, by their control groups and the state files of their runtimes.
-    pub struct Container in "containers" takes [] {
+    pub struct Container in "containers" takes ["container"] {
         /// The first 12 characters of `id`, as other tables have it.
         container: String = shown,
         /// Its name.
@@ -29,5 +29,11 @@ super::table! {
         processes: u32,
         /// The path under which actions reach its files.
         root: String,
+        /// In Kubernetes: the controller of its pod, such as `deployment/web`.
+        owner: Option<String>,
+        /// Its rights beyond the usual ones: `privileged`, `host_pid`, `host_network`, `host_ipc`, and capabilities such as `SYS_ADMIN`.
+        privileges: Option<Vec<String>>,
+        /// The files and folders of the host that are mounted in it, besides the runtime's own.
+        host_mounts: Option<Vec<String>>,
     }
 }

@@ -3,8 +3,8 @@
 super::table! {
     /// Files that differ from what the host's deb or rpm database says about them.
     pub struct PackageChange in "package_changes" takes ["paths", "changed_since", "container"] {
-        /// `deb` or `rpm`.
-        kind: &'static str => ["deb", "rpm"],
+        /// `deb` or `rpm`. A check of a container compares with its `image`.
+        kind: &'static str => ["deb", "rpm", "image"],
         /// The package that installed the file.
         package_name: String = shown,
         /// The file, with the links among its folders resolved.

@@ -57,6 +57,10 @@ super::table! {
         cgroup_path: String,
         /// The first 12 characters of the id of its container. Empty on the host.
         container: String,
+        /// The name of that container, in Kubernetes as `NAMESPACE/POD/CONTAINER`.
+        container_name: Option<String>,
+        /// True if it was started in a container, and now has the host's files as its own, as after `nsenter` or `chroot`.
+        escaped: Option<bool>,
         /// With `environment`: its variables at its start, as `NAME=value`.
         environment: Option<Vec<String>>,
         /// With `open_files`: the paths of its open files.

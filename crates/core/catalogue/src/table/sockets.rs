@@ -35,6 +35,8 @@ super::table! {
         fd: Option<i32>,
         /// The first 12 characters of the id of the process's container. Empty on the host.
         container: String,
+        /// The name of that container, in Kubernetes as `NAMESPACE/POD/CONTAINER`.
+        container_name: Option<String>,
         /// The IP protocol of a raw socket, or the EtherType of a packet socket (3: all frames).
         protocol_number: Option<u16>,
         /// The inode of the socket, or 0.

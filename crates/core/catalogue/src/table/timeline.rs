@@ -12,7 +12,7 @@ pub const STATE_KINDS: [&str; 5] = ["address", "authorized_key", "clock", "proce
 
 super::table! {
     /// What happened on the host, from its logs, shell histories and the times of its files. The oldest row is first.
-    pub struct Record in "timeline" takes ["changed_since", "changed_before", "repeats_max"] {
+    pub struct Record in "timeline" takes ["changed_since", "changed_before", "repeats_max", "container"] {
         /// When it happened, by the host's clock. For a `source`, how far back that log reaches.
         time_ms: i64 = shown,
         /// What happened, such as `login`, `sudo`, `request` or `file_created`.
@@ -45,7 +45,7 @@ super::table! {
         parent: Option<i32>,
         /// The unit of systemd.
         service: Option<String>,
-        /// A login's method, a request's status, `refused` for sudo, `deleted` for a program, or `anybody` for a secret that all can read.
+        /// A login's method, a request's status, `refused` for sudo, `deleted` or `not_in_image` for a program, or `anybody` for a secret that all can read.
         status: Option<String>,
         /// A file's permissions in octal.
         mode: Option<String>,
@@ -61,6 +61,12 @@ super::table! {
         mentions: Option<Vec<String>>,
         /// What a command does, such as `covers_tracks`.
         behaviour: Option<Vec<String>> => super::BEHAVIOURS,
+        /// The first 12 characters of the id of the container in which it happened.
+        container: Option<String>,
+        /// The name of that container, in Kubernetes as `NAMESPACE/POD/CONTAINER`.
+        container_name: Option<String>,
+        /// Of a process: true if it has left that container.
+        escaped: Option<bool>,
         /// The file that has the record.
         source: String,
         /// The number of its line, from 1.

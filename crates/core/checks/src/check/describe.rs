@@ -94,6 +94,7 @@ impl Check {
             on_host: None,
             reinstall: None,
             advice: document.advice.clone(),
+            container: None,
         };
         let mut row = row.clone();
         // The line of a match about a whole file may be an innocent one.

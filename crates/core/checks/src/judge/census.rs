@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::findings::Match;
 
 use crate::inventory::{check_digest, package_digests};
-use crate::{Inventory, digest};
+use crate::{Inventory, containers, digest};
 
 /// Among fewer hosts nothing is rare.
 pub const PEERS_MIN: u64 = 5;
@@ -93,5 +93,5 @@ fn is_few(count: u64, peers: u64) -> bool {
 }
 
 fn place(found: &Match) -> String {
-    digest(&format!("{} {}", found.check, found.place))
+    digest(&format!("{} {}", found.check, containers::place_within(found)))
 }

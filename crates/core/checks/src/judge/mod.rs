@@ -31,7 +31,7 @@ use self::restoration::Proven;
 use self::summary::Summary;
 use crate::applications::{file_of, linked_files};
 use crate::inventory::{check_digest, package_digests};
-use crate::{Baseline, Inventory, digest, short};
+use crate::{Baseline, Inventory, containers, digest, short};
 
 /// The label in which an admin names a host's folders for builds and releases, separated by `:` as in `PATH`.
 pub const BUILD_FOLDERS_LABEL: &str = "build-folders";
@@ -71,6 +71,8 @@ pub struct Judge {
     summary: Summary,
     is_cut: bool,
     checked: u64,
+    containers: u64,
+    is_partial: bool,
     with_baseline: u64,
     with_peers: u64,
     accepted: u64,
@@ -112,7 +114,7 @@ impl Judge {
         &self.baseline
     }
 
-    /// Counts a host among those of its kind.
+    /// Counts a host among those of its kind, and each of its containers among its replicas.
     pub fn count(&mut self, host: &Host, inventory: &Inventory) {
         let has_baseline = self.baseline.has_host(&host.id);
         let is_new = |found: &Match| has_baseline && !self.baseline.has(&host.id, &found.digest);
@@ -120,6 +122,21 @@ impl Judge {
             .entry(host.kind.clone())
             .or_default()
             .add(inventory, is_new);
+        for container in &inventory.containers {
+            let own = inventory
+                .matches
+                .iter()
+                .filter(|found| found.container.as_ref() == Some(container));
+            let own = Inventory {
+                checks: inventory.checks.clone(),
+                matches: own.cloned().collect(),
+                ..Inventory::default()
+            };
+            self.kinds
+                .entry(containers::kind_of(container))
+                .or_default()
+                .add(&own, is_new);
+        }
     }
 
     /// Notes something that was not checked.
@@ -139,6 +156,8 @@ impl Judge {
     /// Judges a host that was counted. Returns its findings.
     pub fn judge(&mut self, host: &Host, mut inventory: Inventory) -> Vec<Finding> {
         self.checked += 1;
+        self.is_partial |= inventory.is_partial;
+        self.containers += inventory.containers.len() as u64;
         self.with_peers += u64::from(self.kinds[&host.kind].hosts >= PEERS_MIN);
         if self.baseline.has_host(&host.id) {
             self.with_baseline += 1;
@@ -215,6 +234,8 @@ impl Judge {
             inventory_total: Some(inventory.len() as u64),
             inventory: Some(first_bytes(inventory, LIST_BYTES_MAX)),
             checked: self.checked,
+            only_containers: self.is_partial.then_some(true),
+            containers: Some(self.containers).filter(|count| *count > 0),
             with_baseline: self.with_baseline,
             with_peers: self.with_peers,
             accepted: self.accepted,
@@ -269,6 +290,11 @@ impl Judge {
 
     /// Decides whether a match is a sign, a change, an item that waits to be accepted, or nothing.
     fn weigh(&mut self, host: &Host, mut found: Match, is_inventory: bool, sorted: &mut Sorted) {
+        let workload = found.container.as_ref().map(containers::kind_of);
+        let kind = workload
+            .as_ref()
+            .filter(|kind| self.kinds.contains_key(*kind))
+            .unwrap_or(&host.kind);
         let is_accepted = self.baseline.has(&host.id, &found.digest);
         let is_high = found.severity == Severity::High && !is_inventory;
         let is_expected = !is_high && host.builds_there(&found);
@@ -281,19 +307,21 @@ impl Judge {
         let is_left_behind = is_accepted
             && found.only_if.is_some()
             && !is_expected
-            && self.kinds[&host.kind].has_changed_everywhere(&found)
-            && self.kinds[&host.kind].is_rare(&found, false);
+            && self.kinds[kind].has_changed_everywhere(&found)
+            && self.kinds[kind].is_rare(&found, false);
         if is_accepted && !is_left_behind && (self.since_baseline || !is_listed || !is_high) {
             self.accepted += u64::from(is_listed);
             return;
         }
         let is_upgrade = !is_accepted && self.note_upgrade(&host.id, &found);
-        // A check that is younger than the baseline cannot tell what is new.
+        // A check or a workload that is younger than the baseline cannot tell what is new.
         let is_new = !is_accepted
             && !is_upgrade
             && self.baseline.has(&host.id, &check_digest(&found.check))
-            && own_version(&found).is_none_or(|version| self.baseline.has(&host.id, &version));
-        let census = &self.kinds[&host.kind];
+            && own_version(&found)
+                .or(workload.clone())
+                .is_none_or(|version| self.baseline.has(&host.id, &version));
+        let census = &self.kinds[kind];
         let is_rare = census.is_rare(&found, is_upgrade);
         let is_foreign = matches!(
             found.provenance.as_deref(),
@@ -409,5 +437,6 @@ pub fn grouped(findings: &[Finding]) -> impl Iterator<Item = &[Finding]> {
 }
 
 pub(crate) fn finding_id(host: &str, found: &Match) -> String {
-    digest(&format!("{host} {} {}", found.check, found.digest))
+    let container = found.container.as_ref().map_or("", |container| &container.name);
+    digest(&format!("{host}{container} {} {}", found.check, found.digest))
 }

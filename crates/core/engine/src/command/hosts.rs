@@ -1,5 +1,6 @@
 //! What coordinators record of agents and their hosts.
 
+use catalogue::container::Summary;
 use serde::{Deserialize, Serialize};
 
 use crate::id::{AgentId, AttemptKey, Digest};
@@ -85,6 +86,25 @@ pub struct HostStatus {
     /// None: the agent does not report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measures: Option<Measures>,
+    /// The containers that run on the host.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub containers: Vec<Summary>,
+}
+
+/// How the hosts of a join token come and go without a person, as those of an autoscaler do.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct JoinRule {
+    /// An id that begins with this needs no confirmation.
+    pub confirm_prefix: Option<String>,
+    /// An agent leaves the fleet once it has been away for this long.
+    pub retire_after_ms: Option<u64>,
+}
+
+impl JoinRule {
+    /// For serde.
+    pub fn is_unused(&self) -> bool {
+        *self == JoinRule::default()
+    }
 }
 
 /// What runs have blocked, disabled or removed on a host, as its agent finds it.

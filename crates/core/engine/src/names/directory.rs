@@ -42,7 +42,7 @@ impl Directory {
         let fields = DEVICE_FIELDS.iter().map(|field| &host[field]);
         let mut keys = BTreeSet::new();
         for name in fields.chain([host]).filter_map(Value::as_str).map(normal) {
-            if name.starts_with('.') {
+            if name.starts_with('.') || super::is_of_container(&name) {
                 return None;
             }
             keys.extend(address_key(&name));

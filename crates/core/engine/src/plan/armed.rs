@@ -77,7 +77,8 @@ impl Armed {
         let mut steps: Vec<_> = (0..manifest.step_count())
             .map(|number| step::of(manifest, number, &[], &ways, &scope, view, publisher))
             .collect();
-        policy::add_gates(&mut steps, &sets, &ways, view, publisher);
+        let named = super::containers::named(manifest, &steps, &scope);
+        policy::add_gates(&mut steps, &sets, &named, &ways, view, publisher);
 
         let fleet: Vec<AgentId> = view.agents.iter().map(|agent| agent.id.clone()).collect();
         let mut constants = BTreeSet::new();

@@ -4,6 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use catalogue::Impact;
+use catalogue::container::Summary;
 use expr::eval::{HostAliases, Shared};
 use imbl::{OrdMap, OrdSet};
 use playbook::manifest::{Kind, Manifest};
@@ -74,6 +75,7 @@ pub(super) struct AgentView {
     pub id: AgentId,
     pub labels: BTreeMap<String, String>,
     pub facts: Arc<str>,
+    pub containers: Arc<[Summary]>,
     pub version: String,
     pub online: bool,
     /// Its agent reports an isolation that is in force.
@@ -224,6 +226,7 @@ impl ClusterView {
             enrolled_as: &known.enrolled_as,
             labels: &known.labels,
             facts: &known.facts,
+            containers: &known.containers,
         }))
     }
 
@@ -316,6 +319,7 @@ impl AgentView {
             id: agent.id.clone(),
             labels: agent.labels.clone(),
             facts: agent.facts.clone(),
+            containers: agent.observed.containers.clone(),
             version: agent.version.clone(),
             online: agent.is_online(),
             isolated: (agent.observed.reported())

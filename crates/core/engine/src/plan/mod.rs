@@ -10,6 +10,7 @@ pub mod child;
 mod claims;
 mod cluster_view;
 mod compiled;
+mod containers;
 mod draft;
 pub mod firing;
 mod firing_key;
@@ -241,7 +242,8 @@ fn make_plan(
         let hosts = || ways.may_act_on(number, hosts_of(number));
         route_warnings.extend(routes.add_to_step(step, hosts, &inputs));
     }
-    policy::add_gates(&mut steps, &targets, &ways, cluster_view, requester);
+    let named = containers::named(&manifest, &steps, &scope);
+    policy::add_gates(&mut steps, &targets, &named, &ways, cluster_view, requester);
     let foreseen = step::metadata(&manifest, cluster_view);
     let frozen = PlanContent {
         manifest: &manifest,
@@ -262,6 +264,13 @@ fn make_plan(
     warnings.extend(unconfirmed);
     warn(&hosts, &steps, &mut warnings);
     warnings.extend(route_warnings);
+    warnings.extend(containers::warnings(
+        &steps,
+        &targets,
+        &named,
+        &ways,
+        cluster_view,
+    ));
     warnings.extend(platforms::warnings(&steps, &targets, &ways, cluster_view));
     warnings.extend(policy::not_covered_by_glass(&steps, &targets, cluster_view));
     let copied = |host: &PlannedHost| cluster_view.get(&host.id)?.copied.clone();

@@ -6,20 +6,23 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::Impact;
 use playbook::manifest::OnExpiry;
 
-use super::gate::{PlannedGate, critical};
+use super::containers::Named;
+use super::gate::PlannedGate;
 use super::left_out::HostExclusions;
 use super::{ClusterView, PlannedStep, Sets};
 use crate::access::{Footprint, Guards, ISOLATE, Policy, Scope, openings};
 use crate::id::AgentId;
 use crate::state::State;
-use crate::state::people::access::total_with;
+use crate::state::people::access::{ContainerCounts, container_id, total_with};
 use crate::time::Timestamp;
+use crate::two_people::{has_critical_container, is_critical};
 
 /// The policy and what it counts, copied from the state.
 #[derive(Clone, Debug)]
 pub(super) struct PolicyView {
     pub policy: Policy,
     fleet: usize,
+    containers: ContainerCounts,
     changed: Vec<AgentId>,
     isolated: Vec<AgentId>,
     approvers: BTreeMap<String, Scope>,
@@ -32,6 +35,7 @@ impl PolicyView {
         let approvers = state.roles().holders(&policy.answering_roles(), None).into_iter();
         Some(PolicyView {
             fleet: state.agents.fleet(),
+            containers: ContainerCounts::of(&state.agents),
             changed: state.hosts_changed(now).into_iter().cloned().collect(),
             isolated: state.hosts_isolated(now).into_iter().cloned().collect(),
             approvers: approvers
@@ -65,6 +69,7 @@ impl PolicyView {
 pub(super) fn add_gates(
     steps: &mut [PlannedStep],
     targets: &Sets,
+    named: &Named,
     ways: &HostExclusions<'_>,
     cluster_view: &ClusterView,
     requester: &str,
@@ -81,18 +86,28 @@ pub(super) fn add_gates(
         if step.starts.is_some() || ways.is_ruled_out(number) || (set.is_some() && hosts.is_empty()) {
             continue;
         }
-        in_run.extend(hosts.iter().cloned());
-        let with_these = |counted: &[AgentId]| total_with(&counted.iter().collect(), &hosts.iter().collect());
+        let containers = named.get(&number);
+        let changed = match containers.zip(hosts.first()) {
+            Some((names, host)) if !names.is_empty() => {
+                names.iter().map(|name| container_id(host, name)).collect()
+            }
+            _ => hosts.clone(),
+        };
+        in_run.extend(changed.iter().cloned());
+        let with_these =
+            |counted: &[AgentId]| total_with(&counted.iter().collect(), &changed.iter().collect());
         let breaks_glass = cluster_view.breaks_glass(&step.action, impact, set.is_some());
         let mut reasons = known.policy.reasons(Footprint {
             action: &step.action,
             impact,
             breaks_glass,
-            fleet: known.fleet,
+            fleet: known.fleet + containers.map_or(0, |_| known.containers.running),
             in_run: set.map_or(0, |_| in_run.len()),
             in_hour: with_these(&known.changed),
             isolated: if step.action == ISOLATE {
                 with_these(&known.isolated)
+            } else if containers.is_some() {
+                with_these(&known.isolated) + known.containers.isolated
             } else {
                 0
             },
@@ -100,7 +115,18 @@ pub(super) fn add_gates(
         reasons.extend(guard_reasons(step, &known.policy.guards));
         let critical = match known.policy.lets_act_alone(breaks_glass) {
             true => 0,
-            false => critical(&hosts, cluster_view),
+            false => (hosts.iter().filter_map(|host| cluster_view.get(host)))
+                .filter(|host| {
+                    is_critical(&host.labels)
+                        || match containers {
+                            Some(names) if !names.is_empty() => host
+                                .containers
+                                .iter()
+                                .any(|one| one.is_critical && names.iter().any(|name| one.is_called(name))),
+                            _ => has_critical_container(&host.containers, None),
+                        }
+                })
+                .count(),
         };
         let of = if step.each.is_none() && set.is_some() {
             Some(hosts.len())

@@ -24,6 +24,7 @@ steps:
 
 fn known(number: usize, labels: &[(&str, &str)]) -> AgentView {
     AgentView {
+        containers: Default::default(),
         isolated: false,
         id: format!("h{number}").parse().expect("an id"),
         labels: labels

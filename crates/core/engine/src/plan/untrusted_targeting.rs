@@ -14,9 +14,10 @@ use playbook::Problems;
 use playbook::manifest::{Expression, Manifest, TargetSource};
 use serde_json::Value;
 
+use super::containers::changes_hosts;
 use super::{ClusterView, NAMED_MAX, PlanError, Sets};
 use crate::id::AgentId;
-use crate::names::{Names, NoHost};
+use crate::names::{Names, NoHost, is_of_container};
 
 /// Refuses a target set that selects by self-reported facts, if a step above `collect` uses it.
 pub(super) fn refuse_fact_selectors(manifest: &Manifest) -> Result<(), PlanError> {
@@ -194,7 +195,14 @@ impl<'a> NamedHosts<'a> {
         };
         let reported = self.reported.borrow();
         let (step, action, impact) = (step.name.clone(), action.to_owned(), impact.as_str());
-        match hosts.iter().find_map(|host| reported.get_key_value(host)) {
+        // A host that claims a pod of another makes the name ambiguous, so it can only draw an action on that pod to itself.
+        let is_refused =
+            |(_, name): &(&AgentId, &String)| !is_of_container(name) || changes_hosts(manifest, set);
+        match hosts
+            .iter()
+            .filter_map(|host| reported.get_key_value(host))
+            .find(is_refused)
+        {
             None => Ok(Some((step, action, impact))),
             Some((host, name)) => Err(PlanError::HostDecides {
                 host: host.clone(),

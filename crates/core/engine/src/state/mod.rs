@@ -198,7 +198,8 @@ impl State {
                 expires_at,
                 labels,
                 agent,
-            } => self.create_token(id, *hash, *uses, *expires_at, labels, agent.as_ref(), ctx),
+                rule,
+            } => self.create_token(id, *hash, *uses, *expires_at, labels, agent.as_ref(), rule, ctx),
             Command::CreateReplacement {
                 id,
                 hash,

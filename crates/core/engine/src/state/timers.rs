@@ -19,7 +19,7 @@ pub(crate) enum Timer {
     Step(RunId, u16),
     /// The run's timeout.
     Run(RunId),
-    /// The time by which the agents of some contained hosts must be back.
+    /// The time by which some agents must be back: those of contained hosts, and those that can retire.
     Absence,
 }
 

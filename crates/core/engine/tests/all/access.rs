@@ -89,6 +89,17 @@ fn requesters_are_all_who_chose_what_a_run_does() {
 }
 
 #[test]
+fn containers_are_guarded_as_hosts_are() {
+    let cases = include_str!("../access/containers.txt")
+        .replace(
+            "PODS",
+            "newest-level\npods a1 shop/web-0 shop/web-1 shop/db-0 critical=shop/db-0",
+        )
+        .replace("CUT_OFF", "do: container.isolate, targets: hosts, with");
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn triggered_runs_share_work_and_requests() {
     let cases = include_str!("../access/outbreak.txt")
         .replace("CAPPED", "newest-level\npolicy {\"hosts_isolated\":1}")

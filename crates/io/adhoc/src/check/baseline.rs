@@ -95,6 +95,12 @@ async fn replace_hosts(
                 "accept only the other hosts",
             )
         })?;
+        if inventory.is_partial {
+            return Err(invalid(
+                format!("the run has checked only some containers of {host}"),
+                format!("a baseline is of a whole host: run `cordon check {host}`, and accept that"),
+            ));
+        }
         baseline.accept(host, &inventory, version);
         let certain = inventory.matches.iter().filter(|found| found.only_if.is_none());
         high += certain.filter(|found| found.severity == Severity::High).count() as u32;

@@ -13,6 +13,7 @@ use checks::judge::grouped;
 use client::view::{Run, Step};
 use client::{Client, ErrorKind, Result};
 
+use crate::containers::Target;
 use crate::job::Job;
 use crate::library::Library;
 use crate::{invalid, output, parameters, refusal, results};
@@ -37,10 +38,24 @@ impl Options {
     /// # Errors
     /// The library lacks the playbook.
     pub fn job(&self, library: Library) -> Result<Job> {
-        let mut job = match self.checks.is_some() && !library.is_current() {
+        let job = match self.checks.is_some() && !library.is_current() {
             true => Job::of_text(library, crate::compat::CHECK_OWN),
             false => Job::library(library, PLAYBOOK)?,
         };
+        Ok(self.given_to(job))
+    }
+
+    /// As [`Options::job`], for these pods or containers alone.
+    ///
+    /// # Errors
+    /// The library lacks the playbook.
+    pub fn job_for_containers(&self, library: Library, targets: &[Target]) -> Result<Job> {
+        let mut job = Job::library(library, "check-containers")?;
+        job.set_containers(targets)?;
+        Ok(self.given_to(job))
+    }
+
+    fn given_to(&self, mut job: Job) -> Job {
         job.set_input("since_baseline", self.since_baseline.into());
         job.set_input("kind_label", self.kind_label.as_str().into());
         job.set_input("alert", self.alert.into());
@@ -50,7 +65,7 @@ impl Options {
         if let Some(ms) = self.wait_offline_ms {
             job.wait_for_hosts(ms);
         }
-        Ok(job)
+        job
     }
 }
 
@@ -119,9 +134,14 @@ impl<'a> Entry<'a> {
 pub fn entries(judged: &Judged) -> Vec<Entry<'_>> {
     let (mut entries, mut known) = (Vec::<Entry<'_>>::new(), BTreeMap::new());
     for group in grouped(&judged.findings) {
-        let parts = group
-            .iter()
-            .map(|one| (&one.r#match.check, &one.r#match.digest, one.severity));
+        let parts = group.iter().map(|one| {
+            (
+                &one.r#match.check,
+                &one.r#match.digest,
+                &one.r#match.container,
+                one.severity,
+            )
+        });
         let at = *known.entry(BTreeSet::from_iter(parts)).or_insert(entries.len());
         match entries.get_mut(at) {
             Some(entry) => entry.groups.push(group),

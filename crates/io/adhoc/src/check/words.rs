@@ -75,7 +75,15 @@ pub fn extent(application: &Application) -> String {
 
 /// The verdict for people. The findings about one implant count as one.
 pub fn sentence(judged: &Judged) -> String {
-    let all = plural(judged.checked as u32, "host");
+    let hosts = plural(judged.checked as u32, "host");
+    let all = match (
+        judged.containers.map(|count| plural(count as u32, "container")),
+        judged.only_containers,
+    ) {
+        (Some(containers), Some(true)) => format!("{containers} (no host itself was checked)"),
+        (Some(containers), _) => format!("{hosts} and {containers}"),
+        (None, _) => hosts,
+    };
     match judged.verdict {
         Verdict::Clean => {
             let is_deployed = judged.inventory.iter().flatten().any(|one| one.deployed);
@@ -83,7 +91,7 @@ pub fn sentence(judged: &Judged) -> String {
                 (is_deployed, " A deployment waits to be accepted."),
                 (
                     !judged.not_searched.is_empty(),
-                    " The files of containers, snaps and snapshots were not searched.",
+                    " The files of stopped containers, snaps and snapshots were not searched.",
                 ),
                 (
                     judged.not_watched.iter().flatten().next().is_some(),

@@ -9,7 +9,7 @@ crate::view! {
         id: String, online: bool, node_id: String, labels: Labels,
         facts: Json = Json::new(&agent.facts_json),
         version: String, enrolled_at_ms: u64, last_attached_ms: u64, key_sha256: String, tasks_open: u32,
-        alarm: String, revoked: bool, unconfirmed: bool,
+        alarm: String, revoked: bool, retired: bool, unconfirmed: bool,
         isolation: Option<Isolation>, problems: Vec<HostProblem>, machines: Vec<Machine>, signatures: u32,
     }
 
@@ -32,6 +32,7 @@ crate::view! {
 
     pub struct Token(token: &v1::EnrollToken) {
         id: String, uses: u32, used: u32, expires_at_ms: u64, labels: Labels, revoked: bool, created_by: String,
+        confirm_prefix: String, retire_after_ms: u64,
     }
 
     /// A token with its secret.

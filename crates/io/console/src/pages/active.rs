@@ -93,6 +93,7 @@ pub fn lost_notice(measures: &[view::Measure]) -> Markup {
 fn words(kind: &str) -> &str {
     match Kind::named(kind) {
         Some(Kind::Isolation) => "Isolated host",
+        Some(Kind::Container) => "Isolated container",
         Some(Kind::Account) => "Disabled account",
         Some(Kind::Process) => "Paused process",
         Some(Kind::Service) => "Disabled service",

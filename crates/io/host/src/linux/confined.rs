@@ -31,6 +31,8 @@ pub struct Fence {
     /// The folder that `/` stands for, if that is not the host's root. `roots` is then only `/`.
     top: Option<Arc<OwnedFd>>,
     entered: Arc<entering::Entered>,
+    /// Set by [`Fence::examine`].
+    examined: Option<Arc<entering::Examined>>,
 }
 
 /// An open regular file, and what `fstat` said when it was opened.
@@ -43,6 +45,17 @@ pub struct RegularFile {
 }
 
 impl RegularFile {
+    /// A file that this program has written.
+    ///
+    /// # Errors
+    /// Those of `fstat`.
+    pub fn of(file: File) -> std::io::Result<RegularFile> {
+        Ok(RegularFile {
+            stat: fstat(&file)?,
+            file,
+        })
+    }
+
     /// The file's path without links, as the kernel knows it.
     ///
     /// # Errors
@@ -66,6 +79,7 @@ impl Fence {
             mounts: mounts::Mounts::read(),
             top: None,
             entered: Arc::default(),
+            examined: None,
         }
     }
 
@@ -79,6 +93,7 @@ impl Fence {
             mounts: mounts::Mounts::default(),
             top: Some(Fence::open_top(folder)?),
             entered: Arc::default(),
+            examined: None,
         })
     }
 
@@ -207,6 +222,24 @@ impl Fence {
         let names = entries
             .map(|entry| Ok(OsStr::from_bytes(entry.map_err(code)?.file_name().to_bytes()).to_owned()));
         Ok(names.filter(|name| !name.as_ref().is_ok_and(|name| name == "." || name == "..")))
+    }
+
+    /// Looks at an entry of any type. No link is followed.
+    ///
+    /// # Errors
+    /// A code, see [`code`].
+    pub fn stat(&self, path: &Path) -> Result<Stat, Refusal> {
+        fstat(self.open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC)?).map_err(code)
+    }
+
+    /// What a link says.
+    ///
+    /// # Errors
+    /// A code, see [`code`].
+    pub fn read_link(&self, path: &Path) -> Result<PathBuf, Refusal> {
+        let link = self.open(path, OFlags::PATH | OFlags::NOFOLLOW | OFlags::CLOEXEC)?;
+        let target = rustix::fs::readlinkat(link, "", Vec::new()).map_err(code)?;
+        Ok(OsStr::from_bytes(target.as_bytes()).into())
     }
 
     /// Opens a regular file for reading.

@@ -46,6 +46,10 @@ pub struct Mount {
     pub root: PathBuf,
     /// The options of the mount.
     pub options: String,
+    /// The number of its file system, as `MAJOR:MINOR`.
+    pub device: String,
+    /// The options of its file system. Those of an overlay name its layers.
+    pub super_options: String,
 }
 
 /// A snapshot of the mounts visible to this thread.
@@ -176,7 +180,7 @@ fn responds(point: &Path) -> bool {
 fn parse(text: &[u8]) -> Vec<Mount> {
     let parse_line = |line: &[u8]| {
         let mut fields = line.split(|byte| *byte == b' ');
-        let (root, point, options) = (fields.nth(3)?, fields.next()?, fields.next()?);
+        let (device, root, point, options) = (fields.nth(2)?, fields.next()?, fields.next()?, fields.next()?);
         let mut rest = fields.skip_while(|field| *field != b"-").skip(1);
         Some(Mount {
             point: PathBuf::from(OsString::from_vec(unescape(point))),
@@ -184,6 +188,8 @@ fn parse(text: &[u8]) -> Vec<Mount> {
             options: String::from_utf8_lossy(options).into_owned(),
             kind: String::from_utf8_lossy(rest.next()?).into_owned(),
             source: String::from_utf8_lossy(&unescape(rest.next().unwrap_or_default())).into_owned(),
+            super_options: String::from_utf8_lossy(&unescape(rest.next().unwrap_or_default())).into_owned(),
+            device: String::from_utf8_lossy(device).into_owned(),
         })
     };
     text.split(|byte| *byte == b'\n').filter_map(parse_line).collect()

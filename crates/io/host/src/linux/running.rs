@@ -13,7 +13,7 @@ use rustix::fs::{Mode, OFlags, RawDir, fstat, openat, readlinkat, readlinkat_raw
 use rustix::io::Errno;
 use rustix::process::{Pid, getpriority_process};
 
-use super::confined::{code, code_of_io};
+use super::confined::{Fence, code, code_of_io};
 use super::process::{self, ANSWER_WITHIN, Executable, Process};
 use super::table::Gaps;
 use crate::threads::FILES;
@@ -64,10 +64,29 @@ pub struct Status {
 /// `/proc` cannot be listed.
 pub fn all() -> Result<impl Iterator<Item = Result<Running, (i32, Refusal)>>, ActionError> {
     let pids = process::pids().map_err(|error| ActionError::io("listing /proc", &error))?;
-    Ok(pids.into_iter().filter_map(|pid| match Running::open(pid) {
+    Ok(open_each(pids))
+}
+
+/// As [`all`], or only the processes of the container that this fence examines.
+///
+/// # Errors
+/// `/proc` cannot be listed.
+pub fn within(
+    fence: &Fence,
+) -> Result<impl Iterator<Item = Result<Running, (i32, Refusal)>> + use<>, ActionError> {
+    let pids = fence
+        .examined()
+        .map_or_else(process::pids, |known| Ok(known.container.pids.clone()));
+    Ok(open_each(
+        pids.map_err(|error| ActionError::io("listing /proc", &error))?,
+    ))
+}
+
+fn open_each(pids: Vec<i32>) -> impl Iterator<Item = Result<Running, (i32, Refusal)>> {
+    pids.into_iter().filter_map(|pid| match Running::open(pid) {
         Err(GONE) => None,
         opened => Some(opened.map_err(|code| (pid, code))),
-    }))
+    })
 }
 
 /// Gives each of these processes with the start of its command line, in which a zero ends each argument.

@@ -3,6 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use catalogue::container::{self, Summary};
 use catalogue::measure::{INVERSE_BYTES_MAX, Kind, REPORTED_MAX, RUNS_MAX, SUBJECT_CHARS_MAX};
 use imbl::{OrdMap, OrdSet};
 use serde::{Deserialize, Serialize};
@@ -12,11 +13,12 @@ use super::containment::Containment;
 use super::former_keys::FormerKey;
 use super::lowered_demand::LoweredDemand;
 use super::machines::Machines;
+use super::retirement::Retirement;
 use super::roster::{LazyRoster, Roster};
 use super::sessions::continuity::Continuity;
 use crate::command::{HostStatus, Measure, Measures, Problem};
 use crate::id::{AgentId, Digest, NodeId, TaskKey};
-use crate::level::{MEASURES_LEVEL, ROUTES_LEVEL};
+use crate::level::{CONTAINERS_LEVEL, MEASURES_LEVEL, ROUTES_LEVEL};
 use crate::limits::{ALLOWED_MAX, KEYS_MAX, MESSAGE_BYTES_MAX, PROBLEMS_MAX};
 use crate::names::{Directory, HostNames};
 use crate::state::cluster::restore::Rejoin;
@@ -53,7 +55,7 @@ pub struct Agent {
     pub session: Option<Session>,
     /// A problem that needs a person's attention.
     pub alarm: Option<String>,
-    /// The reason for its permanent revocation, if it is revoked.
+    /// Why it is no longer in the fleet. That is for good, unless it [is retired](Agent::is_retired).
     pub revoked: Option<String>,
     /// Sessions that replaced a live one, and since when they are counted.
     pub superseded: (u32, Timestamp),
@@ -98,6 +100,9 @@ pub struct Agent {
     /// Set from a restore of the cluster until the agent is back.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(in crate::state) rejoin: Option<Rejoin>,
+    /// Set if its join token lets it retire.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) retirement: Option<Retirement>,
     /// Derived: its tasks that have not ended.
     #[serde(skip)]
     pub(crate) open: BTreeSet<TaskKey>,
@@ -116,6 +121,9 @@ pub struct Observed {
     /// None: the agent does not report them.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub measures: Option<Measures<Timestamp>>,
+    /// The containers that run on the host.
+    #[serde(default, skip_serializing_if = "<[_]>::is_empty")]
+    pub containers: Arc<[Summary]>,
 }
 
 /// An isolation in force.
@@ -144,7 +152,17 @@ impl Observed {
     /// Converts a status report, truncating it to the limits.
     pub(crate) fn new(status: &HostStatus, now: Timestamp, level: u32) -> Observed {
         let cut = |text: &str| first_chars(text, MESSAGE_BYTES_MAX / 4).to_owned();
+        let name = |text: &str| first_chars(text, container::NAME_CHARS_MAX).to_owned();
+        let containers = status.containers.iter().filter(|_| level >= CONTAINERS_LEVEL);
+        let containers = containers.take(container::REPORTED_MAX).map(|one| Summary {
+            id: name(&one.id),
+            name: name(&one.name),
+            pod: name(&one.pod),
+            owner: name(&one.owner),
+            ..*one
+        });
         Observed {
+            containers: containers.collect(),
             signatures: status.signatures.min(approval::SIGNATURES_MAX),
             measures: status.measures.as_ref().map(|reported| {
                 let keep = |one: &Measure| Measure {
@@ -225,6 +243,7 @@ impl Observed {
             && self.problems.is_empty()
             && self.signatures == 0
             && self.measures.is_none()
+            && self.containers.is_empty()
     }
 }
 
@@ -280,6 +299,7 @@ impl Agent {
             lost_isolation_until: None,
             continuity: None,
             rejoin: None,
+            retirement: None,
             open: BTreeSet::new(),
         }
     }
@@ -314,7 +334,7 @@ impl Agent {
     /// Whether a certificate with this key may open a session.
     pub fn accepts_key(&self, key: &Digest) -> bool {
         let needs_new_key = self.rejoin.is_some_and(|rejoin| rejoin.needs_new_key);
-        self.revoked.is_none() && !needs_new_key && self.good_keys().any(|good| good == *key)
+        !self.is_denied() && !needs_new_key && self.good_keys().any(|good| good == *key)
     }
 
     pub(crate) fn good_keys(&self) -> impl Iterator<Item = Digest> {
@@ -399,11 +419,12 @@ impl Agents {
         self.by_id.len() - self.revoked
     }
 
-    /// Revokes an agent that is not revoked yet.
-    pub(crate) fn revoke(&mut self, id: &AgentId, reason: &str) {
+    /// Revokes an agent, or with None takes it back.
+    pub(crate) fn set_revoked(&mut self, id: &AgentId, reason: Option<&str>) {
         if let Some(agent) = self.by_id.get_mut(id).map(Arc::make_mut) {
-            agent.revoked = Some(reason.to_owned());
-            self.revoked += 1;
+            self.revoked += usize::from(reason.is_some());
+            self.revoked -= usize::from(agent.revoked.is_some());
+            agent.revoked = reason.map(str::to_owned);
             self.roster = LazyRoster::default();
         }
     }

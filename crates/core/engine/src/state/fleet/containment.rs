@@ -84,7 +84,7 @@ impl Agent {
     }
 
     /// A block does not count, because whole fleets get one. Nor does an old removal, because it has no end.
-    fn is_contained(&self, at: Timestamp) -> bool {
+    pub(super) fn is_contained(&self, at: Timestamp) -> bool {
         let is_recent = self
             .containment
             .contained_at
@@ -253,6 +253,7 @@ impl State {
             }
             self.watch_absence(&id, ctx);
         }
+        self.check_retirements(ctx);
     }
 
     /// Sets the timers of this module again, after a snapshot was read.
@@ -260,6 +261,11 @@ impl State {
         for agent in self.agents.iter() {
             self.timers
                 .change(Timer::Absence, None, agent.containment.check_at);
+            self.timers.change(
+                Timer::Absence,
+                None,
+                agent.retirement.and_then(|own| own.check_at),
+            );
         }
     }
 

@@ -6,9 +6,10 @@ use serde_json::json;
 use values::first_chars;
 
 use super::agents::Agent;
+use super::retirement::Retirement;
 use super::tokens::Token;
 use crate::access::{Party, Policy, PolicyChange};
-use crate::command::NodeInfo;
+use crate::command::{JoinRule, NodeInfo};
 use crate::effect::{Effect, Reply};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, NodeId, id_from_hostname};
@@ -169,6 +170,7 @@ impl State {
         expires_at: Timestamp,
         labels: &BTreeMap<String, String>,
         agent: Option<&AgentId>,
+        rule: &JoinRule,
         ctx: &ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         check_labels(labels)?;
@@ -205,13 +207,14 @@ impl State {
             },
             created_at: self.now,
             replaces: false,
+            rule: rule.clone(),
         })?;
-        self.record(
-            ctx,
-            "token.create",
-            id.to_owned(),
-            &json!({"uses": uses, "expires_at_ms": expires_at.0, "labels": labels, "agent": agent}),
-        );
+        let mut detail =
+            json!({"uses": uses, "expires_at_ms": expires_at.0, "labels": labels, "agent": agent});
+        if !rule.is_unused() {
+            detail["rule"] = json!(rule);
+        }
+        self.record(ctx, "token.create", id.to_owned(), &detail);
         Ok(Reply::Done)
     }
 
@@ -308,13 +311,17 @@ impl State {
             Some(fixed) => fixed.clone(),
             None => self.unused_id(hostname, &key),
         };
-        let unconfirmed = names_itself && token.agent.is_none();
+        let is_expected =
+            (token.rule.confirm_prefix.as_ref()).is_some_and(|prefix| id.as_str().starts_with(prefix));
+        let unconfirmed = names_itself && token.agent.is_none() && !is_expected;
+        let retirement = token.rule.retire_after_ms.map(Retirement::after);
         let (token_id, labels) = (token.id.clone(), token.labels.clone());
         if let Some(token) = self.tokens.get_mut(&token_id) {
             token.used_by.insert(key, id.clone());
         }
         let mut agent = Agent::enrolled(id.clone(), key, labels.clone(), &token_id, self.now);
         agent.unconfirmed = unconfirmed;
+        agent.retirement = retirement;
         if names_itself {
             agent.enrolled_as = hostname.to_owned();
         }
@@ -325,6 +332,7 @@ impl State {
             id.to_string(),
             &json!({"token": token_id, "key": key, "labels": labels}),
         );
+        self.watch_retirement(&id, ctx);
         Ok(Reply::Enrolled { agent: id, labels })
     }
 
@@ -451,12 +459,28 @@ impl State {
             .agents
             .get_mut(id)
             .ok_or_else(|| not_found("agent", id.as_str()))?;
-        if agent.revoked.is_some() {
-            return Ok(Reply::Done);
+        if !agent.is_denied() {
+            self.cancel_retirement(id);
+            self.remove_from_fleet(id, "agent.revoke", reason, ctx);
         }
-        let open: Vec<_> = agent.open.iter().copied().collect();
-        self.agents.revoke(id, reason);
-        self.record(ctx, "agent.revoke", id.to_string(), &json!({"reason": reason}));
+        Ok(Reply::Done)
+    }
+
+    /// Revokes an agent, and ends its session and its tasks.
+    pub(super) fn remove_from_fleet(
+        &mut self,
+        id: &AgentId,
+        verb: &'static str,
+        reason: &str,
+        ctx: &mut ApplyContext<'_>,
+    ) {
+        let open = self
+            .agents
+            .get(id)
+            .map(|agent| agent.open.clone())
+            .unwrap_or_default();
+        self.agents.set_revoked(id, Some(reason));
+        self.record(ctx, verb, id.to_string(), &json!({"reason": reason}));
         self.close_session(id, "the agent is denied", ctx);
         for key in open {
             self.with_run(key.run, ctx, |run, ctx| {
@@ -464,7 +488,6 @@ impl State {
                 run.touch(ctx);
             });
         }
-        Ok(Reply::Done)
     }
 
     /// Ends an agent's session, if it has one.

@@ -44,6 +44,7 @@ impl State {
             },
             created_at: self.now,
             replaces: true,
+            rule: Default::default(),
         };
         self.insert_token(token)?;
         let detail = json!({"agent": agent, "expires_at_ms": expires_at.0, "replace": true});
@@ -56,7 +57,7 @@ impl State {
             .agents
             .get(id)
             .ok_or_else(|| not_found("agent", id.as_str()))?;
-        match &agent.revoked {
+        match agent.revoked.as_ref().filter(|_| agent.is_denied()) {
             None => Ok(agent),
             Some(reason) => Err(Refusal::State(format!(
                 "agent {id} is denied ({reason}), and stays so: enrol the machine under another id"

@@ -7,6 +7,7 @@ pub(crate) mod former_keys;
 mod identities;
 mod lowered_demand;
 pub mod machines;
+mod retirement;
 pub(crate) mod roster;
 mod sessions;
 pub mod tokens;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use imbl::OrdMap;
 use serde::{Deserialize, Serialize};
 
+use crate::command::JoinRule;
 use crate::id::{AgentId, Digest};
 use crate::time::Timestamp;
 
@@ -34,6 +35,9 @@ pub struct Token {
     /// The agent already exists, and the machine that joins replaces its current one.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub replaces: bool,
+    /// How its agents are confirmed and retired.
+    #[serde(default, skip_serializing_if = "JoinRule::is_unused")]
+    pub rule: JoinRule,
 }
 
 impl Token {

@@ -177,6 +177,10 @@ impl Inventory for Fleet<'_> {
             .is_some_and(|agent| crate::two_people::is_critical(&agent.labels))
     }
 
+    fn takes_workloads(&self) -> bool {
+        self.state.feature_level() >= crate::level::CONTAINERS_LEVEL
+    }
+
     fn audience(&self, agents: &[String]) -> String {
         let covering = self
             .scopes

@@ -74,6 +74,10 @@ impl World {
             ),
             "token" => {
                 let command = Command::CreateToken {
+                    rule: engine::command::JoinRule {
+                        confirm_prefix: named.get("prefix").map(|prefix| (*prefix).to_owned()),
+                        retire_after_ms: named.get("retire_ms").map(|ms| ms.parse().expect("milliseconds")),
+                    },
                     id: plain[0].into(),
                     hash: digest(plain[0]),
                     uses: words.number("uses", 1) as u32,
@@ -118,6 +122,23 @@ impl World {
                     becomes: named.get("as").map(|id| agent(id)),
                 };
                 self.ask(self.actor.clone(), command);
+            }
+            // pods AGENT NAMESPACE/POD... [critical=NAMESPACE/POD]
+            "pods" => {
+                let container = |pod: &&str| catalogue::container::Summary {
+                    name: "app".into(),
+                    pod: (*pod).into(),
+                    is_critical: named.get("critical") == Some(pod),
+                    ..Default::default()
+                };
+                let containers = plain[1..].iter().map(container).collect();
+                self.report_status(
+                    plain[0],
+                    HostStatus {
+                        containers,
+                        ..HostStatus::default()
+                    },
+                );
             }
             "revoke-token" => self.ask(self.actor.clone(), Command::RevokeToken { id: plain[0].into() }),
             "enroll" => self.ask(
@@ -168,6 +189,7 @@ impl World {
                     status: named.get("isolated_ms").map(|ms| HostStatus {
                         signatures: 0,
                         measures: None,
+                        containers: vec![],
                         isolation: Some(ReportedIsolation {
                             left_ms: ms.parse().expect("milliseconds"),
                             allowed: vec![],

@@ -17,6 +17,10 @@ impl World {
             signatures,
             ..HostStatus::default()
         };
+        self.report_status(host, status);
+    }
+
+    pub(super) fn report_status(&mut self, host: &str, status: HostStatus) {
         let command = Command::Sessions {
             node: NodeId(1),
             opened: Vec::new(),

@@ -124,6 +124,7 @@ async fn search(
         online_only,
         isolated_only,
         search: Some(v1::AgentSearch {
+            container: String::new(),
             name_part: query.text("name").to_owned(),
             labels: labels.collect(),
             state: if online_only || isolated_only { "" } else { state }.to_owned(),

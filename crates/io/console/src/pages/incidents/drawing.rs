@@ -23,7 +23,8 @@ pub(super) fn draw(story: &Story) -> Markup {
         let column = &mut columns[match entity {
             Entity::Address(_) => 0,
             Entity::Host(_) => 1,
-            Entity::Account(_) | Entity::Hash(_) => 2,
+            Entity::Workload(_) | Entity::Container(_) => 1,
+            Entity::Account(_) | Entity::Hash(_) | Entity::Image(_) => 2,
         }];
         column.extend((column.len() < PER_COLUMN).then_some(entity));
     }

@@ -5,24 +5,29 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
-use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
-use std::sync::{Mutex, OnceLock, PoisonError};
+use std::sync::{Arc, Mutex, OnceLock, PoisonError};
 
 use super::{Fence, code_of_io};
 use crate::Refusal;
-use crate::containers::{self, Container, FOLDER};
+use crate::containers::{self, Container, FOLDER, Known, Layers};
 use crate::mounts::Mounts;
 use crate::process::ANSWER_WITHIN;
-use crate::table::Gaps;
 use crate::threads::FILES;
 
 /// The containers of a fence. They are looked for when a path first needs them.
 #[derive(Debug, Default)]
 pub(super) struct Entered {
-    running: OnceLock<Result<Vec<Container>, Refusal>>,
+    running: OnceLock<Result<Vec<Known>, Refusal>>,
     /// By the name in the path. Each holds a descriptor, so a search of all containers keeps only the last few.
     fences: Mutex<BTreeMap<PathBuf, Result<Fence, Refusal>>>,
+}
+
+/// The container that a fence shows as a system of its own.
+#[derive(Debug)]
+pub(super) struct Examined {
+    known: Known,
+    layers: Option<Layers>,
 }
 
 const OPEN_MAX: usize = 16;
@@ -38,50 +43,88 @@ pub(super) struct Inside {
 }
 
 impl Fence {
-    fn containers(&self) -> Result<&[Container], Refusal> {
-        let find = || containers::running(&mut Gaps::default()).map_err(|error| error.code);
+    /// The containers that ran when this fence first needed them.
+    ///
+    /// # Errors
+    /// `/proc` cannot be listed.
+    pub fn containers(&self) -> Result<&[Known], Refusal> {
         self.entered
             .running
-            .get_or_init(find)
+            .get_or_init(|| containers::survey(&[]))
             .as_deref()
             .map_err(|code| *code)
     }
 
-    /// Finds a container as [`containers::find`] does.
+    /// The container with this short id. None for the empty id of the host.
+    pub(crate) fn container_with_id(&self, id: &str) -> Option<&Known> {
+        Some(id).filter(|id| !id.is_empty())?;
+        self.containers()
+            .ok()?
+            .iter()
+            .find(|known| known.summary.id == id)
+    }
+
+    /// The one container that [`containers::find`] gives.
     ///
     /// # Errors
     /// `not_found`, `ambiguous`, `io`.
-    pub fn container(&self, name: &str) -> Result<&Container, Refusal> {
-        // The state files are only compared with the name, so the policy does not apply. With a `top`, none of their
-        // paths leads into a container again.
-        let host = Fence {
-            roots: vec!["/".into()],
-            top: Some(Fence::open_top(Path::new("/"))?),
-            ..self.clone()
+    pub fn container(&self, name: &str) -> Result<&Known, Refusal> {
+        match containers::find(self.containers()?, name)[..] {
+            [] => Err("not_found"),
+            [only] => Ok(only),
+            _ => Err("ambiguous"),
+        }
+    }
+
+    /// As [`Fence::enter`]. Tables then list only the container's processes, and compare its files with its image.
+    ///
+    /// # Errors
+    /// As [`Fence::enter`].
+    pub fn examine(&self, known: &Known) -> Result<Fence, Refusal> {
+        if !self.holds(&known.container.root()) && !self.holds(&known.path_of(Path::new("/"))) {
+            return Err("outside_policy");
+        }
+        let fence = open(&known.container)?;
+        let examined = Examined {
+            known: known.clone(),
+            layers: Layers::of(known, &fence),
         };
-        containers::find(self.containers()?, name, &host)
+        Ok(Fence {
+            entered: self.entered.clone(),
+            examined: Some(Arc::new(examined)),
+            ..fence
+        })
+    }
+
+    /// The container of [`Fence::examine`].
+    pub fn examined(&self) -> Option<&Known> {
+        Some(&self.examined.as_ref()?.known)
+    }
+
+    /// The layers of that container, if it has any.
+    pub fn layers(&self) -> Option<&Layers> {
+        self.examined.as_ref()?.layers.as_ref()
     }
 
     /// The root of the container that a path leads into, however the path names that container.
     pub(crate) fn container_root_of(&self, path: &Path) -> Result<Option<PathBuf>, Refusal> {
         let rest = path.strip_prefix(FOLDER).ok().filter(|_| self.top.is_none());
         let name = rest.and_then(|rest| rest.iter().next());
-        name.map(|name| self.container(&name.to_string_lossy()).map(Container::root))
-            .transpose()
+        name.map(|name| {
+            self.container(&name.to_string_lossy())
+                .map(|known| known.container.root())
+        })
+        .transpose()
     }
 
     /// The roots of the containers whose files a search of the host does not see.
     pub fn container_roots(&self) -> Vec<PathBuf> {
-        // The agent itself may run in a container.
-        let own = std::fs::metadata("/proc/thread-self/ns/mnt")
-            .map(|own| own.ino())
-            .ok();
-        let is_apart = |container: &&Container| {
-            let theirs = std::fs::metadata(format!("/proc/{}/ns/mnt", container.first.pid));
-            !theirs.is_ok_and(|theirs| Some(theirs.ino()) == own)
-        };
         match self.containers() {
-            Ok(containers) => containers.iter().filter(is_apart).map(Container::root).collect(),
+            Ok(containers) => containers
+                .iter()
+                .filter(|known| known.access.has_own_files)
+                .map(|known| known.container.root())
+                .collect(),
             // Opening it gives the error.
             Err(_) => vec![FOLDER.into()],
         }
@@ -92,7 +135,7 @@ impl Fence {
     /// # Errors
     /// `outside_policy`, `not_found`, `ambiguous`, or a code as for files.
     pub fn enter(&self, name: &str) -> Result<Fence, Refusal> {
-        match self.holds(&Path::new(FOLDER).join(name)) {
+        match self.holds(catalogue::container::root_of(name).as_ref()) {
             true => self.fence_of(name.as_ref()),
             false => Err("outside_policy"),
         }
@@ -153,7 +196,9 @@ impl Fence {
         if let Some(known) = fences().get(Path::new(name)) {
             return known.clone();
         }
-        let fence = self.container(&name.to_string_lossy()).and_then(open);
+        let fence = self
+            .container(&name.to_string_lossy())
+            .and_then(|known| open(&known.container));
         let mut fences = fences();
         if fences.len() == OPEN_MAX {
             fences.clear();

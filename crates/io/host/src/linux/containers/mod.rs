@@ -1,15 +1,31 @@
 //! The containers that run, found by the control groups of processes. No runtime is asked.
 //!
-//! A [`Fence`] reaches the files of each beneath [`FOLDER`].
+//! A [`Fence`](crate::confined::Fence) reaches the files of each beneath [`FOLDER`].
+//!
+//! | module | question |
+//! |---|---|
+//! | `state`, `bolt` | What do the runtime's files say about a container? |
+//! | `access` | Which rights and mounts does it have on its host? |
+//! | `known` | All of that together, and which container a name means |
+//! | `layers` | Which of its files are not from its image? |
+//! | `network` | How is its network namespace entered? |
 
+mod access;
+mod bolt;
+mod known;
+mod layers;
+mod network;
 mod state;
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+pub use access::{Access, Volume, VolumeKind, is_confined_to_one};
+pub use known::{Known, find, has_runtime, survey};
+pub use layers::Layers;
+pub use network::Network;
 pub use state::{Description, StateFiles};
 
-use super::confined::Fence;
 use super::process::Process;
 use super::running::{self, Running};
 use super::table::Gaps;
@@ -42,8 +58,8 @@ pub struct Container {
     pub runtime: &'static str,
     /// Its oldest process.
     pub first: Process,
-    /// The number of its processes.
-    pub processes: u32,
+    /// Its processes.
+    pub pids: Vec<i32>,
     /// The user whose own runtime runs it, if that is not the system's.
     user: Option<u32>,
 }
@@ -71,41 +87,18 @@ pub fn running(gaps: &mut Gaps) -> Result<Vec<Container>, ActionError> {
             id: id.to_owned(),
             runtime,
             first: running.process,
-            processes: 0,
+            pids: Vec::new(),
             user: user_of(&cgroups),
         };
         let known = containers
             .entry((id.to_owned(), found.user))
             .or_insert_with(|| found.clone());
-        let processes = known.processes + 1;
+        known.pids.push(found.first.pid);
         if found.first.start_ticks < known.first.start_ticks {
-            *known = found;
+            (known.first, known.runtime) = (found.first, found.runtime);
         }
-        known.processes = processes;
     }
     Ok(containers.into_values().collect())
-}
-
-/// Finds a container by its id, its short id, its name, or the beginning of its id, in this order.
-///
-/// # Errors
-/// `not_found`, or `ambiguous` if several fit.
-pub fn find<'a>(containers: &'a [Container], name: &str, host: &Fence) -> Result<&'a Container, Refusal> {
-    let fitting =
-        |fits: &dyn Fn(&Container) -> bool| Vec::from_iter(containers.iter().filter(|each| fits(each)));
-    let mut found = fitting(&|container| container.id == name || container.short_id() == name);
-    if found.is_empty() {
-        let files = StateFiles::new(host);
-        found = fitting(&|container| files.describe(container, &mut Gaps::default()).name == name);
-    }
-    if found.is_empty() {
-        found = fitting(&|container| container.id.starts_with(name));
-    }
-    match found[..] {
-        [] => Err("not_found"),
-        [only] => Ok(only),
-        _ => Err("ambiguous"),
-    }
 }
 
 impl Container {
@@ -114,7 +107,7 @@ impl Container {
         shorten(&self.id)
     }
 
-    /// The path under which a [`Fence`] reaches its files.
+    /// The path under which a fence reaches its files.
     pub fn root(&self) -> PathBuf {
         Path::new(FOLDER).join(self.short_id())
     }

@@ -1,11 +1,11 @@
-//! The name and the image of a container, from the files in which its runtime keeps them.
+//! The name, the image and the pod of a container, from the files in which its runtime keeps them.
 
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
-use super::Container;
+use super::{Container, bolt};
 use crate::Refusal;
 use crate::confined::{Fence, code_of_io};
 use crate::owners::Owners;
@@ -37,6 +37,53 @@ pub struct Description {
     pub image_id: String,
     /// `NAMESPACE/NAME` of its pod.
     pub pod: String,
+    /// The id that Kubernetes gave its pod. A pod that replaces it has another.
+    pub pod_uid: String,
+    /// The controller of its pod, such as `deployment/web`.
+    pub owner: String,
+    /// Whether it or its pod has the label `criticality=critical`.
+    pub is_critical: bool,
+    /// The folder with the files of its log.
+    pub logs: Option<PathBuf>,
+}
+
+impl Description {
+    /// Whether it only keeps the namespaces of a pod.
+    pub fn is_sandbox(&self) -> bool {
+        self.name == "POD" && !self.pod.is_empty()
+    }
+
+    /// Adds what the labels of its pod say, or outside of Kubernetes its own.
+    fn with_labels(mut self, labels: &Value) -> Description {
+        self.is_critical = string(&labels["criticality"]).eq_ignore_ascii_case("critical");
+        if let Some((namespace, pod)) = self.pod.split_once('/') {
+            self.owner = owner(pod, labels).unwrap_or_default();
+            self.logs =
+                Some(format!("/var/log/pods/{namespace}_{pod}_{}/{}", self.pod_uid, self.name).into());
+        }
+        self
+    }
+}
+
+/// A node is not told who owns a pod. But each kind of controller sets labels of its own, and names pods after itself.
+fn owner(pod: &str, labels: &Value) -> Option<String> {
+    let label = |name: &str| labels[name].as_str();
+    if let Some(job) = label("job-name") {
+        return Some(format!("job/{job}"));
+    }
+    let (stem, _) = pod.rsplit_once('-')?;
+    if let Some(hash) = label("pod-template-hash") {
+        // A long name is cut, so the hash may be missing from it.
+        return Some(format!(
+            "deployment/{}",
+            stem.strip_suffix(&format!("-{hash}")).unwrap_or(stem)
+        ));
+    }
+    let kind = match label("statefulset.kubernetes.io/pod-name") {
+        Some(_) => "statefulset",
+        None => label("controller-revision-hash").map(|_| "daemonset")?,
+    };
+    Some(format!("{kind}/{stem}"))
 }
 
 /// The places where the runtimes of a host keep their state.
@@ -87,7 +134,7 @@ impl<'a> StateFiles<'a> {
             parsed.map_err(|code| problems.push((path, code))).ok()
         };
         let found = docker(id, &with_home(&self.docker, "docker"), &mut json)
-            .or_else(|| containerd(id, &mut json))
+            .or_else(|| containerd(id, self.fence, &mut json))
             .or_else(|| storage(id, &with_home(&self.storage, "containers/storage"), &mut json));
         let found = found.unwrap_or_else(|| {
             problems.retain(|(_, code)| *code != "not_found");
@@ -101,7 +148,7 @@ impl<'a> StateFiles<'a> {
             }
         });
         // A pod's own container only keeps its namespaces, and LXC has no images.
-        if found.image.is_empty() && found.name != "POD" && found.runtime != "lxc" {
+        if found.image.is_empty() && !found.is_sandbox() && found.runtime != "lxc" {
             gaps.add(container.root(), "image_unknown");
         }
         found
@@ -112,30 +159,44 @@ impl<'a> StateFiles<'a> {
 type Json<'a> = &'a mut dyn FnMut(PathBuf) -> Option<Value>;
 
 fn docker(id: &str, folders: &[PathBuf], json: Json<'_>) -> Option<Description> {
-    let mut files = folders
-        .iter()
-        .map(|folder| folder.join(format!("containers/{id}/config.v2.json")));
-    let state = files.find_map(json)?;
-    Some(Description {
+    let mut folders = folders.iter().map(|folder| folder.join("containers"));
+    let (state, folder) =
+        folders.find_map(|folder| Some((json(folder.join(id).join("config.v2.json"))?, folder)))?;
+    let labels = &state["Config"]["Labels"];
+    let sandbox = labels["io.kubernetes.sandbox.id"]
+        .as_str()
+        .filter(|id| super::is_id(id));
+    let sandbox = sandbox.and_then(|id| json(folder.join(id).join("config.v2.json")));
+    let name = labels["io.kubernetes.container.name"]
+        .as_str()
+        .or(state["Name"].as_str());
+    let found = Description {
         runtime: "docker",
-        name: string(&state["Name"]).trim_start_matches('/').to_owned(),
+        name: name.unwrap_or_default().trim_start_matches('/').to_owned(),
         image: string(&state["Config"]["Image"]),
         image_id: string(&state["Image"]),
-        pod: pod(
-            &state["Config"]["Labels"],
-            "io.kubernetes.pod.namespace",
-            "io.kubernetes.pod.name",
-        ),
+        pod: pod(labels, "io.kubernetes.pod.namespace", "io.kubernetes.pod.name"),
+        pod_uid: string(&labels["io.kubernetes.pod.uid"]),
+        ..Description::default()
+    };
+    Some(Description {
+        logs: Some(folder.join(id)),
+        ..found.with_labels(&sandbox.as_ref().unwrap_or(&state)["Config"]["Labels"])
     })
 }
 
-/// containerd keeps the image only in its database, but Kubernetes also writes it into the container's specification.
-fn containerd(id: &str, json: Json<'_>) -> Option<Description> {
-    let mut files = CONTAINERD_FOLDERS.iter().flat_map(|folder| {
-        CONTAINERD_NAMESPACES
-            .map(|space| format!("{folder}/io.containerd.runtime.v2.task/{space}/{id}/config.json").into())
+/// The container's specification has the names. Only containerd's database has the digest and the labels.
+fn containerd(id: &str, fence: &Fence, json: Json<'_>) -> Option<Description> {
+    let mut bundles = CONTAINERD_FOLDERS.iter().flat_map(|folder| {
+        CONTAINERD_NAMESPACES.map(|space| {
+            (
+                space,
+                PathBuf::from(format!("{folder}/io.containerd.runtime.v2.task/{space}/{id}")),
+            )
+        })
     });
-    let specification = files.find_map(json)?;
+    let (specification, space, bundle) =
+        bundles.find_map(|(space, bundle)| Some((json(bundle.join("config.json"))?, space, bundle)))?;
     let notes = &specification["annotations"];
     let name = match notes["io.kubernetes.cri.container-type"].as_str() {
         Some("sandbox") => "POD",
@@ -144,17 +205,50 @@ fn containerd(id: &str, json: Json<'_>) -> Option<Description> {
             .unwrap_or_default(),
         None => notes["nerdctl/name"].as_str().unwrap_or(id),
     };
-    Some(Description {
+    // This link leads into containerd's folder, wherever that is configured to be.
+    let work = fence.resolve(&bundle.join("work")).ok();
+    let database = work.and_then(|work| {
+        fence
+            .open_file(
+                &work
+                    .ancestors()
+                    .nth(3)?
+                    .join("io.containerd.metadata.v1.bolt/meta.db"),
+            )
+            .ok()
+    });
+    let stored = |keys: &[&str]| {
+        bolt::get(
+            &database.as_ref()?.file,
+            &[&["v1", space, "containers"], keys].concat(),
+        )
+    };
+    let metadata = |id: &str, kind: &str| {
+        // The JSON is the last field of a message of protobuf.
+        let message = stored(&[id, "extensions", &format!("io.cri-containerd.{kind}.metadata")])?;
+        let at = message.windows(3).position(|start| start == b"{\"V")?;
+        serde_json::from_slice::<Value>(&message[at..])
+            .ok()
+            .map(|mut all| all["Metadata"].take())
+    };
+    let sandbox = metadata(&string(&notes["io.kubernetes.cri.sandbox-id"]), "sandbox").unwrap_or_default();
+    let image = notes["io.kubernetes.cri.image-name"].as_str().map(str::to_owned);
+    let found = Description {
         runtime: "containerd",
         name: name.to_owned(),
-        image: string(&notes["io.kubernetes.cri.image-name"]),
-        image_id: String::new(),
+        image: image
+            .or_else(|| String::from_utf8(stored(&[id, "image"])?).ok())
+            .unwrap_or_default(),
+        image_id: string(&metadata(id, "container").unwrap_or_default()["ImageRef"]),
         pod: pod(
             notes,
             "io.kubernetes.cri.sandbox-namespace",
             "io.kubernetes.cri.sandbox-name",
         ),
-    })
+        pod_uid: string(&notes["io.kubernetes.cri.sandbox-uid"]),
+        ..Description::default()
+    };
+    Some(found.with_labels(&sandbox["Config"]["labels"]))
 }
 
 /// Podman and CRI-O share one storage.
@@ -177,7 +271,11 @@ fn storage(id: &str, folders: &[PathBuf], json: Json<'_>) -> Option<Description>
             let specification = json(folder.join(id).join("userdata/config.json")).unwrap_or_default();
             let notes = &specification["annotations"];
             let name = [&notes["io.kubernetes.container.name"], &state["names"][0]];
-            return Some(Description {
+            let sandbox = metadata["pod-id"]
+                .as_str()
+                .and_then(|pod| json(folder.join(pod).join("userdata/config.json")));
+            let labels = string(&sandbox.unwrap_or_default()["annotations"]["io.kubernetes.cri-o.Labels"]);
+            let found = Description {
                 runtime: if metadata["pod-id"].is_string() {
                     "cri-o"
                 } else {
@@ -194,7 +292,11 @@ fn storage(id: &str, folders: &[PathBuf], json: Json<'_>) -> Option<Description>
                     .map(|image| format!("sha256:{image}"))
                     .unwrap_or_default(),
                 pod: pod(notes, "io.kubernetes.pod.namespace", "io.kubernetes.pod.name"),
-            });
+                pod_uid: string(&notes["io.kubernetes.pod.uid"]),
+                logs: Some(folder.join(id).join("userdata")),
+                ..Description::default()
+            };
+            return Some(found.with_labels(&serde_json::from_str(&labels).unwrap_or_default()));
         }
     }
     None
@@ -239,7 +341,7 @@ mod tests {
             id: id.clone(),
             runtime: "",
             first: crate::process::read(std::process::id() as i32).expect("runs"),
-            processes: 1,
+            pids: Vec::new(),
             user,
         };
         let (fence, mut gaps) = (Fence::beneath(folder.path()).expect("opens"), Gaps::default());
@@ -249,6 +351,7 @@ mod tests {
             image,
             image_id,
             pod,
+            ..
         } = StateFiles::new(&fence).describe(&container, &mut gaps);
         let gaps = gaps
             .all
@@ -326,6 +429,31 @@ mod tests {
             ),
         ] {
             assert_eq!(describe(user, &files), (expected.to_owned(), Vec::new()));
+        }
+    }
+
+    #[test]
+    fn container_owners_are_read_from_the_labels_of_pods() {
+        for (pod, labels, expected) in [
+            (
+                "a-web-5479745f77-gmbwx",
+                json!({"pod-template-hash": "5479745f77"}),
+                Some("deployment/a-web"),
+            ),
+            (
+                "db-0",
+                json!({"statefulset.kubernetes.io/pod-name": "db-0", "controller-revision-hash": "x"}),
+                Some("statefulset/db"),
+            ),
+            (
+                "logs-x2x7k",
+                json!({"controller-revision-hash": "x"}),
+                Some("daemonset/logs"),
+            ),
+            ("sum-3-x2x7k", json!({"job-name": "sum"}), Some("job/sum")),
+            ("by-hand", json!({}), None),
+        ] {
+            assert_eq!(owner(pod, &labels).as_deref(), expected);
         }
     }
 

@@ -127,6 +127,15 @@ impl Builder {
         self.add_set(name, &format!("type {kind}; flags timeout;"), &elements);
     }
 
+    /// A set that rules fill, and whose elements the kernel drops after so many seconds.
+    pub fn dynamic_set(&mut self, name: &str, kind: &str, seconds: u64) {
+        self.add_set(
+            name,
+            &format!("type {kind}; size 65535; flags dynamic, timeout; timeout {seconds}s;"),
+            &[],
+        );
+    }
+
     fn add_set(&mut self, name: &str, kind: &str, elements: &[String]) {
         let elements = if elements.is_empty() {
             String::new()

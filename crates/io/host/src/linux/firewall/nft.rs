@@ -73,6 +73,8 @@ impl Nft {
             .iter()
             .map(PathBuf::from)
             .chain(std::env::split_paths(&path).filter(|folder| folder.is_absolute()))
+            // The agent's image puts one there, for nodes that have none.
+            .chain(std::env::current_exe().ok().map(|own| own.with_file_name("")))
             .map(|folder| folder.join("nft"))
             .find(|program| program.is_file())
             .map(|program| Nft { program })
@@ -134,6 +136,8 @@ impl Nft {
     pub fn shell(&self) -> Result<Child, NftError> {
         tool::command(&self.program)
             .arg("-i")
+            // Otherwise it leaves its history in `/.nft.history`.
+            .env("HOME", "/dev/null")
             .stdin(Stdio::piped())
             .stdout(Stdio::null())
             .stderr(Stdio::null())

@@ -77,6 +77,15 @@ type Attributes<'a> = [(u16, &'a [u8])];
 /// # Errors
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
+    // The links and routes would be those of the container's host.
+    if query.fence.examined().is_none() {
+        read_links(query, rows)?;
+    }
+    let lines = read_file(query, HOSTS_FILE, rows.gaps());
+    lines.lines().filter_map(host).try_for_each(|row| rows.push(row))
+}
+
+fn read_links(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
     let mut names = Names::new();
     list(LINKS, rows, |header, fields| {
         let row = interface(header, fields)?;
@@ -97,8 +106,7 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
     if query.wants("kind", "route") {
         list(ROUTES, rows, |header, fields| routes(header, fields, &names))?;
     }
-    let lines = read_file(query, HOSTS_FILE, rows.gaps());
-    lines.lines().filter_map(host).try_for_each(|row| rows.push(row))
+    Ok(())
 }
 
 /// The interfaces with their addresses, sorted by name.

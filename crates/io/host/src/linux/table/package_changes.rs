@@ -10,6 +10,7 @@ use std::os::fd::AsFd;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use behaviour::Language;
 use catalogue::table::package_changes::PackageChange;
 use catalogue::table::packages::Package;
 use rustix::fs::{FileType, Mode, OFlags, Stat, openat, readlinkat};
@@ -19,6 +20,7 @@ use super::system::installed::{self, Algorithm, Files, Shipped};
 use super::system::users;
 use super::{Gaps, Query, Rows, Stop, text};
 use crate::confined::{code, code_of_io, open_file_in};
+use crate::containers::Layers;
 use crate::hashing::{HASH_BYTES_MAX, hash};
 use crate::linux::resolve::keeping_access_time;
 use crate::times::changed_ms;
@@ -41,6 +43,9 @@ struct Verifier<'a> {
 /// # Errors
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, PackageChange>) -> Result<(), Stop> {
+    if let Some(layers) = query.fence.layers() {
+        return read_layers(query, layers, rows);
+    }
     let wanted = query.paths.iter().map(|path| {
         // A link that a package ships is asked for by its own path.
         (
@@ -66,6 +71,35 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, PackageChange>) -> Result<(),
     }
     for (path, _, _) in verifier.wanted.iter().filter(|(_, _, is_seen)| !is_seen) {
         rows.missing(path, "not_packaged");
+    }
+    Ok(())
+}
+
+/// The files of a container's image that the container has changed.
+fn read_layers(query: &Query<'_>, layers: &Layers, rows: &mut Rows<'_, PackageChange>) -> Result<(), Stop> {
+    for (file, stat) in layers.written(rows.gaps()) {
+        let Some(changes) = layers.changes(&file, &stat).filter(|changes| !changes.is_empty()) else {
+            continue;
+        };
+        let ExactPath { path, path_base64 } = ExactPath::new(file.as_os_str().as_bytes());
+        rows.push(PackageChange {
+            kind: "image",
+            package_name: query
+                .fence
+                .examined()
+                .map(|known| known.about.image.clone())
+                .unwrap_or_default(),
+            changes: changes.into_iter().map(str::to_owned).collect(),
+            config: path.contains("/etc/")
+                || path.contains("/conf")
+                || Language::of_name(&path) == Some(Language::Settings),
+            // A link and a deleted file have none.
+            sha256: super::hash_of(query, &file).ok().map(|(sha256, _)| sha256),
+            size: Some(stat.st_size.unsigned_abs()),
+            changed_ms: Some(changed_ms(&stat)),
+            path,
+            path_base64,
+        })?;
     }
     Ok(())
 }

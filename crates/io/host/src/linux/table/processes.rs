@@ -30,7 +30,7 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Row>) -> Result<(), Stop> {
         groups: HashMap::new(),
     };
     let mut unread = Vec::new();
-    let wanted = running::all()?
+    let wanted = running::within(&query.fence)?
         .filter_map(|running| running.map_err(|problem| unread.push(problem)).ok())
         .filter(|running| query.wants("pid", running.process.pid));
     // One more byte shows that a command line is too long, and another is for the zero that ends it.
@@ -129,6 +129,10 @@ impl Reader<'_> {
         }
         if !query.wants("container", row.container.as_str()) {
             return;
+        }
+        if let Some(known) = query.fence.container_with_id(&row.container) {
+            row.container_name = Some(known.name());
+            row.escaped = known.has_lost(running).then_some(true);
         }
         if let Some(exe) = cells.read("exe", running.executable()) {
             let path = ExactPath::new(&exe.path);

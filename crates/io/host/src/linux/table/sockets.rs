@@ -8,6 +8,7 @@ use std::collections::{BTreeSet, HashSet};
 use catalogue::table::sockets::Socket;
 
 use super::{Gaps, Query, Rows, Stop};
+use crate::containers::Known;
 use crate::running::{self, Running};
 use crate::sockets::{Holders, Namespaces, OWN_FOLDER, Table};
 
@@ -17,7 +18,8 @@ use crate::sockets::{Holders, Namespaces, OWN_FOLDER, Table};
 /// See [`Stop`].
 pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> {
     let (mut holders, mut folders) = (Holders::new(), vec![(OWN_FOLDER.to_owned(), None)]);
-    for running in running::all()? {
+    folders.retain(|_| query.fence.examined().is_none());
+    for running in running::within(&query.fence)? {
         match running {
             Ok(running) if running.runs_a_program() => {
                 holders.add(&running, |_| true, rows.gaps());
@@ -44,7 +46,13 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> 
         let now = rustix::fs::readlink(format!("{folder}/ns/net"), Vec::new());
         listed.extend(name.filter(|name| now.is_ok_and(|now| now.as_bytes() == name)));
     }
-    for mount in query.fence.mounts().all() {
+    for mount in query
+        .fence
+        .mounts()
+        .all()
+        .iter()
+        .filter(|_| query.fence.examined().is_none())
+    {
         listing.add(namespaces.of_mount(mount, rows.gaps()), rows)?;
     }
 
@@ -75,7 +83,9 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, Socket>) -> Result<(), Stop> 
             socket,
             ..Socket::default()
         };
-        holders.with_holders(row).try_for_each(|row| rows.push(row))?;
+        holders
+            .with_holders(row)
+            .try_for_each(|row| rows.push(named(query, row)))?;
     }
     Ok(())
 }
@@ -95,7 +105,10 @@ impl Listing<'_> {
             let outcome = table.read(&mut gaps, |socket| {
                 self.unlisted.remove(&socket.inode);
                 match self.query.wants("state", socket.state) {
-                    true => self.holders.rows(&socket).try_for_each(|row| rows.push(row)),
+                    true => self
+                        .holders
+                        .rows(&socket)
+                        .try_for_each(|row| rows.push(named(self.query, row))),
                     false => Ok(()),
                 }
             });
@@ -103,6 +116,13 @@ impl Listing<'_> {
             outcome?;
         }
         Ok(())
+    }
+}
+
+fn named(query: &Query<'_>, row: Socket) -> Socket {
+    Socket {
+        container_name: query.fence.container_with_id(&row.container).map(Known::name),
+        ..row
     }
 }
 

@@ -76,7 +76,7 @@ impl Tracer {
 
 impl Query<'_> {
     /// Containers are not entered.
-    pub fn narrow_to_container(&mut self, _table: &str, _name: &str) -> Result<(), Refusal> {
+    pub fn narrow_to_container(&mut self, _table: &str, _name: &str) -> Result<Option<String>, Refusal> {
         Err("unsupported")
     }
 

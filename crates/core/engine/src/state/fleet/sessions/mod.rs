@@ -76,7 +76,7 @@ impl State {
         let Some(agent) = self.agents.get(&opened.agent) else {
             return Err("there is no such agent".into());
         };
-        if let Some(reason) = &agent.revoked {
+        if let Some(reason) = agent.revoked.as_ref().filter(|_| agent.is_denied()) {
             return Err(format!("the agent is denied: {reason}"));
         }
         let shown = opened.machine.as_ref();
@@ -113,6 +113,7 @@ impl State {
             }
             None => None,
         };
+        self.reinstate(&opened.agent, ctx);
         self.note_return(&opened.agent, ctx);
         self.agents.set_session(
             &opened.agent,
@@ -184,6 +185,7 @@ impl State {
     ) {
         ctx.out.presence = true;
         self.watch_absence(id, ctx);
+        self.watch_retirement(id, ctx);
         let Some(agent) = self.agents.get(id) else { return };
         if online && !agent.open.is_empty() {
             ctx.out.agents.insert(id.clone());

@@ -15,7 +15,7 @@ use crate::state::fleet::agents::Agent;
 use crate::state::outbox::RunContext;
 use crate::two_people::is_critical;
 
-/// A host that a call names.
+/// A host that a call names, or a container that a task names.
 pub(super) struct Device {
     /// The id under which caps count it: its agent's, or one derived from its name.
     pub id: AgentId,
@@ -26,6 +26,9 @@ pub(super) struct Device {
 impl Run {
     /// The devices that the calls among these tasks name, by item.
     pub(super) fn devices_at(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> BTreeMap<u32, Device> {
+        if self.changes_containers(step) {
+            return self.containers_at(step, items, ctx);
+        }
         let (state, agents) = (&self.steps[usize::from(step)], &*ctx.agents);
         let mut calls = items.iter().filter(|&&item| state.is_call_at(item)).peekable();
         let shared = state.shared.as_ref().filter(|_| calls.peek().is_some());
@@ -83,7 +86,7 @@ fn device_parameter(action: &str) -> Option<&'static str> {
     catalogue::find(action)?.device_parameter()
 }
 
-fn derived_id(name: &str) -> AgentId {
+pub(super) fn derived_id(name: &str) -> AgentId {
     let hash = digest_of(&name.trim().to_lowercase()).to_string();
     format!("device-{}", &hash[..32])
         .parse()

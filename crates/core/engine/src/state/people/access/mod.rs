@@ -23,6 +23,7 @@
 mod assets;
 mod changes;
 mod check;
+mod containers;
 mod devices;
 mod logins;
 mod loosening;
@@ -59,6 +60,7 @@ use crate::time::Timestamp;
 
 pub use changes::{Change, ChangeRequest};
 pub use check::View;
+pub(crate) use containers::{ContainerCounts, container_id};
 pub use revocations::Revoked;
 pub use sessions::{ConsoleSession, SessionProof};
 pub use stop::EmergencyStop;

@@ -10,6 +10,7 @@ use catalogue::Impact;
 use playbook::manifest::FanOut;
 use serde::{Deserialize, Serialize};
 
+use super::containers::ContainerCounts;
 use super::devices::Device;
 use super::usage::total_with;
 use crate::access::{Footprint, ISOLATE, Policy};
@@ -23,7 +24,7 @@ use crate::state::runs::tasks::TaskStatus;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
-use crate::two_people::is_critical;
+use crate::two_people::{has_critical_container, is_critical};
 
 /// What the policy has decided about the tasks of a step.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -152,6 +153,7 @@ impl Run {
         let state = &self.steps[usize::from(step)];
         // A step that is opened in waves, or host by host, counts as a whole from its first task on.
         if from == 0
+            && !self.changes_containers(step)
             && self.reaches_whole_set(step)
             && let Some(set) = state
                 .shared
@@ -217,7 +219,8 @@ impl Run {
     pub(in crate::state) fn count_for_caps(&self, step: u16, items: &[u32], ctx: &mut RunContext<'_>) {
         if self.is_overseen(step, ctx) {
             let action = self.kind(step).1.unwrap_or_default();
-            for host in items.iter().filter_map(|&item| self.acting_agent(step, item)) {
+            let on_hosts = if self.changes_containers(step) { &[] } else { items };
+            for host in on_hosts.iter().filter_map(|&item| self.acting_agent(step, item)) {
                 ctx.access.usage.count(action, host, ctx.now);
             }
             for device in self.devices_at(step, items, ctx).into_values() {
@@ -315,7 +318,12 @@ impl Run {
         let on_critical = |item: &u32| {
             let agent = ctx.agents.get_of(self, step, *item);
             let is_critical = agent.is_some_and(|agent| is_critical(&agent.labels))
-                || devices.get(item).is_some_and(|device| device.may_be_critical);
+                || match devices.get(item) {
+                    Some(device) => device.may_be_critical,
+                    None => {
+                        agent.is_some_and(|agent| has_critical_container(&agent.observed.containers, None))
+                    }
+                };
             is_critical && !is_alone
         };
         let loosens = |item: &u32| self.loosens_isolation(step, *item, ctx);
@@ -347,7 +355,12 @@ impl Run {
         let (usage, mut fleet) = (&ctx.access.usage, ctx.agents.fleet());
         let action = self.kind(step).1.unwrap_or_default();
         let hosts = self.hosts_at(step, items, devices);
-        if !devices.is_empty() {
+        let containers = self
+            .changes_containers(step)
+            .then(|| ContainerCounts::of(ctx.agents));
+        if let Some(containers) = containers {
+            fleet += containers.running.max(devices.len());
+        } else if !devices.is_empty() {
             // Of the hosts without an agent, only those of this run are known.
             let of_run = usage.by_run.get(&ctx.root).into_iter().flatten();
             fleet += of_run.filter(|host| ctx.agents.get(host).is_none()).count();
@@ -373,7 +386,9 @@ impl Run {
                 ISOLATE if may_exceed(usage.isolated_at_most(ctx.agents), policy.hosts_isolated) => {
                     total_with(&usage.isolated(ctx.agents, ctx.now), &hosts)
                 }
-                _ => 0,
+                _ => containers.map_or(0, |counts| {
+                    counts.isolated + total_with(&usage.isolated(ctx.agents, ctx.now), &hosts)
+                }),
             },
         }
     }
@@ -410,7 +425,8 @@ impl Run {
         items: &[u32],
         devices: &'a BTreeMap<u32, Device>,
     ) -> BTreeSet<&'a AgentId> {
-        items
+        let on_hosts = if self.changes_containers(step) { &[] } else { items };
+        on_hosts
             .iter()
             .filter_map(|&item| self.agent_of(step, item))
             .chain(devices.values().map(|device| &device.id))

@@ -44,12 +44,15 @@ impl Usage {
         }
     }
 
-    /// Notes a call that changes a host through another system.
+    /// Notes a call that changes a host through another system, or a task that changes a container.
     pub(crate) fn count_device(&mut self, action: &str, host: AgentId, now: Timestamp) {
         drop_older(&mut self.changed_at, CAP_PERIOD_MS, now);
         drop_older(&mut self.device_isolated_at, DEVICE_ISOLATED_MS, now);
         if action == RELEASE {
             self.device_isolated_at.remove(&host);
+            return;
+        }
+        if action == catalogue::CONTAINER_RELEASE.name {
             return;
         }
         if action == ISOLATE {

@@ -17,8 +17,8 @@ use crate::table::system::disk::{self, shown};
 use crate::table::{Gaps, exact_path};
 
 /// Programs that run the file after them, whatever its mode. Their names may end in a version.
-const INTERPRETERS: [&str; 10] = [
-    "sh", "bash", "dash", "zsh", "python", "perl", "php", "ruby", "node", "lua",
+const INTERPRETERS: [&str; 11] = [
+    "sh", "ash", "bash", "dash", "zsh", "python", "perl", "php", "ruby", "node", "lua",
 ];
 /// The most paths of one command that are looked at.
 const PATHS_MAX: usize = 16;
@@ -49,6 +49,7 @@ impl Traced for File {
         }
         let (query, owners) = (origins.query, &origins.database.owners);
         let is_repointed = self.provenance == Some(PACKAGED)
+            && query.fence.layers().is_none()
             && (self.target.as_ref()).is_some_and(|target| code::is_repointed(query, owners, &path, target));
         if is_repointed {
             self.provenance = Some(MODIFIED);
@@ -79,8 +80,8 @@ impl Traced for Process {
         }
         let exe = exact_path(&self.exe, self.exe_base64.as_deref());
         (self.provenance, self.package) = cells(of_running(origins, &exe, &self.container));
-        if self.container.is_empty() {
-            trace_on_host(self, &exe, origins);
+        if is_here(origins, &self.container) {
+            trace_code(self, &exe, origins);
         }
         if origins.query.includes("code") {
             self.behaviour = code::of_process(self);
@@ -89,14 +90,20 @@ impl Traced for Process {
 }
 
 /// Fills `copy_of`, `foreign_program` and `foreign_libraries`.
-fn trace_on_host(row: &mut Process, exe: &Path, origins: &mut Origins<'_>) {
+fn trace_code(row: &mut Process, exe: &Path, origins: &mut Origins<'_>) {
     if row.provenance != Some(PACKAGED) {
         let original = origins
             .original_of(exe)
             .filter(|original| original.added.is_empty());
         row.copy_of = original.map(|original| original.path);
     }
-    if is_interpreter(&row.exe) {
+    // BusyBox is whichever program it is called as.
+    let program = row
+        .cmdline
+        .split(' ')
+        .next()
+        .filter(|_| row.exe.ends_with("/busybox"));
+    if is_interpreter(program.unwrap_or(&row.exe)) {
         let mut words = row.cmdline.split(' ').skip(1).take_while(|word| *word != "-c");
         let script = words.find(|word| !word.starts_with('-'));
         let script = script.map(|script| Path::new(&row.cwd).join(script));
@@ -183,11 +190,20 @@ fn cells(origin: Origin) -> (Option<&'static str>, Option<String>) {
     (Some(origin.provenance), origin.package)
 }
 
-/// The host's packages say nothing about the programs of a container.
+/// Whether a process of this container has the files that the query reads. The host's say nothing about a container.
+fn is_here(origins: &Origins<'_>, container: &str) -> bool {
+    container
+        == origins
+            .query
+            .fence
+            .examined()
+            .map_or("", |known| &known.summary.id)
+}
+
 fn of_running(origins: &mut Origins<'_>, exe: &Path, container: &str) -> Origin {
-    match container {
-        "" => origins.of_file(exe),
-        _ => Origin::bare(UNKNOWN),
+    match is_here(origins, container) {
+        true => origins.of_file(exe),
+        false => Origin::bare(UNKNOWN),
     }
 }
 

@@ -91,6 +91,10 @@ impl Tracer {
 }
 
 fn read_database(query: &Query<'_>, gaps: &mut Gaps) -> Result<Database, ActionError> {
+    // The image takes the place of the packages.
+    if query.fence.layers().is_some() {
+        return Ok(Database::new(Owners::default()));
+    }
     let mut take = |_: Package| true;
     let mut rows = Rows::new(query, &mut take);
     let owners = Owners::read(query, &mut rows, &|_| true).map_err(|stop| match stop {

@@ -205,6 +205,9 @@ impl Database {
 impl Origins<'_> {
     /// The origin of an entry that exists. No link is followed.
     pub fn of_entry(&mut self, path: &Path, is_regular: bool) -> Origin {
+        if let Some(layers) = self.query.fence.layers() {
+            return Origin::bare(layers.provenance(path));
+        }
         let database = &mut *self.database;
         let Some(owned) = database.owners.get(path) else {
             return database.of_script(path).unwrap_or_else(|| database.ownerless());

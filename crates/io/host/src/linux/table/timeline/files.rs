@@ -22,10 +22,10 @@ use crate::table::{Gaps, Query, Rows, Stop, text};
 
 /// Their files change all the time, or belong to other systems.
 #[rustfmt::skip]
-const NOT_ENTERED: [&str; 16] = [
+const NOT_ENTERED: [&str; 17] = [
     "/run", "/snap", "/usr/share/doc", "/usr/share/locale", "/usr/share/man", "/var/cache", "/var/lib/apt",
     "/var/lib/containerd", "/var/lib/containers", "/var/lib/cordon", "/var/lib/dnf", "/var/lib/docker", "/var/lib/dpkg",
-    "/var/lib/rpm", "/var/lib/systemd", "/var/log",
+    "/var/lib/kubelet/pods", "/var/lib/rpm", "/var/lib/systemd", "/var/log",
 ];
 /// Programs and libraries are read all the time, and hold no secrets of the host.
 const OF_SOFTWARE: [&str; 5] = ["/usr/", "/node_modules/", "-packages/", "/vendor/", "/.git/"];

@@ -8,10 +8,12 @@
 //! | `requests`, `audit`, `packages`, `histories` | the logs of web servers, auditd and package managers, and shell histories |
 //! | `logs` | chooses the files and lines of a text log that a query needs |
 //! | `files` | the times of files, and where secrets lie |
+//! | `containers` | the same for containers |
 //! | `state` | processes, authorised keys and the names of other hosts |
 //! | `selection` | keeps the rows that the query wants, within a limit |
 
 mod audit;
+mod containers;
 mod files;
 mod histories;
 mod logins;
@@ -50,6 +52,10 @@ pub fn read_disk(
     let began_ms = jiff::Timestamp::now().as_millisecond();
     let mut selection = Selection::new(query, collection.is_some());
     state::read(&mut selection)?;
+    containers::read(&mut selection);
+    if containers::are_named(query) {
+        return selection.finish(rows);
+    }
     let logged = messages::read(&mut selection);
     logins::read(&mut selection, logged)?;
     requests::read(&mut selection);

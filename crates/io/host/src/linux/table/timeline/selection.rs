@@ -153,6 +153,11 @@ impl<'a> Selection<'a> {
         }
     }
 
+    /// The rows so far, for another selection.
+    pub fn into_rows(self) -> impl Iterator<Item = Record> + use<> {
+        self.kept.into_values().flat_map(BTreeMap::into_values)
+    }
+
     /// Passes the rows on, the oldest first.
     pub fn finish(mut self, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
         for repeats in self.repeats.values().filter(|repeats| repeats.left_out > 0) {
@@ -220,9 +225,15 @@ impl<'a> Selection<'a> {
         let kept_max = self.query.repeats_max.filter(|_| is_foldable)?;
         let common = match row.kind {
             "failed_login" => self.hasher.hash_one((row.kind, &row.remote_address)),
-            _ => self
-                .hasher
-                .hash_one((row.kind, &row.user, &row.mentions, &row.text, &row.path, &row.tty)),
+            _ => self.hasher.hash_one((
+                row.kind,
+                &row.user,
+                &row.mentions,
+                &row.text,
+                &row.path,
+                &row.tty,
+                &row.container,
+            )),
         };
         if self.repeats.len() >= REPEATED_MAX && !self.repeats.contains_key(&common) {
             return None;

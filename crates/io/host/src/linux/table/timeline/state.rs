@@ -7,6 +7,7 @@ use std::path::Path;
 use catalogue::table::timeline::Record;
 
 use super::Selection;
+use super::containers::runs_new_program;
 use crate::table::system::disk::{self, TEXT_BYTES_MAX, present};
 use crate::table::{Query, Stop, each, processes, ssh_keys};
 
@@ -23,6 +24,12 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
         let mut gaps = each(processes::read, &all, |process| {
             let groups = || process.cgroup_path.rsplit('/');
             let session = groups().find_map(|name| name.strip_prefix("session-")?.strip_suffix(".scope"));
+            // An agent whose host is a container has that host's processes beside it. A pod's sandbox only holds its
+            // namespaces.
+            let is_of_host = all
+                .fence
+                .container_with_id(&process.container)
+                .is_some_and(|known| known.is_own || known.about.is_sandbox());
             let row = Record {
                 kind: "process",
                 time_ms: process.start_time.cast_signed().saturating_mul(1000),
@@ -30,7 +37,18 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
                 service: groups()
                     .find(|name| name.ends_with(".service"))
                     .map(str::to_owned),
-                status: (process.on_disk == Some(false)).then(|| "deleted".to_owned()),
+                status: match process.on_disk {
+                    Some(false) => Some("deleted".to_owned()),
+                    _ => runs_new_program(&all, &process.container, &process.exe)
+                        .then(|| "not_in_image".to_owned()),
+                },
+                container: process
+                    .container_name
+                    .as_ref()
+                    .filter(|_| !is_of_host)
+                    .map(|_| process.container.clone()),
+                container_name: process.container_name.clone().filter(|_| !is_of_host),
+                escaped: process.escaped,
                 pid: Some(process.pid),
                 parent: Some(process.parent),
                 source: format!("/proc/{}", process.pid),

@@ -72,6 +72,7 @@ pub fn describe(row: &mut File, path: &Path, is_foreign: bool, origins: &mut Ori
                 && (row.size <= IMAGE_BYTES_MAX || row.path.ends_with(".ico"))
         }
         _ if row.application.is_some() || is_run => true,
+        _ if query.fence.layers().is_some() && row.provenance != Some(UNKNOWN) => true,
         _ if row.path.starts_with("/usr/src/") => false,
         // Without a package database, which is a gap, these would be all the libraries of the system.
         _ if row.provenance == Some(UNKNOWN)

@@ -1,0 +1,158 @@
+//! The rows of containers: the files that they have written, and the secrets that they were given.
+
+use std::path::Path;
+
+use base64::Engine as _;
+use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use catalogue::table::timeline::Record;
+use rustix::fs::FileType;
+use serde_json::Value;
+
+use super::{Selection, histories, packages, requests};
+use crate::containers::{Known, Layers, VolumeKind};
+use crate::table::system::disk::{self, shown};
+use crate::table::{Gaps, Query};
+use crate::times::changed_ms;
+
+const TOKEN_BYTES_MAX: u64 = 16 << 10;
+
+/// Whether the query asks about containers alone.
+pub(super) fn are_named(query: &Query<'_>) -> bool {
+    query.equals.contains_key("container") || query.equals.contains_key("container_name")
+}
+
+pub(super) fn read(selection: &mut Selection<'_>) {
+    let query = selection.query;
+    let wants_files = selection.wants_any(&["file_changed", "file_created", "secret_file"])
+        && !query.equals.contains_key("mentions");
+    if !query.fence.is_of_host() || !(wants_files || are_named(query)) {
+        return;
+    }
+    let all = query
+        .fence
+        .containers()
+        .map_err(|code| selection.gaps.add(crate::CONTAINERS, code));
+    for known in all.unwrap_or_default() {
+        let is_wanted = query.wants("container", known.summary.id.as_str())
+            && query.wants("container_name", known.name());
+        if !is_wanted || !known.access.has_own_files || known.about.is_sandbox() {
+            continue;
+        }
+        let mut gaps = Gaps::default();
+        match query.fence.examine(known) {
+            Ok(fence) => {
+                let mut within = Query {
+                    fence,
+                    ..query.clone()
+                };
+                within.equals.retain(|column, _| column == "kind");
+                for row in rows(&within, known, are_named(query), &mut gaps) {
+                    selection.add(Record {
+                        container: Some(known.summary.id.clone()),
+                        container_name: Some(known.name()),
+                        source: shown(known.path_of(row.source.as_ref())),
+                        ..row
+                    });
+                }
+            }
+            // It has ended meanwhile.
+            Err("not_found") if !are_named(query) => {}
+            Err(code) => gaps.add("/", code),
+        }
+        gaps.all.into_iter().for_each(|gap| {
+            selection
+                .gaps
+                .add(known.path_of(&Path::new("/").join(gap.path)), gap.code);
+        });
+    }
+}
+
+/// `with_logs` also reads the logs and shell histories in the container's own files.
+fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> Vec<Record> {
+    let row = |kind, time_ms, file: &Path| {
+        let path = shown(known.path_of(file));
+        Record {
+            kind,
+            time_ms,
+            text: path.clone(),
+            path: Some(path),
+            source: shown(file),
+            ..Record::default()
+        }
+    };
+    let mut all = Vec::new();
+    if let Some(layers) = query.fence.layers() {
+        for (file, stat) in layers.written(gaps) {
+            let kind = FileType::from_raw_mode(stat.st_mode);
+            // The runtime fills `/dev` with links.
+            if kind.is_file()
+                || (kind.is_symlink() && !file.starts_with("/dev"))
+                || Layers::is_deletion(&stat)
+            {
+                let happened = if layers.changes(&file, &stat).is_some() {
+                    "file_changed"
+                } else {
+                    "file_created"
+                };
+                all.push(Record {
+                    user: Some(stat.st_uid.to_string()),
+                    mode: kind.is_file().then(|| format!("{:04o}", stat.st_mode & 0o7777)),
+                    mtime: Some(stat.st_mtime),
+                    ..row(happened, changed_ms(&stat), &file)
+                });
+            }
+        }
+    } else {
+        gaps.add("/", "no_writable_layer");
+    }
+    for volume in &known.access.volumes {
+        if known
+            .access
+            .volume_of(&volume.point)
+            .is_some_and(|outer| outer.kind == VolumeKind::Secret)
+        {
+            let token = volume.point.join("token");
+            let account = service_account(query, &token);
+            let file = if account.is_some() { &token } else { &volume.point };
+            all.push(Record {
+                target: account,
+                untimed: Some(true),
+                ..row("secret_file", 0, file)
+            });
+        }
+    }
+    if with_logs {
+        let mut own = Selection::new(query, false);
+        requests::read(&mut own);
+        packages::read(&mut own);
+        histories::read(&mut own);
+        gaps.all.append(&mut own.gaps.all);
+        all.extend(own.into_rows());
+    }
+    all
+}
+
+/// The account of a token, as `NAMESPACE/NAME`. Only that name leaves the host, so the guard for secrets does not apply.
+fn service_account(query: &Query<'_>, token: &Path) -> Option<String> {
+    let token = disk::content(&query.open_unshown(token).ok()?, TOKEN_BYTES_MAX).ok()?;
+    let claims = URL_SAFE_NO_PAD
+        .decode(token.split(|byte| *byte == b'.').nth(1)?)
+        .ok()?;
+    let claims: Value = serde_json::from_slice(&claims).ok()?;
+    Some(
+        claims["sub"]
+            .as_str()?
+            .strip_prefix("system:serviceaccount:")?
+            .replace(':', "/"),
+    )
+}
+
+/// Whether a process of this container runs a program that is not as its image has it.
+pub(super) fn runs_new_program(query: &Query<'_>, container: &str, program: &str) -> bool {
+    let fence = query
+        .fence
+        .container_with_id(container)
+        .and_then(|known| query.fence.examine(known).ok());
+    let layers = fence.as_ref().and_then(|fence| fence.layers());
+    layers.is_some_and(|layers| matches!(layers.provenance(program.as_ref()), "unowned" | "modified"))
+}
