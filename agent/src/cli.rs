@@ -428,6 +428,16 @@ async fn lift(state_dir: &Path, kind: Option<String>, subject: Option<String>) -
             "kind": measure.kind, "subject": measure.subject, "lifted": error.is_none(), "error": error,
         }))?;
     }
+    #[cfg(target_os = "linux")]
+    if subject.is_none()
+        && !all.unread.is_empty()
+        && kind.is_none_or(|kind| kind == catalogue::measure::Kind::Block.as_str())
+    {
+        let cleared = crate::isolation::blocks::clear(state_dir).await;
+        cleared.map_err(|error| {
+            Failed::new(EXIT_UNEXPECTED, format!("blocks may still be in force: {error}"))
+        })?;
+    }
     match left {
         0 if subject.is_some() => Ok(()),
         0 => refuse_unread(&all.unread),

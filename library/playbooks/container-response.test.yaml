@@ -39,3 +39,7 @@ cases:
       evidences: [{container: {uid: 679f6a219c5b, name: app}}]
       resources: [{type: Pod, name: web-1, namespace: shop}]
     expect: {run: succeeded, asked: [{step: isolate, with: {container: shop/web-1}}]}
+
+  an escape is not called contained:
+    fakes: {check: {output: {findings: [{check: container-escape, table: processes, severity: high}]}}}
+    expect: {outputs: {outcome: "has a process on its node, which is NOT isolated"}}

@@ -23,7 +23,9 @@ targets:
 let:
   is_compromised: steps.check.all.findings.exists(f, f.severity == "high")
   outcome: >-
-    size(steps.isolate.ok) > 0 ? "is isolated" : is_compromised ? "is compromised, and is NOT isolated"
+    steps.check.all.findings.exists(f, f.check == "container-escape") ? "has a process on its node, which is NOT isolated"
+    : steps.isolate.ok.exists(t, "privileged" in coalesce(t.output.warnings, [])) ? "is isolated, but its privileges can undo that"
+    : size(steps.isolate.ok) > 0 ? "is isolated" : is_compromised ? "is compromised, and is NOT isolated"
     : size([steps.check].missed()) > 0 ? "was not fully checked, and is not isolated" : "has no high finding, and is not isolated"
 defaults:
   on_hosts:

@@ -66,6 +66,9 @@ pub(super) async fn run(mut context: Context) -> Result<Collected, ActionError> 
             wanted.globs = globs;
             roots = Roots::choose(&context, parameters.roots, parameters.containers).await?;
             wanted.roots.clone_from(&roots.paths);
+            if !are_roots_named {
+                roots.note_globs(&wanted.globs);
+            }
         } else {
             // Artifacts are the host's own files.
             roots = Roots::default();

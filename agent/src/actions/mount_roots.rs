@@ -23,6 +23,8 @@ pub(super) struct Roots {
     not_entered: Vec<PathBuf>,
     /// Mounts such as `/proc`. They hold no files of the host, so a search of the whole host lacks nothing without them.
     of_kernel: BTreeSet<PathBuf>,
+    /// The absolute globs that can also match outside of `paths`.
+    wider_globs: Vec<String>,
 }
 
 impl Roots {
@@ -80,7 +82,22 @@ impl Roots {
             paths: paths.into_iter().map(FilePath).collect(),
             not_entered,
             of_kernel,
+            wider_globs: Vec::new(),
         }
+    }
+
+    /// Notes the globs that ask for more of the host than its policy allows.
+    pub fn note_globs(&mut self, globs: &[String]) {
+        let is_wider = |glob: &&String| {
+            glob.starts_with('/') && !self.paths.iter().any(|root| Path::new(glob).starts_with(&root.0))
+        };
+        // On Windows, each drive is a root of its own, also without a policy.
+        self.wider_globs = globs
+            .iter()
+            .filter(|_| !cfg!(windows))
+            .filter(is_wider)
+            .cloned()
+            .collect();
     }
 
     /// Notes that a part of the task enters no container.
@@ -95,6 +112,11 @@ impl Roots {
         let is_root = |path: &str| self.paths.iter().any(|root| root.0 == Path::new(path));
         let is_covered = |path: &str| is_root(path) || self.of_kernel.contains(Path::new(path));
         skipped.retain(|problem| problem.code != "other_mount" || !is_covered(&problem.path.path));
+        for glob in &self.wider_globs {
+            if !skipped.iter().any(|problem| problem.path.path == *glob) {
+                skipped.insert(0, Gap::new(glob.as_bytes(), "partly_outside_policy"));
+            }
+        }
         let problem = |root: &PathBuf| Gap::new(&bytes_of(root), "container_not_entered");
         skipped.splice(..0, self.not_entered.iter().map(problem));
     }

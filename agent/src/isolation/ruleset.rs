@@ -343,6 +343,8 @@ mod tests {
 
     fn spec() -> Spec {
         Spec {
+            probes: Default::default(),
+            subject: Default::default(),
             coordinators: ["10.0.0.1:7401", "[fd00::1]:7401"]
                 .iter()
                 .map(|text| text.parse().expect("an address"))

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use adhoc::containers::{Located, Target, hosts_of, locate};
 use client::{Api, Client, ErrorKind, words::named};
-use proto::v1::GetAgentRequest;
+use proto::v1::{GetAgentRequest, WhoAmIRequest};
 
 use super::hosts::{Choice, usage};
 use crate::{
@@ -159,6 +159,14 @@ async fn find(client: &mut Client, name: &str, flags: &ContainerFlags) -> Result
         found
             .first()
             .ok_or_else(|| not_found(format!("{name} runs no container `{wanted}`")))?;
+    }
+    if found.iter().any(|one| one.container.is_of_workload(name)) {
+        let caller = client.call(Api::who_am_i, &WhoAmIRequest {}).await?;
+        if caller.user.is_some_and(|user| !user.scope.is_empty()) {
+            super::warn(&[format!(
+                "replicas of {name} on hosts outside your scope are left out"
+            )]);
+        }
     }
     refuse_ambiguous(name, &found).map(|()| found)
 }

@@ -65,7 +65,21 @@ fn lost_records_are_rebuilt_from_those_of_the_cluster() {
         assert!(!reaches(&lifted).await? && !state.join("lost-isolation.json").exists());
         run("lift isolation web-1 --confirm")?;
         assert_eq!((reaches(&blocked).await?, reaches(&lifted).await?), (false, true));
-        agent.shut_down().await?;
+
+        // Without the cluster, root can still end the blocks of a lost ledger.
+        agent.kill().await?;
+        for name in ["blocks/ledger.json", "blocks/copy-of-ledger.json"] {
+            std::fs::write(state.join(name), "damaged")?;
+        }
+        let lift = [
+            testbed::AGENT_ARGUMENT,
+            "lift",
+            "--all",
+            "--config",
+            &agent.config().to_string_lossy(),
+        ];
+        let said = agent.machine.run(Launch::own(lift), RUN_MAX).await?;
+        assert!(reaches(&blocked).await?, "{said:?}");
         Ok(cluster.shut_down().await?)
     });
 }

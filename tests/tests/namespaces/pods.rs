@@ -19,13 +19,9 @@ fn one_pod_is_checked_traced_and_cut_off_while_its_service_answers() {
     require_programs(&["runc", "busybox"]);
     in_real_world(async |mut world| {
         let cluster = Cluster::start(&mut world, 1).await?;
-        let agent = AgentProcess::prepare(&mut world, &cluster, "node-1", "").await?;
-        // The script hides this computer's `/run`, `/var/lib` and `/var/log`.
-        let roots = r#"roots = ["/proc/containers", "/run", "/var/lib", "/var/log", "#;
-        std::fs::write(
-            agent.config(),
-            std::fs::read_to_string(agent.config())?.replace("roots = [", roots),
-        )?;
+        // The agent must not read this computer's files. The script hides them in these folders.
+        let policy = "[policy]\nroots = ['/proc/containers', '/run', '/var/lib', '/var/log']";
+        let agent = AgentProcess::prepare(&mut world, &cluster, "node-1", policy).await?;
         let node = Node {
             cluster: &cluster,
             agent,
@@ -49,6 +45,7 @@ impl Node<'_> {
         self.agent.start().await?;
         all_online(&operator, std::slice::from_ref(&self.agent)).await?;
 
+        self.says("ls node-1:/etc", &["outside_policy"])?;
         self.says("ps -n shop web-1", &["/tmp/sleep 1d"])?;
         self.says(
             "check shop/web-1",
@@ -100,6 +97,11 @@ impl Node<'_> {
             "lift isolation node-1 --confirm",
             &["lets Kubernetes delete", "Done"],
         )?;
+
+        let by_playbook = "run start library:container-response --input host=shop/web-1 --input container=shop/web-1 --confirm --watch";
+        self.says(by_playbook, &["\"is isolated\""])?;
+        self.says("lift container --all --confirm", &["Done"])?;
+        self.fetch(1, "10.244.2.2", 20).await?;
 
         self.says("isolate web-1 --confirm", &["Done"])?;
         self.pods("restart 1").await?;

@@ -139,6 +139,15 @@ pub(crate) async fn unblock(
     })
 }
 
+/// Ends every block, also those that a damaged ledger no longer names.
+pub(crate) async fn clear(state_dir: &Path) -> Result<(), ActionError> {
+    if !Ledger::exists(state_dir, LEDGER) {
+        return Ok(());
+    }
+    let ledger = Ledger::open(state_dir, LEDGER).await?;
+    change(&ledger, &running(ledger.read_or_begin_anew()?)?, &[]).await
+}
+
 /// Whether the ledger has an order.
 pub(super) fn exist(state_dir: &Path) -> Result<bool, ActionError> {
     Ledger::peek::<Vec<serde::de::IgnoredAny>>(state_dir, LEDGER).map(|orders| !orders.is_empty())

@@ -168,14 +168,14 @@ impl Page<'_> {
                     .map(|one| remedy::words(one, str::to_owned)),
             ),
         };
-        let container = group[0].r#match.container.iter().filter(|_| {
-            self.source.run().is_some() && is_sign(&group[0]) && group[0].r#match.table != "containers"
-        });
-        let isolation = container.map(|one| checks::containers::isolate_command(&group[0].host, one));
+        let signs = group
+            .iter()
+            .filter(|one| self.source.run().is_some() && is_sign(one) && one.r#match.table != "containers");
+        let isolation = signs.filter_map(|one| checks::containers::isolate_command(&one.host, &one.r#match));
         add(
             "  To cut it off, and keep its evidence:".to_owned(),
             "    ",
-            isolation.collect(),
+            Vec::from_iter(std::collections::BTreeSet::from_iter(isolation)),
         );
         add("  To remove it:".to_owned(), "    ", steps);
         let heading = format!("  To remove it, as root on {} (no rollback):", group[0].host);

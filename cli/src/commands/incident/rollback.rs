@@ -86,7 +86,13 @@ pub(super) async fn run(
         plural(outcome.rolled_back.len() as u32, "run")
     )];
     let left = outcome.not_rolled_back.iter();
-    lines.extend(left.map(|(run, why)| format!("NOT rolled back: run {run}: {}\n", clean(why))));
+    lines.extend(left.map(|(run, why)| format!("NOT fully rolled back: run {run}: {}\n", clean(why))));
+    if !outcome.not_rolled_back.is_empty() {
+        lines.push(
+            "Their other steps may have been undone. `cordon active` shows what is still in force.\n"
+                .to_owned(),
+        );
+    }
     out.one(&lines.concat(), &outcome)?;
     Ok(if outcome.not_rolled_back.is_empty() {
         exit_codes::OK

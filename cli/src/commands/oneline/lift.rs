@@ -140,7 +140,7 @@ fn release_containers(lift: &Lift, targets: &[Target]) -> Result<Option<Order>> 
         Row::of(lift).reason,
     )?;
     job.set_containers(targets)?;
-    Order::new(job, &hosts_of(targets), &lift.run).map(Some)
+    Order::new(job, Row::of(lift).host, &lift.run).map(Some)
 }
 
 /// Whether the command means every isolation of what it has chosen.
@@ -192,6 +192,10 @@ pub(super) async fn aim_at_isolated(
         )]);
     }
     *hosts = hosts_of(&rows);
+    if kind == Kind::Isolation && hosts.len() > 1 {
+        let text = "the hosts are released in up to three waves, five minutes apart. A rollback of the run or the incident releases them at once";
+        crate::commands::warn(&[text.to_owned()]);
+    }
     let order = match kind {
         Kind::Isolation if !hosts.is_empty() => Some(outline(Library::of(client).await?, lift)?),
         _ => release_containers(lift, &rows)?,

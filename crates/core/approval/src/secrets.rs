@@ -56,6 +56,13 @@ const ADDED_PATTERNS: &[&str] = &[
     "volumes/kubernetes.io~secret",
     "volumes/kubernetes.io~projected",
     "containers/*/mounts/secrets",
+    // Runtimes store the environment of each container, which often has its Secrets.
+    "io.containerd.runtime.v2.task/*/*/config.json",
+    "io.containerd.metadata.v1.bolt/meta.db",
+    "containers/*/config.v2.json",
+    "overlay-containers/*/userdata/config.json",
+    "containers/storage/db.sql",
+    "libpod/bolt_state.db",
     ".my.cnf",
     ".mylogin.cnf",
     "etc/mysql/debian.cnf",

@@ -156,12 +156,9 @@ pub fn event(finding: &Finding, run: &str, time_ms: u64) -> Value {
     let on_host = on_host::of_group(std::slice::from_ref(finding)).into_iter();
     let commands = commands.chain(on_host.map(|command| format!("On the host: {command}")));
     let steps = Vec::from_iter(within_limit(
-        commands.chain(found.advice.clone()).chain(
-            found
-                .container
-                .iter()
-                .map(|one| containers::isolate_command(&finding.host, one)),
-        ),
+        commands
+            .chain(found.advice.clone())
+            .chain(containers::isolate_command(&finding.host, found)),
     ));
     let evidences =
         within_limit(found.links.iter().cloned()).filter_map(|link| match link.split_once(':')? {

@@ -424,6 +424,8 @@ mod tests {
         all.retain(|check| check.platform() == "linux");
         // A check that innocent hosts can fire says what to do instead.
         all.retain(|check| check.document.advice.is_none() || check.document.severity == Severity::High);
+        // A finding in a container gets the command for an isolation.
+        all.retain(|check| !check.name().starts_with("container-"));
         // Only a new installation helps there.
         assert_eq!(
             Vec::from_iter(all.iter().filter(lacks_command).map(Check::name)),

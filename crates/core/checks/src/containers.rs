@@ -8,6 +8,9 @@ use catalogue::findings::{Match, Removal, Severity};
 use crate::applications::file_of;
 use crate::{digest, short};
 
+/// After a match of this check, cutting the container off is not enough.
+const ESCAPE_CHECK: &str = "container-escape";
+
 /// Whether a match says something in a container. `is_of_image`: a file is as the image has it.
 ///
 /// Images have accounts with shells, files that belong to their application, and settings that are mounted over `/etc`.
@@ -53,7 +56,7 @@ pub fn adopt(mut found: Match, container: &Described) -> Match {
         path.insert_str(0, &root);
     }
     (found.on_host, found.reinstall, found.package) = (None, None, None);
-    if found.table != "containers" {
+    if found.table != "containers" && found.check != ESCAPE_CHECK {
         found.advice = None;
     }
     found.digest = digest(&format!("{} {}", container.workload(), found.digest));
@@ -62,11 +65,13 @@ pub fn adopt(mut found: Match, container: &Described) -> Match {
 }
 
 /// The command that cuts a container off, quoted for a shell.
-pub fn isolate_command(host: &str, container: &Described) -> String {
-    match container.pod() {
+pub fn isolate_command(host: &str, found: &Match) -> Option<String> {
+    let container = found.container.as_ref()?;
+    Some(match container.pod() {
+        _ if found.check == ESCAPE_CHECK => values::escape::shell(["cordon", "isolate", host]),
         Some((namespace, pod)) => values::escape::shell(["cordon", "isolate", &format!("{namespace}/{pod}")]),
         None => values::escape::shell(["cordon", "isolate", host, "--container", &container.name]),
-    }
+    })
 }
 
 /// The replicas that run one image are compared with each other, as hosts of one kind are.

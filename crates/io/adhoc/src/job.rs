@@ -374,6 +374,17 @@ fn misplaced(action: &Action, with: &Value) -> Vec<String> {
 
 /// Without `paths`, the table `files` lists only the entries of `/`. A condition on the path must not be answered from those.
 fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> Result<()> {
+    let wanted = filter.required_values().remove("path").unwrap_or_default();
+    if let Some(path) = wanted
+        .iter()
+        .filter_map(Value::as_str)
+        .find(|path| is_out_of_reach(path, given))
+    {
+        return Err(crate::invalid(
+            format!("`{path}` is outside of the folders or the depth that this query searches"),
+            "leave out `--path` and `--depth`, and Cordon looks at that path itself",
+        ));
+    }
     if ["paths", "depth", "changed_since"]
         .iter()
         .any(|name| given.contains_key(*name))
@@ -398,6 +409,24 @@ fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> Result<()> {
         ));
     }
     Ok(())
+}
+
+/// Whether the named folders and the depth certainly leave a path out. Paths with a glob, a drive or `..` are not judged.
+fn is_out_of_reach(path: &str, given: &Map<String, Value>) -> bool {
+    let usual = if given.contains_key("changed_since") {
+        u64::MAX
+    } else {
+        1
+    };
+    let depth = given.get("depth").and_then(Value::as_u64).unwrap_or(usual);
+    let misses = |root: &str| {
+        let below = std::path::Path::new(path)
+            .strip_prefix(root)
+            .map(|rest| rest.iter().count() as u64);
+        !root.contains(['*', ':']) && !root.contains("/..") && !below.is_ok_and(|below| below <= depth)
+    };
+    let roots = given.get("paths").and_then(Value::as_array);
+    !path.contains(':') && roots.is_some_and(|roots| roots.iter().filter_map(Value::as_str).all(misses))
 }
 
 #[cfg(test)]
@@ -438,6 +467,11 @@ mod tests {
         );
         assert!(query("path.startsWith('/tmp/')").is_err() && query("filename == 'a'").is_err());
         assert!(query("size > 1").is_ok());
+        let given = Map::from_iter([("paths".to_owned(), json!(["/srv"]))]);
+        assert_eq!(
+            ["/srv/a", "/srv/a/b", "/tmp/a"].map(|path| is_out_of_reach(path, &given)),
+            [false, true, true]
+        );
     }
 
     #[test]

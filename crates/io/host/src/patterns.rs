@@ -95,7 +95,7 @@ fn may_match_beneath(glob: &str, root: &Path) -> bool {
         let Some(part) = parts.next() else { return false };
         let text = part.as_os_str().to_string_lossy();
         // These can stand for several folders.
-        if text.contains("**") || text.contains('{') {
+        if text.contains("**") || text.matches('{').count() != text.matches('}').count() {
             return true;
         }
         if part != name && !glob::parse(&text).is_ok_and(|part| part.compile_matcher().is_match(name)) {
@@ -167,7 +167,13 @@ mod tests {
             "/{srv/www,opt}/x",
             "/srv/",
         ];
-        let outside = ["/tmp/imp*", "/srv/www2/x", "/srv/*.txt", "/srv"];
+        let outside = [
+            "/{tmp,opt}/imp*",
+            "/tmp/imp*",
+            "/srv/www2/x",
+            "/srv/*.txt",
+            "/srv",
+        ];
         let globs = Vec::from_iter(inside.into_iter().chain(outside).map(str::to_owned));
         let patterns = Patterns::new("globs", &globs).expect("globs");
         assert_eq!(Vec::from_iter(patterns.outside(&["/root", "/srv/www/"])), outside);

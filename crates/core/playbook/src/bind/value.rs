@@ -158,6 +158,7 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
             }
             Some(Value::Object(map))
         }
+        (Type::Host, Value::String(text)) if is_pod(text.trim()) => Some(text.trim().into()),
         (_, Value::String(text)) if let Some(kind) = kind.value_kind() => Some(
             values::parse(kind, text)
                 .map_err(|error| error.to_string())?
@@ -173,6 +174,20 @@ pub fn canonical_value(kind: &Type, value: &Value) -> Result<Value, String> {
             type_name(kind)
         )
     })
+}
+
+/// Whether it has the form `NAMESPACE/POD`, which stands for the pod's node. Unlike a network or a URL, a namespace has no dot.
+fn is_pod(text: &str) -> bool {
+    let is_name = |name: &str, marks: &str| {
+        !name.is_empty()
+            && name
+                .chars()
+                .all(|one| one.is_ascii_lowercase() || one.is_ascii_digit() || marks.contains(one))
+    };
+    text.len() <= catalogue::container::NAME_CHARS_MAX
+        && text
+            .split_once('/')
+            .is_some_and(|(namespace, rest)| is_name(namespace, "-") && is_name(rest, "-./"))
 }
 
 /// The canonical spellings of the values that are given defanged.

@@ -23,8 +23,8 @@ use crate::time::Timestamp;
 /// The verbs of all records.
 #[rustfmt::skip]
 pub const VERBS: &[&str] = &[
-    "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.rejoin", "agent.renew",
-    "agent.replace", "agent.revoke", "agent.split", "alert.mute", "alert.unmute",
+    "agent.alarm", "agent.alarm_over", "agent.confirm", "agent.enroll", "agent.labels", "agent.reinstate", "agent.rejoin",
+    "agent.renew", "agent.replace", "agent.retire", "agent.revoke", "agent.split", "alert.mute", "alert.unmute",
     "allowlist.add", "allowlist.remove", "approval.adopt",
     "approval.announce", "approval.answer",
     "approval.approve", "approval.ask", "approval.deny", "approval.end", "approval.escalate", "approval.void",

@@ -80,3 +80,30 @@ fn number(content: &[u8], at: usize) -> Option<usize> {
 fn bytes<const N: usize>(content: &[u8], at: usize) -> Option<[u8; N]> {
     content.get(at..)?.first_chunk().copied()
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// containerd 1.7 wrote it on a node of the test cluster, with one pod.
+    const DATABASE: &[u8] = include_bytes!("meta.db.gz");
+    const ID: &str = "679f6a219c5bb4f9101a155bb6feceee8119c312b8232667a774d7daa77a6fd4";
+
+    #[test]
+    fn values_are_found_and_damaged_pages_only_lose_them() {
+        let mut file = tempfile::tempfile().expect("a file");
+        let length = std::io::copy(&mut flate2::read::GzDecoder::new(DATABASE), &mut file).expect("unpacks");
+        let image = |id| get(&file, &["v1", "k8s.io", "containers", id, "image"]);
+        let expected = Some(b"localhost/busybox:1".to_vec());
+        assert_eq!((image(ID), image("other")), (expected.clone(), None));
+        for at in (0..length)
+            .step_by(4096)
+            .flat_map(|page| (page..page + 96).step_by(4))
+        {
+            let before = read(&file, at, 4).expect("reads");
+            file.write_all_at(&[0xff; 4], at).expect("writes");
+            assert!([&None, &expected].contains(&&image(ID)), "{at}");
+            file.write_all_at(&before, at).expect("writes");
+        }
+    }
+}
