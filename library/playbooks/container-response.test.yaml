@@ -42,4 +42,4 @@ cases:
 
   an escape is not called contained:
     fakes: {check: {output: {findings: [{check: container-escape, table: processes, severity: high}]}}}
-    expect: {outputs: {outcome: "has a process on its node, which is NOT isolated"}}
+    expect: {run: succeeded, outputs: {outcome: "has a process on its node, which is NOT isolated"}}

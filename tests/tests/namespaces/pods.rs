@@ -99,7 +99,7 @@ impl Node<'_> {
         )?;
 
         let by_playbook = "run start library:container-response --input host=shop/web-1 --input container=shop/web-1 --confirm --watch";
-        self.says(by_playbook, &["\"is isolated\""])?;
+        self.says(by_playbook, &["outcome: is isolated\n"])?;
         self.says("lift container --all --confirm", &["Done"])?;
         self.fetch(1, "10.244.2.2", 20).await?;
 
