@@ -102,6 +102,9 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "trace.follow" => typed::<catalogue::trace::Follow>,
         "contain.propose" | "contain.watch" => typed::<catalogue::contain::Round>,
         "contain.verify" => typed::<catalogue::contain::Verify>,
+        "container.collect" => typed::<catalogue::container::Collect>,
+        "container.isolate" => typed::<catalogue::container::Isolate>,
+        "container.release" => typed::<catalogue::container::Release>,
         "trace.keep" => typed::<catalogue::trace::Keep>,
         other => panic!("add the type that reads the parameters of {other}"),
     };

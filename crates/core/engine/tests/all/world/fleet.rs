@@ -76,7 +76,7 @@ impl World {
                 let command = Command::CreateToken {
                     rule: engine::command::JoinRule {
                         confirm_prefix: named.get("prefix").map(|prefix| (*prefix).to_owned()),
-                        retire_after_ms: named.get("retire_ms").map(|ms| ms.parse().expect("milliseconds")),
+                        retire_after_ms: named.get("retire").map(|ms| ms.parse().expect("milliseconds")),
                     },
                     id: plain[0].into(),
                     hash: digest(plain[0]),
@@ -186,7 +186,7 @@ impl World {
                     boot_id: (*named.get("boot").unwrap_or(&"boot")).into(),
                     facts: format!(r#"{{"os":"{}"}}"#, named.get("os").unwrap_or(&"linux")),
                     running,
-                    status: named.get("isolated_ms").map(|ms| HostStatus {
+                    status: named.get("isolated").map(|ms| HostStatus {
                         signatures: 0,
                         measures: None,
                         containers: vec![],
