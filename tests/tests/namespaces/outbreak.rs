@@ -74,7 +74,8 @@ fn outbreak_isolates_each_host_once_and_asks_once() {
         ))?;
         assert_eq!(operator.ended(single, RUN_MAX).await?.rollback, "succeeded");
         only_request(&operator, "choose_restore", count - 1).await?;
-        run("lift isolation --host host-1,host-2,host-3 --reason examined --confirm")?;
+        // Only one of these is still isolated. Several would be released in waves that take minutes.
+        run("lift isolation --host host-1,host-2 --reason examined --confirm")?;
         let plan = run("lift isolation --all --dry-run")?;
         assert!(!plan.contains("host-0"), "{plan}");
         run("incident rollback INC-1 --reason exercise --confirm")?;
