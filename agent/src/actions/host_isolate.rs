@@ -67,14 +67,16 @@ pub async fn run(context: Context) -> Result<Isolated, ActionError> {
     };
     let environment = isolation_environment(&context.environment, parameters.dry_run)?;
     let keeper = Keeper::of_node(&context, !parameters.dry_run).await;
-    let isolated = isolate(order, &environment, &context.cancel).await?;
+    let (kept, isolated) = keeper
+        .before(isolate(order, &environment, &context.cancel))
+        .await?;
     let output = Isolated {
         isolated: isolated.isolated,
         lease_until_ms: isolated.lease_until_ms,
         allowed: isolated.allowed,
         connections_cut: isolated.cut.count as u64,
         cut: list(isolated.cut.rows, "host.isolate", &context).await,
-        kept: keeper.finish().await,
+        kept,
         ruleset_sha256: isolated.ruleset_sha256,
         warnings: Some(isolated.warnings.into_iter().map(str::to_owned).collect()),
         ..Isolated::default()

@@ -1,7 +1,7 @@
 //! Keeps what is deleted with a container as evidence.
 //!
-//! Containment must not wait for uploads. So a [`Keeper`] opens the programs and the root of each container before the
-//! measure, which keeps a program even if its process ends, and uploads them right after it.
+//! A [`Keeper`] uploads before the measure. But an intruder must not be able to delay containment by filling a container,
+//! so after a head start the measure is taken, and the uploads go on beside it.
 
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
@@ -28,6 +28,8 @@ use crate::guard::Secrets;
 
 /// The longest that a measure waits for the containers to be opened.
 const OPEN_WITHIN: Duration = Duration::from_secs(5);
+/// The longest that a measure waits for uploads.
+const HEAD_START: Duration = Duration::from_secs(5);
 /// The most programs that are held open. The agent has few descriptors.
 const PROGRAMS_MAX: usize = 200;
 /// The part of an answer for the list of evidence, and for the list of gaps.
@@ -36,7 +38,7 @@ const LIST_BYTES_MAX: usize = 3 << 10;
 /// Evidence that is about to be kept.
 pub(in crate::actions) struct Keeper {
     context: Context,
-    /// Half of the task's time, so that the task still reports its measure.
+    /// Before the end of the task's time, so that the task still reports its measure.
     deadline: Instant,
     /// How much more may be uploaded.
     pub left_bytes: u64,
@@ -81,7 +83,7 @@ impl Keeper {
     ) -> Keeper {
         let (roots, deadline) = (
             context.environment.roots.clone(),
-            Instant::now() + context.timeout / 2,
+            Instant::now() + context.timeout * 3 / 4,
         );
         let open = async {
             match chosen.await? {
@@ -105,6 +107,14 @@ impl Keeper {
             files: Listing::new(100, LIST_BYTES_MAX),
             pieces: 0,
         }
+    }
+
+    /// Keeps the evidence, and then takes a measure that may lead to its deletion.
+    pub async fn before<T>(
+        self,
+        measure: impl Future<Output = Result<T, ActionError>>,
+    ) -> Result<(Option<Kept>, T), ActionError> {
+        with_head_start(Box::pin(self.finish()), Box::pin(measure)).await
     }
 
     /// Uploads the evidence, and names what is missing. None: there was no container.
@@ -245,6 +255,17 @@ impl Opened {
     }
 }
 
+/// Begins `second` when `first` has ended, or has had its [`HEAD_START`].
+async fn with_head_start<A, B, E>(
+    mut first: impl Future<Output = A> + Unpin,
+    second: impl Future<Output = Result<B, E>>,
+) -> Result<(A, B), E> {
+    match timeout(HEAD_START, &mut first).await {
+        Ok(done) => Ok((done, second.await?)),
+        Err(_) => tokio::try_join!(async { Ok(first.await) }, second),
+    }
+}
+
 /// The files in which the runtime keeps the container's output.
 fn logs(known: &Known, host: &Fence, gaps: &mut Gaps) -> Vec<(PathBuf, RegularFile)> {
     let list = |folder: &PathBuf| {
@@ -272,4 +293,28 @@ fn logs(known: &Known, host: &Fence, gaps: &mut Gaps) -> Vec<(PathBuf, RegularFi
         ))
     };
     paths.into_iter().filter_map(open).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+
+    use super::*;
+
+    #[tokio::test]
+    async fn measure_waits_for_uploads_unless_they_outlast_their_head_start() {
+        let is_kept = Cell::new(false);
+        let quick = Box::pin(async {
+            tokio::task::yield_now().await;
+            is_kept.set(true);
+        });
+        let measure = async { Ok::<_, ()>(is_kept.get()) };
+        assert_eq!(with_head_start(quick, measure).await, Ok(((), true)));
+
+        let (taken, slow) = tokio::sync::oneshot::channel();
+        assert_eq!(
+            with_head_start(slow, async { taken.send(7) }).await,
+            Ok((Ok(7), ()))
+        );
+    }
 }

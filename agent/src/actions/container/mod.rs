@@ -56,15 +56,15 @@ pub(super) async fn isolate(context: Context) -> Result<Isolated, ActionError> {
     let granted = environment
         .isolation_ttl_max
         .map_or(ttl.0, |ttl_max| ttl.0.min(ttl_max));
-    let mut isolated = isolation::isolate(
+    let isolating = isolation::isolate(
         &environment.state_dir,
         &target,
         &context.key.run_id,
         granted,
         probes,
-    )
-    .await?;
-    environment.status.note_change();
+    );
+    let isolating = async { isolating.await.inspect(|_| environment.status.note_change()) };
+    let (kept, mut isolated) = keeper.before(isolating).await?;
     isolated
         .warnings
         .extend((granted < ttl.0).then_some("ttl_shortened"));
@@ -88,7 +88,7 @@ pub(super) async fn isolate(context: Context) -> Result<Isolated, ActionError> {
         connections_cut: isolated.cut.count as u64,
         cut: host_isolate::list(isolated.cut.rows, "container.isolate", &context).await,
         warnings: isolated.warnings.into_iter().map(str::to_owned).collect(),
-        kept: keeper.finish().await.unwrap_or_default(),
+        kept: kept.unwrap_or_default(),
     };
     match isolated.failure {
         None => Ok(output),
@@ -114,11 +114,8 @@ pub(super) async fn pause(context: Context) -> Result<Paused, ActionError> {
     let mut pods = of_processes(&context).await?;
     pods.retain(|known| !known.summary.pod.is_empty());
     let keeper = Keeper::of(&context, pods).await;
-    let paused = removal::pause::pause(context).await?;
-    Ok(Paused {
-        kept: keeper.finish().await,
-        ..paused
-    })
+    let (kept, paused) = keeper.before(removal::pause::pause(context)).await?;
+    Ok(Paused { kept, ..paused })
 }
 
 /// The containers of the task's `processes`.
