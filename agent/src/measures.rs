@@ -108,7 +108,10 @@ pub(crate) async fn lift(
     parameters: Value,
     run_id: Option<&str>,
 ) -> Result<(), ActionError> {
-    let timeout = Duration::from_millis(kind.inverse().default_timeout_ms);
+    let inverse = kind
+        .inverse()
+        .ok_or_else(|| ActionError::new("not_found", "hosts have no such measure"))?;
+    let timeout = Duration::from_millis(inverse.default_timeout_ms);
     let context = Context {
         key: AttemptKey {
             run_id: run_id.unwrap_or_default().to_owned(),
@@ -123,7 +126,7 @@ pub(crate) async fn lift(
         is_undo: run_id.is_some(),
         environment: environment.clone(),
     };
-    let lifted = tokio::time::timeout(timeout, Box::pin(actions::run(kind.inverse().name, context))).await;
+    let lifted = tokio::time::timeout(timeout, Box::pin(actions::run(inverse.name, context))).await;
     environment.status.note_change();
     lifted
         .map_err(|_| ActionError::new("timeout", format!("it did not end within {timeout:?}")))?

@@ -30,6 +30,19 @@ preflight:
         - {when: response.status < 300 && !has(response.json.meta), code: bad_answer, message: this is not Falcon}
   output: {detail: "${steps.hosts.meta.pagination.total} hosts can be read, and a change was not forbidden"}
 
+alerts:
+  alerts:  # It needs the scope Alerts: read.
+    mapping: crowdstrike
+    steps:
+      alerts:
+        method: POST
+        path: /alerts/combined/alerts/v1
+        json: {filter: "created_timestamp:>='${with.since}'+created_timestamp:<='${with.until}'", sort: created_timestamp|asc, limit: 100}
+        pages: {while: 'coalesce(response.json.meta.pagination.after, "") != ""', json: {after: "${response.json.meta.pagination.after}"}}
+        errors: [{when: response.status < 300 && !has(response.json.meta), code: bad_answer, message: this is not Falcon}]
+        result: '${coalesce(response.json.resources, []).map(a, {"id": a.composite_id, "record": a})}'
+    output: {alerts: "${steps.alerts}"}
+
 actions:
   host.isolate:
     steps:
@@ -141,3 +154,10 @@ examples:
     action: preflight
     exchanges: [&count {request: {method: GET}, response: {json: {meta: {pagination: {total: 9000}}}}}, {request: {method: POST}, response: {status: 404}}]
   the client may only read: {action: preflight, exchanges: [*count, {request: {method: POST}, response: {status: 403}}], error: denied}
+  alerts come in pages:
+    action: alerts/alerts
+    with: {since: "2025-12-31T23:00:00.000Z", until: "2026-01-01T00:00:00.000Z"}
+    exchanges:
+      - {request: {method: POST}, response: {json: {meta: {pagination: {after: p}}, resources: [{composite_id: a1}]}}}
+      - {request: {method: POST, json: {after: p}}, response: {json: {meta: {pagination: {}}, resources: []}}}
+    output: {alerts: [{id: a1}]}

@@ -28,6 +28,20 @@ preflight:
         - {when: response.status < 300, code: bad_answer, message: this is not Defender}
   output: {detail: "machines and their actions can be read, and an isolation was not forbidden"}
 
+alerts:
+  alerts:  # It needs Alert.Read.All.
+    mapping: defender
+    overlap: 1h
+    steps:
+      alerts:
+        api: alerts
+        method: GET
+        path: /api/alerts
+        query: {$filter: "alertCreationTime ge ${with.since} and alertCreationTime le ${with.until}", $expand: evidence}
+        pages: {while: '"@odata.nextLink" in response.json', url: '${response.json["@odata.nextLink"]}'}
+        result: '${response.json.value.map(a, {"id": a.id, "record": a})}'
+    output: {alerts: "${steps.alerts}"}
+
 actions:
   host.isolate:
     steps:
@@ -188,3 +202,10 @@ examples:
         response:
           json: {value: [{id: 6caeba44-4797-4281-a011-0e0c80ad5814, type: Isolate, status: Succeeded, requestorComment: "Cordon example-key: INC-1", creationDateTimeUtc: "2025-12-31T23:59:00Z"}]}
       - *done
+  alerts come in pages:
+    action: alerts/alerts
+    with: {since: "2025-12-31T23:00:00.000Z", until: "2026-01-01T00:00:00.000Z"}
+    exchanges:
+      - {request: {method: GET, path: /api/alerts}, response: {json: {value: [{id: a1}], "@odata.nextLink": "https://api.example/api/alerts?$skip=1"}}}
+      - {request: {method: GET, query: {$skip: 1}}, response: {json: {value: [{id: a2}]}}}
+    output: {alerts: [{id: a1}, {id: a2}]}

@@ -25,6 +25,25 @@ preflight:
       accept: response.status in [400, 404]
   output: {detail: "the token belongs to ${steps.me.profile.login}; users can be searched, and a change was not forbidden"}
 
+alerts:
+  system_log:  # Without `until`, Okta gives events in the order in which it has stored them, so none can appear late.
+    mapping: okta
+    steps:
+      log:
+        method: GET
+        path: /api/v1/logs
+        query:
+          since: "${has(with.position) ? null : with.since}"
+          after: ${coalesce(with.position)}
+          sortOrder: ASCENDING
+          limit: 200
+          filter: eventType sw "security." or eventType sw "user.risk." or eventType sw "user.session.impersonation." or eventType sw "user.account.report_"
+        result:
+          alerts: '${response.json.map(e, {"id": e.uuid, "record": e})}'
+          position: ${coalesce(response.links.next.extract("[?&]after=([^&]+)"), with.position)}
+          more: ${size(response.json) >= 200}
+    output: ${steps.log}
+
 actions:
   identity.revoke_sessions:
     steps:
@@ -133,3 +152,10 @@ examples:
     action: preflight
     exchanges: [&me {request: {method: GET}, response: {json: *alice}}, &all {request: {method: GET}, response: {json: []}}, {request: {method: POST}, response: {status: 404}}]
   the token may only read: {action: preflight, exchanges: [*me, *all, {request: {method: POST}, response: {status: 403}}], error: denied}
+  the log is read on from its position:
+    action: alerts/system_log
+    with: {position: "1_1"}
+    exchanges:
+      - request: {method: GET, path: /api/v1/logs, query: {after: "1_1", since: null}}
+        response: {headers: {Link: '<https://api.example/api/v1/logs?limit=200&after=2_1>; rel="next"'}, json: [{uuid: e1}]}
+    output: {alerts: [{id: e1}], position: "2_1", more: false}

@@ -17,6 +17,7 @@ inputs:
     - {number: 6, id: i6, why: test, hosts: [a1], step: links, parameters: {path: /tmp/b, target: /tmp/c, secrets: false}}
     - {number: 7, id: i7, why: test, hosts: [a1], step: files, parameters: {path: /tmp/c, sha256: *hash, secrets: false}}
     - {number: 8, id: i8, why: test, hosts: [a1], step: processes, parameters: {processes: [{pid: 7, start_ticks: 9}]}}
+    - {number: 9, id: i9, why: test, hosts: [a1], step: access_keys, parameters: {connection: aws, key_id: AKIAIOSFODNN7EXAMPLE}}
 
 cases:
   evidence is kept first, and the host goes through the four stages one after another:
@@ -33,6 +34,7 @@ cases:
       links: *taken
       files: *taken
       processes: *done
+      access_keys: *done
       verify: {output: {closed: 9}}
       look: {output: {returns: 0}}
     expect:
@@ -55,5 +57,11 @@ cases:
       links: *failed
       files: *failed
       processes: *failed
+      access_keys: *failed
       verify: {output: {open: 9}}
     expect: {run: failed, asked: [{step: processes}, {step: verify}]}
+
+  without an access key, no connection is needed:
+    inputs: {items: []}
+    fakes: {keep_logs: *done, keep_files: *done, verify: {output: {}}, look: {output: {returns: 0}}}
+    expect: {run: succeeded, steps: {access_keys: skipped}}

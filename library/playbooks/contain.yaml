@@ -102,8 +102,16 @@ steps:
     strategy: {stage: 4}
     do: process.kill
     with: {processes: "${given.processes}", signal: KILL}
+  access_keys:
+    when: inputs.items.exists(i, i.step == 'access_keys')
+    needs: [keep_logs.done, keep_files.done, keep_programs.done]
+    foreach: {in: "inputs.items.filter(i, i.step == 'access_keys')", as: order}
+    do: aws.disable_key
+    with: {connection: "${given.connection}", key_id: "${given.key_id}"}
+    strategy: {fail_when: "total > 0 && failed + unknown == total"}
+    on_failure: continue
   verify:
-    needs: [addresses.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done]
+    needs: [access_keys.done, addresses.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done]
     do: contain.verify
     with: {incident: "${inputs.incident}", proposal: "${inputs.proposal}", items: "${inputs.items.map(i, i.id)}", watch: "${inputs.watch}"}
     retry: {max: 2, initial: 5s, when: 'error.code == "unavailable"'}

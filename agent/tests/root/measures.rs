@@ -147,7 +147,7 @@ fn random_measures_undos_and_restarts_leave_the_host_as_it_was() {
                     let (action, with) = &things.measures[random.random_range(0..things.measures.len())];
                     attempt(host, random, run, action, with).await;
                     let kind = Kind::of_action(action).unwrap().0;
-                    undos.push((run, kind.inverse().name, kind.inverse_parameters(with)));
+                    undos.push((run, kind.inverse().unwrap().name, kind.inverse_parameters(with)));
                 } else {
                     let (run, action, with) = undos.swap_remove(random.random_range(0..undos.len()));
                     // Whether a crash hits the undo is not up to the seed, so its repeats draw from another generator.
@@ -182,7 +182,11 @@ fn flip_bits(random: &mut StdRng, tests: &str) {
 async fn undo(host: &mut Host, action: &str, with: &Value) -> String {
     let kind = Kind::of_action(action).unwrap().0;
     let order = host
-        .assign("run", kind.inverse().name, &kind.inverse_parameters(with))
+        .assign(
+            "run",
+            kind.inverse().unwrap().name,
+            &kind.inverse_parameters(with),
+        )
         .await;
     let ended = host.outcome(order).await;
     format!("{} {}", ended.status, ended.error_code)

@@ -40,10 +40,16 @@ pub enum Integration {
     Schema,
     /// Test an integration and publish it to the cluster.
     ///
-    /// Calls that start afterwards use it. It replaces the library's integration of the same name. While roles are
+    /// Runs keep the custom actions that they were planned with. All other calls use it at once.
+    /// It replaces the library's integration of the same name. While roles are
     /// on, the policy's approvers must agree.
     #[command(after_help = example("cordon integration publish reputation.yaml"))]
-    Publish { file: PathBuf },
+    Publish {
+        file: PathBuf,
+        /// Let this custom action keep its declared impact, although its requests could do more. Approvers see its name.
+        #[arg(long, value_name = "ACTION", value_delimiter = ',')]
+        accept: Vec<String>,
+    },
     /// Remove a published integration.
     ///
     /// Its connections fall back to the library's integration of that name, or fail.

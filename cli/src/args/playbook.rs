@@ -25,6 +25,9 @@ pub enum Playbook {
         /// A file, or library:NAME.
         #[arg(required = true, value_name = "FILE|library:NAME")]
         playbooks: Vec<String>,
+        /// Take custom actions from this integration's file, instead of asking the cluster. Repeat it for several.
+        #[arg(long, value_name = "FILE")]
+        integration: Vec<std::path::PathBuf>,
     },
     /// Run the test cases of playbooks in virtual time. The exit code is 1 unless all pass.
     ///
@@ -176,6 +179,9 @@ pub struct TestPlaybooks {
     /// NAME.yaml, its test file NAME.test.yaml, or library:NAME.
     #[arg(required = true, value_name = "FILE|library:NAME")]
     pub files: Vec<String>,
+    /// Take custom actions from this integration's file, instead of asking the cluster. Repeat it for several.
+    #[arg(long, value_name = "FILE")]
+    pub integration: Vec<std::path::PathBuf>,
     /// Run only the test case with this name.
     #[arg(long, value_name = "NAME")]
     pub case: Option<String>,
@@ -243,7 +249,7 @@ pub struct Export {
 
 #[derive(Debug, Subcommand)]
 pub enum Action {
-    /// List the catalogue.
+    /// List the built-in actions, and those of integrations.
     ///
     /// See docs/reference/actions.md.
     List,

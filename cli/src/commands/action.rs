@@ -1,11 +1,12 @@
-//! `action list|describe`: the catalogue, offline.
+//! `action list|describe`: the catalogue, with the actions of integrations.
 
 use catalogue::RunsOn;
+use playbook::CustomActions;
 use serde_json::Value;
 
 use super::yes;
 use crate::{
-    args::Action,
+    args::{Action, Global},
     compat,
     error::{CliError, Result},
     exit_codes,
@@ -25,6 +26,8 @@ client::view! {
         built: bool = true,
         platforms: &'static [&'static str] = action.platforms(),
         default_timeout_ms: u64,
+        #[serde(skip_serializing_if = "Option::is_none")]
+        integration: Option<&'static str> = action.custom().map(|custom| custom.integration.as_str()),
     }
 
     struct Description(action: &catalogue::Action) {
@@ -34,16 +37,17 @@ client::view! {
     }
 }
 
-pub fn run(out: Output, command: &Action) -> Result<u8> {
+pub fn run(out: Output, global: &Global, command: &Action) -> Result<u8> {
+    let custom = super::custom_actions::Lookup::new(global, &[])?;
     match command {
-        Action::List => list(out)?,
-        Action::Describe { name } => describe(out, name)?,
+        Action::List => list(out, &custom.all())?,
+        Action::Describe { name } => describe(out, name, &custom.for_action(name))?,
     }
     Ok(exit_codes::OK)
 }
 
-fn list(out: Output) -> Result<()> {
-    let actions: Vec<Summary> = catalogue::all().iter().copied().map(Summary::new).collect();
+fn list(out: Output, custom: &CustomActions) -> Result<()> {
+    let actions: Vec<Summary> = custom.with_built_in().into_iter().map(Summary::new).collect();
     let columns = [
         column::name("action"),
         column::text("impact"),
@@ -63,8 +67,8 @@ fn list(out: Output) -> Result<()> {
     })
 }
 
-fn describe(out: Output, name: &str) -> Result<()> {
-    let action = catalogue::find(name).ok_or_else(|| {
+fn describe(out: Output, name: &str, custom: &CustomActions) -> Result<()> {
+    let action = custom.action(name).ok_or_else(|| {
         CliError::new(exit_codes::NOT_FOUND, format!("there is no action `{name}`"))
             .with_hint("`cordon action list` shows all of them")
     })?;
@@ -87,7 +91,10 @@ fn describe(out: Output, name: &str) -> Result<()> {
     ]);
     text += &format!("\n{}", parameters(out, action));
     let example = action.example();
-    let (line, step) = (command_line(action, &example), step(action, &example));
+    let (line, step) = (
+        crate::output::clean(&command_line(action, &example)),
+        step(action, &example),
+    );
     text += &format!("\nExample:\n  {line}\nThe same as a step of a playbook:\n{step}");
     let output = out.wrapped(&action.output_fields(), ["output", "type", "meaning"], |field| {
         [field.name.clone(), field.kind.clone(), field.description.clone()]

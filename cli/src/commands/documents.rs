@@ -22,14 +22,25 @@ pub(super) async fn send(
     name: &str,
     text: &str,
 ) -> Result<(String, view::PublishedDocument)> {
-    let request = v1::PublishDocumentRequest {
+    send_request(client, &request(kind, name, text)).await
+}
+
+pub(super) fn request(kind: &str, name: &str, text: &str) -> v1::PublishDocumentRequest {
+    v1::PublishDocumentRequest {
         kind: kind.to_owned(),
         name: name.to_owned(),
         text: text.to_owned(),
         request_id: request_id(),
-        replaces_version: None,
-    };
-    let reply = client.call(Api::publish_document, &request).await?;
+        ..Default::default()
+    }
+}
+
+pub(super) async fn send_request(
+    client: &mut Client,
+    request: &v1::PublishDocumentRequest,
+) -> Result<(String, view::PublishedDocument)> {
+    let v1::PublishDocumentRequest { kind, name, .. } = request;
+    let reply = client.call(Api::publish_document, request).await?;
     let document = view::PublishedDocument::new(&reply.document.unwrap_or_default(), reply.unchanged);
     let state = if reply.unchanged { "was already" } else { "is" };
     let sentence = format!(

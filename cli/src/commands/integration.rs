@@ -29,6 +29,9 @@ struct Report {
     examples: Vec<Example>,
     untested: Vec<String>,
     warnings: Vec<String>,
+    /// The warning about each action that counts as more than it says.
+    #[serde(skip)]
+    understated: BTreeMap<String, String>,
     #[serde(skip)]
     exit_code: u8,
     #[serde(skip)]
@@ -86,14 +89,24 @@ pub fn run(out: Output, global: &Global, command: args::Integration) -> Result<u
             print_reports(out, &files.iter().map(test).collect::<Result<Vec<_>>>()?)
         }
         args::Integration::Schema => print_schema(out, &integration::schema()),
-        args::Integration::Publish { file } => {
+        args::Integration::Publish { file, accept } => {
             let text = CliError::read("read", &file)?;
             let report = test(&file.to_string_lossy(), &text);
             let Some(name) = &report.passed else {
                 return print_reports(out, &[report]);
             };
             with_client(global, async |client| {
-                documents::publish(out, client, KIND, name, &text).await
+                let raised = report
+                    .understated
+                    .iter()
+                    .filter(|(action, _)| !accept.contains(action));
+                super::warn(&Vec::from_iter(raised.map(|(_, warning)| warning.clone())));
+                let request = proto::v1::PublishDocumentRequest {
+                    accepted_actions: accept,
+                    ..documents::request(KIND, name, &text)
+                };
+                let (sentence, document) = documents::send_request(client, &request).await?;
+                out.one(&sentence, &document).map(|()| exit_codes::OK)
             })
         }
         args::Integration::Remove { name } => with_client(global, async |client| {
@@ -180,7 +193,21 @@ fn test(file: &str, text: &str) -> Report {
     for action in &untested {
         text += &format!("  warning: no example shows that `{action}` succeeds\n");
     }
-    let warnings = integration.rollback_warnings();
+    let understated = BTreeMap::from_iter(integration.understated().map(|(action, impact)| {
+        let warning = format!(
+            "`{action}` counts as `{}`, because it has a request that can write, and no inverse. \
+             To keep its declared impact, publish with `--accept {action}`",
+            impact.as_str()
+        );
+        (action.to_owned(), warning)
+    }));
+    let mut warnings = integration.rollback_warnings();
+    warnings.extend(
+        understated
+            .values()
+            .filter(|_| !file.starts_with(LIBRARY))
+            .cloned(),
+    );
     text.extend(warnings.iter().map(|warning| format!("  warning: {warning}\n")));
 
     Report {
@@ -196,6 +223,7 @@ fn test(file: &str, text: &str) -> Report {
         examples: view::list(&results),
         untested: untested.into_iter().map(str::to_owned).collect(),
         warnings,
+        understated,
         passed: (failed == 0).then_some(integration.name),
     }
 }

@@ -9,7 +9,7 @@ use crate::{
 
 pub fn run(global: &Global, allow_start: bool) -> Result<u8> {
     let client = identity::client(&context(global)?)?;
-    let compile = |yaml: &str| playbook::compile(yaml).map_err(|error| error.what);
+    let compile = |yaml: &str, actions: &_| playbook::compile(yaml, actions).map_err(|error| error.what);
     let runtime = runtime()?;
     let ended = runtime.block_on(Box::pin(mcp::serve(client, compile, allow_start)));
     // A read of standard input cannot be cancelled, so do not wait for it.

@@ -22,6 +22,7 @@ mod confirm;
 mod connection;
 mod constant;
 mod containers;
+mod custom_actions;
 mod doctor;
 mod documents;
 mod enroll_token;
@@ -127,7 +128,7 @@ pub fn run(cli: Cli) -> Result<u8> {
         Command::Active(args) => online_with_ids(global, active::run, args),
         Command::Playbook(command) => playbook::run(out, global, command),
         Command::Explain { code } => explain::run(out, code.as_deref()),
-        Command::Action(command) => action::run(out, &command),
+        Command::Action(command) => action::run(out, global, &command),
         Command::OneLine(command) => oneline::run(out, global, &command),
         Command::Results(args) => online(global, oneline::results, args),
         Command::Check(args) => check::run(out, global, &args),

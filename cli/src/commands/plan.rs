@@ -10,7 +10,7 @@ use client::{Client, view};
 use playbook::{Loops, YaraRules};
 
 use super::inputs::Inputs;
-use super::playbook::{Checked, check};
+use super::playbook::{Checked, check_for};
 use super::watch::left_out_text;
 use crate::{
     args::PlanArgs,
@@ -63,7 +63,7 @@ pub async fn plan(out: Output, client: &mut Client, args: &PlanArgs) -> Result<u
 /// All problems of the playbook; invalid inputs.
 pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -> Result<Request> {
     let yaml = super::published::text_to_send(client, &args.playbook).await?;
-    let checked = check(&args.playbook, &yaml)?;
+    let checked = check_for(client, &args.playbook, &yaml).await?;
     let mut inputs = super::inputs::read(args, &checked.manifest)?;
     super::hosts::set_input(
         client,
@@ -84,7 +84,7 @@ pub async fn prepare(client: &mut Client, args: &PlanArgs, is_confirmed: bool) -
 /// All problems of the playbook; invalid inputs.
 pub async fn read_only(client: &mut Client, args: &PlanArgs) -> Result<(String, String, Vec<String>)> {
     let yaml = super::published::text_to_send(client, &args.playbook).await?;
-    let manifest = check(&args.playbook, &yaml)?.manifest;
+    let manifest = check_for(client, &args.playbook, &yaml).await?.manifest;
     let mut inputs = super::inputs::read(args, &manifest)?;
     super::hosts::set_input(client, &args.chosen, false, &manifest, &mut inputs.values).await?;
     let inputs_json = inputs.to_json(&yaml)?;

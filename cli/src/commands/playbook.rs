@@ -4,8 +4,10 @@ use std::{collections::BTreeMap, path::Path};
 
 use client::view;
 use client::view::StepStatus;
+use playbook::CustomActions;
 use playbook::{Compiled, Loops, Problem, Problems, YaraRules, manifest::Manifest};
 
+use super::custom_actions::Lookup;
 use super::{cacao, plan, playbook_eval, playbook_new, playbook_test, published, with_client};
 use crate::{
     args::{Global, GraphFormat, Playbook},
@@ -60,8 +62,11 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
     match command {
         Playbook::New { name } => playbook_new::run(out, &name),
         Playbook::Eval(args) => super::online(global, playbook_eval::run, args),
-        Validate { playbooks } => validate(out, &playbooks),
-        Test(args) => playbook_test::run(out, &args),
+        Validate {
+            playbooks,
+            integration,
+        } => validate(out, &playbooks, &Lookup::new(global, &integration)?),
+        Test(args) => playbook_test::run(out, &args, &Lookup::new(global, &args.integration)?),
         Schema { tests: false } => print_schema(out, &playbook::schema()),
         Schema { tests: true } => print_schema(out, &rehearse::schema()),
         Import(args) => cacao::import(out, &args),
@@ -70,7 +75,17 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
             playbook,
             format,
             run,
-        } if run.is_none() && is_local(&playbook) => graph(out, &playbook, &read(&playbook)?, format, None),
+        } if run.is_none() && is_local(&playbook) => {
+            let yaml = read(&playbook)?;
+            graph(
+                out,
+                &playbook,
+                &yaml,
+                &Lookup::new(global, &[])?.for_playbook(&yaml),
+                format,
+                None,
+            )
+        }
         Graph {
             playbook,
             format,
@@ -84,7 +99,8 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
                 }
                 None => None,
             };
-            graph(out, &playbook, &yaml, format, run.as_ref())
+            let actions = adhoc::custom_actions::for_playbook(client, &yaml).await?;
+            graph(out, &playbook, &yaml, &actions, format, run.as_ref())
         }),
         Plan(args) => with_client(global, async |client| plan::plan(out, client, &args).await),
         Playbook::Backtest { playbook, since } => with_client(global, async |client| {
@@ -109,7 +125,7 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
 
 /// Reports all problems of all files, including unreadable files. The exit code shows whether there was any. Test files
 /// are listed and skipped.
-fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
+fn validate(out: Output, playbooks: &[String], custom: &Lookup<'_>) -> Result<u8> {
     let mut items = Vec::new();
     let mut all_valid = true;
     for name in playbooks {
@@ -124,7 +140,7 @@ fn validate(out: Output, playbooks: &[String]) -> Result<u8> {
         }
         let compiled = read(name).and_then(|yaml| {
             Ok((
-                compile(&yaml)?.and_then(|compiled| compiled.validated(&yaml)),
+                compile(&yaml, &custom.for_playbook(&yaml))?.and_then(|compiled| compiled.validated(&yaml)),
                 yaml,
             ))
         });
@@ -179,8 +195,15 @@ pub(super) fn print_schema(out: Output, schema: &serde_json::Value) -> Result<u8
 ///
 /// # Errors
 /// The playbook is invalid, or the run belongs to another playbook.
-fn graph(out: Output, name: &str, yaml: &str, format: GraphFormat, run: Option<&view::Run>) -> Result<u8> {
-    let compiled = playbook::compile(yaml).map_err(|problems| invalid(name, &problems))?;
+fn graph(
+    out: Output,
+    name: &str,
+    yaml: &str,
+    actions: &CustomActions,
+    format: GraphFormat,
+    run: Option<&view::Run>,
+) -> Result<u8> {
+    let compiled = playbook::compile_with(yaml, actions).map_err(|problems| invalid(name, &problems))?;
     let (manifest, loops) = (compiled.manifest, compiled.loops);
     if let Some(run) = run.filter(|run| run.manifest_sha256 != manifest.sha256()) {
         let message = format!(
@@ -254,7 +277,21 @@ pub struct Checked {
 /// # Errors
 /// All of its problems.
 pub fn check(name: &str, yaml: &str) -> Result<Checked> {
-    compile(yaml)?
+    check_with(name, yaml, &CustomActions::default())
+}
+
+/// As [`check`], for a playbook that may use the actions of the cluster's integrations.
+pub async fn check_for(client: &mut client::Client, name: &str, yaml: &str) -> Result<Checked> {
+    check_with(
+        name,
+        yaml,
+        &adhoc::custom_actions::for_playbook(client, yaml).await?,
+    )
+}
+
+/// As [`check`], for a playbook that may use these actions.
+pub fn check_with(name: &str, yaml: &str, actions: &CustomActions) -> Result<Checked> {
+    compile(yaml, actions)?
         .map(|compiled| Checked {
             manifest: compiled.manifest,
             loops: compiled.loops,
@@ -266,8 +303,11 @@ pub fn check(name: &str, yaml: &str) -> Result<Checked> {
 ///
 /// # Errors
 /// The rules could not be checked.
-pub(super) fn compile(yaml: &str) -> Result<std::result::Result<Compiled, Problems>> {
-    let compiled = match playbook::compile(yaml) {
+pub(super) fn compile(
+    yaml: &str,
+    actions: &CustomActions,
+) -> Result<std::result::Result<Compiled, Problems>> {
+    let compiled = match playbook::compile_with(yaml, actions) {
         Ok(compiled) => compiled,
         Err(problems) => return Ok(Err(problems)),
     };

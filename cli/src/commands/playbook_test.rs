@@ -8,6 +8,7 @@ use playbook::Problems;
 use rehearse::{CaseReport, Coverage, Suite};
 use serde_json::Value;
 
+use super::custom_actions::Lookup;
 use super::playbook::{LIBRARY, PLAYBOOK, ProblemView, TEST, in_lines, invalid, library_names, read};
 use crate::{
     args::TestPlaybooks,
@@ -67,11 +68,11 @@ client::view! {
 ///
 /// # Errors
 /// A file that cannot be read or is not valid.
-pub fn run(out: Output, asked: &TestPlaybooks) -> Result<u8> {
+pub fn run(out: Output, asked: &TestPlaybooks, custom: &Lookup<'_>) -> Result<u8> {
     let mut items = Vec::new();
     let (mut passed, mut cases, mut all_good) = (0, 0, true);
     for name in &asked.files {
-        let played = play(name, asked)?;
+        let played = play(name, asked, custom)?;
         if asked.case.is_some() && played.reports.is_empty() {
             continue;
         }
@@ -104,8 +105,8 @@ pub fn run(out: Output, asked: &TestPlaybooks) -> Result<u8> {
     })
 }
 
-fn play<'a>(name: &'a str, asked: &TestPlaybooks) -> Result<TestFileResults<'a>> {
-    let suite = suite(name)?;
+fn play<'a>(name: &'a str, asked: &TestPlaybooks, custom: &Lookup<'_>) -> Result<TestFileResults<'a>> {
+    let suite = suite(name, custom)?;
     let mut coverage = suite.coverage();
     let mut reports = Vec::new();
     for (number, known) in suite.cases().enumerate() {
@@ -142,7 +143,7 @@ impl TestFileResults<'_> {
 }
 
 /// The playbook and its tests, from either's name.
-fn suite(name: &str) -> Result<Suite> {
+fn suite(name: &str, custom: &Lookup<'_>) -> Result<Suite> {
     let (yaml, tests) = if let Some(known) = name.strip_prefix(LIBRARY) {
         let yaml = read(name)?;
         let tests = playbook::library::tests(known).ok_or_else(|| {
@@ -157,7 +158,8 @@ fn suite(name: &str) -> Result<Suite> {
             CliError::read("read the tests", &tests)?,
         )
     };
-    let compiled = playbook::compile(&yaml).map_err(|problems| invalid(name, &problems))?;
+    let compiled = playbook::compile_with(&yaml, &custom.for_playbook(&yaml))
+        .map_err(|problems| invalid(name, &problems))?;
     Suite::read(&compiled, &yaml, &tests).map_err(|problems| not_tests(name, &problems))
 }
 

@@ -16,6 +16,7 @@ use serde_json::Value;
 
 use super::Task;
 use super::connection_tests::ConnectionTests;
+use super::custom::Versions;
 use super::incident::reports::LastReport;
 use super::incident::tickets::Tickets;
 use super::outbox::Outbox;
@@ -24,6 +25,7 @@ use crate::control::Control;
 use crate::events::Events;
 use crate::evidence::Evidence;
 use crate::history::History;
+use crate::hooks::Hooks;
 
 /// The parts of a node that actions use. A clone shares them.
 #[derive(Clone)]
@@ -35,6 +37,8 @@ pub struct Context {
     pub(crate) config: LiveConfig,
     pub(crate) outbox: Outbox,
     pub(crate) connection_tests: ConnectionTests,
+    pub(super) hooks: Arc<Hooks>,
+    pub(super) versions: Versions,
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
     pub(super) last_report: LastReport,
@@ -55,7 +59,12 @@ struct CachedConnections {
 }
 
 impl Context {
-    pub(crate) fn new(control: Control, evidence: Evidence, config: LiveConfig) -> Context {
+    pub(crate) fn new(
+        control: Control,
+        evidence: Evidence,
+        config: LiveConfig,
+        hooks: Arc<Hooks>,
+    ) -> Context {
         Context {
             events: Events::new(control.clone(), config.clone()),
             history: History::new(control.clone()),
@@ -64,6 +73,8 @@ impl Context {
             evidence,
             config,
             connection_tests: ConnectionTests::default(),
+            hooks,
+            versions: Versions::default(),
             intel: Intel::default(),
             tickets: Tickets::default(),
             last_report: LastReport::default(),
@@ -90,9 +101,16 @@ impl Context {
         self.denying(denied).connections()
     }
 
-    /// The connections that can isolate a host.
+    /// The connections that can isolate any host. One that knows only certain devices must be named by a host's label.
     pub(crate) fn edrs(&self) -> Vec<String> {
-        self.all_connections().providing(engine::access::ISOLATE)
+        let connections = self.all_connections();
+        let mut names = connections.providing(engine::access::ISOLATE);
+        names.retain(|name| {
+            connections
+                .integration_of(name)
+                .is_none_or(|integration| integration.devices.is_none())
+        });
+        names
     }
 
     /// Reads the state as the person behind a task sees it.

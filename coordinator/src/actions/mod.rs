@@ -10,6 +10,7 @@ mod check;
 pub(crate) mod connection_tests;
 mod contain;
 mod context;
+mod custom;
 pub(crate) mod email;
 mod events;
 mod file;
@@ -22,8 +23,10 @@ pub(crate) mod mailbox;
 pub(crate) mod notify;
 pub(crate) mod outbox;
 mod outcome;
+mod person;
 mod pieces;
 pub(crate) mod plan;
+pub(crate) mod polls;
 mod task;
 mod trace;
 pub(crate) mod triage;
@@ -61,6 +64,9 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
     if task.assignment.action == engine::NOTIFY {
         return notify::notify(context, task).await;
     }
+    if let Some(action) = task.assignment.custom_action {
+        return custom::call(context, task, action.declaration()).await;
+    }
     let Some(action) = CoordinatorAction::named(&task.assignment.action) else {
         // It is an action on hosts that a connection provides.
         return context.forward(task).await;
@@ -88,6 +94,7 @@ async fn dispatch(context: &Context, task: &Task<'_>) -> Result<Value, CallError
         CoordinatorAction::MailPurge | CoordinatorAction::MailRestore => {
             mail::move_messages(context, task).await?.to_json()
         }
+        CoordinatorAction::PersonAsk => Box::pin(person::ask(context, task)).await?.to_json(),
         CoordinatorAction::TraceFollow => Box::pin(trace::follow(context, task)).await?.to_json(),
         CoordinatorAction::TraceKeep => Box::pin(trace::keep(context, task)).await?.to_json(),
         CoordinatorAction::HttpCall => context.forward(task).await?,

@@ -54,15 +54,35 @@ pub(super) async fn notify(context: &Context, task: &Task<'_>) -> Result<Value, 
     context
         .control
         .local(|state| links::add_of_run(state, run, readers, &mut message));
+    send_for(
+        context,
+        task,
+        message,
+        Duration::from_millis(task.assignment.attempt_timeout_ms),
+    )
+    .await?;
+    Ok(Value::Null)
+}
+
+/// Sends the message of a task, unless an earlier leader has.
+pub(super) async fn send_for(
+    context: &Context,
+    task: &Task<'_>,
+    message: Message,
+    limit: Duration,
+) -> Result<(), CallError> {
     let token = task.assignment.key.token;
-    let limit = Duration::from_millis(task.assignment.attempt_timeout_ms);
-    let sending = send_within(limit, connections, message, task.idempotency_key.clone());
+    let sending = send_within(
+        limit,
+        context.connections(),
+        message,
+        task.idempotency_key.clone(),
+    );
     let (id, is_inherited) = (
         format!("{}/{token}", task.key),
         context.outbox.is_inherited(token),
     );
-    context.outbox.send_once(id, is_inherited, sending).await?;
-    Ok(Value::Null)
+    context.outbox.send_once(id, is_inherited, sending).await
 }
 
 /// Sends a message. The future owns all that it needs, so that it can outlive its leader's term.

@@ -22,7 +22,7 @@ pub(super) async fn conclude(
         Ok(output) => (Some(output), None),
         Err(mut error) => (error.output.take().map(|output| *output), Some(error)),
     };
-    let fitted = match catalogue::find(&assignment.action).zip(output) {
+    let fitted = match assignment.declared_action().zip(output) {
         Some((action, output)) => fit(context, assignment, action, output).await,
         None => Ok(Value::Null),
     };

@@ -17,6 +17,15 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
     for step in &plan.steps {
         let routes = step.routes.iter().filter_map(|one| one.call.as_ref().ok());
         let names = BTreeSet::from_iter(routes.map(|(route, _)| &route.connection));
+        let named = step.parameters[CONNECTION]
+            .as_str()
+            .into_iter()
+            .chain(names.iter().map(|name| name.as_str()));
+        let integrations = named.filter_map(|name| connections.integration_of(name));
+        all.extend(
+            integrations
+                .filter_map(|one| Some(format!("step {}: {}", step.name, one.warning(&step.action)?))),
+        );
         let errors = names
             .into_iter()
             .filter_map(|name| connections.provider(name, &step.action).err());
@@ -68,7 +77,10 @@ pub(crate) fn warnings_of(
             })
             .filter_map(|name| connections.get(&as_known(name)?).err());
         let calls = calls(step).filter_map(|(action, with)| match with.get("connection") {
-            Some(name) => connections.provider(&known(name)?, action).err(),
+            Some(name) => match step.action_named(action).and_then(catalogue::Action::custom) {
+                Some(custom) => super::custom::check_connection(connections, &known(name)?, custom).err(),
+                None => connections.provider(&known(name)?, action).err(),
+            },
             None if matches!(connections_of(action), Some(Uses::NamedOrOnlyProvider)) => {
                 connections.choose(None, action).err()
             }
@@ -121,6 +133,9 @@ fn inverse(step: &Step) -> Option<(&str, &'static str, &Template)> {
 fn messages(step: &Step) -> impl Iterator<Item = &Template> {
     let recipients = match &step.kind {
         Kind::Notify { to, .. } => to.as_slice(),
+        Kind::Do { action, with } if action == catalogue::PERSON_ASK.name => {
+            with.get("to").map(std::slice::from_ref).unwrap_or_default()
+        }
         _ => &[],
     };
     let on_failure = match &step.on_failure {

@@ -22,7 +22,8 @@ impl Task<'_> {
     pub(super) fn new(assignment: &Assignment, now: Timestamp) -> Result<Task<'_>, CallError> {
         let mut parameters: Map<String, Value> = serde_json::from_str(&assignment.parameters)
             .map_err(|error| CallError::failed(codes::PARAMETERS, error.to_string()))?;
-        for (name, default) in catalogue::find(&assignment.action)
+        for (name, default) in assignment
+            .declared_action()
             .into_iter()
             .flat_map(catalogue::Action::defaults)
         {
@@ -52,12 +53,16 @@ impl Task<'_> {
 
     /// The parameters as a typed struct.
     pub(crate) fn parse<T: DeserializeOwned>(&self) -> Result<T, CallError> {
+        self.as_call().parse()
+    }
+
+    /// The call that hands the task to a connection as it is.
+    pub(super) fn as_call(&self) -> Call<'_> {
         Call {
             action: &self.assignment.action,
             parameters: &self.parameters,
             idempotency_key: &self.idempotency_key,
             read_deadline: self.read_deadline,
         }
-        .parse()
     }
 }

@@ -244,6 +244,7 @@ fn step(run: &Run, number: u16, full: bool) -> v1::Step {
     let about = run.about(number);
     let output = state.output.as_ref().filter(|_| full);
     v1::Step {
+        custom_action_json: custom_action_json(Some(run.declared(number)).filter(|_| full)),
         name: run.declared(number).name.clone(),
         kind: kind.into(),
         action: action.unwrap_or_default().into(),
@@ -320,6 +321,11 @@ pub fn task(state: &State, run: &Run, view: &TaskView<'_>) -> v1::Task {
     }
 }
 
+fn custom_action_json(step: Option<&playbook::manifest::Step>) -> String {
+    step.and_then(|step| Some(step.custom_action()?.to_json()))
+        .unwrap_or_default()
+}
+
 /// The maximum number of an approval's tasks in one reply.
 const APPROVAL_TASKS_MAX: usize = 1_000;
 /// The size limit for those tasks' parameters.
@@ -340,6 +346,7 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
     let output = run.and_then(|run| run.steps[usize::from(approval.step)].output.as_ref());
     v1::Approval {
         id: approval.id.0,
+        custom_action_json: custom_action_json(declared.filter(|_| full)),
         kind: match (question, change) {
             (Some(_), _) => "question",
             (_, Some(_)) if approval.is_review() => "review",

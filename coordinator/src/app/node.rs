@@ -51,7 +51,7 @@ impl Node {
         let authorizer = start_authorizer(&control, &credentials, tasks);
         let evidence = start_evidence(config, &control, tasks)?;
         let (hooks, sources) = start_intake(&live, &control, &credentials, tasks);
-        let actions = start_leader(&live, &control, &evidence, tasks);
+        let actions = start_leader(&live, &control, &evidence, &hooks, tasks);
         let hub = start_hub(config, &control, &credentials, tasks);
         let credentials = start_renewal(credentials, &control, tasks);
         tasks.spawn(
@@ -163,9 +163,10 @@ fn start_leader(
     config: &LiveConfig,
     control: &Control,
     evidence: &Evidence,
+    hooks: &Arc<Hooks>,
     tasks: &mut Tasks,
 ) -> actions::Context {
-    let actions = actions::Context::new(control.clone(), evidence.clone(), config.clone());
+    let actions = actions::Context::new(control.clone(), evidence.clone(), config.clone(), hooks.clone());
     tasks.spawn("the archive", actions.history.clone().run_upkeep());
     tasks.spawn("the event store", actions.events.clone().run_upkeep());
     tasks.spawn(

@@ -80,7 +80,7 @@ impl Submission {
 fn is_idempotent(command: &Command) -> bool {
     match command {
         // The cursor refuses a repeat, and the sender reads the cursor instead of the reply.
-        Command::Events(taken) if taken.progress.is_some() => true,
+        Command::Events(taken) if taken.progress.is_some() || taken.poll.is_some() => true,
         // The same holds for the receipt of a hook.
         Command::Events(taken) if taken.delivery.is_some() => true,
         // Each of these sets a desired state, is checked against recorded state (sessions and reports by id, decisions
@@ -130,6 +130,7 @@ fn is_idempotent(command: &Command) -> bool {
         | Command::SetConstant { .. }
         | Command::SetAllowed { .. }
         | Command::Hook(_)
+        | Command::Link(_)
         | Command::SetDocument(_)
         | Command::CancelRun { .. }
         | Command::PauseRun { .. }

@@ -10,9 +10,11 @@
 //! | `quota` | the rate and the memory of each sender |
 //! | `unverified` | holds bodies until their signatures are checked |
 //! | `delivery` | commits the events of a request once, and reports on each |
+//! | `answers` | the page on which people without a role answer a question |
 //!
 //! Hooks and the receipts of their requests are replicated, so a sender may retry at any coordinator.
 
+mod answers;
 pub(crate) mod credentials;
 mod delivery;
 mod listener;
@@ -95,6 +97,12 @@ impl Hooks {
 
     /// A hook's URL on this node. Empty without a listener.
     pub(crate) fn url(&self, name: &str) -> String {
+        self.origin()
+            .map(|origin| format!("{origin}/hooks/{name}"))
+            .unwrap_or_default()
+    }
+
+    fn origin(&self) -> Option<String> {
         let address = self
             .listener
             .borrow()
@@ -102,8 +110,7 @@ impl Hooks {
             .and_then(|listener| listener.local_addr().ok());
         address
             .and_then(|address| self.config.borrow().hook_authority(address.port()))
-            .map(|authority| format!("https://{authority}/hooks/{name}"))
-            .unwrap_or_default()
+            .map(|authority| format!("https://{authority}"))
     }
 
     /// The last refusal of a hook on this node, with its time.

@@ -123,6 +123,9 @@ impl Failure {
 impl Hooks {
     pub(super) async fn answer(&self, client: &Client, request: Request<Incoming>) -> Response<Full<Bytes>> {
         let (head, mut body) = request.into_parts();
+        if let Some(token) = head.uri.path().strip_prefix(super::answers::PATH) {
+            return Box::pin(self.answer_page(token, &head.method, &mut body)).await;
+        }
         let failure = match self.route(client, &head, &mut body).await {
             Ok(response) => return response,
             Err(failure) => failure,

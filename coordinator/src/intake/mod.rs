@@ -1,4 +1,4 @@
-//! The one way in for events: from operators, hooks, mailboxes and log sources.
+//! The one way in for events: from operators, hooks, mailboxes, polls and log sources.
 //!
 //! | file | job |
 //! |---|---|
@@ -20,6 +20,7 @@ mod stopwatch;
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use engine::command::polls::PollProgress;
 use engine::command::{Delivery, SourceProgress, TakeEvents};
 use engine::events::{Event, Listeners, Matched, MatchedEvents, time_ms};
 use engine::id::{AgentId, Digest, RequestId};
@@ -80,6 +81,7 @@ pub(crate) enum Sender {
         agent: AgentId,
         progress: SourceProgress,
     },
+    Poll(PollProgress),
 }
 
 /// The result of a batch that is in the log of a majority.
@@ -126,7 +128,7 @@ impl Intake {
             Sender::Operator { request, .. } | Sender::Node { request } | Sender::Cluster { request, .. } => {
                 request
             }
-            Sender::Hook { .. } | Sender::Host { .. } => RequestId(uuid::Uuid::now_v7()),
+            Sender::Hook { .. } | Sender::Host { .. } | Sender::Poll(_) => RequestId(uuid::Uuid::now_v7()),
         };
         let batch = &batch.with_arrival_time(self.control.raft().now());
         let heard = batch.for_listeners(self.control.local(State::restored));
@@ -211,6 +213,7 @@ impl Intake {
                 });
             }
             Sender::Host { progress, .. } => command.progress = Some(progress.clone()),
+            Sender::Poll(poll) => command.poll = Some(poll.clone()),
         }
         let empty = TakeEvents {
             listeners: command.listeners,
@@ -230,7 +233,8 @@ impl Intake {
         }
         // Receipts and cursors make a repetition harmless. These batches need an id only to find their runs.
         let has_runs = !command.events.is_empty() || !command.pending_duplicates.is_empty();
-        let needs_id = command.progress.is_none() && (command.delivery.is_none() || has_runs);
+        let needs_id =
+            command.progress.is_none() && command.poll.is_none() && (command.delivery.is_none() || has_runs);
         let envelope = Envelope {
             request: needs_id.then_some(request),
             actor,
@@ -284,10 +288,10 @@ impl Batch {
         ) || self.events.iter().any(is_critical_alert)
     }
 
-    /// The events that triggers and waits get. After a restore, hosts send their logs again from the positions in the
-    /// backup. Those lines are only stored, because the lost cluster may have acted on them.
+    /// The events that triggers and waits get. After a restore, logs and polled alerts come again from the positions in the
+    /// backup. They are only stored, because the lost cluster may have acted on them.
     fn for_listeners(self: &Arc<Batch>, restored: Option<Restored>) -> Arc<Batch> {
-        let (Sender::Host { .. }, Some(restored)) = (&self.sender, restored) else {
+        let (Sender::Host { .. } | Sender::Poll(_), Some(restored)) = (&self.sender, restored) else {
             return self.clone();
         };
         let is_new = |event: &&Event| time_ms(&event.value).is_none_or(|at_ms| at_ms >= restored.at.0);
@@ -316,6 +320,7 @@ impl Batch {
                 Vec::from_iter(people.iter().map(|name| format!("operator/{name}"))).join(",")
             }
             Sender::Hook { name, .. } => format!("hook/{name}"),
+            Sender::Poll(poll) => format!("poll/{}", poll.mapping),
             Sender::Node { .. } => String::new(),
         }
     }
@@ -327,6 +332,7 @@ impl Batch {
             Sender::Cluster { .. } => "cluster",
             Sender::Hook { .. } => "hook",
             Sender::Host { .. } => "host",
+            Sender::Poll(_) => "poll",
         };
         METRICS.events.with([source]).inc_by(self.events.len() as u64);
         for (outcome, matches) in [

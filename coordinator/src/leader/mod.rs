@@ -74,6 +74,7 @@ impl LeaderShell {
                 () = actions::announcements::announce_approvals(&self.actions) => {}
                 () = Box::pin(actions::connection_tests::test_regularly(&self.actions)) => {}
                 () = Box::pin(self.actions.history.keep_state_small()) => {}
+                () = Box::pin(actions::polls::poll_all(&self.actions)) => {}
                 () = actions::mailbox::poll_all(&self.actions) => {}
                 () = Box::pin(actions::triage::run(&self.actions)) => {}
                 () = Box::pin(actions::incident::maintain(&self.actions)) => {}

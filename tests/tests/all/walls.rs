@@ -13,7 +13,7 @@ const PURE: &[(&str, &[&str])] = &[
     ("rulesets", &["checks", "values"]),
     ("catalogue", &["values"]),
     ("expr", &["values"]),
-    ("playbook", &["catalogue", "expr", "values"]),
+    ("playbook", &["catalogue", "expr", "integration", "values"]),
     ("cacao", &["expr", "playbook", "values"]),
     ("integration", &["catalogue", "expr", "values"]),
     ("triage", &["values"]),

@@ -90,6 +90,25 @@ impl Cordon {
         support::cordon(&self.config(), arguments)
     }
 
+    /// Runs a command whose words are separated by spaces. It may fail, but must print each of these texts.
+    pub fn says(&self, line: &str, parts: &[&str]) -> Result<String> {
+        let output = self.try_cli(&Vec::from_iter(line.split(' ')))?;
+        let said = String::from_utf8([output.stdout, output.stderr].concat())?;
+        ensure!(
+            parts.iter().all(|part| said.contains(part)),
+            "`{line}` lacks one of {parts:?}:\n{said}"
+        );
+        Ok(said)
+    }
+
+    /// Kills the leader, and starts it again once another leads.
+    pub async fn replace_leader(&self) -> Result<()> {
+        let leader = self.cluster.leader(None).await?;
+        leader.kill().await?;
+        self.cluster.leader(Some(leader.name())).await?;
+        Ok(leader.start().await?)
+    }
+
     /// Like `cli`, with `-o json`.
     pub fn json(&self, arguments: &[&str]) -> Result<Value> {
         let text = self.cli(&[arguments, &["-o", "json"]].concat())?;

@@ -46,6 +46,10 @@ impl Node<'_> {
         all_online(&operator, std::slice::from_ref(&self.agent)).await?;
 
         self.says("ls node-1:/etc", &["outside_policy"])?;
+        self.says(
+            "do host.collect node-1 -- globs=/**/0.log",
+            &["partly_outside_policy"],
+        )?;
         self.says("ps -n shop web-1", &["/tmp/sleep 1d"])?;
         self.says(
             "check shop/web-1",

@@ -58,7 +58,9 @@ struct Report {
 
 pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) -> Result<u8> {
     let yaml = published::text_to_send(client, &args.playbook).await?;
-    let manifest = super::playbook::check(&args.playbook, &yaml)?.manifest;
+    let manifest = super::playbook::check_for(client, &args.playbook, &yaml)
+        .await?
+        .manifest;
     refuse_other_text(client, &manifest, &yaml).await?;
     let constants = client
         .call(Api::list_constants, &v1::ListConstantsRequest {})

@@ -16,9 +16,10 @@ use crate::{
 };
 
 /// Files that others keep up to date. They stay where they are, while all other files are copied.
-const LIVE_FILES: [&str; 2] = ["file", "mailboxes_file"];
+const LIVE_FILES: [&str; 3] = ["aws.web_identity_token_file", "file", "mailboxes_file"];
 /// Keys whose lists may be written with commas.
-const LISTS: [&str; 8] = [
+const LISTS: [&str; 9] = [
+    "alerts",
     "block_lists",
     "columns",
     "domain_block_lists",
@@ -29,7 +30,11 @@ const LISTS: [&str; 8] = [
     "user_attributes",
 ];
 /// A field, and a key that takes its place.
-const ALTERNATIVES: [(&str, &str); 6] = [
+const ALTERNATIVES: [(&str, &str); 10] = [
+    ("aws.access_key_id", "aws.instance_role"),
+    ("aws.access_key_id", "aws.web_identity_token_file"),
+    ("jwt.key_file", "token_file"),
+    ("token_file", "cert_file"),
     ("url", "url_file"),
     ("url", "file"),
     ("user", "cert_file"),
@@ -203,7 +208,7 @@ fn is_copied(key: &str) -> bool {
 
 /// Whether people type the file's content, and not its path.
 fn is_secret(key: &str) -> bool {
-    is_copied(key) && !["ca_file", "cert_file", "key_file"].contains(&key)
+    is_copied(key) && !["ca_file", "cert_file", "jwt.key_file", "key_file"].contains(&key)
 }
 
 #[cfg(test)]
@@ -215,6 +220,15 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let (answer, secret) = ("https://127.0.0.1", folder.path().join("secret"));
         std::fs::write(&secret, answer).unwrap();
+        let (key_file, pem) = (
+            folder.path().join("key"),
+            rcgen::KeyPair::generate().unwrap().serialize_pem(),
+        );
+        std::fs::write(
+            &key_file,
+            serde_json::json!({"private_key": pem, "client_email": "a"}).to_string(),
+        )
+        .unwrap();
         for kind in integration::library::names() {
             let integration = integration::library::find(kind).unwrap();
             assert!(!integration.connection.is_empty(), "{kind}");
@@ -224,7 +238,8 @@ mod tests {
                 .filter(|field| field.is_required || field.key == "user");
             let given = asked.map(|Field { key, .. }| {
                 let value = match key.as_str() {
-                    "user" => "007",
+                    "user" | "aws.region" => "007",
+                    "jwt.key_file" => key_file.to_str().unwrap(),
                     key if is_secret(key) => secret.to_str().unwrap(),
                     _ => answer,
                 };

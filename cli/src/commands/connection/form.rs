@@ -20,7 +20,11 @@ impl Field {
             about: about.to_owned(),
             default: String::new(),
             is_required: true,
-            only_with: (key == "password_file").then_some("user"),
+            only_with: match key {
+                "password_file" => Some("user"),
+                "aws.secret_access_key_file" => Some("aws.access_key_id"),
+                _ => Some("jwt.key_file").filter(|first| key.starts_with("jwt.") && key != *first),
+            },
         }
     }
 
@@ -142,6 +146,13 @@ pub fn of_integration(integration: &Integration) -> Vec<Field> {
                 "settings."
             },
             setting,
+        ));
+    }
+    if !integration.alerts.is_empty() {
+        let names = Vec::from_iter(integration.alerts.iter().map(|source| source.name.as_str())).join(", ");
+        fields.push(Field::optional(
+            "alerts",
+            &format!("the sources to poll for alerts, out of: {names}"),
         ));
     }
     fields

@@ -33,7 +33,9 @@ struct Row<'a> {
 pub(super) fn outline(library: Library, lift: &Lift) -> Result<Order> {
     let row = Row::of(lift);
     let given = row.connection.and_then(|_| lift.kind.parameters_in(&row.subject));
-    let with = given.unwrap_or_else(|| lift.kind.inverse().example());
+    let with = given
+        .or_else(|| Some(lift.kind.inverse()?.example()))
+        .unwrap_or_default();
     Order::new(
         adhoc::lift::job(library, lift.kind, row.connection, &with, row.reason)?,
         row.host,
@@ -81,6 +83,16 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
             `cordon run rollback` chooses one by its run".to_owned()]);
     }
     Order::new(job, row.host, &lift.run)
+}
+
+/// The order for the measure of a custom action.
+pub(super) async fn aim_at_resource(client: &mut Client, lift: &Lift) -> Result<Order> {
+    match Row::of(lift).connection {
+        Some(_) => aim(client, lift, &[]).await,
+        None => Err(hosts::usage("a resource is behind a connection").with_hint(
+            "name it as its row of `cordon active` does: cordon lift resource via CONNECTION ACTION NAME",
+        )),
+    }
 }
 
 /// The order for the isolated pods or containers that one word names, with their hosts. None: it names none.

@@ -1,6 +1,7 @@
 //! `ps`, `ls`, `cat`, `get`, `collect`, `query`, `isolate`, `kill`, `block`, `lift` and `do`: each starts an ordinary
 //! run and prints its result. `results` prints that of any run.
 
+mod device;
 mod files;
 mod kill;
 mod lift;
@@ -36,68 +37,93 @@ use crate::{
 const RECONNECT: Duration = Duration::from_secs(3);
 
 pub(super) fn run(out: Output, global: &Global, command: &OneLine) -> Result<u8> {
-    // Mistakes show before the cluster is asked anything.
-    let mut order = Order::of(command)?;
+    if let OneLine::Lift(args) = command
+        && args.kind == catalogue::measure::Kind::Resource
+    {
+        return with_client(global, async |client| {
+            let order = Box::pin(lift::aim_at_resource(client, args)).await?;
+            carry_out_and_show(out, client, order, Vec::new()).await
+        });
+    }
+    // Mistakes show before a run is planned.
+    let order = Order::of(command, global)?;
     with_client(global, async |client| {
-        if let OneLine::Lift(args) = command
-            && let Some((order, hosts)) = Box::pin(lift::aim_at_containers(client, args)).await?
-        {
-            let results = Box::pin(carry_out(out, client, order, hosts)).await?;
-            return results.map_or(Ok(exit_codes::OK), |results| show::show(out, &results));
-        }
-        let Targets {
-            mut hosts,
-            containers,
-        } = Box::pin(order.choose_targets(client, command)).await?;
-        if !order.files.unread_on_windows.is_empty() && adhoc::hosts::any_has_windows(client, &hosts).await? {
-            return Err(super::inputs::refuse_unread(&order.files));
-        }
-        let order = match command {
-            OneLine::Isolate {
-                hosts: given,
-                ttl,
-                allow,
-                connection,
-                run,
-                ..
-            } if containers.is_empty() => {
-                let job = Job::isolate(Library::of(client).await?, ttl, allow)?;
-                Order {
-                    edr_connection: connection.clone().unwrap_or_default(),
-                    ..Order::new(job, given, run)?
-                }
+        let ended = Box::pin(aim_and_run(out, client, command, order)).await;
+        match &ended {
+            Err(error) if let Some(order) = Box::pin(device::isolation(client, command, error)).await? => {
+                carry_out_and_show(out, client, order, Vec::new()).await
             }
-            OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts, &containers)).await?,
-            OneLine::Lift(args)
-                if lift::ends_isolations(args) && (hosts.len() > 1 || !containers.is_empty()) =>
-            {
-                Box::pin(lift::aim_at_isolated(client, args, &mut hosts, &containers)).await?
-            }
-            OneLine::Lift(_) if !containers.is_empty() => {
-                return Err(hosts::usage("a pod or a container has no such measure")
-                    .with_hint("name the measure as its row of `cordon active` does"));
-            }
-            OneLine::Lift(args) => Box::pin(lift::aim(client, args, &hosts)).await?,
-            OneLine::Do { action, .. } if action == adhoc::snapshots::RESTORE => {
-                Box::pin(restore::aim(out, client, order, &hosts)).await?
-            }
-            OneLine::Do { action, .. } => order.signing_removal(action, &hosts),
-            OneLine::Get { to, .. } => {
-                files::check_destination(&order, &hosts, to)?;
-                order
-            }
-            _ => order,
-        };
-        let single_file = files::single_name(&order, &hosts);
-        let Some(results) = Box::pin(carry_out(out, client, order, hosts)).await? else {
-            return Ok(exit_codes::OK);
-        };
-        match command {
-            OneLine::Cat { .. } => files::cat(out, client, results, single_file.is_some()).await,
-            OneLine::Get { to, .. } => files::get(out, client, results, to, single_file.as_deref()).await,
-            _ => show::show(out, &results),
+            _ => ended,
         }
     })
+}
+
+async fn carry_out_and_show(
+    out: Output,
+    client: &mut Client,
+    order: Order,
+    hosts: Vec<String>,
+) -> Result<u8> {
+    let results = Box::pin(carry_out(out, client, order, hosts)).await?;
+    results.map_or(Ok(exit_codes::OK), |results| show::show(out, &results))
+}
+
+async fn aim_and_run(out: Output, client: &mut Client, command: &OneLine, mut order: Order) -> Result<u8> {
+    if let OneLine::Lift(args) = command
+        && let Some((order, hosts)) = Box::pin(lift::aim_at_containers(client, args)).await?
+    {
+        return carry_out_and_show(out, client, order, hosts).await;
+    }
+    let Targets {
+        mut hosts,
+        containers,
+    } = Box::pin(order.choose_targets(client, command)).await?;
+    if !order.files.unread_on_windows.is_empty() && adhoc::hosts::any_has_windows(client, &hosts).await? {
+        return Err(super::inputs::refuse_unread(&order.files));
+    }
+    let order = match command {
+        OneLine::Isolate {
+            hosts: given,
+            ttl,
+            allow,
+            connection,
+            run,
+            ..
+        } if containers.is_empty() => {
+            let job = Job::isolate(Library::of(client).await?, ttl, allow)?;
+            Order {
+                edr_connection: connection.clone().unwrap_or_default(),
+                ..Order::new(job, given, run)?
+            }
+        }
+        OneLine::Kill(args) => Box::pin(kill::aim(out, client, args, &hosts, &containers)).await?,
+        OneLine::Lift(args) if lift::ends_isolations(args) && (hosts.len() > 1 || !containers.is_empty()) => {
+            Box::pin(lift::aim_at_isolated(client, args, &mut hosts, &containers)).await?
+        }
+        OneLine::Lift(_) if !containers.is_empty() => {
+            return Err(hosts::usage("a pod or a container has no such measure")
+                .with_hint("name the measure as its row of `cordon active` does"));
+        }
+        OneLine::Lift(args) => Box::pin(lift::aim(client, args, &hosts)).await?,
+        OneLine::Do { action, .. } if action == adhoc::snapshots::RESTORE => {
+            Box::pin(restore::aim(out, client, order, &hosts)).await?
+        }
+        OneLine::Do { action, .. } => order.signing_removal(action, &hosts),
+        OneLine::Get { to, .. } => {
+            files::check_destination(&order, &hosts, to)?;
+            order
+        }
+        _ => order,
+    };
+    let single_file = files::single_name(&order, &hosts);
+    let Some(results) = Box::pin(carry_out(out, client, order, hosts)).await? else {
+        return Ok(exit_codes::OK);
+    };
+    match command {
+        OneLine::Cat { .. } => files::cat(out, client, results, single_file.is_some()).await,
+        OneLine::Get { to, .. } => files::get(out, client, results, to, single_file.as_deref()).await,
+        _ => show::show(out, &results),
+    }
 }
 
 pub(super) async fn results(out: Output, client: &mut Client, mut args: args::Results) -> Result<u8> {
@@ -118,9 +144,9 @@ async fn carry_out(
     warn(&order.job.warnings);
     let mut wants_first_rows = order.job.pack_rows(client, hosts.len()).await? && out.format == Format::Table;
     let edr_connection = std::mem::take(&mut order.edr_connection);
-    let wait_offline_ms = order.job.wait_offline_ms;
+    let (wait_offline_ms, custom) = (order.job.wait_offline_ms, order.job.custom_actions());
     let (yaml, inputs) = order.into_run(hosts);
-    let checked = playbook::check("the command's playbook", &yaml)?;
+    let checked = playbook::check_with("the command's playbook", &yaml, &custom)?;
     let mut request = plan::Request::new(client, yaml, checked, inputs).await?;
     request.run.edr_connection = edr_connection;
     request.run.wait_offline_ms = wait_offline_ms;

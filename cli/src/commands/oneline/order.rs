@@ -45,7 +45,7 @@ pub(in crate::commands) struct Order {
 
 impl Order {
     /// Checks a command line without the cluster.
-    pub(in crate::commands) fn of(command: &OneLine) -> Result<Order> {
+    pub(in crate::commands) fn of(command: &OneLine, global: &crate::args::Global) -> Result<Order> {
         match command {
             OneLine::Ps { hosts, view, run } => {
                 Order::new(query("ps", "processes", json!({}), view)?, hosts, run)
@@ -139,7 +139,15 @@ impl Order {
                 hosts,
                 parameters,
                 run,
-            } => any_action(action, hosts, parameters, run),
+            } => {
+                let custom = crate::commands::custom_actions::Lookup::new(global, &[])?.for_action(action);
+                any_action(
+                    adhoc::parameters::action_among(action, &custom)?,
+                    hosts,
+                    parameters,
+                    run,
+                )
+            }
         }
     }
 
@@ -320,8 +328,13 @@ fn files_and_folders(paths: Vec<String>, globs: &[String]) -> Result<Value> {
     }
 }
 
-fn any_action(name: &str, named: &[String], words: &[String], flags: &RunFlags) -> Result<Order> {
-    let action = parameters::action(name)?;
+fn any_action(
+    action: &catalogue::Action,
+    named: &[String],
+    words: &[String],
+    flags: &RunFlags,
+) -> Result<Order> {
+    let name = action.name;
     let hint = format!("write `cordon do {name} HOST -- KEY=VALUE`");
     if let Some(word) = named
         .iter()

@@ -248,8 +248,7 @@ fn can_be_undone(results: &Results) -> bool {
                 Outcome::Done | Outcome::Partial | Outcome::Unknown
             )
         };
-        catalogue::find(&step.action).is_some_and(|action| action.inverse.is_some())
-            && step.answers.iter().any(was_done)
+        step.has_inverse && step.answers.iter().any(was_done)
     })
 }
 

@@ -63,7 +63,7 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
         });
     };
     let mut order = match line.whole() {
-        Some(Command::OneLine(command)) => match Order::of(&command) {
+        Some(Command::OneLine(command)) => match Order::of(&command, &global) {
             // Like any other argument, the hosts may be missing.
             Err(error) if error.what == hosts::NO_HOST => None,
             order => Some(order?),
@@ -113,7 +113,7 @@ async fn add_run(
     let person = &request.operator_id;
     let run = if let Some(order) = order {
         let (yaml, inputs) = order.into_run(hosts_of(client, person, choice).await?);
-        let manifest = playbook::check(&line.name, &yaml)?.manifest;
+        let manifest = playbook::check_for(client, &line.name, &yaml).await?.manifest;
         let inputs_json = inputs.to_json(&yaml)?;
         (yaml, inputs_json, inputs.into_submissions(&manifest)?)
     } else if let Some(mut args) = planned(line) {

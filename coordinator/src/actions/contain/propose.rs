@@ -85,7 +85,10 @@ fn is_in_force(state: &State, incident: &Incident, item: &Item) -> bool {
     ways.any(|way| {
         way.id == item.id
             && way.is_chosen
-            && matches!(way.measure, Some((Kind::Block | Kind::Account, _)))
+            && matches!(
+                way.measure,
+                Some((Kind::Block | Kind::Account | Kind::Resource, _))
+            )
             && (item.hosts.iter()).all(|host| way.hosts.iter().any(|own| own.as_str() == host))
             && state.status_of_way(way, state.now()).0 == WayStatus::Closed
     })
@@ -118,6 +121,7 @@ async fn read_survey(
     let timelines = of_run::<Record>(context, state, run).await?.into_iter();
     let (logins, uses) = timelines.partition(|answer| answer.parameters["equals"]["user"].is_array());
     Ok(Survey {
+        access_key_connections: context.connections().providing(contain::DISABLE_ACCESS_KEY),
         accounts: by_host(of_run(context, state, run).await?, "accounts", &mut gaps),
         files: by_host(
             of_run(context, state, run).await?,

@@ -87,8 +87,16 @@ pub(in crate::actions) async fn verify(context: &Context, task: &Task<'_>) -> Re
 
 fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
     let hosts = BTreeSet::<AgentId>::from_iter(item.hosts.iter().filter_map(|host| host.parse().ok()));
-    let kind = Kind::of_action(&item.action).map(|(kind, _)| kind);
-    let subjects = |parameters: &Value| kind.unwrap_or(Kind::Process).subjects(parameters);
+    let action = state
+        .custom_actions()
+        .behind(run.manifest().custom_actions())
+        .action(&item.action);
+    let kind = action.and_then(|action| Some(action.measure()?.0));
+    let subjects = |parameters: &Value| {
+        action
+            .map(|action| action.subjects_in(kind.unwrap_or(Kind::Process), parameters))
+            .unwrap_or_default()
+    };
     let mut failures = BTreeMap::from_iter(
         hosts
             .iter()
@@ -108,8 +116,15 @@ fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
             .as_deref()
             .or(shared.and_then(|shared| shared.parameters.as_deref()));
         let parameters = parameters.and_then(|text| serde_json::from_str::<Value>(text).ok());
-        let is_own = parameters.is_some_and(|given| subjects(&given) == subjects(&item.parameters));
-        if let Some(host) = task.agent.filter(|host| is_own && hosts.contains(*host)) {
+        let is_own = parameters.is_some_and(|given| {
+            subjects(&given) == subjects(&item.parameters)
+                && given[catalogue::CONNECTION] == item.parameters[catalogue::CONNECTION]
+        });
+        // A call to another system settles the item for all of its hosts.
+        for host in hosts
+            .iter()
+            .filter(|host| is_own && task.agent.is_none_or(|agent| agent == *host))
+        {
             let output = task
                 .task
                 .output

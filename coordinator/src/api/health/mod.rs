@@ -76,6 +76,7 @@ impl Health {
         warnings.extend(actions.history.shortfall());
         problems.extend(actions.history.loss());
         problems.extend(actions.history.failure());
+        problems.extend(actions::polls::health::problems(actions));
         problems.extend(announcements::unreachable_recipients(actions));
         let failure = actions.evidence.removal_failure();
         problems.extend(failure.map(|why| format!("it cannot remove deleted evidence: {why}")));

@@ -135,6 +135,10 @@ fn convert(state: &State, key: Key, measure: Measure) -> v1::ActiveMeasure {
         host,
         connection,
         subject: key.subject,
+        custom_inverse_json: measure
+            .custom_inverse(state)
+            .map(catalogue::custom::Custom::to_json)
+            .unwrap_or_default(),
         inverse_json: measure.inverse,
         asked: asked.collect(),
         observed: Some(v1::ObservedMeasure {

@@ -38,8 +38,11 @@ impl Operators {
         for published in armed {
             // One permit for each playbook, so that a publication waits for one check only.
             let permit = CpuPermit::acquire(&self.publishing).await?;
-            let text = published.text;
-            let lacks = match permit.run(move || Ok(playbook::compile(&text))).await? {
+            let (text, actions) = (published.text, self.control.local(engine::State::custom_actions));
+            let lacks = match permit
+                .run(move || Ok(playbook::compile_with(&text, &actions)))
+                .await?
+            {
                 Ok(compiled) => {
                     self.lacks(&permit, compiled.manifest, &published.published_by, &operator)
                         .await?

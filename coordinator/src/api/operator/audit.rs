@@ -197,7 +197,11 @@ pub(super) fn check_sees_whole_audit(state: &State, operator: &str) -> Result<()
 
 /// Refuses a name that no record can have, and suggests those that end in the same word.
 fn check_spelling(state: &State, name: &str) -> Result<(), ApiError> {
-    let actions = catalogue::all().iter().map(|action| action.name);
+    let actions = state
+        .custom_actions()
+        .with_built_in()
+        .into_iter()
+        .map(|action| action.name);
     let known: Vec<&str> = actions
         .chain(VERBS.iter().copied())
         .chain([engine::NOTIFY])

@@ -84,7 +84,8 @@ fn versions(state: State, operator: &str, text: Arc<str>) -> Result<Vec<Version>
         let test = Backtest::new(state, operator, text, &manifest)?;
         Ok::<_, ApiError>(Version { manifest, test })
     };
-    let compile = |text: &str| match playbook::compile(text) {
+    let actions = state.custom_actions();
+    let compile = |text: &str| match playbook::compile_with(text, &actions) {
         Ok(compiled) => Ok(compiled.manifest),
         Err(problems) => Err(ApiError::Playbook(problems.to_string())),
     };

@@ -16,12 +16,19 @@ impl Operators {
     ) -> Result<v1::ListConnectionsReply, ApiError> {
         let config = self.actions.config.borrow().clone();
         let connections = self.actions.connections();
+        let all_actions = self.control.local(engine::State::custom_actions);
         let describe = |name: &str| {
             let connector = connections.get(name);
+            let integration = connections.integration_of(name);
+            let custom = integration
+                .iter()
+                .flat_map(|one| one.actions())
+                .filter_map(|name| Some(all_actions.find(name)?.0.action().name));
             let actions = catalogue::all()
                 .iter()
                 .map(|action| action.name)
-                .chain([connect::NOTIFY]);
+                .chain([connect::NOTIFY])
+                .chain(custom);
             let provided = actions.filter(|action| {
                 connector
                     .as_ref()
@@ -31,6 +38,10 @@ impl Operators {
                 name: name.to_owned(),
                 kind: connections.kind(name).unwrap_or_default().to_owned(),
                 actions: provided.map(str::to_owned).collect(),
+                device_pattern: integration
+                    .as_ref()
+                    .and_then(|one| one.devices.clone())
+                    .unwrap_or_default(),
                 problem: connector.err().map(|error| error.message).unwrap_or_default(),
             }
         };

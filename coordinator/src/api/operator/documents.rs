@@ -1,5 +1,6 @@
 //! Published documents: integrations, mappings, log sources and rule sets.
 
+use catalogue::custom::Custom;
 use engine::command::{DocumentKind, SetDocument};
 use engine::limits::DOCUMENT_BYTES_MAX;
 use engine::state::Document;
@@ -50,13 +51,16 @@ impl Operators {
         }
         let before = self.find_document(kind, &name).await?;
         let permit = self.publishing.acquire().await;
-        tokio::task::block_in_place(|| self.validate(kind, &name, &text)).map_err(invalid)?;
+        let actions =
+            tokio::task::block_in_place(|| self.validate(kind, &name, &text, &asked.accepted_actions))
+                .map_err(invalid)?;
         drop(permit);
-        let unchanged = before.is_some_and(|before| *before.text == text);
+        let unchanged = before.is_some_and(|before| *before.text == text && before.actions == actions);
         let set = SetDocument {
             kind,
             name: name.clone(),
             text: Some(text.into()),
+            actions,
         };
         self.submit(operator, &asked.request_id, Command::SetDocument(set))
             .await?;
@@ -73,6 +77,7 @@ impl Operators {
             kind: parse_kind(&asked.kind)?,
             name: asked.name,
             text: None,
+            actions: Vec::new(),
         };
         self.submit(operator, &asked.request_id, Command::SetDocument(set))
             .await?;
@@ -113,19 +118,26 @@ impl Operators {
             .await?)
     }
 
-    /// Checks a text by the rules of its kind. It may block.
-    fn validate(&self, kind: DocumentKind, name: &str, text: &str) -> Result<(), String> {
+    /// Checks a text by the rules of its kind, and gives the actions that it declares. It may block.
+    fn validate(
+        &self,
+        kind: DocumentKind,
+        name: &str,
+        text: &str,
+        accepted: &[String],
+    ) -> Result<Vec<Custom>, String> {
         match kind {
-            DocumentKind::Integration => validate_integration(name, text),
-            DocumentKind::Mapping => crate::intake::mappings::validate(name, text),
-            DocumentKind::Source => crate::sources::validate(&self.control, name, text),
+            DocumentKind::Integration => return validate_integration(name, text, accepted),
+            DocumentKind::Mapping => crate::intake::mappings::validate(name, text)?,
+            DocumentKind::Source => crate::sources::validate(&self.control, name, text)?,
             // `add_ruleset_version` has compiled it.
-            DocumentKind::Ruleset => Ok(()),
+            DocumentKind::Ruleset => {}
         }
+        Ok(Vec::new())
     }
 }
 
-fn validate_integration(name: &str, text: &str) -> Result<(), String> {
+fn validate_integration(name: &str, text: &str, accepted: &[String]) -> Result<Vec<Custom>, String> {
     let integration = integration::compile(text).map_err(|problems| problems.to_string())?;
     if integration.name != name {
         return Err(format!(
@@ -146,7 +158,26 @@ fn validate_integration(name: &str, text: &str) -> Result<(), String> {
             example.name, example.failure?
         ))
     });
-    failure.map_or(Ok(()), Err)
+    failure.map_or(Ok(()), Err)?;
+    if let Some(other) = accepted
+        .iter()
+        .find(|action| integration.understated().all(|(name, _)| name != *action))
+    {
+        return Err(format!(
+            "there is nothing to accept about {other:?}: `cordon integration test` names the actions that need it"
+        ));
+    }
+    let library = integration::CustomActions::default();
+    let mut taken = integration
+        .actions()
+        .filter_map(|action| Some(library.find(action)?.0.declaration()));
+    if let Some(taken) = taken.find(|taken| taken.integration != name) {
+        return Err(format!(
+            "the library's {} already declares {}: give this action another name",
+            taken.integration, taken.name
+        ));
+    }
+    Ok(integration.custom_actions(|action| accepted.iter().any(|accepted| accepted == action)))
 }
 
 fn parse_kind(kind: &str) -> Result<DocumentKind, ApiError> {
@@ -163,6 +194,7 @@ fn summary(document: &Document) -> v1::Document {
         name: document.name.clone(),
         version: document.version,
         text: String::new(),
+        custom_actions_json: document.actions.iter().map(|action| action.to_json()).collect(),
         published_by: document.published_by.clone(),
         published_at_ms: document.published_at.0,
     }

@@ -32,6 +32,7 @@ mod hooks;
 mod hosts;
 mod ids;
 mod incidents;
+mod lift;
 mod lists;
 mod live;
 mod plans;

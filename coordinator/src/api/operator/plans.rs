@@ -12,6 +12,7 @@ use serde_json::{Value, json};
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
 use super::Operators;
+use super::lift::Lift;
 use super::scope::Object;
 use crate::api::plan;
 use crate::error::{ApiError, invalid};
@@ -60,10 +61,15 @@ impl Operators {
         let config = self.control.local(engine::State::config);
         let playbook_yaml: Arc<str> = playbook_yaml.into();
         let (text, playbooks) = (playbook_yaml.clone(), self.compiled.clone());
+        let (actions, lift) = self
+            .control
+            .local(|state| (state.custom_actions(), Lift::find(state, &operator, &inputs_json)));
+        let actions = actions.behind(lift.as_ref().map(Lift::inverse));
         let has_scope = self.has_scope(&operator);
         let (asked, hosts_to_check) = permit
             .run(move || {
-                let asked = bind(&playbooks, &text, &inputs_json, config, wait_offline_ms)?;
+                let asked = bind(&playbooks, &text, &actions, &inputs_json, config, wait_offline_ms)?;
+                lift.map_or(Ok(()), |lift| lift.check(&asked.draft))?;
                 let hosts = if has_scope {
                     asked.draft.named_hosts()
                 } else {
@@ -155,12 +161,13 @@ pub(super) async fn run_blocking<R: Send + 'static>(
 fn bind(
     playbooks: &CompiledPlaybooks,
     playbook_yaml: &Arc<str>,
+    actions: &playbook::CustomActions,
     inputs_json: &str,
     config: Value,
     wait_offline_ms: u64,
 ) -> Result<BoundPlaybook, ApiError> {
     let compiled = playbooks
-        .compile(playbook_yaml)
+        .compile(playbook_yaml, actions)
         .map_err(|problems| ApiError::Playbook(problems.to_string()))?;
     let given: Value = match inputs_json {
         "" => json!({}),

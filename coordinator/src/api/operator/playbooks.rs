@@ -17,11 +17,15 @@ impl Operators {
         operator: String,
         asked: v1::PublishPlaybookRequest,
     ) -> Result<v1::PublishedPlaybook, ApiError> {
-        let text = asked.playbook_yaml.clone();
+        let (text, actions) = (
+            asked.playbook_yaml.clone(),
+            self.control.local(engine::State::custom_actions),
+        );
         let compiled = CpuPermit::acquire(&self.publishing)
             .await?
             .run(move || {
-                playbook::compile(&text).map_err(|problems| ApiError::Playbook(problems.to_string()))
+                playbook::compile_with(&text, &actions)
+                    .map_err(|problems| ApiError::Playbook(problems.to_string()))
             })
             .await?;
         let rules = YaraRules::written(&compiled.manifest, &compiled.loops);

@@ -123,6 +123,7 @@ mod tests {
 
     fn assignment(item: u32, impact: Impact) -> Assignment {
         Assignment {
+            custom_action: None,
             key: AttemptKey {
                 task: TaskKey {
                     run: RunId(uuid::Uuid::nil()),

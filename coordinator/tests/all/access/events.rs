@@ -19,6 +19,7 @@ async fn lines_count_once_and_belong_to_the_host_that_sent_them() {
     let mut admin = cluster.operator(0).await;
     let text = "{source: logins, hosts: {ids: [berlin, paris]}, file: /var/log/auth.log, mapping: sshd}";
     let publish = v1::PublishDocumentRequest {
+        accepted_actions: Vec::new(),
         replaces_version: None,
         kind: "source".into(),
         name: "logins".into(),
@@ -107,6 +108,7 @@ async fn lines_of_one_attempt_count_once_across_coordinators() {
     let agent = cluster.enroll(0, "berlin").await;
     let mut admin = cluster.operator(0).await;
     let publish = v1::PublishDocumentRequest {
+        accepted_actions: Vec::new(),
         replaces_version: None,
         kind: "source".into(),
         name: "logins".into(),

@@ -148,6 +148,7 @@ async fn an_inventory_shows_only_hosts_within_the_scope() {
     );
     let mut admin = cluster.operator(0).await;
     let publish = v1::PublishDocumentRequest {
+        accepted_actions: Vec::new(),
         replaces_version: None,
         kind: "integration".into(),
         name: "assets".into(),

@@ -11,9 +11,10 @@
 //! - `query`, [`table`]: the action that reads a host's tables, and their columns.
 //! - `findings`: the actions that check these tables for signs of an intruder.
 //! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
-//! - `alert`, `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`: actions
+//! - `alert`, `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`, `person`: actions
 //!   of the coordinators, on what they store or over a connection to another system.
 //! - `account`, `backup`, `identity`, `net`: actions on hosts or over a connection.
+//! - [`custom`]: the actions that integrations declare.
 //! - `parameters`: declares an action's parameters once, as a schema and as the struct that its executor reads.
 //! - [`output`]: declares what an action returns once, as a schema and as the struct that writers and readers share.
 //! - [`schema`]: the building blocks of the schemas, and what `action describe` shows of them.
@@ -43,6 +44,7 @@ mod check;
 pub mod contain;
 pub mod container;
 pub mod coverage;
+pub mod custom;
 mod declaration;
 mod effect;
 pub mod email;
@@ -63,6 +65,7 @@ pub mod measure;
 pub mod net;
 pub mod output;
 mod parameters;
+pub mod person;
 mod placement;
 pub mod process;
 pub mod query;
@@ -195,7 +198,29 @@ impl Action {
 
     /// Whether it undoes another action, and so needs no inverse itself.
     pub fn undoes_another(&self) -> bool {
-        all().iter().any(|action| action.inverse == Some(self.name))
+        match self.custom() {
+            Some(custom) => custom.undoes.is_some(),
+            None => all().iter().any(|action| action.inverse == Some(self.name)),
+        }
+    }
+
+    /// The action that undoes it.
+    pub fn undone_by(&self) -> Option<&'static Action> {
+        match self.custom() {
+            Some(custom) => Some(custom::Custom::new(custom.inverse.as_ref()?).action()),
+            None => find(self.inverse?),
+        }
+    }
+
+    /// The parameters with which this action undoes a task: those of the task that it also has. A custom action takes
+    /// its other ones from the task's output, such as the id of a rule that the task has created.
+    pub fn parameters_to_undo(&self, parameters: &Value, output: &Value) -> Value {
+        let known = &self.parameters_schema()["properties"];
+        let output = output.as_object().filter(|_| self.custom().is_some());
+        let all = output.into_iter().chain(parameters.as_object()).flatten();
+        all.filter(|(name, _)| known.get(name).is_some())
+            .map(|(name, value)| (name.clone(), value.clone()))
+            .collect()
     }
 
     /// Whether it can store a long list as evidence (`whole_list` in its output, or in a field of that).
@@ -260,7 +285,9 @@ impl Action {
     }
 
     fn schemas(&self) -> &check::Schemas {
-        self.schemas
-            .get_or_init(|| check::Schemas::new((self.parameters)(), (self.output.schema)()))
+        self.schemas.get_or_init(|| match self.custom() {
+            Some(custom) => custom.schemas(),
+            None => check::Schemas::new((self.parameters)(), (self.output.schema)()),
+        })
     }
 }

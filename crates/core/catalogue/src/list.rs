@@ -8,7 +8,8 @@ use serde_json::Value;
 
 use crate::{
     Action, Json, account, alert, artifact, backup, contain, container, email, events, file, findings, host,
-    http, identity, incident, indicators, intel, inventory, mail, net, process, query, removal, scan, trace,
+    http, identity, incident, indicators, intel, inventory, mail, net, person, process, query, removal, scan,
+    trace,
 };
 
 /// An entry is `Variant(OUTPUT) = DECLARATION`. It has no `(OUTPUT)` if another entry names the same type.
@@ -131,6 +132,7 @@ actions! {
         MailPurge = mail::MAIL_PURGE,
         MailRestore = mail::MAIL_RESTORE,
         MailSearch(mail::Found) = mail::MAIL_SEARCH,
+        PersonAsk(person::Answer) = person::PERSON_ASK,
         TraceFollow(trace::Traced) = trace::TRACE_FOLLOW,
         TraceKeep(trace::Kept) = trace::TRACE_KEEP,
     }
@@ -142,7 +144,7 @@ actions! {
     }
 }
 
-/// All actions, sorted by name.
+/// All built-in actions, sorted by name.
 pub fn all() -> &'static [&'static Action] {
     static SORTED: LazyLock<Vec<&Action>> = LazyLock::new(|| {
         let mut all = DECLARED.to_vec();
@@ -152,7 +154,7 @@ pub fn all() -> &'static [&'static Action] {
     &SORTED
 }
 
-/// Finds an action by its name.
+/// Finds a built-in action by its name. A step may have a [custom](crate::custom) one, so ask the step for its action.
 pub fn find(name: &str) -> Option<&'static Action> {
     let at = all().binary_search_by_key(&name, |action| action.name).ok()?;
     Some(all()[at])

@@ -41,11 +41,13 @@ pub enum Kind {
     File,
     /// A blocked address or network.
     Block,
+    /// What a custom action has changed in another system.
+    Resource,
 }
 
 impl Kind {
     /// Every kind.
-    pub const ALL: [Kind; 8] = [
+    pub const ALL: [Kind; 9] = [
         Kind::Isolation,
         Kind::Container,
         Kind::Account,
@@ -54,6 +56,7 @@ impl Kind {
         Kind::Key,
         Kind::File,
         Kind::Block,
+        Kind::Resource,
     ];
 
     /// The name, as in the API.
@@ -67,6 +70,7 @@ impl Kind {
             Kind::Key => "key",
             Kind::File => "file",
             Kind::Block => "block",
+            Kind::Resource => "resource",
         }
     }
 
@@ -75,7 +79,7 @@ impl Kind {
         Kind::ALL.into_iter().find(|kind| kind.as_str() == name)
     }
 
-    /// The kind that an action begins (true) or ends (false).
+    /// The kind that a built-in action begins (true) or ends (false).
     pub fn of_action(action: &str) -> Option<(Kind, bool)> {
         crate::all().iter().find_map(|begins| {
             let kind = begins.containment()?.measure?;
@@ -100,6 +104,8 @@ impl Kind {
             Kind::File if parameters["only"].is_string() => format!("{}: {}", text("path"), text("only")),
             Kind::File => text("path").to_owned(),
             Kind::Block => text("address").to_owned(),
+            // Only the action knows: see `Action::subjects_in`.
+            Kind::Resource => return Vec::new(),
             Kind::Process => {
                 let processes = parameters["processes"].as_array().into_iter().flatten();
                 return processes.map(|process| process["pid"].to_string()).collect();
@@ -108,22 +114,17 @@ impl Kind {
         vec![values::first_chars(&subject, SUBJECT_CHARS_MAX).to_owned()]
     }
 
-    /// The action that ends a measure of this kind.
-    pub fn inverse(self) -> &'static Action {
-        let inverse = crate::all().iter().find_map(|begins| {
-            let is_own = begins.containment()?.measure == Some(self);
-            crate::find(begins.inverse.filter(|_| is_own)?)
-        });
-        inverse.expect("each kind is that of an action with an inverse")
+    /// The action that ends a measure of this kind. None: each custom action has its own.
+    pub fn inverse(self) -> Option<&'static Action> {
+        let is_own = |action: &&&Action| action.containment().is_some_and(|it| it.measure == Some(self));
+        crate::all().iter().find(is_own)?.undone_by()
     }
 
     /// Of the parameters that began a measure, those that its inverse takes.
     pub fn inverse_parameters(self, parameters: &Value) -> Value {
-        let taken = &self.inverse().parameters_schema()["properties"];
-        let all = parameters.as_object().into_iter().flatten();
-        all.filter(|(name, _)| taken.get(name).is_some())
-            .map(|(name, value)| (name.clone(), value.clone()))
-            .collect()
+        self.inverse()
+            .map(|inverse| inverse.parameters_to_undo(parameters, &Value::Null))
+            .unwrap_or_default()
     }
 
     /// The parameters of the inverse, if the subject has them all. That of a file lacks the hash, for example.
@@ -141,7 +142,26 @@ impl Kind {
                 let (user, fingerprint) = subject.rsplit_once(' ')?;
                 json!({"user": user, "fingerprint": fingerprint})
             }
-            Kind::Service | Kind::File | Kind::Process => return None,
+            Kind::Service | Kind::File | Kind::Process | Kind::Resource => return None,
         })
+    }
+}
+
+impl Action {
+    /// The kind of measure that it begins (true) or ends (false).
+    pub fn measure(&self) -> Option<(Kind, bool)> {
+        match self.custom() {
+            Some(custom) if custom.undoes.is_some() => Some((Kind::Resource, false)),
+            Some(_) => Some((self.containment()?.measure?, true)),
+            None => Kind::of_action(self.name),
+        }
+    }
+
+    /// The subjects of the measures that a task with these parameters begins or ends. `kind` is that of [`Action::measure`].
+    pub fn subjects_in(&self, kind: Kind, parameters: &Value) -> Vec<String> {
+        self.custom().map_or_else(
+            || kind.subjects(parameters),
+            |custom| vec![custom.subject_in(parameters)],
+        )
     }
 }

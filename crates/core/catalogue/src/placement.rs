@@ -19,6 +19,8 @@ pub enum Connections {
     NamedOrOnlyProvider,
     /// A connection gets the action as the playbook wrote it, so an integration can provide it.
     Forwarded(Forwarding),
+    /// [`CONNECTION`] names one of the integration that declares the action.
+    OfIntegration(&'static crate::custom::Declaration),
 }
 
 /// How an action that a connection provides differs from the same action on hosts.
@@ -70,7 +72,10 @@ impl Action {
     pub fn forwarding(&self) -> Option<Forwarding> {
         match self.connections {
             Connections::Forwarded(forwarding) => Some(forwarding),
-            Connections::None | Connections::Named(_) | Connections::NamedOrOnlyProvider => None,
+            Connections::None
+            | Connections::Named(_)
+            | Connections::NamedOrOnlyProvider
+            | Connections::OfIntegration(_) => None,
         }
     }
 

@@ -4,6 +4,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::Action;
+use crate::custom::Object;
 
 /// How an action reaches hosts that are not among its targets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -67,6 +68,30 @@ impl Action {
         match self.reach()? {
             Reach::Device(parameter) => Some(parameter),
             Reach::Evidence(_) | Reach::Fleet => None,
+        }
+    }
+
+    /// The host that a call with these parameters changes. A resource counts as one, under a name that no host can have.
+    pub fn device_in(&self, parameters: &Value) -> Option<String> {
+        match self.custom() {
+            Some(custom) if custom.acts_on.as_ref()?.kind == Object::Resource => Some(format!(
+                "the resource {} of {}",
+                custom.object_in(parameters),
+                parameters[crate::CONNECTION].as_str()?
+            )),
+            _ => parameters[self.device_parameter()?].as_str().map(str::to_owned),
+        }
+    }
+
+    /// The assets that a task with these parameters restricts.
+    pub fn assets_in<'a>(&self, parameters: &'a Value) -> Vec<&'a str> {
+        let named = self
+            .custom()
+            .and_then(|custom| custom.acts_on.as_ref()?.parameters.first());
+        match (self.restricts(), named) {
+            (None, _) => Vec::new(),
+            (Some(_), Some(name)) => Vec::from_iter(parameters[name].as_str()),
+            (Some(asset), None) => asset.named_in(parameters),
         }
     }
 

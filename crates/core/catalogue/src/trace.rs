@@ -248,6 +248,8 @@ outputs! {
         place: String => sentence(),
         /// Of an SSH key.
         fingerprint: Option<String> => text(64),
+        /// The ids of the cloud access keys in its file.
+        access_keys: Option<Vec<String>> => list(text(128), LISTED_MAX as u64),
         /// The first accounts that the key opens, as `ACCOUNT@HOST`.
         opens: Vec<String> => list(sentence(), LISTED_MAX as u64),
         /// How many logins the key has made since the intrusion began, by anybody.

@@ -11,7 +11,7 @@ use sha2::{Digest as _, Sha256};
 use crate::{Survey, short};
 
 /// The steps of the library's `contain`, in their order.
-const STEPS: [&str; 9] = [
+const STEPS: [&str; 10] = [
     "addresses",
     "keys",
     "accounts",
@@ -21,6 +21,7 @@ const STEPS: [&str; 9] = [
     "links",
     "files",
     "processes",
+    "access_keys",
 ];
 
 pub(crate) struct Draft<'a> {

@@ -17,6 +17,7 @@
 //! - What a host says about its files and processes leads to items on that host alone.
 
 mod access;
+mod cloud;
 mod draft;
 mod implants;
 mod tasks;
@@ -34,6 +35,7 @@ use catalogue::table::{
 };
 use catalogue::trace::{Indicator, IndicatorKind, Traced};
 
+pub use self::cloud::DISABLE_ACCESS_KEY;
 use self::draft::Draft;
 
 const DAY_MS: u64 = 86_400_000;
@@ -59,6 +61,8 @@ pub struct Survey {
     pub uses: Rows<Record>,
     /// The logins and refused logins of the last week, for the accounts that the keys open.
     pub logins: Rows<Record>,
+    /// The connections that provide [`DISABLE_ACCESS_KEY`].
+    pub access_key_connections: Vec<String>,
     pub gaps: Gaps,
 }
 
@@ -101,6 +105,7 @@ pub fn questions(story: &Traced, affected: impl Iterator<Item = String>) -> Prop
 pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     let mut draft = Draft::new(story, survey);
     draft.revoke_keys();
+    draft.disable_access_keys();
     draft.disable_accounts();
     draft.block_addresses();
     draft.remove_findings();

@@ -181,3 +181,21 @@ fn watch_tells_a_return_from_the_team_and_from_scanners() {
         );
     }
 }
+
+#[test]
+fn exposed_access_key_is_one_item_for_each_connection_that_can_disable_it() {
+    let (mut story, mut survey) = (story(), survey());
+    for file in &mut story.credentials[1..] {
+        file.access_keys = Some(vec!["AKIAIOSFODNN7EXAMPLE".to_owned()]);
+    }
+    for expected in [&[][..], &[Recorded], &[Inferred, Inferred]] {
+        let items = propose(&story, &survey, 0)
+            .items
+            .into_iter()
+            .filter(|item| item.action == DISABLE_ACCESS_KEY);
+        assert_eq!(Vec::from_iter(items.map(|item| item.certainty)), expected);
+        survey
+            .access_key_connections
+            .push(format!("aws-{}", expected.len()));
+    }
+}

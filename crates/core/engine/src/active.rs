@@ -8,8 +8,9 @@ mod holders;
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
 
+use catalogue::custom::Custom;
 use catalogue::measure::{DEVICE_LABEL, Kind};
-use catalogue::{CONNECTION, Output};
+use catalogue::{Action, CONNECTION, Output};
 use ipnet::IpNet;
 use serde_json::{Value, json};
 
@@ -108,6 +109,7 @@ enum Site<'a> {
 struct MeasureStep<'a> {
     run: &'a Run,
     step: u16,
+    action: &'static Action,
     kind: Kind,
     begins: bool,
     /// The parameters that its tasks share.
@@ -166,6 +168,14 @@ impl ConnectionMeasures {
         let lasts = move |order: &Order| order.until.is_none_or(|until| until > now);
         let measures = asked(self.0).into_iter();
         measures.filter_map(move |(key, measure)| measure.asked.values().any(lasts).then_some(key))
+    }
+}
+
+impl Measure {
+    /// The custom action that ends it, as the newest run that asked for it has that action.
+    pub fn custom_inverse(&self, state: &State) -> Option<Custom> {
+        let (run, order) = self.asked.last_key_value()?;
+        state.run(run)?.declared(order.task.0).custom_action()?.inverse()
     }
 }
 
@@ -249,6 +259,45 @@ pub fn leased_orders<'a>(state: &'a State, host: &AgentId, now: Timestamp) -> Ve
         Some((id, run.kind(step).1?, parameters))
     };
     orders.into_iter().filter_map(repeat).collect()
+}
+
+/// Whether the newest task that has succeeded on a resource began its measure, or ended it. None: no such task is known.
+///
+/// A task that found the measure in force counts too.
+pub fn is_resource_contained(state: &State, subject: &str) -> Option<bool> {
+    let steps = state
+        .runs_newest_first()
+        .flat_map(steps_of)
+        .filter(|step| step.kind == Kind::Resource);
+    let ends = steps.flat_map(
+        |MeasureStep {
+             run,
+             step,
+             action,
+             kind,
+             begins,
+             ..
+         }| {
+            let state = &run.steps[usize::from(step)];
+            let succeeded = state
+                .tasks
+                .iter()
+                .filter(|task| task.status == TaskStatus::Succeeded);
+            succeeded.filter_map(move |task| {
+                let parameters = parsed(
+                    task.parameters
+                        .as_ref()
+                        .or(state.shared.as_ref()?.parameters.as_ref())?,
+                );
+                (action.subjects_in(kind, &parameters) == [subject]).then_some((
+                    task.ended_at,
+                    task.token,
+                    begins,
+                ))
+            })
+        },
+    );
+    ends.max().map(|(.., begins)| begins)
 }
 
 /// The runs that began measures over a connection, and have lost their tasks. [`active`] lacks those measures.
@@ -355,17 +404,20 @@ fn replay(mut changes: Vec<Change>, mut ended: impl FnMut(RunId, &Measure)) -> B
 }
 
 fn steps_of(run: &Run) -> impl Iterator<Item = MeasureStep<'_>> {
-    (0..run.steps.len() as u16).filter_map(move |step| match run.kind(step) {
-        ("do", Some(action)) if run.steps[usize::from(step)].shared.is_some() => {
-            Kind::of_action(action).map(|(kind, begins)| MeasureStep {
-                run,
-                step,
-                kind,
-                begins,
-                shared: OnceCell::new(),
-            })
-        }
-        _ => None,
+    (0..run.steps.len() as u16).filter_map(move |step| {
+        let action = run.steps[usize::from(step)]
+            .shared
+            .as_ref()
+            .and_then(|_| run.action(step))?;
+        let (kind, begins) = action.measure()?;
+        Some(MeasureStep {
+            run,
+            step,
+            action,
+            kind,
+            begins,
+            shared: OnceCell::new(),
+        })
     })
 }
 
@@ -412,9 +464,15 @@ impl<'a> MeasureStep<'a> {
             None => Place::Connection(parameters[CONNECTION].as_str().unwrap_or_default().to_owned()),
         };
         // Hosts report their measures themselves.
-        let output = view.output().filter(|_| agent.is_none());
-        let output = output.and_then(|text| Output::read(view.action, &parsed(text)).ok());
-        for (number, subject) in kind.subjects(parameters).into_iter().enumerate() {
+        let answer = view.output().filter(|_| agent.is_none()).map(parsed);
+        let output = answer
+            .as_ref()
+            .and_then(|answer| Output::read(view.action, answer).ok());
+        let custom_inverse = self.action.custom().and_then(|_| self.action.undone_by());
+        let to_undo =
+            custom_inverse.map(|inverse| inverse.parameters_to_undo(parameters, &answer.unwrap_or_default()));
+        let parameters = to_undo.as_ref().unwrap_or(parameters);
+        for (number, subject) in self.action.subjects_in(kind, parameters).into_iter().enumerate() {
             let effect = match (self.begins, &place) {
                 (true, _) => Effect::Begins(
                     Order {
@@ -449,6 +507,7 @@ impl<'a> MeasureStep<'a> {
 /// The [`Measure::inverse`] of a task's subject with this number.
 fn inverse_of(kind: Kind, parameters: &Value, number: usize, subject: &str) -> String {
     match kind {
+        Kind::Resource => parameters.to_string(),
         Kind::Process => json!({"processes": [parameters["processes"][number]]}).to_string(),
         _ if kind.parameters_in(subject).is_some() => String::new(),
         _ => kind.inverse_parameters(parameters).to_string(),

@@ -24,7 +24,9 @@ mod evidence;
 mod hooks;
 mod hosts;
 pub mod incidents;
+pub mod links;
 mod plan_metadata;
+pub mod polls;
 mod report;
 mod retention;
 mod rotation;
@@ -395,6 +397,8 @@ pub enum Command {
         /// `KIND:ADDRESS`.
         to: String,
     },
+    /// Records the link of a `person.ask`, or the answer that came through it.
+    Link(links::LinkCommand),
     /// Publishes or removes a document.
     SetDocument(SetDocument),
     /// Opens or changes an incident.

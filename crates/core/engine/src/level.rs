@@ -15,6 +15,7 @@
 //! | 4 | the stories of incidents, their containment and its watch; alerts that people attach; steps with a stage |
 //! | 4 | work and requests that triggered runs share; large incidents; runs that keep their tasks for a rollback |
 //! | 4 | the containers of hosts; alerts about workloads; join tokens that confirm and retire their agents |
+//! | 4 | custom actions; polls for alerts; links to questions |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -57,6 +58,8 @@ const ATTACK_LEVEL: u32 = 4;
 pub(crate) const OUTBREAK_LEVEL: u32 = 4;
 /// From this level on, the state knows the containers of hosts, alerts name workloads, and agents can retire.
 pub(crate) const CONTAINERS_LEVEL: u32 = 4;
+/// From this level on, integrations declare actions and poll for alerts, and people without a role answer questions.
+pub const INTEGRATIONS_LEVEL: u32 = catalogue::custom::LEVEL;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -66,6 +69,9 @@ impl Command {
             Command::RaiseLevel { to } => *to,
             Command::Retention(command) => command.feature_level(),
             Command::Archive(_) | Command::Rotation(_) => 2,
+            Command::Link(_) => INTEGRATIONS_LEVEL,
+            Command::SetDocument(set) if !set.actions.is_empty() => INTEGRATIONS_LEVEL,
+            Command::Events(taken) if taken.poll.is_some() => INTEGRATIONS_LEVEL,
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) => match &**command {
                 IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,

@@ -105,6 +105,7 @@ fn format_of(step: &Step) -> u32 {
     let in_groups = strategy.has_groups();
     match &step.kind {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
+        _ if !step.custom_actions.is_empty() => FORMAT,
         Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT,
         Kind::Do { action, with } if level_of(action, with) > 1 => FORMAT_COVERED,
         Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
@@ -190,11 +191,12 @@ mod tests {
         for (name, text) in library::all() {
             let at = |level| library::for_level(text, level).unwrap();
             assert_eq!(at(4), *text);
-            // A playbook that judges checks, traces or contains is of no use without those actions, so it has no older text.
+            // A playbook that judges checks, traces, contains or asks is of no use without those actions, so it has no older text.
             let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();
-            let needs_its_level = [JUDGE, catalogue::trace::FOLLOW, "do: contain."]
+            let needs_its_level = [JUDGE, catalogue::trace::FOLLOW, "do: contain.", "do: person.ask"]
                 .iter()
                 .any(|action| at(3).contains(action))
+                || crate::names_custom_actions(text)
                 // Only today's `ransomware-response` starts these.
                 || ["ransomware-restore", "ransomware-spread", "summary"].contains(name);
             assert_eq!(reads_coverage, needs_its_level, "{name}");

@@ -31,9 +31,12 @@ pub use bind::{
     canonical_value, check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts,
     named_hosts, parse_type, reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
-pub use compile::{Compiled, Standalone, compile, compile_standalone, schema};
+pub use compile::{
+    Compiled, Standalone, compile, compile_standalone, compile_with, names_custom_actions, schema,
+};
 pub use constants::{missing_constants, missing_constants_at_start};
 pub use expr::document::TEXT_BYTES_MAX;
 pub use expr::{Place, Problem, Problems};
+pub use integration::CustomActions;
 pub use loops::{Loop, Loops, Unrolled};
 pub use yara::YaraRules;

@@ -13,8 +13,11 @@ mod targets;
 mod trigger;
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 
+use catalogue::custom::Custom;
 pub use expr::{Expression, Template, TextPart};
+use integration::CustomActions;
 use serde::{Deserialize, Serialize};
 
 pub use self::gate::{GATE_MS_MAX, Gate, OnExpiry};
@@ -65,9 +68,36 @@ pub struct Manifest {
     pub finally: Vec<Step>,
     /// Evaluated when the run ends.
     pub outputs: BTreeMap<String, Template>,
+    /// The texts of the integrations that declare its custom actions, by their SHA-256. Its runs and their undos use these.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub integrations: BTreeMap<String, Arc<str>>,
 }
 
 impl Manifest {
+    /// The custom actions that its steps name, each with the text of its integration.
+    pub fn custom_actions(&self) -> impl Iterator<Item = (Custom, Arc<str>)> {
+        let all = self
+            .steps
+            .iter()
+            .chain(&self.finally)
+            .flat_map(|step| &step.custom_actions);
+        all.filter_map(|custom| {
+            Some((
+                *custom,
+                self.integrations.get(&custom.declaration().text_sha256)?.clone(),
+            ))
+        })
+    }
+
+    /// Whether its custom actions are still those of `actions`. If not, a new run needs a new manifest.
+    pub fn is_current(&self, actions: &CustomActions) -> bool {
+        self.custom_actions().all(|(own, _)| {
+            actions
+                .find(own.action().name)
+                .is_some_and(|(current, _)| *current == own)
+        })
+    }
+
     /// The SHA-256 of the manifest's canonical JSON (sorted keys, no spaces), in lower-case hex.
     pub fn sha256(&self) -> String {
         use sha2::{Digest, Sha256};

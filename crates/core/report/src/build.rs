@@ -352,7 +352,7 @@ fn containments_by_others(state: &State, incident: &Incident, reader: Option<&st
         let tasks = steps.flat_map(|step| run.tasks(step, 0)).filter(|view| {
             view.task.status == TaskStatus::Succeeded
                 && view.agent.is_some_and(|host| hosts.contains(host))
-                && is_containment(view.action, view.impact)
+                && is_containment(run.action(view.step), view.impact)
                 && has_effect(view.action, &parsed(&view.task.output))
         });
         times.extend(tasks.filter_map(|view| view.task.ended_at));

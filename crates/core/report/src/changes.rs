@@ -31,8 +31,8 @@ pub(crate) struct Change {
 
 /// Whether a task holds an attacker back. A release, a restore, or a mark on Cordon's own evidence does not. Nobody
 /// knows what a program does, and a child run has tasks of its own.
-pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
-    impact >= Impact::Contain && catalogue::find(action).and_then(Action::containment).is_some()
+pub(crate) fn is_containment(action: Option<&Action>, impact: Impact) -> bool {
+    impact >= Impact::Contain && action.and_then(Action::containment).is_some()
 }
 
 /// False if the output of a task that succeeded says that nothing changed.
@@ -65,7 +65,7 @@ pub(crate) fn object_of(action: &Action, parameters: Value) -> Map<String, Value
     let Value::Object(mut object) = parameters else {
         return Map::new();
     };
-    let taken = action.inverse.and_then(catalogue::find).unwrap_or(action);
+    let taken = action.undone_by().unwrap_or(action);
     let taken = &taken.parameters_schema()["properties"];
     object.retain(|name, _| taken.get(name).is_some() && !NOT_NAMING.contains(&name.as_str()));
     object
@@ -181,7 +181,11 @@ mod tests {
             ("host.run", false),
         ] {
             let impact = catalogue::find(action).unwrap().impact;
-            assert_eq!(is_containment(action, impact), expected, "{action}");
+            assert_eq!(
+                is_containment(catalogue::find(action), impact),
+                expected,
+                "{action}"
+            );
         }
     }
 }

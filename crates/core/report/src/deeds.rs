@@ -20,6 +20,8 @@ pub(crate) struct Deed {
     /// It begins a sentence.
     pub by: Text,
     pub action: String,
+    /// See [`Action::verb`].
+    verb: Option<&'static str>,
     pub is_undo: bool,
     pub reason: String,
     pub approvers: Names,
@@ -33,7 +35,7 @@ pub(crate) struct Deed {
 pub(crate) fn is_change(step: &StepRecord) -> bool {
     matches!(step.role, Role::Action | Role::Undo)
         && step.impact >= Impact::Contain
-        && catalogue::find(&step.action).and_then(Action::verb).is_some()
+        && step.declared_action().and_then(Action::verb).is_some()
 }
 
 /// Whether a task only checked that it could make its change.
@@ -50,6 +52,7 @@ impl Deed {
             until: at,
             by,
             action: step.action.clone(),
+            verb: step.declared_action().and_then(Action::verb),
             is_undo: step.role == Role::Undo,
             reason: String::new(),
             approvers: Names::new(),
@@ -66,7 +69,13 @@ impl Deed {
             Deed::of_step(by, step),
             Output::read(&step.action, &parsed(&task.output)).ok(),
         );
-        let device = catalogue::find(&step.action).and_then(Action::device_parameter);
+        let custom = step
+            .custom_action
+            .map(|custom| Names::from([custom.declaration().object_in(&parameters)]));
+        let device = step
+            .declared_action()
+            .and_then(Action::device_parameter)
+            .filter(|_| custom.is_none());
         let device = device
             .and_then(|field| parameters[field].as_str())
             .map(str::to_owned);
@@ -75,13 +84,14 @@ impl Deed {
             at,
             until: at,
             reason: parameters["reason"].as_str().unwrap_or_default().to_owned(),
-            objects: objects(&parameters, output.as_ref()),
+            objects: custom.unwrap_or_else(|| objects(&parameters, output.as_ref())),
             hosts: Names::from_iter(task.host.as_ref().map(ToString::to_string).or(device)),
             caveat: match step.action.as_str() {
                 // Only the playbook knows what a request means.
                 action if action == catalogue::HTTP_CALL.name => {
                     say(" Its step is called {}.", [name(&step.name)])
                 }
+                _ if step.custom_action.is_some() => Text::default(),
                 _ => match &output {
                     Some(output) => held(is_held(output)) + caveat(output),
                     None if task.output.as_deref().is_none_or(|text| text == LEFT_OUT) => Text::default(),
@@ -93,9 +103,8 @@ impl Deed {
     }
 
     pub fn sentence(&self) -> Text {
-        let verb = catalogue::find(&self.action).and_then(Action::verb);
         let on_hosts = say_if_any(" on {}", &self.hosts);
-        let done = match verb.map(|verb| (verb, verb.contains("{}"))) {
+        let done = match self.verb.map(|verb| (verb, verb.contains("{}"))) {
             Some((verb, true)) if !self.objects.is_empty() => say(verb, [list(&self.objects)]) + on_hosts,
             Some((verb, false)) if !self.hosts.is_empty() => say("{} {}", [words(verb), list(&self.hosts)]),
             _ => say("carried out {}{}", [name(&self.action), on_hosts]),

@@ -48,11 +48,9 @@ impl MeasureLine {
     pub(crate) fn of_runs(state: &State, runs: &[&Run], reader: Option<&str>) -> Vec<MeasureLine> {
         let actions = runs
             .iter()
-            .flat_map(|run| (0..run.manifest().step_count()).filter_map(|step| run.kind(step).1));
-        let kinds = BTreeSet::from_iter(actions)
-            .into_iter()
-            .filter_map(Kind::of_action);
-        let kinds = Vec::from_iter(kinds.map(|(kind, _)| kind));
+            .flat_map(|run| (0..run.manifest().step_count()).filter_map(|step| run.action(step)));
+        let actions = BTreeMap::from_iter(actions.map(|action| (action.name, action)));
+        let kinds = Vec::from_iter(actions.values().filter_map(|action| Some(action.measure()?.0)));
         if kinds.is_empty() {
             return Vec::new();
         }
@@ -141,6 +139,7 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
                 Kind::Key => "The removal of an SSH key of {}",
                 Kind::File => "The quarantine of {}",
                 Kind::Block => "The block of {}",
+                Kind::Resource => "The change {}",
             };
             let minutes = BTreeSet::from_iter(ends.iter().map(|end| end.map(time::date_and_minute)));
             let last = ends.last().copied().flatten().filter(|_| !ends.contains(&None));

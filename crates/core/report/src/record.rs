@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use catalogue::Impact;
+use catalogue::custom::Custom;
 use engine::command::TaskError;
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::{Approval, AuditRecord, Run, RunStatus, StepStatus, TaskCounts, TaskStatus};
@@ -59,6 +60,8 @@ pub(crate) struct StepRecord {
     pub name: String,
     /// The action, or else the kind of step.
     pub action: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub custom_action: Option<Custom>,
     pub role: Role,
     pub impact: Impact,
     pub status: StepStatus,
@@ -70,6 +73,13 @@ pub(crate) struct StepRecord {
     /// The parameters of the tasks that have none of their own.
     pub parameters: Option<Arc<str>>,
     pub tasks: Vec<TaskRecord>,
+}
+
+impl StepRecord {
+    /// Its action, built in or custom.
+    pub fn declared_action(&self) -> Option<&'static catalogue::Action> {
+        catalogue::custom::or_built_in(self.custom_action, &self.action)
+    }
 }
 
 /// The section that shows a step.
@@ -261,6 +271,7 @@ impl Recorder<'_> {
             .map_or(Impact::Observe, |shared| shared.impact);
         StepRecord {
             name: self.run.declared(number).name.clone(),
+            custom_action: self.run.declared(number).custom_action(),
             action: match self.run.kind(number) {
                 ("playbook", Some(name)) => format!("playbook {name}"),
                 (kind, action) => action.unwrap_or(kind).to_owned(),

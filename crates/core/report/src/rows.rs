@@ -287,7 +287,7 @@ impl RunRows<'_> {
                 },
             );
         } else if step.role == Role::Action
-            && is_containment(&step.action, step.impact)
+            && is_containment(step.declared_action(), step.impact)
             && has_effect(&step.action, &output)
         {
             keep_earliest(&mut totals.contained_at, task.ended_at);
@@ -324,7 +324,7 @@ impl RunRows<'_> {
         if task.status == TaskStatus::Succeeded
             && step.impact >= Impact::Contain
             && !is_dry_run(step, task)
-            && let Some(action) = catalogue::find(&step.action)
+            && let Some(action) = step.declared_action()
         {
             self.report.totals.changes.push(Change {
                 run: self.number,

@@ -157,16 +157,13 @@ impl RunSummary {
 fn first_containment(run: &Run) -> Option<Timestamp> {
     let steps = (0..run.manifest().step_count()).zip(&run.steps);
     let times = steps.filter_map(|(number, step)| {
-        let ("do", Some(action)) = run.kind(number) else {
-            return None;
-        };
-        if step.counts.succeeded == 0 || !is_containment(action, step.shared.as_ref()?.impact) {
+        if step.counts.succeeded == 0 || !is_containment(run.action(number), step.shared.as_ref()?.impact) {
             return None;
         }
-        let done = step
-            .tasks
-            .iter()
-            .filter(|task| task.status == TaskStatus::Succeeded && has_effect(action, &parsed(&task.output)));
+        let done = step.tasks.iter().filter(|task| {
+            task.status == TaskStatus::Succeeded
+                && has_effect(run.kind(number).1.unwrap_or_default(), &parsed(&task.output))
+        });
         done.filter_map(|task| task.ended_at)
             .min()
             .or(step.ended_at.filter(|_| run.trimmed))

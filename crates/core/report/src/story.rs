@@ -166,7 +166,7 @@ impl Story {
             Some(person) => name(person),
             None => doer(run),
         };
-        let asset = catalogue::find(&step.action).and_then(catalogue::Action::restricts);
+        let asset = step.declared_action().and_then(catalogue::Action::restricts);
         let approvals = run.approvals.iter();
         let approvals = approvals.filter(|one| one.step == number && one.status == ApprovalStatus::Approved);
         let approvals = Vec::from_iter(approvals);

@@ -109,6 +109,7 @@ impl Fleet {
                         Exposure::Readable
                     },
                     certainty: named.unwrap_or(Inferred),
+                    access_keys: access_keys_of(secret),
                     ..self.credential(actor.host, &place_of(secret), secret.fingerprint.as_ref())
                 });
             }
@@ -161,6 +162,7 @@ impl Fleet {
             host: self.hosts[host].id.clone(),
             place: sentence(place),
             fingerprint: fingerprint.filter(|text| text.len() <= 64).cloned(),
+            access_keys: None,
             opens: Vec::new(),
             logins_since: None,
         }
@@ -266,6 +268,7 @@ pub(crate) fn add_credential(all: &mut Vec<Credential>, new: Credential) {
         Some(known) => {
             known.exposure = known.exposure.min(new.exposure);
             known.certainty = known.certainty.max(new.certainty);
+            known.access_keys = known.access_keys.take().or(new.access_keys);
         }
         None => all.push(new),
     }
@@ -274,6 +277,14 @@ pub(crate) fn add_credential(all: &mut Vec<Credential>, new: Credential) {
 /// sshd reads these at each login, and they open no account.
 fn is_host_key(secret: &Record) -> bool {
     file_name(&secret.text).starts_with("ssh_host_")
+}
+
+/// A host may have written anything here.
+fn access_keys_of(secret: &Record) -> Option<Vec<String>> {
+    let is_id =
+        |word: &&str| word.len() == 20 && word.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit());
+    let ids = Vec::from_iter(mentions(secret).filter(is_id).take(OPENED_MAX).map(str::to_owned));
+    (!ids.is_empty()).then_some(ids)
 }
 
 fn place_of(secret: &Record) -> String {

@@ -1,6 +1,6 @@
 //! What an integration gets and must give, for each action that it can provide.
 
-use std::sync::{LazyLock, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use catalogue::Impact;
 use jsonschema::Validator;
@@ -14,7 +14,7 @@ static ALL: LazyLock<Vec<Contract>> = LazyLock::new(|| {
         .iter()
         .filter_map(|action| Some(Contract::forwarded(action, action.forwarding()?)));
     let mut all: Vec<Contract> = forwarded.chain(lookups()).chain(messages()).collect();
-    all.sort_by_key(|contract| contract.name);
+    all.sort_by(|a, b| a.name.cmp(&b.name));
     all
 });
 
@@ -28,10 +28,10 @@ pub(crate) enum Effect {
 }
 
 /// The interface of one action.
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub struct Contract {
     /// The action's name.
-    pub name: &'static str,
+    pub name: String,
     /// The JSON Schema of `with`.
     pub parameters: Value,
     /// The JSON Schema of `output`.
@@ -39,7 +39,7 @@ pub struct Contract {
     pub(crate) effect: Effect,
     /// Required output fields that only mean something for Cordon's agent.
     pub(crate) output_defaults: Map<String, Value>,
-    output_validator: OnceLock<Validator>,
+    output_validator: Arc<OnceLock<Validator>>,
 }
 
 impl Contract {
@@ -64,15 +64,42 @@ impl Contract {
         )
     }
 
-    fn new(name: &'static str, effect: Effect, parameters: Value, output: Value) -> Contract {
+    pub(crate) fn new(name: &str, effect: Effect, parameters: Value, output: Value) -> Contract {
         Contract {
-            name,
+            name: name.to_owned(),
             parameters,
             output,
             effect,
             output_defaults: Map::new(),
-            output_validator: OnceLock::new(),
+            output_validator: Arc::default(),
         }
+    }
+
+    /// Of a poll for alerts.
+    pub(crate) fn of_alerts(name: &str) -> Contract {
+        let alert = object(
+            json!({"id": {"type": "string", "minLength": 1}, "record": {}}),
+            &["id", "record"],
+        );
+        Contract::new(
+            name,
+            Effect::Reads,
+            object(json!({"since": text(), "until": text(), "position": text()}), &[]),
+            object(
+                json!({"alerts": list(&alert), "more": {"type": "boolean"}, "position": {"type": "string", "maxLength": 4096}, "receipt": {}}),
+                &["alerts"],
+            ),
+        )
+    }
+
+    /// Of the call that tells a queue that its alerts are stored.
+    pub(crate) fn of_acknowledgement(name: &str) -> Contract {
+        Contract::new(
+            name,
+            Effect::Informs,
+            object(json!({"receipt": {}}), &["receipt"]),
+            object(json!({}), &[]),
+        )
     }
 
     fn forwarded(action: &'static catalogue::Action, forwarding: catalogue::Forwarding) -> Contract {
@@ -256,7 +283,7 @@ mod tests {
             let row = page
                 .lines()
                 .rfind(|line| line.starts_with(&start))
-                .expect(contract.name);
+                .expect(&contract.name);
             let parameters = contract.parameters["properties"].as_object().unwrap().keys();
             let outputs = required_fields(&contract.output)
                 .filter(|name| !contract.output_defaults.contains_key(*name));

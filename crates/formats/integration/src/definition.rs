@@ -1,10 +1,11 @@
 //! A compiled integration.
 
+use catalogue::custom::Declaration;
 use expr::nearest;
 use expr::{Expression, Template};
 use serde_json::{Map, Value};
 
-use crate::contract::{Contract, PREFLIGHT};
+use crate::contract::{Contract, Effect, PREFLIGHT};
 use crate::example::Example;
 
 /// The actions that one product's API provides, and how.
@@ -22,6 +23,12 @@ pub struct Integration {
     pub settings: Vec<Setting>,
     /// The keys of a connection that `cordon connection add` asks for, such as `url` or `oauth.client_id`.
     pub connection: Vec<Setting>,
+    /// A pattern for the names of the devices that it can isolate. None: it may know any host.
+    pub devices: Option<String>,
+    /// What a connection can poll for alerts.
+    pub alerts: Vec<AlertSource>,
+    /// Its custom actions as the file has them. [`Integration::custom_actions`] gives what counts.
+    pub(crate) declared: Vec<Declaration>,
     /// Sent with every request but the login.
     pub(crate) headers: NamedTemplates,
     pub(crate) errors: Vec<Rule>,
@@ -31,6 +38,31 @@ pub struct Integration {
     pub(crate) logout: Option<Box<Exchange>>,
     pub(crate) actions: Vec<Action>,
     pub(crate) examples: Vec<Example>,
+}
+
+/// Alerts that a system keeps until they are fetched.
+#[derive(Clone, Debug)]
+pub struct AlertSource {
+    /// Its name in the connection's `alerts`.
+    pub name: String,
+    /// The mapping that turns each alert into events.
+    pub mapping: String,
+    /// The pause between two polls.
+    pub every_ms: u64,
+    /// How far each poll reaches back into what was read before, for alerts that appear late.
+    pub overlap_ms: u64,
+}
+
+impl AlertSource {
+    /// The name of the call that fetches alerts.
+    pub fn poll_call(&self) -> String {
+        format!("alerts/{}", self.name)
+    }
+
+    /// The name of the call that follows once they are stored. Only a queue has it.
+    pub fn acknowledge_call(&self) -> String {
+        format!("acknowledge/{}", self.name)
+    }
 }
 
 /// A value that differs between connections.
@@ -53,7 +85,9 @@ pub(crate) type NamedTemplates = Vec<(String, Template)>;
 
 #[derive(Debug)]
 pub(crate) struct Action {
-    pub contract: &'static Contract,
+    pub contract: Contract,
+    /// What a plan tells people about it.
+    pub warning: Option<String>,
     pub steps: Vec<Step>,
     pub output: Option<Template>,
 }
@@ -88,15 +122,25 @@ pub(crate) struct Exchange {
     pub headers: NamedTemplates,
     pub body: Option<Body>,
     pub only_reads: bool,
-    /// The part of the API that counts this request against a limit of its own.
+    /// The part of the API that the request is for. It has its own limit of requests, and may have its own URL.
     pub api: Option<String>,
-    pub expects_json: bool,
+    /// The user in whose name the request is made.
+    pub as_user: Option<Template>,
+    pub answer: Answer,
     /// Lets a response pass whatever its status.
     pub accept: Option<Expression>,
     pub errors: Vec<Rule>,
     pub repeat: Option<Repeat>,
     pub records: Option<Box<Records>>,
     pub result: Option<Template>,
+}
+
+/// What the body of a successful response must be.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Answer {
+    Json,
+    Xml,
+    Text,
 }
 
 /// The records of a response, which a mapping turns into events.
@@ -153,18 +197,66 @@ pub(crate) struct DeclaredFailure {
     pub is_effect_unknown: bool,
 }
 
+impl Action {
+    pub fn exchanges(&self) -> impl Iterator<Item = &Exchange> {
+        self.steps.iter().filter_map(|step| match &step.work {
+            Work::Exchange(exchange) => Some(&**exchange),
+            Work::Compute(_) | Work::Fail(_) => None,
+        })
+    }
+
+    /// Whether it has a request that can write. `read_only` is only the file's word, so it does not count here.
+    pub fn may_write(&self) -> bool {
+        self.exchanges()
+            .any(|exchange| !exchange.only_reads || !matches!(exchange.method, "GET" | "HEAD"))
+    }
+}
+
 impl Integration {
     /// Whether it has this action, or [`PREFLIGHT`].
     pub fn provides(&self, action: &str) -> bool {
         self.action(action).is_some()
     }
 
-    /// The names of its actions, without [`PREFLIGHT`].
+    /// The names of its actions, without [`PREFLIGHT`] and the calls of an [`AlertSource`].
     pub fn actions(&self) -> impl Iterator<Item = &str> {
         self.actions
             .iter()
-            .map(|action| action.contract.name)
-            .filter(|name| *name != PREFLIGHT)
+            .map(|action| action.contract.name.as_str())
+            .filter(|name| *name != PREFLIGHT && !name.contains('/'))
+    }
+
+    /// The source of alerts with this name.
+    ///
+    /// # Errors
+    /// There is none. The text names the others.
+    pub fn alert_source(&self, name: &str) -> Result<&AlertSource, String> {
+        self.alerts
+            .iter()
+            .find(|source| source.name == name)
+            .ok_or_else(|| {
+                let hint = nearest::hint(name, self.alerts.iter().map(|source| source.name.as_str()));
+                format!("`{}` has no source of alerts `{name}`; {hint}", self.name)
+            })
+    }
+
+    /// What a plan must tell people about an action.
+    pub fn warning(&self, action: &str) -> Option<&str> {
+        self.action(action)?.warning.as_deref()
+    }
+
+    /// Whether an action changes the other system.
+    pub fn changes(&self, action: &str) -> bool {
+        self.action(action)
+            .is_some_and(|action| action.contract.effect == Effect::Changes)
+    }
+
+    /// The `api` of each request of an action that has one.
+    pub fn apis_of(&self, action: &str) -> impl Iterator<Item = &str> {
+        self.action(action)
+            .into_iter()
+            .flat_map(Action::exchanges)
+            .filter_map(|exchange| exchange.api.as_deref())
     }
 
     /// Checks a connection's settings and the names of its secrets.

@@ -70,7 +70,7 @@ impl Integration {
     pub fn rollback_warnings(&self) -> Vec<String> {
         let mut warnings = Vec::new();
         for action in &self.actions {
-            let name = action.contract.name;
+            let name = &action.contract.name;
             let Some(declared) = catalogue::find(name) else {
                 continue;
             };
@@ -88,6 +88,16 @@ impl Integration {
                 ));
             }
         }
+        let blind = self
+            .declared
+            .iter()
+            .filter(|declared| declared.inverse.is_some() && declared.already_done.is_none());
+        warnings.extend(blind.map(|declared| {
+            format!(
+                "without `already_done`, a rollback of `{}` also undoes what others did before",
+                declared.name
+            )
+        }));
         warnings
     }
 
@@ -98,7 +108,7 @@ impl Integration {
                 .iter()
                 .filter(|example| matches!(example.expected, Expected::Output(_)))
         };
-        let names = self.actions.iter().map(|action| action.contract.name);
+        let names = self.actions.iter().map(|action| action.contract.name.as_str());
         names
             .filter(|name| successes().all(|example| example.action != *name))
             .collect()
@@ -127,6 +137,7 @@ impl Example {
         }
         let context = Context {
             url: URL.to_owned(),
+            api_urls: BTreeMap::new(),
             settings: self.settings.clone(),
             secrets,
             key: "example-key".to_owned(),
@@ -229,6 +240,7 @@ fn respond(exchange: Option<&ExpectedExchange>, request: &Request) -> Result<Inp
         "json": serde_json::from_str::<Value>(&body).ok(),
         "form": decode_pairs(&body),
         "body": body,
+        "as_user": request.as_user,
     });
     compare("request", &exchange.request, &parts)?;
     Ok(match &exchange.response {

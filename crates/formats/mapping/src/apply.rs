@@ -192,6 +192,9 @@ impl Mapping {
                 let parsed = parse(text).or_else(|_| parse(&repair::strings(text.as_bytes())));
                 let mut record = parsed.map_err(|error| MapError::NotJson(error.to_string()))?;
                 expr::ocsf::normalize(&mut record);
+                if self.lowers_initials {
+                    lower_initials(&mut record);
+                }
                 if self.expands_dots {
                     expand_dots(&mut record, event::DEPTH_MAX);
                 }
@@ -350,6 +353,21 @@ fn bind(scope: &mut Scope<'_>, bindings: &Bindings) -> Result<(), EvalError> {
         scope.bind(name, &value);
     }
     Ok(())
+}
+
+/// Turns `{"InstanceId": 1}` into `{"instanceId": 1}`.
+fn lower_initials(value: &mut Value) {
+    match value {
+        Value::Array(items) => items.iter_mut().for_each(lower_initials),
+        Value::Object(fields) => {
+            for (mut name, mut field) in std::mem::take(fields) {
+                name.get_mut(..1).into_iter().for_each(str::make_ascii_lowercase);
+                lower_initials(&mut field);
+                fields.insert(name, field);
+            }
+        }
+        _ => {}
+    }
 }
 
 /// Turns `{"a.b": 1}` into `{"a": {"b": 1}}`, down to `depth` levels.

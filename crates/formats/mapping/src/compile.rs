@@ -16,6 +16,7 @@ const MAPPING_FIELDS: &[&str] = &[
     "summary",
     "format",
     "expand_dots",
+    "lower_initials",
     "indexed",
     "repeated_names",
     "relayed",
@@ -93,6 +94,9 @@ fn mapping(reader: &mut Reader, root: &Node) -> Option<Mapping> {
         is_indexed: fields
             .get("indexed")
             .is_some_and(|node| reader.flag(node, "`indexed`")),
+        lowers_initials: fields
+            .get("lower_initials")
+            .is_some_and(|node| reader.flag(node, "`lower_initials`")),
         expands_dots: fields
             .get("expand_dots")
             .is_some_and(|node| reader.flag(node, "`expand_dots`")),

@@ -51,6 +51,7 @@ pub struct Mapping {
     pub is_relayed: bool,
     format: Format,
     expands_dots: bool,
+    lowers_initials: bool,
     /// Its records may come within an export of an indexer.
     is_indexed: bool,
     /// Of two fields with one name the last counts. Otherwise the record is refused.

@@ -6,35 +6,30 @@ use serde_json::Value;
 
 use crate::{Mapping, Received};
 
+macro_rules! files {
+    ($($name:literal),* $(,)?) => {
+        &[$(($name, include_str!(concat!("../../../../library/mappings/", $name, ".yaml")))),*]
+    };
+}
+
 /// The name and the text of each, sorted by name.
-pub const ALL: &[(&str, &str)] = &[
-    (
-        "alertmanager",
-        include_str!("../../../../library/mappings/alertmanager.yaml"),
-    ),
-    (
-        "defender",
-        include_str!("../../../../library/mappings/defender.yaml"),
-    ),
-    (
-        "elastic",
-        include_str!("../../../../library/mappings/elastic.yaml"),
-    ),
-    ("falco", include_str!("../../../../library/mappings/falco.yaml")),
-    (
-        "osquery",
-        include_str!("../../../../library/mappings/osquery.yaml"),
-    ),
-    (
-        "sentinel",
-        include_str!("../../../../library/mappings/sentinel.yaml"),
-    ),
-    ("sshd", include_str!("../../../../library/mappings/sshd.yaml")),
-    (
-        "suricata",
-        include_str!("../../../../library/mappings/suricata.yaml"),
-    ),
-    ("wazuh", include_str!("../../../../library/mappings/wazuh.yaml")),
+pub const ALL: &[(&str, &str)] = files![
+    "alertmanager",
+    "crowdstrike",
+    "defender",
+    "elastic",
+    "falco",
+    "github",
+    "google-workspace",
+    "guardduty",
+    "kubernetes-audit",
+    "okta",
+    "osquery",
+    "security-hub",
+    "sentinel",
+    "sshd",
+    "suricata",
+    "wazuh"
 ];
 
 /// The text of a built-in mapping.

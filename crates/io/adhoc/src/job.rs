@@ -9,12 +9,13 @@ use catalogue::{
     query::{PACK, PACK_LEVEL},
 };
 use client::{Client, ErrorKind, Result};
-use playbook::manifest::Kind;
+use playbook::CustomActions;
 use serde_json::{Map, Value, json};
 
 use crate::{
     columns::{self, Columns},
     compat, containers,
+    file_query::choose_paths,
     library::Library,
     one_action::OneAction,
     parameters::{self, misfit},
@@ -143,10 +144,10 @@ impl Job {
         let manifest = playbook::compile(text)
             .expect("the library's texts compile")
             .manifest;
-        let impacts = manifest.steps.iter().filter_map(|step| match &step.kind {
-            Kind::Do { action, .. } => Some(catalogue::find(action)?.impact),
-            _ => None,
-        });
+        let impacts = manifest
+            .steps
+            .iter()
+            .filter_map(|step| Some(step.action()?.impact));
         let wait_ms = manifest.steps.iter().find_map(|step| step.timeout.queue_ms);
         Job {
             source: Source::Library {
@@ -315,6 +316,14 @@ impl Job {
         self.one_action().total_ms = Some(ms);
     }
 
+    /// The custom actions with which to check its playbook. The cluster has the texts of their integrations.
+    pub fn custom_actions(&self) -> CustomActions {
+        match &self.source {
+            Source::Action(one) => one.custom.iter().map(|custom| (*custom, "".into())).collect(),
+            Source::Library { .. } => CustomActions::default(),
+        }
+    }
+
     /// The playbook's text.
     pub fn yaml(&self) -> String {
         match &self.source {
@@ -372,65 +381,9 @@ fn misplaced(action: &Action, with: &Value) -> Vec<String> {
         .collect()
 }
 
-/// Without `paths`, the table `files` lists only the entries of `/`. A condition on the path must not be answered from those.
-fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> Result<()> {
-    let wanted = filter.required_values().remove("path").unwrap_or_default();
-    if let Some(path) = wanted
-        .iter()
-        .filter_map(Value::as_str)
-        .find(|path| is_out_of_reach(path, given))
-    {
-        return Err(crate::invalid(
-            format!("`{path}` is outside of the folders or the depth that this query searches"),
-            "leave out `--path` and `--depth`, and Cordon looks at that path itself",
-        ));
-    }
-    if ["paths", "depth", "changed_since"]
-        .iter()
-        .any(|name| given.contains_key(*name))
-    {
-        return Ok(());
-    }
-    if let Some(paths) = filter.required_values().remove("path") {
-        let exactly = [
-            ("paths", json!(paths)),
-            ("depth", json!(0)),
-            ("missing", json!("allow")),
-        ];
-        given.extend(exactly.map(|(name, value)| (name.to_owned(), value)));
-    } else if filter
-        .tested_columns()
-        .iter()
-        .any(|name| ["path", "filename"].contains(&name.as_str()))
-    {
-        return Err(crate::invalid(
-            "this condition would be tested only on the entries of `/`",
-            "say where to search, for example with `--path /tmp --depth 5`",
-        ));
-    }
-    Ok(())
-}
-
-/// Whether the named folders and the depth certainly leave a path out. Paths with a glob, a drive or `..` are not judged.
-fn is_out_of_reach(path: &str, given: &Map<String, Value>) -> bool {
-    let usual = if given.contains_key("changed_since") {
-        u64::MAX
-    } else {
-        1
-    };
-    let depth = given.get("depth").and_then(Value::as_u64).unwrap_or(usual);
-    let misses = |root: &str| {
-        let below = std::path::Path::new(path)
-            .strip_prefix(root)
-            .map(|rest| rest.iter().count() as u64);
-        !root.contains(['*', ':']) && !root.contains("/..") && !below.is_ok_and(|below| below <= depth)
-    };
-    let roots = given.get("paths").and_then(Value::as_array);
-    !path.contains(':') && roots.is_some_and(|roots| roots.iter().filter_map(Value::as_str).all(misses))
-}
-
 #[cfg(test)]
 mod tests {
+    use playbook::manifest::Kind;
     use playbook::manifest::{Manifest, Template};
 
     use super::*;
@@ -450,28 +403,6 @@ mod tests {
             parameters::action(name)?,
             with.as_object().unwrap().clone(),
         )
-    }
-
-    #[test]
-    fn condition_on_a_path_is_searched_there_or_refused() {
-        let query = |condition: &str| {
-            let view = View {
-                conditions: vec![condition.to_owned()],
-                ..View::default()
-            };
-            Job::query("test", "files", Map::new(), &view)
-        };
-        assert_eq!(
-            query("path == '/tmp/a'").unwrap().inputs["paths"],
-            json!(["/tmp/a"])
-        );
-        assert!(query("path.startsWith('/tmp/')").is_err() && query("filename == 'a'").is_err());
-        assert!(query("size > 1").is_ok());
-        let given = Map::from_iter([("paths".to_owned(), json!(["/srv"]))]);
-        assert_eq!(
-            ["/srv/a", "/srv/a/b", "/tmp/a"].map(|path| is_out_of_reach(path, &given)),
-            [false, true, true]
-        );
     }
 
     #[test]

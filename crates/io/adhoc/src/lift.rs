@@ -14,6 +14,21 @@ pub const RELEASE_STEP: &str = "release";
 /// # Errors
 /// The parameters do not fit the inverse.
 pub fn of_measure(library: Library, measure: &view::Measure, reason: &str) -> Result<Option<Job>> {
+    if let (Some(inverse), Some(Value::Object(with)), Some(newest)) =
+        (measure.custom_inverse, &measure.inverse, measure.asked.first())
+    {
+        let mut job = Job::action(
+            &format!("do-{}", inverse.action().name),
+            inverse.action(),
+            with.clone(),
+        )?;
+        job.set_input(
+            catalogue::custom::LIFTED_INPUT,
+            serde_json::json!({"run": newest.run_id, "subject": measure.subject}),
+        );
+        job.inputs.entry("reason").or_insert(reason.into());
+        return Ok(Some(job));
+    }
     let Some(kind) = Kind::named(&measure.kind) else {
         return Ok(None);
     };
@@ -40,9 +55,15 @@ pub fn job(
     with.remove(CONNECTION);
     with.extend(connection.map(|name| (CONNECTION.to_owned(), name.into())));
     with.extend((kind == Kind::Isolation).then(|| ("reason".to_owned(), reason.into())));
+    let inverse = kind.inverse().ok_or_else(|| {
+        crate::invalid(
+            "the action that ends this measure is not known",
+            "roll its run back",
+        )
+    })?;
     let mut job = match (kind, connection) {
         (Kind::Isolation, None) => Job::release(library)?,
-        _ => Job::action(&format!("do-{}", kind.inverse().name), kind.inverse(), with)?,
+        _ => Job::action(&format!("do-{}", inverse.name), inverse, with)?,
     };
     job.set_input("reason", reason.into());
     Ok(job)

@@ -13,6 +13,7 @@ pub(crate) struct OneAction {
     pub action: &'static str,
     /// The step's parameters, as templates.
     pub with: Map<String, Value>,
+    pub custom: Option<catalogue::custom::Custom>,
     /// How long a task waits for an offline host.
     pub wait_ms: u64,
     /// How long a task may take in all. It replaces the other timeouts.
@@ -26,6 +27,7 @@ impl OneAction {
         OneAction {
             name: name.replace(['.', '_'], "-"),
             action: action.name,
+            custom: action.custom().map(catalogue::custom::Custom::new),
             with: Map::new(),
             wait_ms,
             total_ms: None,

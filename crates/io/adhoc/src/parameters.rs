@@ -12,8 +12,16 @@ use crate::invalid;
 /// # Errors
 /// There is none of this name.
 pub fn action(name: &str) -> Result<&'static Action> {
-    catalogue::find(name).ok_or_else(|| {
-        let hint = nearest::hint(name, catalogue::all().iter().map(|action| action.name));
+    action_among(name, &playbook::CustomActions::default())
+}
+
+/// Finds a built-in action, or one of these.
+///
+/// # Errors
+/// There is none of this name.
+pub fn action_among(name: &str, custom: &playbook::CustomActions) -> Result<&'static Action> {
+    custom.action(name).ok_or_else(|| {
+        let hint = nearest::hint(name, custom.with_built_in().iter().map(|action| action.name));
         crate::refusal(
             client::ErrorKind::NotFound,
             format!("there is no action `{name}`"),

@@ -47,6 +47,14 @@ pub fn confirmation(plan: &view::Plan) -> (String, String) {
             "yes".to_owned(),
             "on the devices that it names.\nType yes".to_owned(),
         ),
+        0 if begun.is_empty()
+            && plan
+                .steps
+                .iter()
+                .any(|step| catalogue::custom::is_name_of_one(&step.action)) =>
+        {
+            ("yes".to_owned(), "in another system.\nType yes".to_owned())
+        }
         0 if begun.is_empty() => ("yes".to_owned(), "on no host.\nType yes".to_owned()),
         0 => ("yes".to_owned(), format!("on {others}.\nType yes")),
         touched => {

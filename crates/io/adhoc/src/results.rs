@@ -52,6 +52,7 @@ pub struct Results {
 pub struct StepResult {
     pub name: String,
     pub action: String,
+    pub has_inverse: bool,
     pub columns: Columns,
     /// The rows of all answers that fit the view, but for those that stay packed.
     pub rows: Vec<Row>,
@@ -329,7 +330,7 @@ impl StepResult {
         online: &BTreeSet<String>,
         purpose: Purpose,
     ) -> Result<StepResult> {
-        let action = catalogue::find(&step.action);
+        let action = catalogue::custom::or_built_in(step.custom_action, &step.action);
         let mut answers: Vec<Answer> = tasks.iter().map(|task| Answer::new(task, online)).collect();
         if tasks.is_empty() && !step.output.value().is_null() {
             answers.push(Answer {
@@ -371,6 +372,7 @@ impl StepResult {
         let mut result = StepResult {
             name: step.name.clone(),
             action: step.action.clone(),
+            has_inverse: action.is_some_and(|action| action.inverse.is_some()),
             columns,
             rows,
             packed: if is_listed { PackedRows::default() } else { packed },

@@ -34,6 +34,7 @@ pub struct Filter {
     conditions: Vec<(Expression, BTreeSet<String>)>,
     named: BTreeSet<String>,
     required: BTreeMap<String, Vec<Value>>,
+    prefixes: Vec<(String, Vec<Value>)>,
     compared: Vec<(String, Vec<Value>)>,
 }
 
@@ -47,12 +48,14 @@ impl Filter {
             conditions: Vec::new(),
             named: view.group_by.iter().chain(&view.columns).cloned().collect(),
             required: BTreeMap::new(),
+            prefixes: Vec::new(),
             compared: Vec::new(),
         };
         filter.named.iter().try_for_each(|name| columns.check(name))?;
         for source in &view.conditions {
             let parsed = check(source, columns)?;
             filter.required.extend(eval::required_values(&parsed));
+            filter.prefixes.extend(eval::sought_prefixes(&parsed));
             filter.compared.extend(eval::compared_values(&parsed));
             filter.named.extend(parsed.names.iter().cloned());
             filter.conditions.push((Expression(source.clone()), parsed.names));
@@ -82,6 +85,12 @@ impl Filter {
         table
             .check_sought(&self.compared)
             .map_err(|why| invalid(why, "write one of these in the condition"))
+    }
+
+    /// The texts with which the conditions want a column to begin.
+    pub(crate) fn prefixes_of(&self, column: &str) -> impl Iterator<Item = &str> {
+        let own = self.prefixes.iter().filter(move |(name, _)| name == column);
+        own.flat_map(|(_, texts)| texts).filter_map(Value::as_str)
     }
 
     /// Columns with the values of which a fitting row must have one.

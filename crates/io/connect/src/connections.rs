@@ -159,6 +159,35 @@ impl Connections {
         }
     }
 
+    /// The same connections with another version of one integration.
+    pub fn with_version(&self, integration: Arc<Integration>) -> Connections {
+        let mut published = Integrations::clone(&self.published);
+        published.insert(integration.name.clone(), Ok(integration));
+        self.with_published(published)
+    }
+
+    /// The integration of a connection, if it has one that can be used.
+    pub fn integration_of(&self, name: &str) -> Option<Arc<Integration>> {
+        self.integration(self.kind(name)?).ok()
+    }
+
+    /// The sources of alerts that are polled, as `CONNECTION/SOURCE`. Each has the time without an alert after which it
+    /// counts as silent, in ms.
+    pub fn alert_sources(&self) -> Vec<(String, Option<u64>)> {
+        let mut all = Vec::new();
+        for (name, connection) in self.by_name.iter() {
+            if let Backend::Integration(account) = &connection.backend {
+                all.extend(
+                    account
+                        .alerts
+                        .iter()
+                        .map(|source| (format!("{name}/{source}"), account.alerts_silent_after_ms)),
+                );
+            }
+        }
+        all
+    }
+
     /// The same connections with these published mappings, given as names and texts.
     pub fn with_mappings<'a>(&self, texts: impl Iterator<Item = (&'a str, &'a str)>) -> Connections {
         let compile = |(name, text): (&str, &str)| {

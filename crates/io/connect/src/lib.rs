@@ -43,7 +43,7 @@ pub use deadline::ReadDeadline;
 pub(crate) use error::error_chain;
 pub use error::{CallError, codes};
 pub use meter::{CallOutcome, Meter};
-pub use polling::watch_polling;
+pub use polling::{report_polling, watch_polling};
 pub use secret::SecretFile;
 pub(crate) use transport::CONNECT_MAX;
 pub use transport::{Tls, Transport, dial};

@@ -15,7 +15,7 @@ pub fn watch_polling<F: Future>(call: F) -> (impl Future<Output = F::Output>, on
 }
 
 /// Informs the watcher of the current call, if it has one.
-pub(crate) fn report() {
+pub fn report_polling() {
     if let Ok(Some(watcher)) = WATCHER.try_with(Cell::take) {
         // A watcher that has left needs no message.
         watcher.send(()).ok();

@@ -39,7 +39,7 @@ const INSTRUCTIONS: &str = "Cordon responds to security incidents on a fleet of 
 
 /// Compiles a playbook with all checks of `cordon playbook validate`. The program provides it, because YARA rules are
 /// compiled in a child process of its own executable. The outer error says why the check could not be made.
-pub type Compile = fn(&str) -> Result<Result<Compiled, Problems>, String>;
+pub type Compile = fn(&str, &playbook::CustomActions) -> Result<Result<Compiled, Problems>, String>;
 
 /// Why the server ended before its client left.
 #[derive(Debug, thiserror::Error)]

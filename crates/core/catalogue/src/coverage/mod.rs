@@ -103,6 +103,10 @@ impl Coverage {
     pub fn of(action: &str, output: &Value, ending: Ending) -> Coverage {
         let coverage = match (crate::find(action).filter(|action| may_have_gaps(action)), output) {
             (Some(action), Value::Null) if action.impact <= Impact::Collect => Coverage::unanswered(),
+            // A custom action has only this field for its gaps.
+            (None, _) if crate::custom::is_name_of_one(action) => {
+                Coverage::new(0).cut(output.get("whole_list").unwrap_or(output)["truncated"] == true)
+            }
             // A probe or a person can confirm a change without an output.
             (None, _) | (_, Value::Null) => Coverage::new(0),
             (Some(action), _) => match action.output.coverage_of(output, ending) {
@@ -135,7 +139,7 @@ impl Coverage {
 
     /// Whether a task of this action may have gaps although it succeeded.
     pub fn applies_to(action: &str) -> bool {
-        crate::find(action).is_some_and(may_have_gaps)
+        crate::find(action).is_some_and(may_have_gaps) || crate::custom::is_name_of_one(action)
     }
 
     pub fn is_complete(&self) -> bool {

@@ -57,7 +57,7 @@ super::table! {
         untimed: Option<bool>,
         /// With `repeats_max`: how many later rows like this one were left out.
         count: Option<u32>,
-        /// The addresses, key fingerprints and destinations of SSH that the row names.
+        /// The addresses, key fingerprints and destinations of SSH that the row names. Of a secret file, the ids of its cloud access keys.
         mentions: Option<Vec<String>>,
         /// What a command does, such as `covers_tracks`.
         behaviour: Option<Vec<String>> => super::BEHAVIOURS,

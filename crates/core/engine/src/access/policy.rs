@@ -78,6 +78,8 @@ impl Default for Policy {
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Footprint<'a> {
     pub action: &'a str,
+    /// The action undoes another.
+    pub is_inverse: bool,
     pub impact: Impact,
     /// The requester has broken the glass, and that covers these tasks.
     pub breaks_glass: bool,
@@ -148,7 +150,7 @@ impl Policy {
             (footprint.isolated, self.hosts_isolated, "isolated at once"),
         ];
         // No cap holds back an action that ends what the caps limit.
-        let is_capped = !catalogue::find(action).is_some_and(catalogue::Action::undoes_another);
+        let is_capped = !footprint.is_inverse;
         for (hosts, cap, how) in caps {
             if hosts > cap as usize && is_capped {
                 reasons.push(format!("the cap on hosts {how} is {cap}, and this makes {hosts}"));
@@ -241,13 +243,13 @@ impl Policy {
 }
 
 /// Whether breaking the glass covers an action. It must contain: what destroys or ends a containment can wait.
-pub(crate) fn is_containment(action: &str, impact: Impact) -> bool {
-    impact == Impact::Contain && !catalogue::find(action).is_some_and(catalogue::Action::undoes_another)
+pub(crate) fn is_containment(action: Option<&catalogue::Action>, impact: Impact) -> bool {
+    impact == Impact::Contain && !action.is_some_and(catalogue::Action::undoes_another)
 }
 
 /// Whether a containment ends processes. No undo brings them back, so breaking the glass does not cover it.
-pub(crate) fn ends_processes(action: &str, is_on_hosts: bool) -> bool {
-    let containment = catalogue::find(action).and_then(catalogue::Action::containment);
+pub(crate) fn ends_processes(action: Option<&catalogue::Action>, is_on_hosts: bool) -> bool {
+    let containment = action.and_then(catalogue::Action::containment);
     is_on_hosts && containment.is_some_and(|containment| containment.ends_processes)
 }
 

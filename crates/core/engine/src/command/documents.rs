@@ -3,6 +3,7 @@
 use std::str::FromStr;
 use std::sync::Arc;
 
+use catalogue::custom::Custom;
 use serde::{Deserialize, Serialize};
 
 /// Publishes the next version of a document, or removes the document.
@@ -14,6 +15,9 @@ pub struct SetDocument {
     pub name: String,
     /// The text, validated by the coordinator that took it. None: the document is removed.
     pub text: Option<Arc<str>>,
+    /// The custom actions that an integration declares, as that coordinator has read them.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub actions: Vec<Custom>,
 }
 
 impl SetDocument {

@@ -31,6 +31,9 @@ pub struct TakeEvents {
     /// The cursor of the log source that the events come from.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub progress: Option<SourceProgress>,
+    /// The poll that the events come from.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub poll: Option<super::polls::PollProgress>,
     /// The request to a hook that brought the events.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub delivery: Option<super::Delivery>,

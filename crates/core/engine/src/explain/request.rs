@@ -121,20 +121,27 @@ fn wish(run: &Run, approval: &Approval) -> String {
 fn devices(run: &Run, approval: &Approval, action: &str) -> Vec<String> {
     let state = &run.steps[usize::from(approval.step)];
     let shared = state.shared.as_ref().filter(|shared| shared.is_call());
-    let parameter = catalogue::find(action).and_then(catalogue::Action::device_parameter);
-    let Some((shared, parameter)) = shared.zip(parameter) else {
+    let action = run.declared(approval.step).action_named(action).filter(|action| {
+        action.device_parameter().is_some() || action.custom().is_some_and(|custom| custom.acts_on.is_some())
+    });
+    let Some((shared, action)) = shared.zip(action) else {
         return Vec::new();
     };
     let name = |item: u32| {
         let task = state.tasks.get(item as usize)?;
         let parameters = parsed(task.parameters.as_ref().or(shared.parameters.as_ref())?);
-        let name = parameters[parameter].as_str()?;
+        let name = action
+            .custom()
+            .map(|custom| custom.object_in(&parameters))
+            .or_else(|| action.device_in(&parameters))?;
         let is_plain = name.len() <= DEVICE_BYTES_MAX
-            && name
-                .chars()
-                .all(|c| c.is_ascii_alphanumeric() || "-_.".contains(c));
+            && name.chars().all(|c| {
+                c.is_ascii_alphanumeric()
+                    || "-_.".contains(c)
+                    || ("/@:".contains(c) && action.custom().is_some())
+            });
         Some(if is_plain {
-            name.to_owned()
+            name
         } else {
             format!("the device of task {item}")
         })

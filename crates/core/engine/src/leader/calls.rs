@@ -140,17 +140,18 @@ impl Calls {
         }
     }
 
-    /// Aborts the earlier calls that still wait for the isolation which this call ends. The next leader would send them
-    /// again, and isolate the device after its release.
+    /// Aborts the earlier calls that still wait for the isolation or the custom action which this call ends. The next
+    /// leader would send them again, and contain the device or the resource after its release.
     fn abort_lifted_by(&mut self, release: &Assignment, ctx: &mut StepContext<'_>) {
         let device_of = |call: &Assignment, begins| {
-            let subjects = || {
-                Kind::Isolation
-                    .subjects(&parsed(&call.parameters))
-                    .concat()
-                    .to_ascii_lowercase()
-            };
-            (Kind::of_action(&call.action) == Some((Kind::Isolation, begins))).then(subjects)
+            let action = call.declared_action()?;
+            let (kind, _) = action.measure().filter(|(_, own)| *own == begins)?;
+            let subject = || action.subjects_in(kind, &parsed(&call.parameters)).concat();
+            match kind {
+                Kind::Isolation => Some(subject().to_ascii_lowercase()),
+                Kind::Resource => Some(subject()),
+                _ => None,
+            }
         };
         let Some(device) = device_of(release, false) else {
             return;
@@ -175,7 +176,7 @@ impl Calls {
                 error: Some(TaskError {
                     code: "lifted".into(),
                     message: format!(
-                        "run {} released the device before its isolation was confirmed",
+                        "run {} ended this measure before it was confirmed",
                         release.key.task.run
                     ),
                 }),
@@ -359,7 +360,9 @@ fn allow_for_first_send(call: &Assignment, ended: &mut CallEnded) {
     }
     // The resend may have found the work of the first send, which a rollback must undo.
     if !ended.response.is_some_and(|response| response.recognises_resend)
-        && let Some(field) = catalogue::find(&call.action).and_then(catalogue::Action::found_already_done)
+        && let Some(field) = call
+            .declared_action()
+            .and_then(catalogue::Action::found_already_done)
         && let Value::Object(output) = &mut outcome.output
         && output.get(field) == Some(&Value::Bool(true))
     {

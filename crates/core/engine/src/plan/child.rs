@@ -32,7 +32,7 @@ pub(crate) enum Source {
     /// It is compiled already.
     Manifest(HashedManifest),
     /// As it was published.
-    Text(Arc<str>),
+    Text(Arc<str>, playbook::CustomActions),
 }
 
 /// An attempt's request for a child run, copied out of the state.
@@ -161,7 +161,7 @@ impl ChildRequest {
     pub fn bind(self, playbooks: &CompiledPlaybooks) -> Result<BoundChildRequest, Box<Outcome>> {
         let manifest = match &self.source {
             Source::Manifest(manifest) => manifest.clone(),
-            Source::Text(text) => match playbooks.compile(text) {
+            Source::Text(text, actions) => match playbooks.compile(text, actions) {
                 Ok(compiled) => compiled.manifest.clone(),
                 Err(problems) => return Err(failed(REFUSED, problems.in_short())),
             },
@@ -259,7 +259,9 @@ impl Source {
     pub fn manifest(&self) -> Option<Arc<Manifest>> {
         match self {
             Source::Manifest(hashed) => Some(hashed.manifest.clone()),
-            Source::Text(text) => Some(Arc::new(playbook::compile(text).ok()?.manifest)),
+            Source::Text(text, actions) => {
+                Some(Arc::new(playbook::compile_with(text, actions).ok()?.manifest))
+            }
         }
     }
 }
@@ -285,8 +287,12 @@ fn failed(code: &str, why: String) -> Box<Outcome> {
 /// Finds the playbook that a step names, by default its newest version. A reference to the run's own playbook and
 /// version uses the run's manifest, published or not.
 pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Option<u32>) -> Option<Source> {
+    let actions = state.custom_actions();
     if let Some(own) = name.strip_prefix(playbook::library::PREFIX) {
-        return of_library(own).map(Source::Manifest);
+        return Some(match of_library(own)? {
+            compiled if compiled.manifest.is_current(&actions) => Source::Manifest(compiled),
+            _ => Source::Text(playbook::library::find(own)?.into(), actions),
+        });
     }
     let published = state.playbooks().get(name, version);
     let asked = version.or(published.map(|published| published.version));
@@ -300,8 +306,8 @@ pub(crate) fn source(state: &State, run: Option<&Run>, name: &str, version: Opti
     }
     let published = published?;
     Some(match state.manifest(&published.manifest_hash) {
-        Some(manifest) => stored(manifest, published.manifest_hash),
-        None => Source::Text(published.text.clone()),
+        Some(manifest) if manifest.is_current(&actions) => stored(manifest, published.manifest_hash),
+        _ => Source::Text(published.text.clone(), actions),
     })
 }
 

@@ -201,7 +201,12 @@ impl ClusterView {
     }
 
     /// Whether the broken glass covers an action.
-    pub(super) fn breaks_glass(&self, action: &str, impact: Impact, is_on_hosts: bool) -> bool {
+    pub(super) fn breaks_glass(
+        &self,
+        action: Option<&catalogue::Action>,
+        impact: Impact,
+        is_on_hosts: bool,
+    ) -> bool {
         self.break_glass.is_some() && is_containment(action, impact) && !ends_processes(action, is_on_hosts)
     }
 
@@ -233,7 +238,8 @@ impl ClusterView {
     /// Adds the published playbooks that the manifest's steps start, and their publishers.
     pub(crate) fn with_playbooks(mut self, state: &State, manifest: &Manifest, hash: Digest) -> ClusterView {
         let own = state.playbooks().get(&manifest.playbook, Some(manifest.version));
-        let mut published = Vec::from_iter(own.filter(|own| is_written_by_publisher(manifest, hash, own)));
+        let mut published =
+            Vec::from_iter(own.filter(|own| is_written_by_publisher(state, manifest, hash, own)));
         for step in manifest.steps.iter().chain(&manifest.finally) {
             if let Kind::Playbook { name, version, .. } = &step.kind
                 && let Some(source) = source(state, None, name, *version)
@@ -361,11 +367,15 @@ impl AgentView {
 
 /// Whether a manifest is that of a published playbook. The library's own text does not count: `agent isolate` must not
 /// lose an approver because somebody has also published `isolate`.
-fn is_written_by_publisher(manifest: &Manifest, hash: Digest, published: &Published) -> bool {
+fn is_written_by_publisher(state: &State, manifest: &Manifest, hash: Digest, published: &Published) -> bool {
     let is_same = || {
         // An earlier version may have compiled the same text to another hash.
         published.manifest_hash == hash
-            || playbook::compile(&published.text).is_ok_and(|compiled| compiled.manifest == *manifest)
+            || playbook::compile_with(
+                &published.text,
+                &state.custom_actions().behind(manifest.custom_actions()),
+            )
+            .is_ok_and(|compiled| compiled.manifest == *manifest)
     };
     !playbook::library::has_text(&published.text) && is_same()
 }

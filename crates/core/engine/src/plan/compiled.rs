@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use playbook::manifest::Manifest;
-use playbook::{Loops, Problem, Problems};
+use playbook::{CustomActions, Loops, Problem, Problems};
 
 use crate::codec::to_bytes;
 use crate::id::Digest;
@@ -68,15 +68,21 @@ struct Cached {
 pub struct CompiledPlaybooks(Arc<Mutex<Cache>>);
 
 impl CompiledPlaybooks {
-    /// The result of [`playbook::compile`], which depends on nothing but the text.
+    /// The result of [`playbook::compile_with`].
     ///
     /// # Errors
     /// All problems of the text.
-    pub fn compile(&self, text: &Arc<str>) -> Result<Arc<CompiledPlaybook>, Problems> {
-        if let Some(compiled) = self.known().get(text) {
+    pub fn compile(
+        &self,
+        text: &Arc<str>,
+        actions: &CustomActions,
+    ) -> Result<Arc<CompiledPlaybook>, Problems> {
+        if let Some(compiled) = self.known().get(text)
+            && compiled.manifest.manifest.is_current(actions)
+        {
             return Ok(compiled);
         }
-        let compiled = playbook::compile(text)?;
+        let compiled = playbook::compile_with(text, actions)?;
         let compiled = Arc::new(CompiledPlaybook {
             manifest: compiled.manifest.into(),
             warnings: compiled.warnings,
@@ -129,21 +135,33 @@ mod tests {
     #[test]
     fn compile_reuses_only_the_same_text() {
         let playbooks = CompiledPlaybooks::default();
-        let first = playbooks.compile(&text(1)).unwrap();
-        let second = playbooks.compile(&text(2)).unwrap().manifest.clone();
+        let first = playbooks.compile(&text(1), &CustomActions::default()).unwrap();
+        let second = playbooks
+            .compile(&text(2), &CustomActions::default())
+            .unwrap()
+            .manifest
+            .clone();
         assert_eq!(second.manifest.version, 2);
         assert_eq!(second.hash, Digest::of_manifest(&second.manifest));
-        assert!(Arc::ptr_eq(&first, &playbooks.compile(&text(1)).unwrap()));
+        assert!(Arc::ptr_eq(
+            &first,
+            &playbooks.compile(&text(1), &CustomActions::default()).unwrap()
+        ));
     }
 
     #[test]
     fn compile_keeps_a_limited_number_and_those_in_use() {
         let playbooks = CompiledPlaybooks::default();
-        let in_use = playbooks.compile(&text(1)).unwrap();
+        let in_use = playbooks.compile(&text(1), &CustomActions::default()).unwrap();
         for version in 1..=PLAYBOOKS_MAX + 10 {
-            playbooks.compile(&text(version)).unwrap();
+            playbooks
+                .compile(&text(version), &CustomActions::default())
+                .unwrap();
             assert_eq!(playbooks.known().by_text.len(), version.min(PLAYBOOKS_MAX));
-            assert!(Arc::ptr_eq(&in_use, &playbooks.compile(&text(1)).unwrap()));
+            assert!(Arc::ptr_eq(
+                &in_use,
+                &playbooks.compile(&text(1), &CustomActions::default()).unwrap()
+            ));
         }
         playbooks.known().insert(text(0), in_use, BYTES_MAX);
         assert_eq!(playbooks.known().by_text.len(), 1);

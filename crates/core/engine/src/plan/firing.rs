@@ -37,6 +37,7 @@ const BATCH_HOSTS_MAX: usize = 2_000_000;
 pub struct FiringRequest {
     firing: Firing,
     text: Arc<str>,
+    actions: playbook::CustomActions,
     config: Value,
     /// The names of the devices in its event or group.
     aliases: Arc<HostAliases>,
@@ -66,6 +67,7 @@ impl FiringRequest {
         Some(match state.playbooks().get(playbook, Some(firing.version)) {
             Some(published) => Ok(FiringRequest {
                 text: published.text.clone(),
+                actions: state.custom_actions(),
                 config: state.config(),
                 aliases: aliases_of_devices(state, [&event, &group]),
                 firing,
@@ -90,7 +92,7 @@ impl FiringRequest {
             group,
             ..
         } = self.firing;
-        let compiled = playbooks.compile(&self.text).map_err(short)?;
+        let compiled = playbooks.compile(&self.text, &self.actions).map_err(short)?;
         let manifest = &compiled.manifest.manifest;
         let value = |text: Option<Arc<str>>| text.map_or(Value::Null, |text| parsed(&text));
         let (event, mut group) = (value(event), value(group));

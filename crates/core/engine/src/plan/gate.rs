@@ -118,11 +118,7 @@ pub(super) fn of_gate(
 ) -> PlannedGate {
     let hosts = tasks.hosts;
     let policy = cluster_view.policy.as_ref().map(|known| &known.policy);
-    let action = match &declared.kind {
-        Kind::Do { action, .. } => action.as_str(),
-        _ => "",
-    };
-    let is_passed = cluster_view.breaks_glass(action, impact, !hosts.is_empty())
+    let is_passed = cluster_view.breaks_glass(declared.action(), impact, !hosts.is_empty())
         && policy.is_some_and(|policy| asks_approvers(gate, policy));
     let waits = match is_passed {
         true => Some(0),

@@ -416,8 +416,8 @@ fn bad_parameters_of(step: &Step, scope: &Scope<'_>) -> Option<String> {
     let Kind::Do { action, with } = &step.kind else {
         return None;
     };
-    let declared = catalogue::find(action)?;
-    let values = parameters::preview(&step.kind, scope);
+    let declared = step.action_named(action)?;
+    let values = parameters::preview(step, scope);
     let mut problems = declared.check_parameters(&values);
     if !problems.is_empty() && !with.values().all(|one| is_known(one, scope)) {
         // A problem begins with the path of its parameter, as in "`paths[2]`: ...".

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use catalogue::schema::is_condition;
 use expr::canonical::canonical_json;
 use expr::eval::Scope;
-use playbook::manifest::{Kind, Template, TextPart};
+use playbook::manifest::{Kind, Step, Template, TextPart};
 use serde_json::{Value, json};
 
 /// A value with more bytes of JSON is shown as written.
@@ -20,8 +20,9 @@ pub(super) fn is_known(template: &Template, scope: &Scope<'_>) -> bool {
 }
 
 /// The parameters for people, and the names of those whose `${` is plain text that is sent as it is.
-pub(super) fn show(kind: &Kind, scope: &Scope<'_>) -> (Value, Vec<String>) {
-    let (mut shown, mut verbatim) = (preview(kind, scope), Vec::new());
+pub(super) fn show(step: &Step, scope: &Scope<'_>) -> (Value, Vec<String>) {
+    let kind = &step.kind;
+    let (mut shown, mut verbatim) = (preview(step, scope), Vec::new());
     for (name, template) in templates(kind).iter() {
         let text = canonical_json(&shown[name]);
         if text.len() > SHOWN_BYTES_MAX && !matches!(template, Template::Literal(_)) {
@@ -35,11 +36,11 @@ pub(super) fn show(kind: &Kind, scope: &Scope<'_>) -> (Value, Vec<String>) {
 }
 
 /// An object with the values that are known, and `${...}` where only the run knows them.
-pub(super) fn preview(kind: &Kind, scope: &Scope<'_>) -> Value {
-    let schema = match kind {
-        Kind::Do { action, .. } => catalogue::find(action).map(catalogue::Action::parameters_schema),
-        _ => None,
-    };
+pub(super) fn preview(step: &Step, scope: &Scope<'_>) -> Value {
+    let (kind, schema) = (
+        &step.kind,
+        step.action().map(catalogue::Action::parameters_schema),
+    );
     let value_of = |name: &str, template: &Template| {
         let schema = &schema.unwrap_or(&Value::Null)["properties"][name];
         let mut value = match (kind, template) {

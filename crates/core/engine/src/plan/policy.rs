@@ -96,9 +96,12 @@ pub(super) fn add_gates(
         in_run.extend(changed.iter().cloned());
         let with_these =
             |counted: &[AgentId]| total_with(&counted.iter().collect(), &changed.iter().collect());
-        let breaks_glass = cluster_view.breaks_glass(&step.action, impact, set.is_some());
+        let breaks_glass = cluster_view.breaks_glass(step.declared_action(), impact, set.is_some());
         let mut reasons = known.policy.reasons(Footprint {
             action: &step.action,
+            is_inverse: step
+                .declared_action()
+                .is_some_and(catalogue::Action::undoes_another),
             impact,
             breaks_glass,
             fleet: known.fleet + containers.map_or(0, |_| known.containers.running),
@@ -158,7 +161,7 @@ pub(super) fn add_gates(
 
 /// What the guards ask for, as far as the plan knows the connection and the number of items.
 fn guard_reasons(step: &PlannedStep, guards: &Guards) -> Vec<String> {
-    let asset = catalogue::find(&step.action).and_then(catalogue::Action::restricts);
+    let asset = step.declared_action().and_then(catalogue::Action::restricts);
     let items = step.each.as_ref().and_then(|each| each.list.as_array());
     let count = items.map(Vec::len).or(step.tasks.filter(|_| step.set.is_empty()));
     let caps = asset
@@ -191,7 +194,7 @@ pub(super) fn not_covered_by_glass(
         cluster_view.break_glass.as_ref()?;
         let impact = step.impact.filter(|impact| *impact > Impact::Collect)?;
         let (name, action, hosts) = (&step.name, &step.action, targets.get(&step.set));
-        if !cluster_view.breaks_glass(action, impact, hosts.is_some()) {
+        if !cluster_view.breaks_glass(step.declared_action(), impact, hosts.is_some()) {
             return Some(format!(
                 "step {name}: --break-glass only contains, and ends no process, so {action} is approved as usual"
             ));

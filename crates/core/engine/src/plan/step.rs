@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use catalogue::custom::{Custom, Object};
 use catalogue::{Impact, RunsOn};
 use expr::canonical::canonical_json;
 use expr::eval::{Scope, as_written};
@@ -27,6 +28,8 @@ pub struct PlannedStep {
     pub name: String,
     /// Whether the step is part of `finally`.
     pub is_finally: bool,
+    /// Its action, if that is a custom one.
+    pub custom_action: Option<Custom>,
     /// The kind of step, as in playbooks.
     pub kind: &'static str,
     /// The action, or the playbook's name for a `playbook` step. Empty for steps that only compute, ask or wait.
@@ -124,6 +127,11 @@ impl Undo {
 }
 
 impl PlannedStep {
+    /// Its action, built in or custom.
+    pub fn declared_action(&self) -> Option<&'static catalogue::Action> {
+        catalogue::custom::or_built_in(self.custom_action, &self.action)
+    }
+
     /// Whether the step may do more than observe.
     pub fn is_grave(&self) -> bool {
         // A playbook that is not published yet may do anything.
@@ -153,8 +161,15 @@ impl PlannedStep {
                 self.action
             ));
         }
-        if let Some(action) = catalogue::find(&self.action) {
-            if action.device_parameter().is_some() && self.runs_on == Some(RunsOn::Coordinator) {
+        if let Some(action) = self.declared_action() {
+            let is_resource = action
+                .custom()
+                .and_then(|custom| custom.acts_on.as_ref())
+                .is_some_and(|on| on.kind == Object::Resource);
+            if action.device_parameter().is_some()
+                && !is_resource
+                && self.runs_on == Some(RunsOn::Coordinator)
+            {
                 to.push(format!(
 "step {name} changes hosts over a connection: they are not in this plan, but scopes and the policy apply"
 ));
@@ -217,7 +232,7 @@ pub(super) fn of(
         is_ruled_out: ways.is_ruled_out(number),
         items: items.as_deref(),
     };
-    let (parameters, verbatim) = parameters::show(&declared.kind, scope);
+    let (parameters, verbatim) = parameters::show(declared, scope);
     let mut step = PlannedStep {
         name: declared.name.clone(),
         is_finally,
@@ -235,6 +250,7 @@ pub(super) fn of(
         gate: None,
         policy_gate: None,
         policy_below: false,
+        custom_action: declared.custom_action(),
         ungated: None,
         undo,
         starts: None,
@@ -243,7 +259,7 @@ pub(super) fn of(
     match &declared.kind {
         Kind::Do { action, with } => {
             step.action.clone_from(action);
-            step.runs_on = catalogue::find(action).map(|known| {
+            step.runs_on = declared.action_named(action).map(|known| {
                 match known.is_call(with.contains_key(catalogue::CONNECTION)) {
                     true => RunsOn::Coordinator,
                     false => RunsOn::Agent,
@@ -327,7 +343,7 @@ pub(super) fn metadata(manifest: &Manifest, cluster_view: &ClusterView) -> Vec<S
 fn impact_and_undo(declared: &Step) -> (Option<Impact>, Undo) {
     match &declared.kind {
         Kind::Do { action, with } => {
-            let known = catalogue::find(action);
+            let known = declared.action_named(action);
             // An action that this build does not know has the highest impact.
             let impact = known.map_or(Impact::Configure, |known| impact_of(known, with));
             let inverse = known.and_then(|known| known.inverse);

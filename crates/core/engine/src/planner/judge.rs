@@ -80,7 +80,7 @@ impl RunPlanner<'_> {
         {
             return unknown("probe", "the probe was not run".into());
         }
-        let work = match TaskWork::action(&probe.action) {
+        let work = match TaskWork::action(self.run.declared(step), &probe.action) {
             Ok(work) => work,
             Err(why) => return unknown("action", why),
         };

@@ -284,8 +284,8 @@ impl RunPlanner<'_> {
             .probing(step, item)
             .is_some_and(|probes| probes.look.is_some());
         match (&declared.probe, &declared.kind) {
-            (Some(probe), _) if is_probed => catalogue::find(&probe.action),
-            (_, Kind::Do { action, .. }) => catalogue::find(action),
+            (Some(probe), _) if is_probed => declared.action_named(&probe.action),
+            (_, Kind::Do { action, .. }) => declared.action_named(action),
             _ => None,
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use catalogue::schema::{LISTING_LENGTH_MAX, is_condition};
 use catalogue::{Action, Impact};
 use expr::eval::{EntryParameter, EvalError, Scope};
-use playbook::manifest::{Kind, Template};
+use playbook::manifest::{Kind, Step, Template};
 use serde_json::Value;
 
 use super::SHORTEN;
@@ -32,7 +32,7 @@ impl TaskWork {
     /// When this build does not know the action.
     pub fn of(state: &State, run: &Run, step: u16) -> Result<TaskWork, String> {
         match &run.declared(step).kind {
-            Kind::Do { action, .. } => TaskWork::action(action),
+            Kind::Do { action, .. } => TaskWork::action(run.declared(step), action),
             Kind::Playbook { name, .. } => Ok(TaskWork::Run(impact_of(
                 state,
                 run,
@@ -47,9 +47,10 @@ impl TaskWork {
     ///
     /// # Errors
     /// When this build does not know it.
-    pub fn action(name: &str) -> Result<TaskWork, String> {
-        let action =
-            catalogue::find(name).ok_or_else(|| format!("action: the leader has no action {name}"))?;
+    pub fn action(step: &Step, name: &str) -> Result<TaskWork, String> {
+        let action = step
+            .action_named(name)
+            .ok_or_else(|| format!("action: the leader has no action {name}"))?;
         Ok(TaskWork::Action(action))
     }
 

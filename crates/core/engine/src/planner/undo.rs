@@ -7,7 +7,7 @@ use catalogue::{Action, CONNECTION};
 use expr::canonical::canonical_json;
 use expr::eval::steps_taken;
 use playbook::manifest::{Compensate, FanOut, Kind, OnFailure, Step, Strategy, Template, Timeout, impact_of};
-use serde_json::{Map, Value, json};
+use serde_json::{Value, json};
 
 use super::lists::{ListState, bind};
 use super::open::{Opening, parameters};
@@ -369,6 +369,7 @@ impl RunPlanner<'_> {
                 },
                 // A step that needed approval also needs approval to be undone.
                 gate: declared.gate.clone(),
+                custom_actions: declared.custom_actions.clone(),
                 ..plain(self.name("undo", of), kind)
             },
         })
@@ -424,7 +425,7 @@ impl RunPlanner<'_> {
             return None;
         };
         declared.compensate.clone().or_else(|| {
-            let inverse = catalogue::find(action)?.inverse?;
+            let inverse = declared.action_named(action)?.inverse?;
             Some(Compensate {
                 action: inverse.to_owned(),
                 with: BTreeMap::new(),
@@ -440,7 +441,10 @@ impl RunPlanner<'_> {
         let (Some(undo), Some(with)) = (self.run.undo_step(step), self.undone_by(of)) else {
             return Err("nothing undoes the step any more".into());
         };
-        let action = catalogue::find(&with.action)
+        let action = self
+            .run
+            .declared(of)
+            .action_named(&with.action)
             .ok_or_else(|| format!("action: the leader has no action {}", with.action))?;
         let undone = self.run.steps[usize::from(of)].shared.as_ref();
         let undone = undone.ok_or("the step had no tasks")?;
@@ -549,7 +553,7 @@ impl RunPlanner<'_> {
         with: &Compensate,
         enough: u64,
     ) -> Vec<Result<Arc<str>, TaskError>> {
-        let Some(action) = catalogue::find(&with.action) else {
+        let Some(action) = self.run.declared(of).action_named(&with.action) else {
             let why = TaskError {
                 code: "action".into(),
                 message: format!("the leader has no action {}", with.action),
@@ -597,15 +601,11 @@ impl RunPlanner<'_> {
             .parameters
             .as_ref()
             .or(shared.and_then(|shared| shared.parameters.as_ref()));
-        let Value::Object(given) = given.map_or(Value::Null, |text| parsed(text)) else {
+        let given @ Value::Object(_) = given.map_or(Value::Null, |text| parsed(text)) else {
             return Ok("{}".into());
         };
-        let known = &inverse.parameters_schema()["properties"];
-        let kept: Map<String, Value> = given
-            .into_iter()
-            .filter(|(name, _)| known.get(name).is_some())
-            .collect();
-        let kept = Value::Object(kept);
+        let output = undone.output.as_deref().filter(|_| inverse.custom().is_some());
+        let kept = inverse.parameters_to_undo(&given, &output.map(parsed).unwrap_or_default());
         let problems = inverse.check_parameters(&kept);
         if problems.is_empty() {
             return Ok(canonical_json(&kept).into());

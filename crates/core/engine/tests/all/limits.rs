@@ -62,7 +62,12 @@ fn removed_documents_make_room_and_no_version_repeats() {
         is_done(
             &mut state,
             1,
-            Command::SetDocument(SetDocument { kind, name, text }),
+            Command::SetDocument(SetDocument {
+                kind,
+                name,
+                text,
+                actions: Vec::new(),
+            }),
         )
     };
     for number in 0..4_096 {

@@ -181,6 +181,7 @@ fn engine_manifest() -> playbook::manifest::Manifest {
         allow_empty: false,
     };
     playbook::manifest::Manifest {
+        integrations: BTreeMap::new(),
         format: 1,
         playbook: "p".into(),
         version: 1,

@@ -36,6 +36,7 @@ pub(super) fn has(name: &str) -> bool {
             | "chunks"
             | "fromJson"
             | "fromUnixMillis"
+            | "keys"
             | "merge"
             | "replace"
             | "sha256"
@@ -102,6 +103,7 @@ pub(super) fn call(name: &str, arguments: &[Cel], meter: &mut Meter) -> Result<C
                     .collect(),
             )
         }
+        ("keys", [Map(fields)]) => meter.list(fields.keys().cloned().map(Text).collect()),
         ("merge", [Map(base), Map(changes)]) => {
             meter.items(2 * (base.len() + changes.len()) as u64)?;
             let mut merged = base.as_ref().clone();

@@ -323,7 +323,7 @@ impl<'s> Form<'_, 's> {
                 | "urlEncode",
                 _,
             ) => of_type("string"),
-            ("chunks" | "paths", _) => of_type("array"),
+            ("chunks" | "keys" | "paths", _) => of_type("array"),
             ("pick", [_, names]) => {
                 if let Expr::List(names) = &names.expr {
                     for name in &names.elements {

@@ -16,7 +16,7 @@ use super::value::Cel;
 use super::{convert, entries, time};
 
 pub(crate) const MAP_ITERATED: &str =
-    "cannot iterate over a map: its order is undefined; iterate over a list, or look up a key";
+    "cannot iterate over a map: its order is undefined; iterate over its `keys()`, or look up a key";
 
 /// Calls a function other than `matches`. Its name and the number of arguments were checked by the parser.
 pub(crate) fn call(name: &str, mut arguments: Vec<Cel>, meter: &mut Meter) -> Result<Cel, Fault> {

@@ -56,6 +56,20 @@ pub fn compared_values(parsed: &Parsed) -> Vec<(String, Vec<Value>)> {
     compared
 }
 
+/// The texts with which a condition wants a name to begin. Those within a negation are left out.
+pub fn sought_prefixes(parsed: &Parsed) -> Vec<(String, Vec<Value>)> {
+    let (mut sought, mut nodes) = (Vec::new(), vec![parsed.program.expression()]);
+    while let Some(node) = nodes.pop() {
+        let Expr::Call(call) = &node.expr else { continue };
+        match (call.func_name.as_str(), &call.target) {
+            (operators::LOGICAL_AND | operators::LOGICAL_OR, _) => nodes.extend(&call.args),
+            ("startsWith", Some(name)) => sought.extend(one_of(name, &call.args)),
+            _ => {}
+        }
+    }
+    sought
+}
+
 fn one_of(name: &IdedExpr, values: &[IdedExpr]) -> Option<(String, Vec<Value>)> {
     let Expr::Ident(name) = &name.expr else {
         return None;

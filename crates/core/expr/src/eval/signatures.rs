@@ -95,6 +95,7 @@ const FUNCTIONS: &[Function] = &[
         &[&["integer", "number", "string", "timestamp", "duration"]],
     ),
     ("join", 1, 2, true, "list.join(\", \")", &[LIST, TEXT]),
+    ("keys", 1, 1, true, "map.keys()", &[MAP]),
     ("lowerAscii", 1, 1, true, "text.lowerAscii()", &[TEXT]),
     ("matches", 2, 2, true, "text.matches(\"pattern\")", &[TEXT, TEXT]),
     ("max", 1, 1, true, "list.max()", &[LIST]),
@@ -186,7 +187,9 @@ const FUNCTIONS: &[Function] = &[
 ];
 
 /// The functions that programs below feature level 4 lack.
-pub(crate) const LEVEL_4: [&str; 7] = ["except", "groupBy", "hosts", "missed", "paths", "pick", "toText"];
+pub(crate) const LEVEL_4: [&str; 8] = [
+    "except", "groupBy", "hosts", "keys", "missed", "paths", "pick", "toText",
+];
 
 pub(crate) fn arity(name: &str) -> Option<Arity> {
     let (_, least, most, member, ..) = FUNCTIONS.iter().find(|f| f.0 == name)?;

@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::Compiler;
 use super::types::cannot_give;
-use crate::manifest::Template;
+use crate::manifest::{Kind, Step, Template};
 
 /// The code of a parameter that only a full check finds invalid. Only `validate` refuses it.
 pub(super) const INVALID_PARAMETER: &str = "E0331";
@@ -23,8 +23,8 @@ impl Compiler {
         with: &mut BTreeMap<String, Template>,
         places: &BTreeMap<String, Place>,
     ) {
-        let Some(action) = catalogue::find(name) else {
-            let hint = nearest::hint(name, catalogue::all().iter().map(|a| a.name));
+        let Some(action) = self.actions.action(name) else {
+            let hint = nearest::hint(name, self.actions.with_built_in().iter().map(|a| a.name));
             self.problem("E0130", place, format!("there is no action `{name}`"), hint);
             return;
         };
@@ -122,6 +122,28 @@ impl Compiler {
         self.check_known_parts(action, place, with, places);
         if action.name == catalogue::INCIDENT_OPEN.name {
             self.warn_merged_incidents(place, with);
+        }
+    }
+
+    /// Gives a step the declarations of its custom actions, and keeps the texts of their integrations for the manifest.
+    pub(super) fn pin_custom_actions(&mut self, step: &mut Step) {
+        let own = match &step.kind {
+            Kind::Do { action, .. } => Some(action),
+            _ => None,
+        };
+        let names = [
+            own,
+            step.compensate.as_ref().map(|undo| &undo.action),
+            step.probe.as_ref().map(|probe| &probe.action),
+        ];
+        let custom = names
+            .into_iter()
+            .flatten()
+            .filter(|name| catalogue::find(name).is_none());
+        for (custom, text) in custom.filter_map(|name| self.actions.find(name)) {
+            self.integrations
+                .insert(custom.declaration().text_sha256.clone(), text.clone());
+            step.custom_actions.push(*custom);
         }
     }
 
@@ -272,13 +294,10 @@ fn respell(template: &mut Template, schema: &Value) -> Vec<String> {
 
 /// Adds the catalogue's defaults, so that plans show them and agents of any version get them.
 pub(super) fn with_defaults(
-    action: &str,
+    action: Option<&catalogue::Action>,
     mut with: BTreeMap<String, Template>,
 ) -> BTreeMap<String, Template> {
-    for (name, value) in catalogue::find(action)
-        .into_iter()
-        .flat_map(|action| action.defaults())
-    {
+    for (name, value) in action.into_iter().flat_map(|action| action.defaults()) {
         with.entry(name.to_owned())
             .or_insert_with(|| Template::Literal(value.clone()));
     }

@@ -35,7 +35,9 @@ fn can_be_undone(step: &Step) -> bool {
     match &step.kind {
         Kind::Do { action, .. } => {
             step.compensate.is_some()
-                || catalogue::find(action).is_none_or(|declared| declared.inverse.is_some())
+                || step
+                    .action_named(action)
+                    .is_none_or(|declared| declared.inverse.is_some())
         }
         // Undoing the step rolls back its child run.
         Kind::Playbook { .. } => true,
@@ -113,7 +115,7 @@ impl Compiler {
         let Kind::Do { action, with } = &placed.step.kind else {
             return;
         };
-        let Some(declared) = catalogue::find(action) else {
+        let Some(declared) = placed.step.action_named(action) else {
             return;
         };
         if let Some(place) = placed.targets
@@ -171,7 +173,7 @@ impl Compiler {
             RunsOn::Agent | RunsOn::Coordinator | RunsOn::Either => {}
         }
         if let Some(compensate) = &placed.step.compensate
-            && let Some(undone_by) = catalogue::find(&compensate.action)
+            && let Some(undone_by) = placed.step.action_named(&compensate.action)
             && !undone_by.is_call(compensate.with.contains_key(CONNECTION))
             && !on_hosts
         {
@@ -189,7 +191,7 @@ impl Compiler {
             );
         }
         if let Some(written) = &placed.step.probe
-            && let Some(probe) = catalogue::find(&written.action)
+            && let Some(probe) = placed.step.action_named(&written.action)
             && probe.is_call(written.with.contains_key(CONNECTION)) == on_hosts
         {
             let (there, here) = match on_hosts {

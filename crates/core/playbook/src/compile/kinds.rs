@@ -69,7 +69,7 @@ impl Compiler {
                 let action = self.text(node, "`do`")?;
                 let (mut with, places) = self.with(fields.get("with").copied(), at);
                 self.action(&action, node.place, &mut with, &places);
-                let with = with_defaults(&action, with);
+                let with = with_defaults(self.actions.action(&action), with);
                 Kind::Do { action, with }
             }
             "decide" => Kind::Decide {

@@ -36,8 +36,9 @@ mod view;
 use std::collections::BTreeMap;
 
 use expr::document::{Habit, ReadFields, Source};
-use expr::yaml::{Key, Node};
+use expr::yaml::{Data, Key, Node};
 use expr::{Place, Problem, Problems};
+use integration::CustomActions;
 
 use crate::compat;
 use crate::loops::Loops;
@@ -78,15 +79,38 @@ impl Compiled {
     }
 }
 
-/// Compiles a playbook.
+/// Compiles a playbook that uses only built-in actions and those of the library's integrations.
 ///
 /// # Errors
 /// All problems of the text at once, with its warnings; the text of the error shows each with its line.
 pub fn compile(text: &str) -> Result<Compiled, Problems> {
+    compile_with(text, &CustomActions::default())
+}
+
+/// Whether a playbook names an action that is not built in. Only then do the published integrations matter to it.
+pub fn names_custom_actions(text: &str) -> bool {
+    fn names_one(node: &Node) -> bool {
+        let Data::Map(entries) = &node.data else {
+            return false;
+        };
+        entries.iter().any(|(key, value)| match &value.data {
+            Data::Text(name) => key.name == "do" && catalogue::find(name).is_none(),
+            _ => names_one(value),
+        })
+    }
+    Source::parse(text, "a playbook", "").is_ok_and(|(_, root)| names_one(&root))
+}
+
+/// Compiles a playbook that may use these custom actions.
+///
+/// # Errors
+/// As [`compile`].
+pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Problems> {
     let hint = "move data into inputs and split the rest into playbooks";
     let (source, root) = Source::parse(text, "a playbook", hint)?;
     let mut compiler = Compiler {
         source,
+        actions: actions.clone(),
         ..Compiler::default()
     };
     let mut manifest = compiler.playbook(&root).map(|(manifest, steps, finally)| {
@@ -105,6 +129,7 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
     if can_run(&compiler.found) && !compiler.respelled.is_empty() {
         let mut second = Compiler {
             respelled: compiler.respelled,
+            actions: actions.clone(),
             ..Compiler::default()
         };
         manifest = second.playbook(&root).map(|(manifest, ..)| manifest);
@@ -116,7 +141,9 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
     compiler.needs_level_4 |= paths.any(|path| *path == ["agent", "isolated"]);
     match &mut manifest {
         Some(manifest) if compiler.needs_level_4 => manifest.format = FORMAT,
-        Some(manifest) if compiler.reads_coverage => manifest.format = compat::FORMAT_COVERED,
+        Some(manifest) if compiler.reads_coverage => {
+            manifest.format = manifest.format.max(compat::FORMAT_COVERED);
+        }
         _ => {}
     }
     compiler.found.sort_by_key(|p| (p.place, p.code));
@@ -135,6 +162,9 @@ pub fn compile(text: &str) -> Result<Compiled, Problems> {
 #[derive(Default)]
 struct Compiler {
     found: Vec<Problem>,
+    actions: CustomActions,
+    /// See [`Manifest::integrations`].
+    integrations: BTreeMap<String, std::sync::Arc<str>>,
     /// The sections that are not maps, as messages name them.
     not_maps: Vec<String>,
     excused: excused::Excused,
@@ -249,7 +279,10 @@ impl Compiler {
             .get("targets")
             .map(|node| self.targets(node))
             .unwrap_or_default();
-        let (mut steps, finally) = self.all_steps(root, &fields)?;
+        let (mut steps, mut finally) = self.all_steps(root, &fields)?;
+        for placed in steps.iter_mut().chain(&mut finally) {
+            self.pin_custom_actions(&mut placed.step);
+        }
         sets::allow_empty_sets(&mut targets, || {
             steps.iter().chain(&finally).map(|placed| &placed.step)
         });
@@ -271,6 +304,7 @@ impl Compiler {
             steps: steps.iter().map(|s| s.step.clone()).collect(),
             finally: finally.iter().map(|s| s.step.clone()).collect(),
             outputs,
+            integrations: self.integrations.clone(),
         };
         Some((manifest, steps, finally))
     }

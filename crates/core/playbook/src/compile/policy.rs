@@ -298,7 +298,7 @@ impl Compiler {
         let (mut with, places) =
             self.with(fields.get("with").copied(), &Context::Compensate(name.to_owned()));
         self.action(&action, place, &mut with, &places);
-        let with = with_defaults(&action, with);
+        let with = with_defaults(self.actions.action(&action), with);
         Some(Compensate { action, with })
     }
 
@@ -317,8 +317,10 @@ impl Compiler {
         let action = self.text(action, "`do`")?;
         let (mut with, places) = self.with(fields.get("with").copied(), &Context::Task(name.to_owned()));
         self.action(&action, place, &mut with, &places);
-        let with = with_defaults(&action, with);
-        let looks = catalogue::find(&action)
+        let with = with_defaults(self.actions.action(&action), with);
+        let looks = self
+            .actions
+            .action(&action)
             .is_none_or(|declared| impact_of(declared, &with) == catalogue::Impact::Observe);
         if !looks {
             self.problem(

@@ -44,7 +44,7 @@ pub fn schema() -> Value {
 
 fn definitions() -> Value {
     let mut with = Map::new();
-    for action in catalogue::all() {
+    for action in crate::CustomActions::default().with_built_in() {
         with.insert(
             action.name.to_owned(),
             about(action.summary, or_expressions(action.parameters_schema())),
@@ -114,13 +114,24 @@ pub(super) fn rules() -> Value {
 }
 
 pub(super) fn action_name() -> Value {
-    json!({"enum": Vec::from_iter(catalogue::all().iter().map(|action| action.name))})
+    let known = Vec::from_iter(
+        crate::CustomActions::default()
+            .with_built_in()
+            .iter()
+            .map(|action| action.name),
+    );
+    // A cluster may have further custom actions. An unknown verb after one of these nouns is more likely a slip.
+    let mut nouns = Vec::from_iter(known.iter().filter_map(|name| name.split('.').next()));
+    nouns.dedup();
+    let custom = json!({"type": "string", "pattern": "^[a-z][a-z0-9_]*[.][a-z][a-z0-9_]*$", "not": {"pattern": format!("^({})[.]", nouns.join("|"))}});
+    json!({"anyOf": [{"enum": known}, custom]})
 }
 
 /// Adds the rules of each action: its parameters, and whether it needs `targets`.
 fn add_action_rules(mut schema: Value) -> Value {
     let is_step = schema["properties"].get("targets").is_some();
-    let rules: Vec<Value> = catalogue::all()
+    let rules: Vec<Value> = crate::CustomActions::default()
+        .with_built_in()
         .iter()
         .map(|action| {
             let mut then = json!({"properties": {"with": {"$ref": format!("#/$defs/with/{}", action.name)}}});

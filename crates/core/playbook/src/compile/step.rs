@@ -229,6 +229,7 @@ impl Compiler {
                 .and_then(|n| self.step_dedupe(n, &kind, &over, &step_place)),
             batch_ms: fields.get("batch").and_then(|n| self.batch(n, &kind)),
             kind,
+            custom_actions: Vec::new(),
             needs,
             when,
             when_per_task,

@@ -103,7 +103,7 @@ impl Compiler {
         let Kind::Do { action, with } = &own.step.kind else {
             return;
         };
-        let Some(declared) = catalogue::find(action) else {
+        let Some(declared) = own.step.action_named(action) else {
             return;
         };
         let mut given = Vec::new();

@@ -151,7 +151,7 @@ impl<'a> View<'a> {
                 None => Read::Known(None),
             },
             "output" if matches!(self.used.at, Context::Probe(_)) => {
-                let probe = own.and_then(|own| catalogue::find(&own.probe.as_ref()?.action));
+                let probe = own.and_then(|own| own.action_named(&own.probe.as_ref()?.action));
                 follow(probe.map(|probe| Cow::Borrowed(probe.output_schema())), path, 1)
             }
             "output" => follow(
@@ -284,7 +284,7 @@ fn output_of<'a>(step: &'a Step, field: Option<&str>) -> Option<Cow<'a, Value>> 
     let object = |fields: BTreeMap<String, Value>| json!({"type": "object", "properties": fields, "additionalProperties": false});
     match &step.kind {
         _ if is_unknown(step) => None,
-        Kind::Do { action, .. } => Some(Cow::Borrowed(catalogue::find(action)?.output_schema())),
+        Kind::Do { action, .. } => Some(Cow::Borrowed(step.action_named(action)?.output_schema())),
         Kind::Score { .. } => {
             let number = || json!({"type": "integer"});
             let rule = closed([

@@ -2,6 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use catalogue::Action;
+use catalogue::custom::Custom;
 use serde::{Deserialize, Serialize};
 
 use super::{Dedupe, Expression, Gate, Kind, Narrowing, Retry, Strategy, Template, Timeout};
@@ -13,6 +15,9 @@ pub struct Step {
     pub name: String,
     /// What it does.
     pub kind: Kind,
+    /// The custom actions that it, its undo and its probe use, as they were declared when it was compiled.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub custom_actions: Vec<Custom>,
     /// All must hold before it starts. Empty: starts at once.
     #[serde(default)]
     pub needs: Vec<Need>,
@@ -76,11 +81,38 @@ impl Step {
         self.when_per_task || self.narrowing.is_some()
     }
 
+    /// The action that it carries out.
+    pub fn action(&self) -> Option<&'static Action> {
+        match &self.kind {
+            Kind::Do { action, .. } => self.action_named(action),
+            _ => None,
+        }
+    }
+
+    /// The action that it carries out, if that is a custom one.
+    pub fn custom_action(&self) -> Option<Custom> {
+        self.action()?.custom().map(Custom::new)
+    }
+
+    /// An action that it, its undo or its probe names.
+    pub fn action_named(&self, name: &str) -> Option<&'static Action> {
+        let custom = self
+            .custom_actions
+            .iter()
+            .flat_map(|custom| [Some(*custom), custom.inverse()])
+            .flatten();
+        custom
+            .map(Custom::action)
+            .find(|action| action.name == name)
+            .or_else(|| catalogue::find(name))
+    }
+
     /// A step that runs once, starts at once, and fails the run if it fails.
     pub fn plain(name: String, kind: Kind) -> Step {
         Step {
             name,
             kind,
+            custom_actions: Vec::new(),
             needs: Vec::new(),
             when: None,
             when_per_task: false,

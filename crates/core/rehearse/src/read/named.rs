@@ -45,7 +45,7 @@ pub(super) fn step_of<'a>(
 /// The actions of the playbook's steps, and those that undo them, sorted.
 pub(super) fn actions(manifest: &Manifest) -> Vec<&'static str> {
     let steps = manifest.steps.iter().chain(&manifest.finally);
-    let done = steps.filter_map(action_of);
+    let done = steps.filter_map(Step::action);
     let undone = manifest.steps.iter().filter_map(undone_by);
     let steps = manifest.steps.iter().chain(&manifest.finally);
     let probes = steps.filter_map(probed_by);
@@ -67,7 +67,7 @@ fn find<'a>(manifest: &'a Manifest, name: &str) -> Option<NamedStep<'a>> {
         return Some(NamedStep {
             name: name.to_owned(),
             step,
-            action: action_of(step),
+            action: step.action(),
             tells: matches!(step.kind, Kind::Notify { .. }),
             own: true,
         });
@@ -138,26 +138,18 @@ fn unknown(manifest: &Manifest, name: &str) -> (String, String) {
     (format!("the playbook has no step `{name}`"), hint)
 }
 
-/// A step's action. None: it has none.
-fn action_of(step: &Step) -> Option<&'static catalogue::Action> {
-    match &step.kind {
-        Kind::Do { action, .. } => catalogue::find(action),
-        _ => None,
-    }
-}
-
 /// The action that undoes a step. None: it cannot be undone.
 fn undone_by(step: &Step) -> Option<&'static catalogue::Action> {
-    let done = action_of(step)?;
+    let done = step.action()?;
     match &step.compensate {
-        Some(Compensate { action, .. }) => catalogue::find(action),
-        None => catalogue::find(done.inverse?),
+        Some(Compensate { action, .. }) => step.action_named(action),
+        None => step.action_named(done.inverse?),
     }
 }
 
 /// The action of a step's probe. None: it has no probe.
 fn probed_by(step: &Step) -> Option<&'static catalogue::Action> {
-    catalogue::find(&step.probe.as_ref()?.action)
+    step.action_named(&step.probe.as_ref()?.action)
 }
 
 fn tells_of_failure(step: &Step) -> bool {

@@ -11,6 +11,8 @@ use super::{Request, Response};
 pub struct Context {
     /// The connection's URL.
     pub url: String,
+    /// The URLs that replace it for requests with an `api`, by that name.
+    pub api_urls: BTreeMap<String, url::Url>,
     /// The connection's settings.
     pub settings: Map<String, Value>,
     /// The contents of the connection's secret files.

@@ -7,6 +7,8 @@ mod records;
 mod request;
 mod response;
 
+use std::collections::BTreeMap;
+
 use expr::document::drop_nulls;
 use expr::eval::{Scope, Shared};
 use serde_json::{Value, json};
@@ -37,6 +39,7 @@ pub struct Call<'a> {
     integration: &'a Integration,
     action: &'a Action,
     url: Url,
+    api_urls: BTreeMap<String, Url>,
     key: String,
     mapper: Mapper,
     /// All names but `secrets` and `response`.
@@ -78,6 +81,7 @@ impl<'a> Call<'a> {
     ) -> Result<Call<'a>, Failure> {
         let Context {
             url,
+            api_urls,
             mut settings,
             secrets,
             key,
@@ -110,13 +114,24 @@ impl<'a> Call<'a> {
         redactor.add_url(&url);
         let results = Shared::map([]);
         let mut scope = Scope::new();
-        scope.bind("with", parameters);
+        let mut parameters = parameters.clone();
+        for (name, schema) in action.contract.parameters["properties"]
+            .as_object()
+            .into_iter()
+            .flatten()
+        {
+            if let (Some(given), Some(default)) = (parameters.as_object_mut(), schema.get("default")) {
+                given.entry(name).or_insert_with(|| default.clone());
+            }
+        }
+        scope.bind("with", &parameters);
         scope.bind("settings", &settings.into());
         scope.bind_shared("steps", &results);
         Ok(Call {
             integration,
             action,
             url,
+            api_urls,
             key,
             mapper,
             scope,
@@ -236,9 +251,14 @@ impl<'a> Call<'a> {
         } else {
             &self.integration.headers
         };
+        let url = exchange
+            .api
+            .as_ref()
+            .and_then(|api| self.api_urls.get(api))
+            .unwrap_or(&self.url);
         Ok(Request {
             key: format!("{}/{}", self.key, hex::encode(&Sha256::digest(identity)[..8])),
-            ..exchange.render(&self.url, headers, page, &scope)?
+            ..exchange.render(url, headers, page, &scope)?
         })
     }
 
@@ -271,7 +291,7 @@ impl<'a> Call<'a> {
                 );
             }
         };
-        let response = Decoded::new(&response, now_ms);
+        let response = Decoded::new(&response, exchange.answer, now_ms);
         let mut scope = self.scope.child();
         scope.bind_shared("response", &response.variable());
         let verdict = response.judge(self.integration, exchange, &scope);
@@ -365,7 +385,7 @@ impl<'a> Call<'a> {
     }
 
     fn output(&self) -> Result<Value, Failure> {
-        let contract = self.action.contract;
+        let contract = &self.action.contract;
         let mut output = self
             .action
             .output

@@ -8,7 +8,7 @@ use serde_json::{Map, Value};
 use url::{Position, Url};
 
 use super::Failure;
-use crate::definition::{Body, Exchange, NamedTemplates, Pages};
+use crate::definition::{Answer, Body, Exchange, NamedTemplates, Pages};
 
 /// A request to send. The driver adds the connection's own credentials, and follows no redirect.
 #[derive(Clone, PartialEq, Eq)]
@@ -25,6 +25,8 @@ pub struct Request {
     pub only_reads: bool,
     /// The part of the API whose own limit of requests it counts against. None: the common limit.
     pub api: Option<String>,
+    /// The user in whose name it is made. None: the connection's own account.
+    pub as_user: Option<String>,
     /// How often the server has already answered this request with "not yet".
     pub polls: u32,
     /// For `Idempotency-Key`. It differs between the requests of a call, and is the same when the call is repeated.
@@ -69,7 +71,7 @@ impl Exchange {
         scope: &Scope<'_>,
     ) -> Result<Request, Failure> {
         let mut headers = Map::new();
-        if self.expects_json {
+        if self.answer == Answer::Json {
             headers.insert("accept".to_owned(), "application/json".into());
         }
         let body = self
@@ -103,6 +105,11 @@ impl Exchange {
             body: body.map(|(_, text)| text.into_bytes()).or(empty),
             only_reads: self.only_reads,
             api: self.api.clone(),
+            as_user: self
+                .as_user
+                .as_ref()
+                .map(|user| scope.render_text(user))
+                .transpose()?,
             polls: 0,
             key: String::new(),
         })
@@ -238,7 +245,7 @@ fn render_named(named: &NamedTemplates, scope: &Scope<'_>) -> Result<Map<String,
         .collect()
 }
 
-/// A list repeats its name, and null leaves it out.
+/// A list repeats its name, and null leaves it out. A name that ends in `.N` numbers its values from 1.
 fn encode_pairs(fields: Map<String, Value>) -> Vec<String> {
     let mut pairs = Vec::new();
     for (name, value) in fields {
@@ -247,11 +254,12 @@ fn encode_pairs(fields: Map<String, Value>) -> Vec<String> {
             Value::Array(values) => values,
             value => vec![value],
         };
-        pairs.extend(
-            values
-                .into_iter()
-                .map(|value| format!("{}={}", url_encode(&name), url_encode(&as_text(value)))),
-        );
+        for (number, value) in (1..).zip(values) {
+            let name = name
+                .strip_suffix(".N")
+                .map_or(name.clone(), |stem| format!("{stem}.{number}"));
+            pairs.push(format!("{}={}", url_encode(&name), url_encode(&as_text(value))));
+        }
     }
     pairs
 }

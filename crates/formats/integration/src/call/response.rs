@@ -7,7 +7,7 @@ use expr::eval::{Scope, Shared};
 use serde_json::{Value, json};
 
 use super::{Failure, as_text};
-use crate::definition::{Exchange, Integration, Rule};
+use crate::definition::{Answer, Exchange, Integration, Rule};
 
 /// The body of one response. The driver reads no more.
 pub const RESPONSE_BYTES_MAX: usize = 16 << 20;
@@ -38,16 +38,20 @@ pub(super) enum Verdict {
 pub(super) struct Decoded<'a> {
     response: &'a Response,
     text: String,
+    /// The body as JSON. XML is converted if the step expects it.
     json: Option<Value>,
     now_ms: u64,
 }
 
 impl<'a> Decoded<'a> {
-    pub fn new(response: &'a Response, now_ms: u64) -> Decoded<'a> {
+    pub fn new(response: &'a Response, expected: Answer, now_ms: u64) -> Decoded<'a> {
         let text = values::text::decode_lossy(&response.body).into_owned();
         Decoded {
             response,
-            json: serde_json::from_str(&text).ok(),
+            json: match expected {
+                Answer::Xml => crate::xml::read(&text).filter(|xml| xml.get("html").is_none()),
+                Answer::Json | Answer::Text => serde_json::from_str(&text).ok(),
+            },
             text,
             now_ms,
         }
@@ -96,7 +100,7 @@ impl<'a> Decoded<'a> {
         let is_empty = self.text.trim().is_empty();
         // An empty or foreign page must never read as "nothing found".
         if self.is_success()
-            && exchange.expects_json
+            && exchange.answer != Answer::Text
             && self.json.is_none()
             && (exchange.only_reads || !is_empty)
         {
@@ -105,8 +109,13 @@ impl<'a> Decoded<'a> {
                 Some('<') => "HTML or XML; check the connection's `url` and proxy",
                 Some(_) => "other text, or cut off",
             };
+            let expected = if exchange.answer == Answer::Xml {
+                "complete XML"
+            } else {
+                "JSON"
+            };
             return Err(Failure::bad_answer(format!(
-                "the answer {status} should be JSON, and is {found}"
+                "the answer {status} should be {expected}, and is {found}"
             )));
         }
         let failure = || self.failure(integration, exchange, scope);
@@ -133,7 +142,7 @@ impl<'a> Decoded<'a> {
     pub(crate) fn into_result(self, exchange: &Exchange, scope: &Scope<'_>) -> Result<Value, Failure> {
         Ok(match &exchange.result {
             Some(template) => scope.render(template)?,
-            None if exchange.expects_json => self.json.unwrap_or_default(),
+            None if exchange.answer != Answer::Text => self.json.unwrap_or_default(),
             None => self.text.into(),
         })
     }

@@ -1,6 +1,9 @@
 //! Text to an [`Integration`]. Every problem is reported, not only the first.
 
+mod alerts;
+mod custom;
 mod example;
+mod field;
 mod schema;
 mod step;
 
@@ -8,6 +11,7 @@ use expr::document::{Fields, Reader, Variables};
 use expr::yaml::{Data, Key, Node};
 use expr::{Problems, nearest};
 use serde_json::{Value, json};
+use sha2::{Digest as _, Sha256};
 
 use crate::call::SESSION;
 use crate::contract::{Contract, Effect, PREFLIGHT, count, object, required_fields, text};
@@ -28,7 +32,7 @@ pub fn compile(text: &str) -> Result<Integration, Problems> {
         reader,
         secrets: Value::Null,
     };
-    let integration = compiler.integration(&root);
+    let integration = compiler.integration(&root, &hex::encode(Sha256::digest(text)));
     compiler.reader.finish(integration)
 }
 
@@ -39,7 +43,7 @@ struct Compiler {
 }
 
 impl Compiler {
-    fn integration(&mut self, root: &Node) -> Option<Integration> {
+    fn integration(&mut self, root: &Node, text_sha256: &str) -> Option<Integration> {
         let fields = self.reader.fields(root, "an integration", schema::TOP)?;
         let name = self
             .reader
@@ -70,10 +74,19 @@ impl Compiler {
             (None, None) => {}
         }
         let with_response = step::with_response(&variables);
+        let (mut actions, examples) = (self.actions(&fields, &variables), self.examples(&fields));
+        let origin = custom::Origin {
+            integration: name.as_deref().unwrap_or_default(),
+            text_sha256,
+            examples: &examples,
+        };
         Some(Integration {
-            tried_against: fields
-                .get("tried_against")
-                .and_then(|node| self.reader.text(node, "`tried_against`")),
+            declared: self.custom_actions(&fields, &origin, &variables, &mut actions),
+            alerts: self.alert_sources(&fields, &variables, &mut actions),
+            devices: fields
+                .get("devices")
+                .and_then(|node| Some(self.reader.pattern(node, "`devices`")?.to_string())),
+            tried_against: self.optional_text(&fields, "tried_against"),
             calls_per_minute: fields.get("calls_per_minute").and_then(|node| {
                 self.reader
                     .count(node, "`calls_per_minute`", 1, schema::CALLS_PER_MINUTE_MAX)
@@ -93,8 +106,8 @@ impl Compiler {
             logout: fields
                 .get("logout")
                 .and_then(|node| self.session_step("logout", node, &variables)),
-            actions: self.actions(&fields, &variables),
-            examples: self.examples(&fields),
+            actions,
+            examples,
             name: name?,
             summary: summary?,
         })
@@ -141,20 +154,28 @@ impl Compiler {
 
     fn actions(&mut self, fields: &Fields<'_>, variables: &Variables) -> Vec<Action> {
         let mut actions = Vec::new();
-        if let Some(node) = self.reader.required(fields, "actions") {
+        if fields.get("alerts").is_none() {
+            self.reader.required(fields, "actions");
+        }
+        if let Some(node) = fields.get("actions") {
             if matches!(&node.data, Data::Map(entries) if entries.is_empty()) {
                 self.reader
                     .invalid(node.place, "the integration provides no action", "add one");
             }
-            for (key, node) in self.reader.entries(node, "`actions`") {
+            for (key, node) in self
+                .reader
+                .entries(node, "`actions`")
+                .iter()
+                .filter(|(_, node)| !custom::is_declaration(node))
+            {
                 actions.extend(
                     self.contract(key)
-                        .and_then(|contract| self.action(contract, node, variables)),
+                        .and_then(|contract| self.provided(contract.clone(), node, variables)),
                 );
             }
         }
         if let (Some(node), Some(contract)) = (fields.get(PREFLIGHT), Contract::find(PREFLIGHT)) {
-            actions.extend(self.action(contract, node, variables));
+            actions.extend(self.provided(contract.clone(), node, variables));
         }
         actions
     }
@@ -167,7 +188,12 @@ impl Compiler {
         if contract.is_none() {
             let hint = match key.name.as_str() {
                 PREFLIGHT => "write it beside `actions`".to_owned(),
-                name => nearest::hint(name, providable.map(|contract| contract.name)),
+                name => {
+                    let known = nearest::hint(name, providable.map(|contract| contract.name.as_str()));
+                    format!(
+                        "to declare a custom action, give it a `summary` and an `impact`; otherwise: {known}"
+                    )
+                }
             };
             self.reader.problem(
                 "E0130",
@@ -179,11 +205,22 @@ impl Compiler {
         contract
     }
 
-    fn action(&mut self, contract: &'static Contract, node: &Node, variables: &Variables) -> Option<Action> {
+    /// Compiles an action whose contract Cordon sets.
+    fn provided(&mut self, contract: Contract, node: &Node, variables: &Variables) -> Option<Action> {
         let fields = self
             .reader
             .fields(node, &format!("`{}`", contract.name), schema::ACTION)?;
-        let steps_node = self.reader.required(&fields, "steps")?;
+        self.action(contract, node, &fields, variables)
+    }
+
+    fn action(
+        &mut self,
+        contract: Contract,
+        node: &Node,
+        fields: &Fields<'_>,
+        variables: &Variables,
+    ) -> Option<Action> {
+        let steps_node = self.reader.required(fields, "steps")?;
         let entries = self.reader.entries(steps_node, "`steps`");
         if !matches!(steps_node.data, Data::Map(_)) {
             return None;
@@ -208,10 +245,11 @@ impl Compiler {
             earlier["properties"][&key.name] = json!({});
             variables = variables.with_schema("steps", earlier.clone());
         }
-        self.check_output_fields(contract, node);
-        let output = self.template(&fields, "output", &variables);
+        self.check_output_fields(&contract, node);
+        let output = self.template(fields, "output", &variables);
         Some(Action {
             contract,
+            warning: self.optional_text(fields, "warning"),
             steps,
             output,
         })
@@ -257,6 +295,21 @@ impl Compiler {
     fn required_text(&mut self, fields: &Fields<'_>, name: &str) -> Option<String> {
         let node = self.reader.required(fields, name)?;
         self.reader.text(node, &format!("`{name}`"))
+    }
+
+    fn optional_text(&mut self, fields: &Fields<'_>, name: &str) -> Option<String> {
+        self.reader.text(fields.get(name)?, &format!("`{name}`"))
+    }
+
+    /// A duration of at least a second.
+    fn duration_ms(&mut self, fields: &Fields<'_>, name: &str) -> Option<u64> {
+        let node = fields.get(name)?;
+        let ms = self.reader.duration(node, &format!("`{name}`"))?;
+        if ms < 1_000 {
+            self.reader
+                .problem("E0106", node.place, format!("`{name}` must be at least 1s"), "");
+        }
+        Some(ms)
     }
 
     fn flag(&mut self, fields: &Fields<'_>, name: &str) -> bool {

@@ -15,16 +15,18 @@ pub(super) const CALLS_PER_MINUTE_MAX: u32 = 1_000_000;
 /// The pages of one request.
 pub(super) const PAGES_MAX: u32 = 10_000;
 pub(super) const METHODS: &[&str] = &["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE"];
-pub(super) const ANSWERS: &[&str] = &["json", "text"];
+pub(super) const ANSWERS: &[&str] = &["json", "text", "xml"];
+pub(super) const IMPACTS: &[&str] = &["observe", "collect", "contain", "destroy"];
 
 /// The format of integrations as JSON Schema, draft 2020-12.
 pub fn schema() -> Value {
-    let definitions = json!({"step": step(), "session_step": session_step(), "errors": list(rule(), 0)});
+    let definitions =
+        json!({"step": step(), "session_step": session_step(), "errors": list(rule(), 0), "field": field()});
     document("Cordon integration", top(), definitions)
 }
 
 expr::constructs! {
-    TOP, top, required ["integration", "summary", "actions"] {
+    TOP, top, required ["integration", "summary"] {
         "integration": "The integration's name. A connection names it as its `kind`." => name(),
         "summary": "One line for people." => text(),
         "tried_against": "Where the examples come from." => text(),
@@ -40,6 +42,8 @@ expr::constructs! {
         "logout": "A request that is sent at the end of each call." => refer("session_step"),
         "preflight": "The daily test of the connection. It must change nothing." => provided(PREFLIGHT),
         "actions": "The actions that the integration provides, by name." => actions(),
+        "alerts": "What a connection can poll for alerts, by name." => named(alert_source()),
+        "devices": "A pattern for the names of the only devices that it can isolate." => text(),
         "examples": "Its tests, by name." => map_of(example()),
     }
     SETTING, setting, required ["about"] {
@@ -54,6 +58,48 @@ expr::constructs! {
     ACTION, action, required ["steps"] {
         "steps": "The steps, by name. They run in their order." => named(refer("step")),
         "output": "The action's output. Fields that are null are left out." => anything(),
+        "warning": "What a plan tells people about the action." => text(),
+    }
+    CUSTOM_ACTION, custom_action, required ["summary", "impact", "steps"] {
+        "summary": "One line for people." => text(),
+        "success": "What is certain when the action has succeeded." => text(),
+        "warning": "What a plan tells people about the action." => text(),
+        "impact": "How grave the action is. Its requests may make it count as more." => word_in_any_case(IMPACTS),
+        "parameters": "The parameters, by name. Steps read them in `with`." => named(refer("field")),
+        "returns": "The fields of the output, by name." => named(refer("field")),
+        "acts_on": "The kind of thing that the action changes, with the parameters that name it." => acts_on(),
+        "inverse": "The action of this file that undoes it." => text(),
+        "already_done": "The field of the output that is true if a call changed nothing." => text(),
+        "idempotent": "Whether doing it twice is the same as doing it once. Default: true." => flag(),
+        "timeout": "How long an attempt may take, unless the playbook says otherwise. Default: `2m`." => duration(),
+        "steps": "The steps, by name. They run in their order." => named(refer("step")),
+        "output": "The action's output. Fields that are null are left out." => anything(),
+    }
+    FIELD, field, required ["type"] {
+        "type": "Such as `string`, `int` or `list<ip>`." => text(),
+        "about": "What it is, for people." => text(),
+        "optional": "Whether it may be missing." => flag(),
+        "default": "The value of a parameter that is not given." => anything(),
+        "pattern": "A pattern that a `string` must match." => text(),
+        "one_of": "The only values that it may have." => list(anything(), 1),
+        "min": "The lowest `int`." => json!({"type": "integer"}),
+        "max": "The highest `int`." => json!({"type": "integer"}),
+        "fields": "The fields of an `object`, by name." => named(refer("field")),
+    }
+    ACTS_ON, acts_on, required [] {
+        "host": "A host. Its scope, its labels and the caps on hosts apply." => names(),
+        "account": "An account. Protected accounts and the caps on accounts apply." => names(),
+        "mailbox": "A mailbox. The caps on mailboxes apply." => names(),
+        "address": "An address or a network. The caps on addresses apply." => names(),
+        "resource": "Anything else. It counts like a host that is in nobody's scope." => names(),
+    }
+    ALERT_SOURCE, alert_source, required ["mapping", "steps", "output"] {
+        "mapping": "The mapping that turns each alert into events." => name(),
+        "every": "The pause between two polls. Default: `1m`." => duration(),
+        "overlap": "How far each poll reaches back, for alerts that appear late. Default: `15m`." => duration(),
+        "steps": "The steps, by name. They run in their order." => named(refer("step")),
+        "output": "The alerts, each with its `id` and its `record`." => anything(),
+        "acknowledge": "The steps that tell a queue that its alerts are stored." => action(),
     }
     STEP, step, required [] {
         "when": "Skips the step unless this condition holds." => bare_expression(),
@@ -68,7 +114,8 @@ expr::constructs! {
         "form": "A body that is a form." => map(),
         "body": "A body of text." => anything(),
         "read_only": "Whether the request changes nothing. Default: true for `GET` and `HEAD`." => flag(),
-        "api": "Requests with one name here have `calls_per_minute` to themselves." => name(),
+        "api": "Requests with one name here have `calls_per_minute` to themselves, and may have their own URL." => name(),
+        "as_user": "The user in whose name the request is made, over a connection with `jwt`." => anything(),
         "answer": "What a successful response must be. Default: `json`." => word_in_any_case(ANSWERS),
         "accept": "A condition under which a response passes, whatever its status." => bare_expression(),
         "errors": "Error rules for this step." => refer("errors"),
@@ -151,6 +198,7 @@ expr::constructs! {
         "json": "What a body of JSON must contain." => anything(),
         "form": "Fields of a form." => map(),
         "body": "The text of the body." => anything(),
+        "as_user": "The user in whose name it is made." => anything(),
     }
     RESPONSE, response, required [] {
         "status": "The status. Default: 200." => json!({"type": "integer", "minimum": 200, "maximum": 599}),
@@ -161,11 +209,15 @@ expr::constructs! {
 }
 
 fn actions() -> Value {
-    let names = Contract::all().iter().map(|contract| contract.name);
+    let names = Contract::all().iter().map(|contract| contract.name.as_str());
     let provided = names
         .filter(|name| *name != PREFLIGHT)
         .map(|name| (name.to_owned(), provided(name)));
-    json!({"type": "object", "properties": Map::from_iter(provided), "minProperties": 1, "additionalProperties": false})
+    json!({"type": "object", "properties": Map::from_iter(provided), "minProperties": 1, "additionalProperties": custom_action()})
+}
+
+fn names() -> Value {
+    either(text(), list(text(), 1))
 }
 
 /// An action whose `output`, if it is written as a map, has the fields of its contract.

@@ -11,7 +11,8 @@ use super::schema::{
 };
 use crate::contract::{count, object, text};
 use crate::definition::{
-    Body, DeclaredFailure, Exchange, ForEach, NamedTemplates, Pages, Poll, Records, Repeat, Rule, Step, Work,
+    Answer, Body, DeclaredFailure, Exchange, ForEach, NamedTemplates, Pages, Poll, Records, Repeat, Rule,
+    Step, Work,
 };
 
 const PAGES_DEFAULT: u32 = 100;
@@ -191,7 +192,12 @@ impl Compiler {
             body: self.body(fields, &sending),
             only_reads,
             api: fields.get("api").and_then(|node| self.reader.name(node, "`api`")),
-            expects_json: answer != Some("text") && method != Some("HEAD"),
+            as_user: self.template(fields, "as_user", variables),
+            answer: match (answer, method) {
+                (Some("text"), _) | (_, Some("HEAD")) => Answer::Text,
+                (Some("xml"), _) => Answer::Xml,
+                _ => Answer::Json,
+            },
             accept: self.condition(fields, "accept", &receiving),
             errors: self.rules(fields, &receiving),
             repeat: pages.or(poll),

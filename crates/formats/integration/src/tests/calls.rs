@@ -31,6 +31,7 @@ fn run(url: &str, user: &str, steps: &str, responses: &[&str]) -> Transcript {
     let integration = compile(&text).unwrap_or_else(|problems| panic!("{problems}"));
     let secrets = [("key".to_owned(), SECRET.to_owned())].into();
     let context = Context {
+        api_urls: [].into(),
         url: url.to_owned(),
         settings: Default::default(),
         secrets,

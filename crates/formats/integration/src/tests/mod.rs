@@ -1,6 +1,7 @@
 //! Tests of the format, the machine and the library.
 
 mod calls;
+mod custom;
 mod library;
 mod problems;
 mod real_sizes;
@@ -31,7 +32,7 @@ fn the_integrations_in_the_manual_pass() {
     let names: Vec<_> = whole
         .map(|block| passing(block.split("```").next().unwrap()).name)
         .collect();
-    assert_eq!(names, ["reputation", "edr"]);
+    assert_eq!(names, ["reputation", "edr", "tokens", "decoys"]);
 }
 
 #[test]

@@ -13,6 +13,7 @@ const COLLECTION: &str = "4c1e8f52-73ab-4d09-b6e4-0f9a2d57c381";
 fn call(kind: &str, action: &str, with: &Value, mut answer: impl FnMut(&Request, &Value) -> Value) -> Value {
     let integration = library::find(kind).unwrap();
     let context = Context {
+        api_urls: [].into(),
         url: "https://api.example".to_owned(),
         settings: Map::from_iter((kind == "taxii").then(|| ("collection".to_owned(), COLLECTION.into()))),
         secrets: BTreeMap::from_iter((kind == "misp").then(|| ("api_key".to_owned(), "a".repeat(40)))),

@@ -137,6 +137,7 @@ async fn publish(client: &mut Client, text: String, replaces: u64) -> Result<u64
         name: Baseline::NAME.to_owned(),
         text: stored.sha256,
         request_id: request_id(),
+        accepted_actions: Vec::new(),
         replaces_version: Some(replaces),
     };
     let reply = client.call(Api::publish_document, &request).await?;

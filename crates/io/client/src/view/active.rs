@@ -17,6 +17,7 @@ crate::view! {
         subject: String,
         /// The parameters of the action that ends it, if `subject` lacks some and they are known.
         inverse: Option<serde_json::Value> = serde_json::from_str(&measure.inverse_json).ok(),
+        #[serde(skip)] custom_inverse: Option<catalogue::custom::Custom> = serde_json::from_str(&measure.custom_inverse_json).ok(),
         /// By the agent if it sees the measure, otherwise by the orders. None: it lasts until it is lifted.
         left_ms: Option<u64> = until_ms(measure).map(|until_ms| until_ms.saturating_sub(now_ms)),
         asked: Vec<AskedMeasure>,

@@ -14,6 +14,7 @@ crate::view! {
         answers: Vec<Answer>, tasks_total: u32, tasks: Vec<GatedTask>,
         document_text: String, text: String, form: Vec<FormField>,
         output: Json = Json::new(&approval.output_json),
+        #[serde(skip)] custom_action: Option<catalogue::custom::Custom> = serde_json::from_str(&approval.custom_action_json).ok(),
         now_ms: u64, paused_at_ms: u64, on_hosts: bool, needs: Vec<Need>,
         signatures: u32, #[serde(skip)] needs_signatures: bool = approval.needs_signatures,
         #[serde(skip_serializing_if = "Vec::is_empty")] together_with: Vec<u64> = approval.together_with.clone(),

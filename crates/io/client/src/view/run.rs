@@ -43,6 +43,7 @@ crate::view! {
     pub struct Step(step: &v1::Step) {
         name: String, kind: String, action: String, status: StepStatus, reason: String, finally: bool, about: String,
         output: Json = Json::new(&step.output_json),
+        #[serde(skip)] custom_action: Option<catalogue::custom::Custom> = serde_json::from_str(&step.custom_action_json).ok(),
         started_at_ms: u64, ended_at_ms: u64, left_out: Vec<LeftOut>,
         tasks: TaskCounts = TaskCounts::new(&step.tasks.unwrap_or_default()),
     }

@@ -1,4 +1,4 @@
-//! The header that authenticates a request.
+//! How a request is authenticated.
 
 use base64::prelude::{BASE64_STANDARD, Engine as _};
 use reqwest::Client;
@@ -6,6 +6,9 @@ use reqwest::header::{AUTHORIZATION, HeaderName, HeaderValue};
 use values::Redactor;
 
 use super::Config;
+use super::aws::Aws;
+use super::config::parse_url;
+use super::jwt::Jwt;
 use super::oauth::OAuth;
 use crate::{CallError, ConfigError, SecretFile, Setup, codes};
 
@@ -21,6 +24,9 @@ pub(super) enum Auth {
         token: SecretFile,
     },
     ClientCredentials(Box<OAuth>),
+    Jwt(Box<Jwt>),
+    /// It signs the whole request, instead of giving a header.
+    Aws(Box<Aws>),
 }
 
 impl Auth {
@@ -46,6 +52,16 @@ impl Auth {
             })
         } else if let Some(oauth) = &config.oauth {
             Ok(Auth::ClientCredentials(Box::new(OAuth::new(oauth, setup)?)))
+        } else if let Some(jwt) = &config.jwt {
+            Ok(Auth::Jwt(Box::new(Jwt::new(jwt, setup)?)))
+        } else if let Some(aws) = &config.aws {
+            // With `service`, the URL is that of one service. Otherwise it stands in for all of AWS.
+            let given = config
+                .urls
+                .get("sts")
+                .or(config.url.as_ref().filter(|_| aws.service.is_none()));
+            let sts_url = parse_url("aws", &given.cloned().unwrap_or_else(|| aws.url_of("sts")))?;
+            Ok(Auth::Aws(Box::new(Aws::new(aws, sts_url, setup)?)))
         } else {
             Ok(Auth::None)
         }
@@ -54,10 +70,16 @@ impl Auth {
     pub(super) async fn header(
         &self,
         client: &Client,
+        as_user: Option<&str>,
         redactor: &mut Redactor,
     ) -> Result<Option<(HeaderName, HeaderValue)>, CallError> {
+        if as_user.is_some() && !matches!(self, Auth::Jwt(jwt) if jwt.acts_for_users()) {
+            let message = "this request is made in the name of a user, so the connection needs `jwt` with a `user_scope`";
+            return Err(CallError::failed(codes::NO_CONNECTION, message));
+        }
         let (name, prefix, secret) = match self {
-            Auth::None => return Ok(None),
+            Auth::None | Auth::Aws(_) => return Ok(None),
+            Auth::Jwt(jwt) => (AUTHORIZATION, "Bearer ", jwt.token(client, as_user).await?),
             Auth::Basic { user, password } => {
                 (AUTHORIZATION, "Basic ", basic(user, &password.read()?, redactor))
             }

@@ -9,7 +9,7 @@ use serde::Deserialize;
 use serde_json::{Map, Value};
 use url::Url;
 
-use super::{Endpoint, oauth};
+use super::{Endpoint, aws, jwt, oauth};
 use crate::{ConfigError, Connector, ModuleConfig, Setup, Transport};
 
 /// Where requests go, and how they are authenticated. docs/reference/connections.md explains each key.
@@ -18,6 +18,8 @@ use crate::{ConfigError, Connector, ModuleConfig, Setup, Transport};
 pub(crate) struct Config {
     pub url: Option<String>,
     pub url_file: Option<PathBuf>,
+    #[serde(default)]
+    pub urls: BTreeMap<String, String>,
     pub token_file: Option<PathBuf>,
     pub user: Option<String>,
     pub password_file: Option<PathBuf>,
@@ -25,6 +27,8 @@ pub(crate) struct Config {
     pub header_prefix: Option<String>,
     pub header_file: Option<PathBuf>,
     pub oauth: Option<oauth::Config>,
+    pub jwt: Option<jwt::Config>,
+    pub aws: Option<aws::Config>,
     pub proxy: Option<String>,
     pub proxy_user: Option<String>,
     pub proxy_password_file: Option<PathBuf>,
@@ -40,10 +44,18 @@ pub(crate) struct IntegrationConfig {
     pub secret_files: BTreeMap<String, PathBuf>,
     /// Off by default: one person could otherwise send the request of an action that needs two.
     pub allow_http_call: bool,
+    pub alerts: Vec<String>,
+    pub alerts_silent_after: Option<catalogue::Span>,
 }
 
 impl IntegrationConfig {
-    pub(crate) const KEYS: &[&str] = &["settings", "secret_files", "allow_http_call"];
+    pub(crate) const KEYS: &[&str] = &[
+        "settings",
+        "secret_files",
+        "allow_http_call",
+        "alerts",
+        "alerts_silent_after",
+    ];
 }
 
 impl ModuleConfig for Config {
@@ -55,6 +67,7 @@ impl ModuleConfig for Config {
                 ConfigError::unless(url.query().is_none(), "url", problem)
             }),
             (None, Some(_)) => self.url_rules(transport).map(drop),
+            (None, None) if self.aws.is_some() => self.url_rules(transport).map(drop),
             _ => Err(ConfigError::new("url", "give either url or url_file")),
         }];
         checks.extend(
@@ -62,6 +75,9 @@ impl ModuleConfig for Config {
                 .iter()
                 .map(|oauth| parse("oauth", &oauth.token_url).map(drop)),
         );
+        checks.extend(self.jwt.iter().map(|jwt| parse("jwt", &jwt.token_url).map(drop)));
+        checks.extend(self.urls.values().map(|url| parse("urls", url).map(drop)));
+        checks.extend(self.aws.iter().flat_map(aws::Config::check));
         checks.extend(self.test_path.iter().map(|path| {
             let problem = "test_path must begin with `/`, and have no query";
             let is_plain = path.starts_with('/') && !path.contains(['?', '#']);
@@ -118,9 +134,11 @@ impl Config {
             password,
             header_file,
             ("oauth", self.oauth.is_some()),
+            ("jwt", self.jwt.is_some()),
+            ("aws", self.aws.is_some()),
         ];
         let further = methods.iter().filter(|(_, is_given)| *is_given).skip(1);
-        let problem = "set only one of token_file, password_file, header_file and oauth";
+        let problem = "set only one of token_file, password_file, header_file, oauth, jwt and aws";
         checks.extend(further.map(|(key, _)| Err(ConfigError::new(key, problem))));
         checks
     }

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use async_trait::async_trait;
-use catalogue::Impact;
 use integration::{Context, Failure, Input, Integration, Mapper, Next, PREFLIGHT, RESPONSE_BYTES_MAX};
 use program::now_ms;
 use serde_json::{Map, Value, json};
@@ -25,6 +24,9 @@ pub(crate) struct Account {
     settings: Map<String, Value>,
     secrets: BTreeMap<String, SecretFile>,
     allows_http_call: bool,
+    /// The integration's sources that are polled.
+    pub alerts: Vec<String>,
+    pub alerts_silent_after_ms: Option<u64>,
 }
 
 impl Account {
@@ -42,6 +44,8 @@ impl Account {
             settings: keys.settings.clone(),
             secrets,
             allows_http_call: keys.allow_http_call,
+            alerts: keys.alerts.clone(),
+            alerts_silent_after_ms: keys.alerts_silent_after.map(catalogue::Span::ms),
         })
     }
 
@@ -87,6 +91,11 @@ impl Connector for Driver {
     }
 
     async fn preflight(&self) -> Result<String, CallError> {
+        for source in &self.account.alerts {
+            self.integration
+                .alert_source(source)
+                .map_err(|why| CallError::failed(codes::NO_CONNECTION, why))?;
+        }
         if self.account.endpoint.test_path.is_some() {
             return self.account.endpoint.preflight().await;
         }
@@ -117,7 +126,13 @@ impl Driver {
             session.redactor.add(&secret);
             secrets.insert(name.clone(), secret);
         }
+        let with_url = |api: &str| Some((api.to_owned(), self.account.endpoint.url_of(api)?));
         let context = Context {
+            api_urls: self
+                .integration
+                .apis_of(call.action)
+                .filter_map(with_url)
+                .collect(),
             url: session.base.to_string(),
             settings: self.account.settings.clone(),
             secrets,
@@ -130,7 +145,7 @@ impl Driver {
         let has_own_rate = session.calls_per_minute.is_some();
         let default_rate = self.integration.calls_per_minute.and_then(NonZeroU32::new);
         session.calls_per_minute = session.calls_per_minute.or(default_rate);
-        let changes = catalogue::find(call.action).is_some_and(|action| action.impact > Impact::Observe);
+        let changes = self.integration.changes(call.action);
         let mut input = Input::Resume;
         // What the last exchange means for a retry.
         let (mut was_conclusive, mut retry_after) = (false, None);
@@ -148,7 +163,7 @@ impl Driver {
                 };
                 // A search still works while it is polled, so it keeps its turn.
                 if changes && request.polls > 0 {
-                    crate::polling::report();
+                    crate::report_polling();
                 }
             }
             input = match next {
@@ -194,6 +209,7 @@ async fn exchange(
             "the integration made an invalid method or URL",
         ));
     };
+    (session.api, session.as_user) = (request.api, request.as_user);
     let mut builder = session.request(method, url);
     if !request
         .headers

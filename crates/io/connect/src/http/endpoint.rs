@@ -1,5 +1,6 @@
 //! The HTTP client of one connection. Every request to the connection's URL passes [`Session::send`].
 
+use std::collections::BTreeMap;
 use std::num::NonZeroU32;
 
 use reqwest::header::HOST;
@@ -21,6 +22,9 @@ const URL_TOKEN_LENGTH_MIN: usize = 16;
 /// A URL with its client, credentials and rate limit. It is the connector of the kind `http`.
 pub struct Endpoint {
     address: Address,
+    /// See [`Endpoint::url_of`].
+    api_urls: BTreeMap<String, Url>,
+    has_url: bool,
     client: Client,
     auth: Auth,
     /// The proxy's user and password, which its error pages may echo.
@@ -44,6 +48,9 @@ pub(crate) struct Session<'a> {
     pub calls_per_minute: Option<NonZeroU32>,
     /// How the next request counts against that limit.
     pub(super) pace: Pace,
+    /// The `api` and the `as_user` of the next request, if an integration makes it.
+    pub(super) api: Option<String>,
+    pub(super) as_user: Option<String>,
     pub read_deadline: ReadDeadline,
     has_sent: bool,
 }
@@ -63,21 +70,40 @@ impl Endpoint {
             _ => None,
         };
         let client = client(setup, rules.proxy.as_ref(), proxy_login.as_ref())?;
+        let api_urls = config
+            .urls
+            .iter()
+            .map(|(api, url)| Ok((api.clone(), rules.parse("urls", url)?)));
+        let api_urls = api_urls.collect::<Result<_, ConfigError>>()?;
+        let of_aws = config
+            .aws
+            .as_ref()
+            .map(|aws| aws.url_of(aws.service.as_deref().unwrap_or("sts")));
         let address = match &config.url_file {
             Some(file) => Address::Secret(setup.secret("url_file", file)?, rules),
-            None => Address::Public(rules.parse("url", config.url.as_deref().unwrap_or_default())?),
+            None => Address::Public(rules.parse("url", &config.url.clone().or(of_aws).unwrap_or_default())?),
         };
         address
             .url(&mut Redactor::default())
             .map_err(|error| ConfigError::new("url_file", error.message))?;
         Ok(Endpoint {
             address,
+            api_urls,
+            has_url: config.url.is_some() || config.url_file.is_some(),
             client,
             auth: Auth::new(config, setup)?,
             proxy_login,
             calls_per_minute: config.calls_per_minute,
             limiter: RateLimiter::default(),
             test_path: config.test_path.clone(),
+        })
+    }
+
+    /// The URL for an integration's requests with this `api`. None: it is the connection's `url`.
+    pub(super) fn url_of(&self, api: &str) -> Option<Url> {
+        self.api_urls.get(api).cloned().or_else(|| match &self.auth {
+            Auth::Aws(aws) if !self.has_url => aws.config.url_of(api).parse().ok(),
+            _ => None,
         })
     }
 
@@ -92,6 +118,8 @@ impl Endpoint {
             redactor,
             calls_per_minute: self.calls_per_minute,
             pace: Pace::default(),
+            api: None,
+            as_user: None,
             read_deadline: ReadDeadline::default(),
             has_sent: false,
         })
@@ -138,14 +166,17 @@ impl Session<'_> {
         let request = request
             .build()
             .map_err(|error| CallError::failed(codes::PARAMETERS, error_chain(&error.without_url())))?;
+        let of_api = self.api.as_ref().and_then(|api| self.endpoint.url_of(api));
         // Behind a shared front end, `Host` selects another server too.
-        if request.url().origin() != self.base.origin() || request.headers().contains_key(HOST) {
+        if request.url().origin() != of_api.as_ref().unwrap_or(&self.base).origin()
+            || request.headers().contains_key(HOST)
+        {
             return Err(CallError::failed(
                 codes::REFUSED,
                 "the request was not sent, because it leaves the origin of the connection's URL",
             ));
         }
-        let spare = matches!(self.endpoint.auth, Auth::ClientCredentials(_))
+        let spare = matches!(self.endpoint.auth, Auth::ClientCredentials(_) | Auth::Jwt(_))
             .then(|| request.try_clone())
             .flatten();
         let response = self.send_once(request, is_harmless).await?;
@@ -171,9 +202,25 @@ impl Session<'_> {
                 .limit(limiter.wait(limit, &self.pace, self.has_sent))
                 .await?;
         }
-        let credentials = deadline.limit(auth.header(client, &mut self.redactor)).await?;
+        let credentials = deadline
+            .limit(Box::pin(auth.header(
+                client,
+                self.as_user.as_deref(),
+                &mut self.redactor,
+            )))
+            .await?;
         if let Some((name, value)) = &credentials {
             request.headers_mut().entry(name).or_insert_with(|| value.clone());
+        }
+        if let Auth::Aws(aws) = auth {
+            deadline
+                .limit(Box::pin(aws.sign(
+                    client,
+                    &mut request,
+                    self.api.as_deref(),
+                    &mut self.redactor,
+                )))
+                .await?;
         }
         self.has_sent = true;
         let sending = async {
@@ -183,10 +230,11 @@ impl Session<'_> {
                 .map_err(|error| no_response(error, is_harmless))
         };
         let response = deadline.only_if(is_harmless).limit(sending).await?;
-        if let (StatusCode::UNAUTHORIZED, Auth::ClientCredentials(oauth), Some((_, value))) =
-            (response.status(), auth, &credentials)
-        {
-            oauth.forget(value).await;
+        match (response.status().as_u16(), auth, &credentials) {
+            (401, Auth::ClientCredentials(oauth), Some((_, value))) => oauth.forget(value).await,
+            (401, Auth::Jwt(jwt), Some((_, value))) => jwt.forget(value, self.as_user.as_deref()).await,
+            (401 | 403, Auth::Aws(aws), _) => aws.forget().await,
+            _ => {}
         }
         Ok(response)
     }

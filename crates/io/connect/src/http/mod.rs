@@ -1,11 +1,14 @@
 //! Connections that speak HTTP: the kind `http`, and the IO of integrations.
 
 mod auth;
+mod aws;
 mod call;
 mod config;
 mod download;
 mod driver;
 mod endpoint;
+mod expiring;
+mod jwt;
 mod oauth;
 pub mod oidc;
 pub mod otlp;

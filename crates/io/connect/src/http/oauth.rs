@@ -7,20 +7,17 @@ use reqwest::header::{ACCEPT, AUTHORIZATION, CONTENT_TYPE, HeaderValue};
 use reqwest::{Client, RequestBuilder};
 use serde::Deserialize;
 use serde_json::Value;
-use tokio::sync::Mutex;
-use tokio::time::Instant;
 use url::form_urlencoded::{Serializer, byte_serialize};
 use values::Redactor;
 
 use super::auth::basic;
 use super::call::FORM;
+use super::expiring::{Expiring, time_until};
 use super::response::{no_response, read_body, status_error};
 use crate::redact::hide_in_error;
 use crate::{CONNECT_MAX, CallError, ConfigError, SecretFile, Setup, codes};
 
-const TOKEN_RESPONSE_BYTES_MAX: usize = 64 << 10;
-/// No token is kept longer, whatever the server says.
-const TOKEN_LIFETIME_MAX: Duration = Duration::from_secs(3_600);
+pub(super) const TOKEN_RESPONSE_BYTES_MAX: usize = 64 << 10;
 
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -38,14 +35,7 @@ pub(crate) struct Config {
 pub(super) struct OAuth {
     config: Config,
     secret: SecretFile,
-    /// Locked while a token is fetched, so that concurrent calls share one request.
-    last: Mutex<Option<Fetched>>,
-}
-
-/// The result of a token request. It serves the calls that began before `good_until`.
-struct Fetched {
-    token: Result<String, CallError>,
-    good_until: Instant,
+    last: Expiring<String>,
 }
 
 #[derive(Default, Deserialize)]
@@ -54,6 +44,10 @@ struct TokenResponse {
     access_token: Option<String>,
     /// Seconds. Some servers send them as text.
     expires_in: Value,
+    /// GitHub's names for the token, its end and an error.
+    token: Value,
+    expires_at: Value,
+    message: Value,
     error: Option<String>,
     error_description: Option<String>,
 }
@@ -63,78 +57,24 @@ impl OAuth {
         Ok(OAuth {
             secret: setup.secret("oauth", &config.client_secret_file)?,
             config: config.clone(),
-            last: Mutex::default(),
+            last: Expiring::default(),
         })
     }
 
     pub(super) async fn token(&self, client: &Client) -> Result<String, CallError> {
-        let began = Instant::now();
-        let mut last = self.last.lock().await;
-        if let Some(fetched) = last.as_ref().filter(|fetched| began < fetched.good_until) {
-            return fetched.token.clone();
-        }
-        let mut redactor = Redactor::default();
-        let (token, lifetime) = match self.fetch(client, &mut redactor).await {
-            Ok((token, lifetime)) => (Ok(token), lifetime),
-            Err(mut error) => {
-                error.message = format!("no OAuth token: {error}");
-                (
-                    Err(hide_in_error(&redactor, error).inconclusive()),
-                    Duration::ZERO,
-                )
-            }
+        let fetch = async {
+            let mut redactor = Redactor::default();
+            let request = self.request(client, &mut redactor)?;
+            fetch_token(request, &redactor, "client_id, its secret and scope").await
         };
-        // The margin keeps a token from expiring on its way.
-        *last = Some(Fetched {
-            token: token.clone(),
-            good_until: Instant::now() + lifetime * 9 / 10,
-        });
-        token
+        self.last.get(fetch).await
     }
 
-    /// Drops the token of a rejected header, unless another call has replaced it already.
+    /// Drops the token of a rejected header.
     pub(super) async fn forget(&self, rejected: &HeaderValue) {
-        let is_rejected = |token: &String| *rejected == format!("Bearer {token}");
         self.last
-            .lock()
-            .await
-            .take_if(|fetched| fetched.token.as_ref().is_ok_and(is_rejected));
-    }
-
-    async fn fetch(&self, client: &Client, redactor: &mut Redactor) -> Result<(String, Duration), CallError> {
-        let response = self
-            .request(client, redactor)?
-            .send()
-            .await
-            .map_err(|error| no_response(error, true))?;
-        let status = response.status();
-        if !status.is_success() && !matches!(status.as_u16(), 400 | 401) {
-            return Err(status_error(&response, true));
-        }
-        let body = read_body(response, TOKEN_RESPONSE_BYTES_MAX, true).await?;
-        let answer: TokenResponse = serde_json::from_slice(&body).unwrap_or_default();
-        if !status.is_success() || answer.error.is_some() {
-            let reasons = [Some(status.to_string()), answer.error, answer.error_description];
-            let reasons: Vec<_> = reasons.into_iter().flatten().collect();
-            let message = format!("{}; check client_id, its secret and scope", reasons.join(": "));
-            return Err(CallError::failed(codes::UNAUTHORIZED, message));
-        }
-        let Some(token) = answer.access_token.filter(|token| !token.is_empty()) else {
-            return Err(CallError::failed(
-                codes::BAD_ANSWER,
-                "the answer is not JSON with an access_token; check token_url",
-            ));
-        };
-        let seconds = answer
-            .expires_in
-            .as_u64()
-            .or_else(|| answer.expires_in.as_str()?.parse().ok());
-        Ok((
-            token,
-            seconds
-                .map_or(Duration::MAX, Duration::from_secs)
-                .min(TOKEN_LIFETIME_MAX),
-        ))
+            .forget(|token| *rejected == format!("Bearer {token}"))
+            .await;
     }
 
     fn request(&self, client: &Client, redactor: &mut Redactor) -> Result<RequestBuilder, CallError> {
@@ -157,4 +97,58 @@ impl OAuth {
             .header(ACCEPT, "application/json")
             .body(form.finish()))
     }
+}
+
+/// Sends a request for a token, and gives that with its lifetime. `keys` are what to check if the server refuses.
+pub(super) async fn fetch_token(
+    request: RequestBuilder,
+    redactor: &Redactor,
+    keys: &str,
+) -> Result<(String, Duration), CallError> {
+    read_token(request, keys).await.map_err(|mut error| {
+        error.message = format!("no OAuth token: {error}");
+        hide_in_error(redactor, error)
+    })
+}
+
+async fn read_token(request: RequestBuilder, keys: &str) -> Result<(String, Duration), CallError> {
+    let response = request.send().await.map_err(|error| no_response(error, true))?;
+    let status = response.status();
+    if !status.is_success() && !matches!(status.as_u16(), 400 | 401) {
+        return Err(status_error(&response, true));
+    }
+    let body = read_body(response, TOKEN_RESPONSE_BYTES_MAX, true).await?;
+    let answer: TokenResponse = serde_json::from_slice(&body).unwrap_or_default();
+    let text = |value: &Value| value.as_str().map(str::to_owned);
+    if !status.is_success() || answer.error.is_some() {
+        let reasons = [
+            Some(status.to_string()),
+            answer.error,
+            answer.error_description,
+            text(&answer.message),
+        ];
+        let reasons: Vec<_> = reasons.into_iter().flatten().collect();
+        return Err(CallError::failed(
+            codes::UNAUTHORIZED,
+            format!("{}; check {keys}", reasons.join(": ")),
+        ));
+    }
+    let Some(token) = answer
+        .access_token
+        .or(text(&answer.token))
+        .filter(|token| !token.is_empty())
+    else {
+        return Err(CallError::failed(
+            codes::BAD_ANSWER,
+            "the answer is not JSON with an access_token; check token_url",
+        ));
+    };
+    let seconds = answer
+        .expires_in
+        .as_u64()
+        .or_else(|| answer.expires_in.as_str()?.parse().ok());
+    let lifetime = seconds
+        .map(Duration::from_secs)
+        .or_else(|| time_until(answer.expires_at.as_str()?));
+    Ok((token, lifetime.unwrap_or(Duration::MAX)))
 }

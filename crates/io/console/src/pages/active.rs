@@ -100,6 +100,7 @@ fn words(kind: &str) -> &str {
         Some(Kind::Key) => "Removed SSH key",
         Some(Kind::File) => "Quarantined file",
         Some(Kind::Block) => "Blocked address",
+        Some(Kind::Resource) => "Changed resource",
         None => kind,
     }
 }
@@ -381,7 +382,7 @@ mod tests {
         assert!(
             proposal
                 .playbook_yaml
-                .contains(Kind::named(kind).unwrap().inverse().name)
+                .contains(Kind::named(kind).unwrap().inverse().unwrap().name)
         );
         Some(proposal.command.replace(" --reason cleaned-up", ""))
     }

@@ -53,8 +53,9 @@ impl Source {
     }
 }
 
-pub fn compile(session: &Session, yaml: &str) -> Result<std::result::Result<Compiled, Problems>> {
-    (session.compile)(yaml).map_err(|reason| refusal(ErrorKind::Internal, reason))
+pub async fn compile(session: &mut Session, yaml: &str) -> Result<std::result::Result<Compiled, Problems>> {
+    let actions = adhoc::custom_actions::for_playbook(&mut session.client, yaml).await?;
+    (session.compile)(yaml, &actions).map_err(|reason| refusal(ErrorKind::Internal, reason))
 }
 
 #[derive(Deserialize, JsonSchema)]
@@ -101,7 +102,8 @@ impl Tool for DescribeActions {
     const ABOUT: &str =
         "Lists the actions that a playbook's steps can do, or shows the parameters and output of one.";
 
-    async fn call(self, _: &mut Session) -> Result<Value> {
+    async fn call(self, session: &mut Session) -> Result<Value> {
+        let actions = adhoc::custom_actions::published(&mut session.client).await?;
         let brief = |action: &catalogue::Action| {
             json!({
                 "name": action.name, "summary": action.summary, "impact": action.impact.as_str(),
@@ -109,9 +111,10 @@ impl Tool for DescribeActions {
             })
         };
         let Some(name) = self.name else {
-            return Ok(catalogue::all().iter().copied().map(brief).collect());
+            return Ok(actions.with_built_in().into_iter().map(brief).collect());
         };
-        let action = catalogue::find(&name)
+        let action = actions
+            .action(&name)
             .ok_or_else(|| refusal(ErrorKind::NotFound, format!("there is no action `{name}`")))?;
         let mut described = brief(action);
         described["parameters_schema"] = action.parameters_schema().clone();
@@ -133,7 +136,10 @@ impl Tool for ValidatePlaybook {
 
     async fn call(self, session: &mut Session) -> Result<Value> {
         let yaml = self.playbook.text(session).await?;
-        let found = match compile(session, &yaml)?.and_then(|compiled| compiled.validated(&yaml)) {
+        let found = match compile(session, &yaml)
+            .await?
+            .and_then(|compiled| compiled.validated(&yaml))
+        {
             Ok(compiled) => compiled.warnings,
             Err(problems) => problems.list,
         };

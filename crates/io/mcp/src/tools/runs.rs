@@ -199,7 +199,7 @@ async fn request(
 ) -> Result<(Request, Option<String>)> {
     let text = source.text(session).await?;
     let (playbook_yaml, warning) = adhoc::library::text_for(&mut session.client, text).await?;
-    if let Err(problems) = compile(session, &playbook_yaml)? {
+    if let Err(problems) = compile(session, &playbook_yaml).await? {
         return Err(invalid(format!("the playbook is not valid\n{problems}")));
     }
     let request = Request {

@@ -18,6 +18,8 @@ pub(crate) struct EventLog {
     last_block: LastBlock,
     /// By source, then by host.
     pub(in crate::state) cursors: BTreeMap<String, OrdMap<AgentId, Arc<SourceCursor>>>,
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub(super) polled: BTreeMap<String, super::polls::PolledSource>,
 }
 
 /// The newest accepted block of events. Numbers have no holes, so each event store knows which blocks it lacks.
@@ -94,7 +96,7 @@ impl FailureCounts {
 
 impl EventLog {
     pub(crate) fn is_unused(&self) -> bool {
-        self.last_block.number == 0 && self.cursors.is_empty()
+        self.last_block.number == 0 && self.cursors.is_empty() && self.polled.is_empty()
     }
 }
 
@@ -113,6 +115,9 @@ impl State {
     pub(super) fn log_events(&mut self, taken: &TakeEvents) -> Result<(), Refusal> {
         if let Some(progress) = &taken.progress {
             self.advance_cursor(progress)?;
+        }
+        if let Some(poll) = &taken.poll {
+            self.advance_poll(poll)?;
         }
         if taken.block.is_some() {
             self.event_log.last_block.number += 1;

@@ -2,5 +2,6 @@
 
 pub mod event_log;
 pub mod hooks;
+pub mod polls;
 mod rewind;
 pub mod triggers;

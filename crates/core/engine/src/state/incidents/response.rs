@@ -108,6 +108,15 @@ impl State {
     }
 
     fn status_on_host(&self, way: &Way, host: &AgentId, now: Timestamp) -> WayStatus {
+        if let Some((Kind::Resource, subject)) = &way.measure {
+            return match crate::active::is_resource_contained(self, subject) {
+                Some(true) if way.failures.is_empty() => WayStatus::Closed,
+                _ if !way.is_chosen => WayStatus::LeftOut,
+                _ if !way.failures.is_empty() => WayStatus::Failed,
+                Some(_) => WayStatus::Lifted,
+                None => WayStatus::Unconfirmed,
+            };
+        }
         let observed = self.agent(host).map(|agent| &agent.observed);
         let reported = observed.into_iter().flat_map(|observed| observed.reported());
         let own = reported.filter(|one| {

@@ -3,6 +3,8 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use catalogue::custom::Custom;
+use playbook::CustomActions;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use sha2::{Digest as _, Sha256};
@@ -30,6 +32,9 @@ pub struct Document {
     pub version: u64,
     /// The text as it was published.
     pub text: Arc<str>,
+    /// See [`SetDocument::actions`].
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub actions: Vec<Custom>,
     /// The operator's id.
     pub published_by: String,
     /// When this version took effect.
@@ -105,6 +110,35 @@ impl State {
         slots.filter_map(|(_, slot)| slot.current.as_ref())
     }
 
+    /// The custom actions that new runs get.
+    pub fn custom_actions(&self) -> CustomActions {
+        let all = self.documents(DocumentKind::Integration);
+        all.flat_map(|document| {
+            document
+                .actions
+                .iter()
+                .map(|action| (*action, document.text.clone()))
+        })
+        .collect()
+    }
+
+    /// A playbook names an action without its integration, so only one integration may declare a name.
+    pub(in crate::state) fn check_actions_are_free(&self, set: &SetDocument) -> Result<(), Refusal> {
+        let others = self
+            .documents(DocumentKind::Integration)
+            .filter(|other| other.name != set.name);
+        let mut taken = others
+            .flat_map(|other| &other.actions)
+            .map(|action| action.declaration());
+        match taken.find(|taken| set.actions.iter().any(|own| own.action().name == taken.name)) {
+            Some(taken) => Err(Refusal::Invalid(format!(
+                "the integration {} already declares {}: give this action another name",
+                taken.integration, taken.name
+            ))),
+            None => Ok(()),
+        }
+    }
+
     /// Grows whenever a document is published or removed.
     pub fn documents_revision(&self) -> u64 {
         self.documents.revision
@@ -118,12 +152,19 @@ impl State {
         let Actor::Operator(operator) = ctx.actor else {
             return Err(Refusal::Invalid("only people publish documents".into()));
         };
-        let SetDocument { kind, name, text } = set;
+        let SetDocument {
+            kind,
+            name,
+            text,
+            actions,
+        } = set;
         check_name(name)?;
         match (text, self.document(*kind, name)) {
             (None, None) => return Err(not_found(kind.as_str(), name)),
             (None, Some(_)) => {}
-            (Some(text), Some(current)) if *text == current.text => return Ok(Reply::Done),
+            (Some(text), Some(current)) if (text, actions) == (&current.text, &current.actions) => {
+                return Ok(Reply::Done);
+            }
             // The coordinator adds a line to the list that it has read, and must read it again.
             (Some(text), Some(current))
                 if *kind == DocumentKind::Ruleset
@@ -135,9 +176,28 @@ impl State {
             (Some(text), _) => {
                 self.documents
                     .check_room(*kind, name, text, &self.waiting_document_sizes())?;
+                self.check_actions_are_free(set)?;
                 // An integration decides what an action does, so it could make a lookup destroy something.
                 if *kind == DocumentKind::Integration && self.access.rules().guards_integrations {
-                    let summary = format!("publish the integration {name} with the SHA-256 {}", sha256(text));
+                    let mut summary =
+                        format!("publish the integration {name} with the SHA-256 {}", sha256(text));
+                    if !actions.is_empty() {
+                        let declared =
+                            Vec::from_iter(actions.iter().map(|action| action.declaration().in_words()));
+                        summary += &format!(", which declares {}", declared.join("; "));
+                    }
+                    let before = self
+                        .document(*kind, name)
+                        .into_iter()
+                        .flat_map(|current| &current.actions);
+                    for gone in
+                        before.filter(|old| actions.iter().all(|new| new.action().name != old.action().name))
+                    {
+                        summary += &format!(
+                            "; it withdraws {}, and playbooks with that action will no longer start",
+                            gone.action().name
+                        );
+                    }
                     return self.ask_for_change(Change::Document(set.clone()), summary, ctx);
                 }
             }
@@ -165,6 +225,7 @@ impl State {
             name: set.name.clone(),
             version,
             text,
+            actions: set.actions.clone(),
             published_by: operator.to_owned(),
             published_at: self.now,
         });
@@ -176,7 +237,15 @@ impl State {
             self.event_log.cursors.remove(&set.name);
         }
         let (verb, subject) = set.name_and_subject();
-        let detail = json!({"version": version, "sha256": set.text.as_deref().map(sha256), "by": operator});
+        let mut detail =
+            json!({"version": version, "sha256": set.text.as_deref().map(sha256), "by": operator});
+        if !set.actions.is_empty() {
+            detail["actions"] = set
+                .actions
+                .iter()
+                .map(|action| action.declaration().in_words())
+                .collect();
+        }
         self.cancel_changes(|request| request.subject() == subject, ctx);
         self.record(ctx, verb, subject, &detail);
         ctx.out.others.push(Effect::Documents);

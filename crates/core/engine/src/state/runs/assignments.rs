@@ -5,6 +5,8 @@ use std::sync::Arc;
 
 use super::Run;
 use super::tasks::{Stop, Task, TaskStatus};
+use catalogue::custom::Custom;
+
 use crate::command::{Outcome, OutcomeStatus, TaskError};
 use crate::id::{AgentId, AttemptKey, RunId, TaskKey};
 use crate::limits::QUEUE_MS_DEFAULT;
@@ -23,6 +25,8 @@ pub struct Assignment {
     pub step: String,
     /// The action's name.
     pub action: String,
+    /// The action as its run has it, if it is a custom one.
+    pub custom_action: Option<Custom>,
     /// The rendered and validated parameters, as the JSON text of an object. Tasks with equal parameters share it.
     pub parameters: Arc<str>,
     /// People's signatures of this attempt.
@@ -56,6 +60,11 @@ pub struct Assignment {
 }
 
 impl Assignment {
+    /// Its action, built in or custom.
+    pub fn declared_action(&self) -> Option<&'static catalogue::Action> {
+        catalogue::custom::or_built_in(self.custom_action, &self.action)
+    }
+
     /// The display name: the step's name, or `probe-STEP`.
     pub fn name(&self) -> String {
         match self.is_probe {
@@ -180,6 +189,9 @@ pub(crate) fn assignment_of(run: &Run, key: TaskKey, task: &Task) -> Option<Assi
         Some((_, look)) => Some(&look.parameters),
         None => task.parameters.as_ref().or(shared.parameters.as_ref()),
     };
+    let action = look.map_or(run.kind(key.step).1.unwrap_or_default(), |(probe, _)| {
+        &probe.action
+    });
     Some(Assignment {
         key: AttemptKey {
             task: key,
@@ -187,11 +199,11 @@ pub(crate) fn assignment_of(run: &Run, key: TaskKey, task: &Task) -> Option<Assi
             token: task.token,
         },
         step: declared.name.clone(),
-        action: look
-            .map_or(run.kind(key.step).1.unwrap_or_default(), |(probe, _)| {
-                &probe.action
-            })
-            .to_owned(),
+        action: action.to_owned(),
+        custom_action: declared
+            .action_named(action)
+            .and_then(catalogue::Action::custom)
+            .map(Custom::new),
         parameters: parameters.cloned().unwrap_or_else(|| "{}".into()),
         signatures: run.steps[usize::from(key.step)]
             .signing

@@ -14,6 +14,9 @@ pub struct CallRetry {
     pub keys_used: u32,
     /// The earliest time of an automatic retry.
     pub not_before: Option<Timestamp>,
+    /// The last link that a `person.ask` has delivered.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub sent_link: Option<crate::command::links::Link>,
 }
 
 impl Run {

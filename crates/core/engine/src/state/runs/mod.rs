@@ -12,6 +12,7 @@ mod decisions;
 mod duplicates;
 mod follow;
 pub(crate) mod groups;
+mod links;
 mod manifests;
 pub mod probes;
 mod questions;
@@ -195,6 +196,7 @@ pub struct TriggerOrigin {
 
 static NO_MANIFEST: LazyLock<Arc<Manifest>> = LazyLock::new(|| {
     Arc::new(Manifest {
+        integrations: BTreeMap::new(),
         format: 0,
         playbook: String::new(),
         version: 0,
@@ -305,6 +307,11 @@ impl Run {
             Kind::Playbook { name, .. } => (kind.name(), Some(name)),
             _ => (kind.name(), None),
         }
+    }
+
+    /// The action of a step, built in or custom.
+    pub fn action(&self, step: u16) -> Option<&'static catalogue::Action> {
+        self.declared(step).action()
     }
 
     /// The impact of a step's action; `observe` until the step is opened.

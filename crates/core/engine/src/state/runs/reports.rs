@@ -85,7 +85,7 @@ impl Run {
         }
     }
 
-    fn take_call(&mut self, call: &CallEnded, ctx: &mut RunContext<'_>) -> Result<(), String> {
+    pub(super) fn take_call(&mut self, call: &CallEnded, ctx: &mut RunContext<'_>) -> Result<(), String> {
         let step = self.steps.get(usize::from(call.key.task.step));
         if self.trimmed
             || step.is_none_or(|step| {

@@ -236,6 +236,7 @@ impl World {
             // document KIND NAME [TEXT]: without a text it is removed
             "document" => {
                 let set = engine::command::SetDocument {
+                    actions: Vec::new(),
                     kind: plain[0].parse().expect("a kind"),
                     name: plain[1].to_owned(),
                     text: plain.get(2).map(|text| Arc::from(*text)),

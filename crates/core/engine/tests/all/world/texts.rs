@@ -24,6 +24,7 @@ impl World {
                 self.playbooks.insert(
                     plain[0].into(),
                     Manifest {
+                        integrations: BTreeMap::new(),
                         format: 1,
                         playbook: plain[0].into(),
                         version: 1,

@@ -18,7 +18,7 @@ impl Compiler {
         let Kind::Do { action, with, .. } = &placed.step.kind else {
             return;
         };
-        let Some(action) = catalogue::find(action) else {
+        let Some(action) = placed.step.action_named(action) else {
             return;
         };
         for (name, template) in with {

@@ -89,11 +89,12 @@ pub(super) fn output_of(step: &Step) -> Leaf<'_> {
 }
 
 pub(super) fn action_output<'a>(step: &'a Step, action: &'a str) -> Leaf<'a> {
-    catalogue::find(action).map_or(Leaf::Unknown, |declared| Leaf::Action {
-        step,
-        action,
-        schema: declared.output_schema(),
-    })
+    step.action_named(action)
+        .map_or(Leaf::Unknown, |declared| Leaf::Action {
+            step,
+            action,
+            schema: declared.output_schema(),
+        })
 }
 
 /// Open objects are another system's data. Their schemas do not say which fields are always there.

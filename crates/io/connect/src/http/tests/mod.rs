@@ -3,6 +3,7 @@
 mod credentials;
 mod integrations;
 pub(crate) mod mock;
+mod signing;
 
 use std::time::Duration;
 

@@ -184,7 +184,7 @@ fn subject(approval: &view::Approval, from_item: u32) -> Markup {
         .map(|task| task.item + 1);
     let page = |from: u32| format!("{}?from={from}", link::approval(approval.id));
     let body = html! {
-        @if let Some(action) = catalogue::find(&approval.action) {
+        @if let Some(action) = catalogue::custom::or_built_in(approval.custom_action, &approval.action) {
             p {
                 (ui::prose(action.summary))
                 @if action.impact == catalogue::Impact::Destroy && action.inverse.is_none() { " " strong { "It cannot be undone." } }

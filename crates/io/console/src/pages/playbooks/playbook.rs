@@ -28,6 +28,7 @@ pub(super) struct Source {
     /// A number, or [`LIBRARY`].
     pub version: String,
     pub yaml: String,
+    actions: playbook::CustomActions,
 }
 
 impl Source {
@@ -37,6 +38,7 @@ impl Source {
             name: name.to_owned(),
             version: LIBRARY.to_owned(),
             yaml: text.to_owned(),
+            actions: playbook::CustomActions::default(),
         });
         if query.text("version") == LIBRARY {
             return library.ok_or_else(|| {
@@ -70,12 +72,13 @@ impl Source {
         Ok(Source {
             name: found.name,
             version: found.version.to_string(),
+            actions: adhoc::custom_actions::for_playbook(client, &found.playbook_yaml).await?,
             yaml: found.playbook_yaml,
         })
     }
 
     pub fn compile(&self) -> Result<Compiled> {
-        playbook::compile(&self.yaml).map_err(|problems| {
+        playbook::compile_with(&self.yaml, &self.actions).map_err(|problems| {
             Error::invalid(
                 format!("the playbook does not compile:\n{problems}"),
                 "use the `cordon` of the cluster's version",

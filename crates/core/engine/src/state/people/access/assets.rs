@@ -136,7 +136,7 @@ impl Run {
         }
         let refusal = |&item: &u32| {
             let parameters = self.parameters_of(step, &[item]).next()?;
-            let user = *Asset::Account.named_in(&parameters).first()?;
+            let user = *self.action(step)?.assets_in(&parameters).first()?;
             let account = guards.protecting(user)?;
             let why = format!(
                 "{user} is left alone, because the policy protects the account {account}: \
@@ -163,10 +163,7 @@ impl Run {
     }
 
     fn restricts(&self, step: u16) -> Option<Asset> {
-        match self.kind(step) {
-            ("do", Some(action)) => catalogue::find(action)?.restricts(),
-            _ => None,
-        }
+        self.action(step)?.restricts()
     }
 
     /// The assets that these tasks restrict, if there are any and a cap is set on their kind.
@@ -182,7 +179,7 @@ impl Run {
             .filter(|asset| guards.caps_on(*asset) != Caps::default())?;
         let mut names = BTreeSet::new();
         for parameters in self.parameters_of(step, items) {
-            names.extend(asset.named_in(&parameters).into_iter().map(normal));
+            names.extend(self.action(step)?.assets_in(&parameters).into_iter().map(normal));
         }
         (!names.is_empty()).then_some((asset, names))
     }

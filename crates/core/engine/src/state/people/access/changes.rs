@@ -167,9 +167,12 @@ impl State {
         if !yes {
             self.end_change(id, ApprovalStatus::Denied, ctx);
         } else if let Some(request) = request.filter(|_| missing == 0) {
-            if let Change::DeleteEvidence(deletion) = &request.change
-                && let Err(refusal) = self.check_deletion(deletion)
-            {
+            let refusal = match &request.change {
+                Change::DeleteEvidence(deletion) => self.check_deletion(deletion).err(),
+                Change::Document(set) => self.check_actions_are_free(set).err(),
+                _ => None,
+            };
+            if let Some(refusal) = refusal {
                 if let Some(approval) = self.approvals.get_mut(id) {
                     approval.add_note(&format!("cancelled, because {refusal}"));
                 }

@@ -32,7 +32,10 @@ impl Run {
         let (state, agents) = (&self.steps[usize::from(step)], &*ctx.agents);
         let mut calls = items.iter().filter(|&&item| state.is_call_at(item)).peekable();
         let shared = state.shared.as_ref().filter(|_| calls.peek().is_some());
-        let Some((shared, parameter)) = shared.zip(self.kind(step).1.and_then(device_parameter)) else {
+        let action = self
+            .action(step)
+            .filter(|action| action.device_parameter().is_some());
+        let Some((shared, action)) = shared.zip(action) else {
             return BTreeMap::new();
         };
         let mut by_label = BTreeMap::<String, Vec<&Agent>>::new();
@@ -54,7 +57,7 @@ impl Run {
                     .as_ref()
                     .or(shared.parameters.as_ref())?,
             );
-            let name = parameters[parameter].as_str()?;
+            let name = &action.device_in(&parameters)?;
             let found = names.find(name);
             // The task's own host comes first, then those to which an admin gave this name.
             let own = self.agent_of(step, item).and_then(|id| agents.get(id));
@@ -80,10 +83,6 @@ impl Run {
         };
         calls.filter_map(device).collect()
     }
-}
-
-fn device_parameter(action: &str) -> Option<&'static str> {
-    catalogue::find(action)?.device_parameter()
 }
 
 pub(super) fn derived_id(name: &str) -> AgentId {

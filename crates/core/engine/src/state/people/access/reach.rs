@@ -67,7 +67,7 @@ impl State {
         if let Some(why) = parameters[CONNECTION].as_str().and_then(|name| denied.get(name)) {
             return Some(error(NOT_ALLOWED, why));
         }
-        let name = parameters[catalogue::find(&call.action)?.device_parameter()?].as_str()?;
+        let name = &call.declared_action()?.device_in(&parameters)?;
         let View { operator, scope, .. } = view;
         (!view.has_device(name)).then(|| {
             let why = format!(
@@ -167,25 +167,28 @@ impl View<'_> {
             return false;
         }
         let reach = match &declared.kind {
-            Kind::Do { action, .. } if state.has_calls() => reach_of(action),
+            Kind::Do { action, .. } if state.has_calls() => reach_of(declared, action),
             _ => None,
         };
         let Some(reach @ (Reach::Device(parameter) | Reach::Evidence(parameter))) = reach else {
             return true;
         };
-        let is_within = |name: &str| match reach {
-            Reach::Device(_) => self.has_device(name),
-            _ => name.parse().is_ok_and(|sha256| self.has_file(&sha256)),
+        let is_within = |with: Value| match reach {
+            Reach::Device(_) => run
+                .action(step)
+                .and_then(|action| action.device_in(&with))
+                .is_some_and(|name| self.has_device(&name)),
+            _ => with[parameter]
+                .as_str()
+                .and_then(|name| name.parse().ok())
+                .is_some_and(|sha256| self.has_file(&sha256)),
         };
         let items = (0..state.tasks.len() as u32).filter(|&item| state.is_call_at(item));
         // A routed task without its own parameters ended before it named a device.
         let has_named = |item: &u32| state.is_call() || run.task(step, *item).parameters.is_some();
         let items = Vec::from_iter(items.filter(has_named));
         // A trimmed run no longer says what its tasks named.
-        !run.trimmed
-            && run
-                .parameters_of(step, &items)
-                .all(|with| with[parameter].as_str().is_some_and(is_within))
+        !run.trimmed && run.parameters_of(step, &items).all(is_within)
     }
 
     /// Whether a file came from a host within the scope, or from the person.
@@ -197,13 +200,17 @@ impl View<'_> {
 /// Whether the results of a step may be about any host.
 fn reads_any_host(step: &Step) -> bool {
     let reads = match &step.kind {
-        Kind::Do { action, .. } => reach_of(action) == Some(Reach::Fleet),
+        Kind::Do { action, .. } => reach_of(step, action) == Some(Reach::Fleet),
         Kind::WaitEvent { .. } => true,
         _ => false,
     };
-    reads || step.probe.iter().any(|probe| reach_of(&probe.action).is_some())
+    reads
+        || step
+            .probe
+            .iter()
+            .any(|probe| reach_of(step, &probe.action).is_some())
 }
 
-fn reach_of(action: &str) -> Option<Reach> {
-    catalogue::find(action)?.reach()
+fn reach_of(step: &Step, action: &str) -> Option<Reach> {
+    step.action_named(action)?.reach()
 }

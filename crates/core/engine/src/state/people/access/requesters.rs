@@ -93,7 +93,15 @@ impl State {
                     .filter_map(|id| self.chooser(&Actor::Operator(id.clone())));
                 let source = taken.progress.iter().filter(|_| self.records_choices());
                 let publishers = source.flat_map(|progress| self.people_of_source(&progress.source));
-                relayed.chain(publishers).chain(self.chooser(actor)).collect()
+                let of_poll = taken
+                    .poll
+                    .as_ref()
+                    .and_then(|poll| self.publisher_of_mapping(&poll.mapping));
+                relayed
+                    .chain(publishers)
+                    .chain(of_poll)
+                    .chain(self.chooser(actor))
+                    .collect()
             }
         }
     }
@@ -111,6 +119,11 @@ impl State {
             .collect()
     }
 
+    /// A mapping can make an alert name any host.
+    fn publisher_of_mapping(&self, name: &str) -> Option<String> {
+        Some(self.document(DocumentKind::Mapping, name)?.published_by.clone())
+    }
+
     /// The publishers of a source, and of each mapping whose name is in its text. The engine parses no documents.
     fn people_of_source(&self, name: &str) -> Vec<String> {
         let Some(source) = self.document(DocumentKind::Source, name) else {
@@ -125,8 +138,11 @@ impl State {
             .collect()
     }
 
-    /// The people behind the sender of a stored block: `hook/NAME`, or `operator/NAME` for each, with commas between.
+    /// The people behind the sender of a stored block: `hook/NAME`, `poll/MAPPING`, or `operator/NAME` for each, with commas between.
     pub fn people_behind(&self, sender: &str) -> BTreeSet<String> {
+        if let Some(mapping) = sender.strip_prefix("poll/") {
+            return BTreeSet::from_iter(self.publisher_of_mapping(mapping));
+        }
         match sender.strip_prefix("hook/").and_then(|name| self.hooks.get(name)) {
             Some(hook) => self.people_of_hook(hook),
             None => sender

@@ -210,7 +210,7 @@ impl Run {
     /// Whether a broken glass covers this step now.
     pub(in crate::state) fn breaks_glass(&self, step: u16, ctx: &RunContext<'_>) -> bool {
         let broken_at = ctx.access.glass_broken_at.get(&ctx.root);
-        let action = self.kind(step).1.unwrap_or_default();
+        let action = self.action(step);
         let is_on_hosts = !self.steps[usize::from(step)].is_call();
         broken_at.is_some_and(|at| at.plus_ms(BREAK_GLASS_MS) > ctx.now)
             && ctx.access.policy().is_some_and(|policy| policy.break_glass)

@@ -60,7 +60,8 @@ impl State {
         let of_run = |run: &Run| -> u32 {
             let steps = (0u16..)
                 .zip(&run.steps)
-                .filter(|(step, _)| !run.begins_run(*step) && !run.undoes_runs(*step));
+                .filter(|(step, _)| !run.begins_run(*step) && !run.undoes_runs(*step))
+                .filter(|(step, _)| run.kind(*step).1 != Some(catalogue::PERSON_ASK.name));
             steps.map(|(_, state)| state.counts.in_flight()).sum()
         };
         self.active_runs().map(of_run).sum()

@@ -371,6 +371,7 @@ impl Run {
         let may_exceed = |at_most: usize, cap: u32| at_most + hosts.len() > cap as usize;
         Footprint {
             action,
+            is_inverse: self.action(step).is_some_and(catalogue::Action::undoes_another),
             impact: self.impact(step),
             breaks_glass: self.breaks_glass(step, ctx),
             fleet,

@@ -141,7 +141,7 @@ impl State {
         let (step, items) = (approval.step, Vec::from_iter(approval.each_item()));
         let is_of_policy =
             approval.needs.as_ref().is_some_and(|needs| needs.gate.is_none()) && !approval.needs_signatures;
-        if !is_of_policy || !is_containment(run.kind(step).1?, run.impact(step)) || run.undoes(step).is_some()
+        if !is_of_policy || !is_containment(run.action(step), run.impact(step)) || run.undoes(step).is_some()
         {
             return None;
         }

@@ -268,7 +268,7 @@ impl Run {
         let task = self.task(step, item);
         if self.steps[usize::from(step)].is_call_at(item)
             && task.status == TaskStatus::Succeeded
-            && let Some(action) = self.kind(step).1.and_then(catalogue::find)
+            && let Some(action) = self.action(step)
             && let Some((field, output)) = action.found_already_done().zip(task.output.as_ref())
         {
             let compensate = self.declared(step).compensate.as_ref();

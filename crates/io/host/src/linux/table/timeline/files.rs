@@ -198,6 +198,10 @@ fn add_rows(
             && let Some(fingerprint) = secret(selection.query, whole, inode.size_bytes)
         {
             selection.add(Record {
+                mentions: fingerprint
+                    .is_none()
+                    .then(|| access_keys(selection.query, whole))
+                    .flatten(),
                 fingerprint,
                 status: is_public().then(|| "anybody".to_owned()),
                 untimed: (!was_read).then_some(true),
@@ -205,6 +209,23 @@ fn add_rows(
             });
         }
     }
+}
+
+/// The ids of the AWS access keys in a file of secrets. An id is no secret, and nothing else leaves the host.
+fn access_keys(query: &Query<'_>, path: &Path) -> Option<Vec<String>> {
+    const IDS_MAX: usize = 16;
+    let content = disk::content(&query.open_unshown(path).ok()?, 4 * KEY_BYTES_MAX).ok()?;
+    let is_id = |word: &&[u8]| {
+        word.len() == 20 && word.starts_with(b"AKIA") && !word.iter().any(u8::is_ascii_lowercase)
+    };
+    let ids = content
+        .split(|byte| !byte.is_ascii_alphanumeric())
+        .filter(is_id)
+        .take(IDS_MAX);
+    Some(Vec::from_iter(
+        ids.map(|id| String::from_utf8_lossy(id).into_owned()),
+    ))
+    .filter(|ids| !ids.is_empty())
 }
 
 /// None: the file holds no credential. Otherwise the fingerprint, if it is a key that has one.

@@ -1,0 +1,58 @@
+//! The items that disable exposed access keys over a connection.
+
+use catalogue::contain::Item;
+use catalogue::trace::{Certainty, Exposure};
+use serde_json::json;
+
+use crate::draft::{Draft, id};
+use crate::short;
+
+/// The action of the library's integration that disables such a key.
+pub const DISABLE_ACCESS_KEY: &str = "aws.disable_key";
+
+impl Draft<'_> {
+    /// One item for each key and connection. Its hosts are those on which the key was exposed.
+    pub(crate) fn disable_access_keys(&mut self) {
+        let connections = &self.survey.access_key_connections;
+        let exposed = self.story.credentials.iter();
+        for (file, key) in
+            exposed.flat_map(|file| file.access_keys.iter().flatten().map(move |key| (file, key)))
+        {
+            let (read, certainty) = match (file.exposure, file.certainty) {
+                (Exposure::Readable, _) => ("could have read", Certainty::Inferred),
+                (_, Certainty::Inferred) => ("probably read", Certainty::Inferred),
+                // Nothing here says which of several accounts has the key.
+                _ if connections.len() > 1 => ("read", Certainty::Inferred),
+                _ => ("read", self.trusted(Certainty::Recorded)),
+            };
+            for connection in connections {
+                let parameters = json!({"connection": connection, "key_id": key});
+                let mut item = Item {
+                    id: id(&parameters),
+                    step: "access_keys".to_owned(),
+                    action: DISABLE_ACCESS_KEY.to_owned(),
+                    parameters,
+                    hosts: vec![file.host.clone()],
+                    text: format!(
+                        "Use the connection {connection} to disable the access key {key}, which was exposed"
+                    ),
+                    why: format!("The intruder {read} {} on {}.", short(&file.place), file.host),
+                    breaks: Some(format!(
+                        "All that uses the key will fail. To see what does: cordon do aws.key_activity -- connection={connection} key_id={key}"
+                    )),
+                    certainty,
+                };
+                if let Some(at) = self.items.iter().position(|known| known.id == item.id) {
+                    let known = self.items.remove(at);
+                    let hosts =
+                        std::collections::BTreeSet::from_iter(known.hosts.iter().chain(&item.hosts).cloned());
+                    item = Item {
+                        hosts: Vec::from_iter(hosts),
+                        ..std::cmp::max_by_key(item, known, |one| one.certainty)
+                    };
+                }
+                self.items.push(item);
+            }
+        }
+    }
+}

@@ -1,0 +1,472 @@
+# One connection is one account in one region. docs/guides/clouds.md has the policy that it needs.
+# AWS shows a change only after a while, so each write is followed by a poll.
+integration: aws
+summary: Access keys, sessions and instances of AWS, and the findings of GuardDuty and Security Hub
+tried_against: moto 5.2, which has no CloudTrail; no real account. The examples are model-written, and checked against botocore's models.
+connection:
+  aws.region: {about: "the region, such as eu-west-1"}
+  aws.access_key_id: {about: the id of an access key}
+  aws.secret_access_key_file: {about: its secret}
+  aws.role_arn: {about: a role to assume, optional: true}
+calls_per_minute: 600  # For each service.
+settings:
+  queue_url: {about: the SQS queue to which EventBridge sends the findings of GuardDuty, optional: true}
+devices: ^i-[0-9a-f]{8,17}$
+error_message: >-
+  ${[coalesce(response.json.Response.Errors.Error, response.json.ErrorResponse.Error, response.json)]
+    .map(e, coalesce(e.Code, e.__type, "") + ": " + coalesce(e.Message, e.message, ""))[0]}
+errors:
+  - {when: response.status < 300 && has(response.json.error), code: bad_answer, message: this is not AWS}
+  - {when: 'response.status >= 400 && response.text.matches("Throttl|RequestLimitExceeded|TooManyRequests")', code: rate_limited, retry_after: 2s}
+  - {when: 'response.status >= 400 && response.text.matches("Signature|InvalidClientTokenId|UnrecognizedClient|ExpiredToken")', code: unauthorized}
+  - {when: 'response.status == 400 && response.text.contains("AccessDenied")', code: denied}
+  - {when: 'response.status == 400 && response.text.matches("[.]NotFound|NonExistentQueue|QueueDoesNotExist")', code: not_found}
+
+preflight:
+  steps:
+    caller:
+      <<: &query {method: POST, path: /, answer: xml}
+      api: sts
+      form: {Action: GetCallerIdentity, Version: "2011-06-15"}
+      result: ${response.json.GetCallerIdentityResponse.GetCallerIdentityResult.Arn}
+    instances: {<<: *query, api: ec2, form: {Action: DescribeInstances, Version: &ec2_version "2016-11-15", MaxResults: 5}}
+    keys:  # There is no such key, so only a missing permission gives 403.
+      <<: *query
+      api: iam
+      form: {Action: UpdateAccessKey, Version: &iam_version "2010-05-08", UserName: cordon-preflight, AccessKeyId: NOSUCHKEY00000000000, Status: Inactive}
+      accept: &no_entity response.status == 404 && response.json.ErrorResponse.Error.Code == "NoSuchEntity"
+  output: {detail: "signed in as ${steps.caller}; instances can be read, and a change of a key was not forbidden. Other rights were not tested"}
+
+alerts:
+  guardduty:
+    mapping: guardduty
+    every: 10s
+    steps:
+      queue: {when: settings.queue_url == null, fail: {code: no_queue, message: "the connection needs `settings.queue_url`"}}
+      batches:
+        api: sqs
+        method: POST
+        path: /
+        headers: {Content-Type: application/x-amz-json-1.0, X-Amz-Target: AmazonSQS.ReceiveMessage}
+        json: {QueueUrl: "${settings.queue_url}", MaxNumberOfMessages: 10, VisibilityTimeout: 30, WaitTimeSeconds: 1}
+        pages: {while: "size(coalesce(response.json.Messages, [])) > 0 && pages.count < 5", json: {WaitTimeSeconds: 1}}
+        result: ${[coalesce(response.json.Messages, [])]}
+    output:
+      # EventBridge may send one event as two messages, so the message's own id would not do.
+      alerts: '${steps.batches.flatten().map(m, {"id": sha256(m.Body), "record": m.Body})}'
+      more: ${steps.batches.all(b, size(b) > 0)}
+      receipt: '${steps.batches.filter(b, size(b) > 0).map(b, b.map(m, {"Id": sha256(m.ReceiptHandle), "ReceiptHandle": m.ReceiptHandle}))}'
+    acknowledge:
+      steps:
+        delete:
+          foreach: {in: with.receipt, as: entries}
+          api: sqs
+          method: POST
+          path: /
+          headers: {Content-Type: application/x-amz-json-1.0, X-Amz-Target: AmazonSQS.DeleteMessageBatch}
+          json: {QueueUrl: "${settings.queue_url}", Entries: "${entries}"}
+          errors: [{when: "size(coalesce(response.json.Failed, [])) > 0", code: not_deleted, message: "${response.json.Failed[0].Code}"}]
+  security_hub:
+    mapping: security-hub
+    every: 2m
+    overlap: 1h  # The time of a finding is its product's, which sends it later.
+    steps:
+      findings:
+        api: securityhub
+        method: POST
+        path: /findings
+        json:
+          MaxResults: 100
+          Filters:
+            UpdatedAt: [{Start: "${with.since}", End: "${with.until}"}]
+            RecordState: [{Comparison: EQUALS, Value: ACTIVE}]
+            SeverityLabel: [{Comparison: NOT_EQUALS, Value: INFORMATIONAL}]
+        pages: {while: has(response.json.NextToken), json: {NextToken: "${response.json.NextToken}"}, after: 350ms}  # Three a second.
+        result: '${response.json.Findings.map(f, {"id": f.ProductArn + " " + f.Id + " " + f.UpdatedAt, "record": f})}'
+    output: {alerts: "${steps.findings}"}
+
+actions:
+  aws.disable_key:
+    summary: Deactivates an access key of an IAM user.
+    success: IAM lists the key as inactive.
+    warning: sessions that were made with the key go on; aws.deny_sessions ends them
+    impact: contain
+    acts_on: {resource: key_id}
+    inverse: aws.enable_key
+    already_done: was_disabled
+    parameters: &of_key
+      key_id: {type: string, pattern: "^[A-Z0-9]{16,128}$", about: "The key's id, such as AKIA..."}
+    returns: &key_state
+      user: {type: string, about: The user whose key it is.}
+      was_disabled: {type: bool, about: Whether it was inactive before.}
+    steps:
+      wanted: {result: Inactive}
+      lasting: &lasting
+        when: with.key_id.startsWith("ASIA")
+        fail: {code: unsupported, message: "this is the key of a session, which cannot be disabled; use aws.deny_sessions on its role or user"}
+      user: &key_user
+        <<: &iam_read {<<: *query, api: iam, read_only: true}
+        form: {Action: GetAccessKeyLastUsed, Version: *iam_version, AccessKeyId: "${with.key_id}"}
+        result: ${response.json.GetAccessKeyLastUsedResponse.GetAccessKeyLastUsedResult.UserName}
+      status: &key_status  # A user has at most two keys.
+        <<: *iam_read
+        form: {Action: ListAccessKeys, Version: *iam_version, UserName: "${steps.user}"}
+        result: ${response.json.ListAccessKeysResponse.ListAccessKeysResult.AccessKeyMetadata.filter(k, k.AccessKeyId == with.key_id)[0].Status}
+      update: &update_key
+        <<: *query
+        when: steps.status != steps.wanted
+        api: iam
+        form: {Action: UpdateAccessKey, Version: *iam_version, UserName: "${steps.user}", AccessKeyId: "${with.key_id}", Status: "${steps.wanted}"}
+      updated: &key_updated
+        <<: *key_status
+        poll:
+          <<: &soon {every: 1s, timeout: 45s}
+          until: response.json.ListAccessKeysResponse.ListAccessKeysResult.AccessKeyMetadata.exists(k, k.AccessKeyId == with.key_id && k.Status == steps.wanted)
+    output: &key_output {user: "${steps.user}", was_disabled: '${steps.status != "Active"}'}
+
+  aws.enable_key:
+    summary: Activates an access key of an IAM user again.
+    success: IAM lists the key as active.
+    impact: contain
+    parameters: *of_key
+    returns: *key_state
+    steps: {wanted: {result: Active}, lasting: *lasting, user: *key_user, status: *key_status, update: *update_key, updated: *key_updated}
+    output: *key_output
+
+  aws.deny_sessions:
+    summary: Denies everything to the sessions of an IAM user or role that began until now, or begin within 30 seconds.
+    success: The user or the role has the inline policy CordonDenyOlderSessions.
+    warning: every program with such a session fails until it gets a new one. Access keys and new sessions still work
+    impact: contain
+    acts_on: {account: [name, kind]}
+    inverse: aws.allow_sessions
+    already_done: was_denied
+    parameters: &of_principal
+      kind: {type: string, one_of: [user, role], about: What the name is.}
+      name: {type: string, pattern: "^[A-Za-z0-9_+=,.@-]{1,64}$", about: "The name of the user or the role, without its path."}
+    returns: &was_denied
+      was_denied: {type: bool, about: Whether it had the policy before.}
+    steps:
+      kind: &kind {result: '${with.kind == "user" ? "User" : "Role"}'}
+      exists: &policy
+        <<: *iam_read
+        form:
+          <<: &of_policy
+            Version: *iam_version
+            UserName: '${with.kind == "user" ? with.name : null}'
+            RoleName: '${with.kind == "role" ? with.name : null}'
+            PolicyName: CordonDenyOlderSessions
+          Action: Get${steps.kind}Policy
+        accept: *no_entity
+        result: ${response.status == 200}
+      document:  # A key that was just disabled can still make a session for some seconds.
+        result:
+          Version: "2012-10-17"
+          Statement: [{Effect: Deny, Action: "*", Resource: "*", Condition: {DateLessThan: {"aws:TokenIssueTime": '${string(timestamp(call.now) + duration("30s"))}'}}}]
+      put: {<<: *query, api: iam, form: {<<: *of_policy, Action: "Put${steps.kind}Policy", PolicyDocument: "${toJson(steps.document)}"}}
+      stored: {<<: *policy, poll: {<<: *soon, until: response.status == 200}}
+    output: {was_denied: "${steps.exists}"}
+
+  aws.allow_sessions:
+    summary: Lets the older sessions of an IAM user or role work again, as far as they have not expired.
+    success: There is no inline policy CordonDenyOlderSessions.
+    impact: contain
+    parameters: *of_principal
+    returns: *was_denied
+    steps:
+      kind: *kind
+      known: {<<: *iam_read, form: {<<: *of_policy, PolicyName: null, Action: "Get${steps.kind}"}}  # A wrong name has no policy either.
+      exists: *policy
+      delete: {<<: *query, when: steps.exists, api: iam, form: {<<: *of_policy, Action: "Delete${steps.kind}Policy"}}
+      deleted: {<<: *policy, poll: {<<: *soon, until: response.status == 404}}
+    output: {was_denied: "${steps.exists}"}
+
+  host.isolate:  # Each interface gets a group without rules. A tag on the interface keeps its former groups.
+    warning: >-
+      a security group does not end the connections that it already tracks, so an intruder's open session goes on.
+      The instance still reaches Amazon's DNS and its metadata service, and an agent on it can no longer connect
+    steps:
+      interfaces: &interfaces
+        <<: &ec2_read {<<: *query, api: ec2, read_only: true}
+        form: {Action: DescribeNetworkInterfaces, Version: *ec2_version, Filter.1.Name: attachment.instance-id, Filter.1.Value.1: "${with.device}"}
+        # A filter takes wildcards, so the id is compared again.
+        result: >-
+          ${coalesce(response.json.DescribeNetworkInterfacesResponse.networkInterfaceSet, []).filter(i, i.attachment.instanceId == with.device).map(i, {
+            "id": i.networkInterfaceId, "vpc": i.vpcId, "groups": coalesce(i.groupSet, []).map(g, g.groupId),
+            "is_isolated": coalesce(i.groupSet, []).map(g, g.groupName) == ["cordon-isolation"],
+            "has_group": coalesce(i.groupSet, []).exists(g, g.groupName == "cordon-isolation"),
+            "former": coalesce(i.tagSet, []).filter(t, t.key == "cordon:groups").map(t, t.value.split(" ")).flatten()})}
+      known: &known
+        when: size(steps.interfaces) == 0
+        fail: {code: not_found, message: "no instance in this account and region has the id ${with.device}"}
+      found: &group
+        <<: *ec2_read
+        form:
+          Action: DescribeSecurityGroups
+          Version: *ec2_version
+          Filter.1.Name: vpc-id
+          Filter.1.Value.1: ${steps.interfaces[0].vpc}
+          Filter.2.Name: group-name
+          Filter.2.Value.1: cordon-isolation
+        result: ${coalesce(response.json.DescribeSecurityGroupsResponse.securityGroupInfo[0])}
+      create:
+        <<: &ec2 {<<: *query, api: ec2}
+        when: steps.found == null
+        form: {Action: CreateSecurityGroup, Version: *ec2_version, VpcId: "${steps.interfaces[0].vpc}", GroupName: cordon-isolation, GroupDescription: Isolated by Cordon. Add no rules.}
+        accept: response.status == 400 && response.text.contains("InvalidGroup.Duplicate")
+      group: {<<: *group, poll: {<<: *soon, until: "size(coalesce(response.json.DescribeSecurityGroupsResponse.securityGroupInfo, [])) > 0"}}
+      close:  # A new group lets everything out.
+        <<: *ec2
+        foreach: {in: 'coalesce(steps.group.ipPermissionsEgress, []).filter(p, p.ipProtocol == "-1")', as: rule}
+        form:
+          Action: RevokeSecurityGroupEgress
+          Version: *ec2_version
+          GroupId: ${steps.group.groupId}
+          IpPermissions.1.IpProtocol: "-1"
+          IpPermissions.1.IpRanges.1.CidrIp: ${coalesce(rule.ipRanges[0].cidrIp)}
+          IpPermissions.1.Ipv6Ranges.1.CidrIpv6: ${coalesce(rule.ipv6Ranges[0].cidrIpv6)}
+        accept: response.status == 400 && response.text.contains("InvalidPermission.NotFound")
+      empty:
+        when: size(coalesce(steps.group.ipPermissions, [])) > 0 || coalesce(steps.group.ipPermissionsEgress, []).exists(p, p.ipProtocol != "-1")
+        fail: {code: not_applied, message: "somebody has added rules to the security group cordon-isolation (${steps.group.groupId}); remove them"}
+      closed:
+        <<: *group
+        poll: {<<: *soon, until: "size(coalesce(response.json.DescribeSecurityGroupsResponse.securityGroupInfo[0].ipPermissionsEgress, [])) == 0"}
+      remember:  # Responders add groups beside ours, to examine the instance. Those are not its former groups.
+        <<: *ec2
+        foreach: {in: "steps.interfaces.filter(i, !i.has_group)", as: nic}
+        form: {Action: CreateTags, Version: *ec2_version, ResourceId.1: "${nic.id}", Tag.1.Key: "cordon:groups", Tag.1.Value: '${nic.groups.join(" ")}'}
+      isolate:
+        <<: *ec2
+        foreach: {in: "steps.interfaces.filter(i, !i.is_isolated)", as: nic}
+        form: {Action: ModifyNetworkInterfaceAttribute, Version: *ec2_version, NetworkInterfaceId: "${nic.id}", SecurityGroupId.1: "${steps.group.groupId}"}
+      isolated:
+        <<: *interfaces
+        poll: {<<: *soon, until: "response.json.DescribeNetworkInterfacesResponse.networkInterfaceSet.all(i, i.groupSet.map(g, g.groupId) == [steps.group.groupId])"}
+    output: {isolated: true, was_isolated: "${size(steps.isolate) == 0}", device_id: "${with.device}"}
+
+  host.release:
+    steps:
+      interfaces: *interfaces
+      known: *known
+      remembered:
+        when: steps.interfaces.exists(i, i.has_group && size(i.former) == 0)
+        fail: {code: not_applied, message: "an interface has lost its tag cordon:groups, so choose its security groups by hand"}
+      release:
+        <<: *ec2
+        foreach: {in: "steps.interfaces.filter(i, i.has_group)", as: nic}
+        form: {Action: ModifyNetworkInterfaceAttribute, Version: *ec2_version, NetworkInterfaceId: "${nic.id}", SecurityGroupId.N: "${nic.former}"}
+      released:
+        <<: *interfaces
+        poll: {<<: *soon, until: 'response.json.DescribeNetworkInterfacesResponse.networkInterfaceSet.all(i, i.groupSet.all(g, g.groupName != "cordon-isolation"))'}
+      forget:
+        <<: *ec2
+        foreach: {in: "steps.interfaces.filter(i, size(i.former) > 0)", as: nic}
+        form: {Action: DeleteTags, Version: *ec2_version, ResourceId.1: "${nic.id}", Tag.1.Key: "cordon:groups"}
+    output: {released: true, was_isolated: "${size(steps.release) > 0}", device_id: "${with.device}"}
+
+  aws.snapshot_volumes:
+    summary: Takes snapshots of all EBS volumes of an instance at one moment. They stay in the account until somebody deletes them.
+    success: Every snapshot is complete.
+    impact: collect
+    acts_on: {host: instance}
+    idempotent: false
+    timeout: 6h5m
+    parameters:
+      instance: {type: string, pattern: "^i-[0-9a-f]{8,17}$", about: The instance's id.}
+    returns:
+      snapshots: {type: list<object>, fields: {id: {type: string}, volume: {type: string}}, about: Each snapshot with its volume.}
+    steps:
+      earlier: &snapshots  # Those of an earlier leader have the same tag.
+        <<: *ec2_read
+        form: {Action: DescribeSnapshots, Version: *ec2_version, Filter.1.Name: "tag:cordon:task", Filter.1.Value.1: "${call.key}"}
+        result: '${coalesce(response.json.DescribeSnapshotsResponse.snapshotSet, []).map(s, {"id": s.snapshotId, "volume": s.volumeId})}'
+      created:
+        <<: *ec2
+        when: size(steps.earlier) == 0
+        form:
+          Action: CreateSnapshots
+          Version: *ec2_version
+          InstanceSpecification.InstanceId: ${with.instance}
+          Description: Evidence of ${with.instance}, taken by Cordon
+          TagSpecification.1.ResourceType: snapshot
+          TagSpecification.1.Tag.1.Key: cordon:task
+          TagSpecification.1.Tag.1.Value: ${call.key}
+        result: ${response.json.CreateSnapshotsResponse.snapshotSet.map(s, s.snapshotId)}
+      complete:
+        <<: *snapshots
+        errors: [{when: 'coalesce(response.json.DescribeSnapshotsResponse.snapshotSet, []).exists(s, s.status == "error")', code: not_applied, message: a snapshot has failed}]
+        poll:
+          until: size(coalesce(response.json.DescribeSnapshotsResponse.snapshotSet, []).filter(s, s.status == "completed")) >= size(coalesce(steps.created, steps.earlier))
+          timeout: 6h
+    output: {snapshots: "${steps.complete}"}
+
+  aws.key_activity:
+    summary: Lists what an access key did, from the event history of CloudTrail.
+    success: All pages were read, or `truncated` is true.
+    warning: >-
+      the history has only the management events of the connection's region, about five minutes late, and no reads of data.
+      Calls to IAM are recorded in us-east-1, so also ask a connection to that region
+    impact: observe
+    parameters:
+      <<: *of_key
+      within: {type: duration, default: 7d, about: How far back to look. CloudTrail keeps 90 days.}
+      limit: {type: int, min: 1, max: 5000, default: 1000, about: The most events to list.}
+    timeout: 5m
+    returns:
+      events:
+        type: list<object>
+        about: The newest first.
+        fields: {time: {type: string}, service: {type: string}, name: {type: string}, address: &maybe {type: string, optional: true}, error: *maybe}
+      truncated: {type: bool, about: "Whether there are more, or `within` reaches beyond the history."}
+    steps:
+      since: {result: "${call.now_ms / 1000 - int(duration(with.within))}"}  # Each page must ask for the same time.
+      events:
+        api: cloudtrail
+        method: POST
+        read_only: true
+        path: /
+        headers: {Content-Type: application/x-amz-json-1.1, X-Amz-Target: com.amazonaws.cloudtrail.v20131101.CloudTrail_20131101.LookupEvents}
+        json: {LookupAttributes: [{AttributeKey: AccessKeyId, AttributeValue: "${with.key_id}"}], StartTime: "${steps.since}", MaxResults: 50}
+        pages: {while: has(response.json.NextToken) && pages.items <= with.limit, json: {NextToken: "${response.json.NextToken}"}, after: 500ms, max: 300}  # Two a second.
+        result: >-
+          ${response.json.Events.map(e, fromJson(e.CloudTrailEvent)).map(e, {
+            "time": e.eventTime, "service": e.eventSource, "name": e.eventName, "address": coalesce(e.sourceIPAddress), "error": coalesce(e.errorCode)})}
+    output: {events: "${steps.events.take(with.limit)}", truncated: '${size(steps.events) > with.limit || duration(with.within) > duration("90d")}'}
+
+examples:
+  the key works:
+    action: preflight
+    exchanges:
+      - request: &post {method: POST}
+        response: {body: "<GetCallerIdentityResponse><GetCallerIdentityResult><Arn>arn:aws:iam::111122223333:user/cordon</Arn></GetCallerIdentityResult></GetCallerIdentityResponse>"}
+      - {request: *post, response: {body: <DescribeInstancesResponse/>}}
+      - &none {request: *post, response: {status: 404, body: <ErrorResponse><Error><Code>NoSuchEntity</Code></Error></ErrorResponse>}}
+  the queue is read until it is empty:
+    action: alerts/guardduty
+    settings: &queue {queue_url: "https://sqs.example/111122223333/findings"}
+    exchanges:
+      - {request: *post, response: {json: {Messages: [{Body: "{}", ReceiptHandle: r1}]}}}
+      - {request: *post, response: {json: {}}}
+    output: {alerts: [{record: "{}"}], more: false, receipt: [[{ReceiptHandle: r1}]]}
+  stored messages are deleted:
+    action: acknowledge/guardduty
+    settings: *queue
+    with: {receipt: [&entries [{Id: a, ReceiptHandle: r1}]]}
+    exchanges: [{request: {method: POST, json: {Entries: *entries}}, response: {json: {Successful: [{Id: a}]}}}]
+  findings come in pages:
+    action: alerts/security_hub
+    with: {since: "2025-12-31T23:00:00.000Z", until: "2026-01-01T00:00:00.000Z"}
+    exchanges:
+      - {request: {method: POST, path: /findings}, response: {json: {Findings: [], NextToken: n1}}}
+      - {request: {method: POST, json: {NextToken: n1}}, response: {json: {Findings: [{ProductArn: p, Id: f, UpdatedAt: t}]}}}
+    output: {alerts: [{id: p f t}]}
+  IAM shows a disabled key late:
+    action: aws.disable_key
+    with: &key {key_id: AKIAIOSFODNN7EXAMPLE}
+    exchanges:
+      - &owner
+        request: *post
+        response: {body: <GetAccessKeyLastUsedResponse><GetAccessKeyLastUsedResult><UserName>deploy</UserName></GetAccessKeyLastUsedResult></GetAccessKeyLastUsedResponse>}
+      - &active
+        request: *post
+        response:
+          body: <ListAccessKeysResponse><ListAccessKeysResult><AccessKeyMetadata><member><AccessKeyId>AKIAIOSFODNN7EXAMPLE</AccessKeyId>
+            <Status>Active</Status></member></AccessKeyMetadata></ListAccessKeysResult></ListAccessKeysResponse>
+      - {request: {method: POST, form: {UserName: deploy, Status: Inactive}}, response: {body: <UpdateAccessKeyResponse/>}}
+      - *active
+      - &inactive
+        request: *post
+        response:
+          body: <ListAccessKeysResponse><ListAccessKeysResult><AccessKeyMetadata><member><AccessKeyId>AKIAIOSFODNN7EXAMPLE</AccessKeyId>
+            <Status>Inactive</Status></member></AccessKeyMetadata></ListAccessKeysResult></ListAccessKeysResponse>
+    output: {user: deploy, was_disabled: false}
+  IAM throttles with 400:
+    action: aws.disable_key
+    with: *key
+    exchanges: [{request: *post, response: {status: 400, body: <ErrorResponse><Error><Code>Throttling</Code><Message>Rate exceeded</Message></Error></ErrorResponse>}}]
+    error: {code: rate_limited, message: "Throttling: Rate exceeded"}
+  a key is enabled:
+    action: aws.enable_key
+    with: *key
+    exchanges: [*owner, *inactive, {request: {method: POST, form: {Status: Active}}, response: {body: <UpdateAccessKeyResponse/>}}, *active]
+  the sessions of a role are denied:
+    action: aws.deny_sessions
+    with: {kind: role, name: web}
+    exchanges:
+      - *none
+      - {request: {method: POST, form: {Action: PutRolePolicy, RoleName: web, UserName: null}}, response: {body: <PutRolePolicyResponse/>}}
+      - {request: *post, response: {body: <GetRolePolicyResponse/>}}
+    output: {was_denied: false}
+  the sessions of a user are allowed:
+    action: aws.allow_sessions
+    with: {kind: user, name: deploy}
+    exchanges:
+      - {request: {method: POST, form: {Action: GetUser, PolicyName: null}}, response: {body: <GetUserResponse/>}}
+      - {request: *post, response: {body: <GetUserPolicyResponse/>}}
+      - {request: {method: POST, form: {Action: DeleteUserPolicy, UserName: deploy}}, response: {body: <DeleteUserPolicyResponse/>}}
+      - *none
+  the first isolation in a VPC makes the group:
+    action: host.isolate
+    with: &instance {device: i-0123abcd}
+    exchanges:
+      - &connected
+        request: *post
+        response:
+          body: <DescribeNetworkInterfacesResponse><networkInterfaceSet><item><networkInterfaceId>eni-1</networkInterfaceId><vpcId>vpc-1</vpcId>
+            <attachment><instanceId>i-0123abcd</instanceId></attachment><groupSet><item><groupId>sg-1</groupId><groupName>web</groupName></item>
+            <item><groupId>sg-2</groupId><groupName>ssh</groupName></item></groupSet></item></networkInterfaceSet></DescribeNetworkInterfacesResponse>
+      - {request: *post, response: {body: <DescribeSecurityGroupsResponse><securityGroupInfo/></DescribeSecurityGroupsResponse>}}
+      - {request: {method: POST, form: {Action: CreateSecurityGroup, VpcId: vpc-1}}, response: {body: <CreateSecurityGroupResponse/>}}
+      - request: *post
+        response:
+          body: <DescribeSecurityGroupsResponse><securityGroupInfo><item><groupId>sg-9</groupId><ipPermissions/><ipPermissionsEgress><item><ipProtocol>-1</ipProtocol>
+            <ipRanges><item><cidrIp>0.0.0.0/0</cidrIp></item></ipRanges><ipv6Ranges><item><cidrIpv6>::/0</cidrIpv6></item></ipv6Ranges>
+            </item></ipPermissionsEgress></item></securityGroupInfo></DescribeSecurityGroupsResponse>
+      - {request: {method: POST, form: {IpPermissions.1.Ipv6Ranges.1.CidrIpv6: "::/0"}}, response: {body: <RevokeSecurityGroupEgressResponse/>}}
+      - {request: *post, response: {body: <DescribeSecurityGroupsResponse><securityGroupInfo><item><groupId>sg-9</groupId></item></securityGroupInfo></DescribeSecurityGroupsResponse>}}
+      - {request: {method: POST, form: {Tag.1.Value: sg-1 sg-2}}, response: {body: <CreateTagsResponse/>}}
+      - {request: {method: POST, form: {SecurityGroupId.1: sg-9}}, response: &modified {body: <ModifyNetworkInterfaceAttributeResponse/>}}
+      - &isolated
+        request: *post
+        response:
+          body: <DescribeNetworkInterfacesResponse><networkInterfaceSet><item><networkInterfaceId>eni-1</networkInterfaceId><vpcId>vpc-1</vpcId>
+            <attachment><instanceId>i-0123abcd</instanceId></attachment><groupSet><item><groupId>sg-9</groupId><groupName>cordon-isolation</groupName></item></groupSet>
+            <tagSet><item><key>cordon:groups</key><value>sg-1 sg-2</value></item></tagSet></item></networkInterfaceSet></DescribeNetworkInterfacesResponse>
+    output: {isolated: true, was_isolated: false}
+  a wildcard isolates nothing:
+    action: host.isolate
+    with: {device: "i-*"}
+    exchanges: [*connected]
+    error: not_found
+  the groups come back:
+    action: host.release
+    with: *instance
+    exchanges:
+      - *isolated
+      - {request: {method: POST, form: {SecurityGroupId.1: sg-1, SecurityGroupId.2: sg-2}}, response: *modified}
+      - *connected
+      - {request: {method: POST, form: {Action: DeleteTags}}, response: {body: <DeleteTagsResponse/>}}
+    output: {was_isolated: true}
+  snapshots are taken:
+    action: aws.snapshot_volumes
+    with: {instance: i-0123abcd}
+    exchanges:
+      - {request: *post, response: {body: <DescribeSnapshotsResponse><snapshotSet/></DescribeSnapshotsResponse>}}
+      - {request: *post, response: {body: <CreateSnapshotsResponse><snapshotSet><item><snapshotId>snap-1</snapshotId></item></snapshotSet></CreateSnapshotsResponse>}}
+      - request: *post
+        response:
+          body: <DescribeSnapshotsResponse><snapshotSet><item><snapshotId>snap-1</snapshotId><volumeId>vol-1</volumeId><status>completed</status>
+            </item></snapshotSet></DescribeSnapshotsResponse>
+    output: {snapshots: [{id: snap-1, volume: vol-1}]}
+  a key did more than the limit:
+    action: aws.key_activity
+    with: {<<: *key, limit: 1}
+    exchanges:
+      - request: {method: POST, json: {StartTime: 1766620800}}
+        response: &page
+          json:
+            Events: [{CloudTrailEvent: '{"eventTime": "2025-12-31T22:00:00Z", "eventSource": "iam.amazonaws.com", "eventName": "CreateUser", "sourceIPAddress": "203.0.113.9"}'}]
+            NextToken: n1
+      - {request: {method: POST, json: {StartTime: 1766620800, NextToken: n1}}, response: *page}
+    output: {events: [{name: CreateUser, address: 203.0.113.9}], truncated: true}

@@ -1,0 +1,52 @@
+mapping: security-hub
+summary: Findings of AWS Security Hub in its format ASFF, alone, in a page or from EventBridge
+relayed: true
+each: coalesce(record.detail.findings, record.Findings, [record])
+incomplete: "has(record.NextToken) ? 'the list has further pages: fetch and send them too' : null"
+rules:
+  - when: has(item.ProductArn) && has(item.Title) && has(item.Resources)
+    let:
+      keys: item.Resources.filter(r, r.Type == "AwsIamAccessKey")
+      instances: item.Resources.filter(r, r.Type == "AwsEc2Instance")
+      instance: "size(instances) == 1 && size(keys) == 0 ? instances[0] : null"
+      levels: "{'CRITICAL': 5, 'HIGH': 4, 'MEDIUM': 3, 'LOW': 2, 'INFORMATIONAL': 1}"
+      is_resolved: coalesce(item.RecordState, "") == "ARCHIVED" || coalesce(item.Workflow.Status, "") in ["RESOLVED", "SUPPRESSED"]
+      remote: item.Action.NetworkConnectionAction.RemoteIpDetails.IpAddressV4
+      is_inbound: coalesce(item.Action.NetworkConnectionAction.ConnectionDirection, "").startsWith("IN")
+    class: detection_finding
+    techniques: coalesce(item.Types, []).filter(t, t.startsWith("TTPs/")).map(t, t.split("/")[1])
+    evidences:
+      - >-
+        ${keys.map(k, {"user": {"name": coalesce(k.Details.AwsIamAccessKey.PrincipalName), "type": coalesce(k.Details.AwsIamAccessKey.PrincipalType),
+        "credential_uid": k.Id.extract("[A-Za-z0-9]+$")}})}
+      - src_endpoint: {ip: "${is_inbound ? remote : coalesce(item.Action.AwsApiCallAction.RemoteIpDetails.IpAddressV4, item.Network.SourceIpV4)}"}
+        dst_endpoint: {ip: "${is_inbound ? null : coalesce(remote, item.Network.DestinationIpV4)}"}
+        query: {hostname: "${item.Action.DnsRequestAction.Domain}"}
+    event:
+      activity_id: "${is_resolved ? 3 : 1}"
+      time: ${item.UpdatedAt}
+      start_time: ${item.FirstObservedAt}
+      severity_id: '${is_resolved ? 1 : coalesce(levels[coalesce(item.Severity.Label, "")])}'
+      finding_info:
+        uid: ${item.Id}
+        title: ${item.Title}
+        desc: ${item.Description}
+        types: '${coalesce(item.Types, []) + (has(item.Compliance) ? ["compliance"] : has(item.Vulnerabilities) ? ["vulnerability"] : [])}'
+        analytic: {type_id: 1, name: "${coalesce(item.Compliance.SecurityControlId, item.Types[0], item.Title)}"}
+        modified_time: ${item.UpdatedAt}
+        src_url: ${item.SourceUrl}
+      device:
+        uid: ${coalesce(instance.Id, "").extract("i-[0-9a-f]+$")}
+        ip: ${coalesce(coalesce(instance.Details.AwsEc2Instance.IpV4Addresses, []).filter(a, a.matches("^(10|172[.](1[6-9]|2[0-9]|3[01])|192[.]168)[.]"))[0])}
+      cloud: {provider: AWS, region: "${item.Region}", account: {uid: "${item.AwsAccountId}"}}
+      metadata: {product: {name: AWS Security Hub}}
+      unmapped: '${size(toJson(item)) > 40000 ? {"ProductArn": item.ProductArn} : item.merge({"Title": null, "Description": null})}'
+
+examples:
+  - name: a failed control is no attack
+    origin: model-written after botocore's model of a finding
+    input: |
+      {"Id":"f1","ProductArn":"p","Title":"EC2 instances should use IMDSv2","UpdatedAt":"2026-03-02T09:00:00Z","Severity":{"Label":"HIGH"},
+       "Compliance":{"Status":"FAILED"},"Resources":[{"Type":"AwsEc2Instance","Id":"arn:aws:ec2:us-east-1:111122223333:instance/i-0123abcd",
+       "Details":{"AwsEc2Instance":{"IpV4Addresses":["198.51.100.1","10.0.1.5"]}}}]}
+    events: [{severity_id: 4, device: {uid: i-0123abcd, ip: 10.0.1.5}, finding_info: {types: [compliance]}}]

@@ -1,0 +1,139 @@
+//! The manual's custom action, from its publication to its undo.
+
+use std::collections::BTreeSet;
+use std::sync::Mutex;
+
+use anyhow::Result;
+use serde_json::json;
+use testbed::{Receiver, World};
+
+use crate::harness::{Cordon, eventually, on_loopback};
+
+fn publish(
+    world: &World,
+    cordon: &Cordon,
+    changes: &[(&str, &str)],
+    flags: &str,
+    said: &str,
+) -> Result<String> {
+    let page = include_str!("../../../../docs/reference/integrations.md");
+    let text = page[page.find("integration: tokens").unwrap()..]
+        .split("```")
+        .next()
+        .unwrap();
+    let text = changes
+        .iter()
+        .fold(text.to_owned(), |text, (old, new)| text.replace(old, new));
+    cordon.says(
+        &format!(
+            "integration publish {}{flags}",
+            world.write("tokens.yaml", &text)?.display()
+        ),
+        &[said],
+    )
+}
+
+#[test]
+fn custom_action_is_planned_listed_and_undone_in_its_own_version() {
+    on_loopback(async |mut world| {
+        let revoked = Mutex::new(BTreeSet::new());
+        let platform = Receiver::answering(world.address(), move |request| {
+            let mut revoked = revoked.lock().unwrap();
+            if request.body.contains("false") {
+                revoked.insert(request.path.clone());
+            } else if request.body.contains("true") {
+                revoked.remove(&request.path);
+            }
+            (
+                200,
+                json!({"active": !revoked.contains(&request.path)}).to_string(),
+            )
+        })
+        .await?;
+        let cordon = Cordon::start(
+            &mut world,
+            &format!(
+                "[connections.tokens]\nkind = 'tokens'\nurl = '{}'",
+                platform.url()
+            ),
+        )
+        .await?;
+        publish(&world, &cordon, &[], "", "version 1")?;
+        publish(
+            &world,
+            &cordon,
+            &[("integration: tokens", "integration: other")],
+            "",
+            "tokens already declares token.revoke",
+        )?;
+        cordon.says("action list", &["token.revoke", "aws.disable_key"])?;
+        cordon.says("do token.revoke -- user=deploy id=0", &["`id`"])?;
+        cordon.says(
+            "do token.revoke --dry-run -- user=deploy id=7",
+            &["contain", "token.restore"],
+        )?;
+        for _ in 0..2 {
+            cordon.says("do token.revoke --confirm -- user=deploy id=7", &["Done"])?;
+        }
+        let playbook =
+            "{playbook: p, version: 1, steps: {s: {do: token.revoke, with: {user: deploy, id: 8}}}}";
+        cordon.cli(&[
+            "playbook",
+            "validate",
+            world.write("p.yaml", playbook)?.to_str().unwrap(),
+        ])?;
+        let run = cordon.playbook(playbook, json!({})).await?.run.id;
+        cordon.says("active", &["token.revoke deploy/7", "token.revoke deploy/8"])?;
+
+        let one_way = [
+            ("/v1/", "/v2/"),
+            ("inverse: token.restore", ""),
+            (
+                "parameters: *of_token",
+                "parameters: *of_token\n    acts_on: {account: user}",
+            ),
+        ];
+        publish(
+            &world,
+            &cordon,
+            &one_way,
+            " --accept token.restore",
+            "`token.revoke` counts as `destroy`",
+        )?;
+        for (action, impact) in [("token.revoke", "destroy"), ("token.restore", "contain")] {
+            assert_eq!(cordon.json(&["action", "describe", action])?["impact"], impact);
+        }
+        cordon.says(
+            "lift resource via tokens token.revoke deploy/7 --confirm",
+            &["Done"],
+        )?;
+        let other = "{playbook: p, version: 1, inputs: {lifted_measure: {type: json}}, steps: {s: {do: token.restore, with: {user: root, id: 1}}}}";
+        let lifted = json!({"lifted_measure": {"run": run, "subject": "token.revoke deploy/8"}});
+        assert!(
+            cordon
+                .playbook(other, lifted)
+                .await
+                .unwrap_err()
+                .to_string()
+                .contains("may only end the measure")
+        );
+        cordon.cli(&["integration", "remove", "tokens"])?;
+        cordon.cluster.nodes[0].stop().await?;
+        cordon.cluster.launch().await?;
+        cordon.cli(&["run", "rollback", &run, "--reason", "test", "--confirm"])?;
+        eventually("the undo", async || {
+            anyhow::ensure!(!cordon.cli(&["active"])?.contains("deploy"));
+            Ok(())
+        })
+        .await?;
+        let writes = platform
+            .requests()
+            .into_iter()
+            .filter(|request| request.method == "PATCH");
+        assert_eq!(
+            Vec::from_iter(writes.map(|request| request.path)),
+            [7, 8, 7, 8].map(|id| format!("/v1/users/deploy/tokens/{id}"))
+        );
+        Ok(())
+    });
+}
