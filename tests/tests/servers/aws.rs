@@ -17,7 +17,9 @@ iam.create_user(UserName="deploy")
 subnet = ec2.describe_subnets()["Subnets"][0]
 groups = [ec2.create_security_group(VpcId=subnet["VpcId"], GroupName=name, Description=name)["GroupId"] for name in ("ssh", "web")]
 image = ec2.describe_images()["Images"][0]["ImageId"]
-instance = ec2.run_instances(ImageId=image, MinCount=1, MaxCount=1, SubnetId=subnet["SubnetId"], SecurityGroupIds=groups)["Instances"][0]
+instance = ec2.run_instances(ImageId=image, MinCount=1, MaxCount=1, SubnetId=subnet["SubnetId"])["Instances"][0]
+# Groups that an instance was launched with stay on its interface for ever in moto.
+ec2.modify_network_interface_attribute(NetworkInterfaceId=instance["NetworkInterfaces"][0]["NetworkInterfaceId"], Groups=groups)
 result = {"role": role["Role"]["Arn"], "instance": instance["InstanceId"], "queue": sqs.create_queue(QueueName="findings")["QueueUrl"],
           "key": iam.create_access_key(UserName="deploy")["AccessKey"]["AccessKeyId"]}
 "#;
@@ -27,6 +29,12 @@ resource = {"resourceType": "AccessKey", "instanceDetails": {"instanceId": given
             "accessKeyDetails": {"accessKeyId": given["key"], "userName": "deploy", "userType": "IAMUser"}}
 finding = {"id": "f1", "type": "UnauthorizedAccess:IAMUser/MaliciousIPCaller", "severity": 8, "resource": resource}
 result = [sqs.send_message(QueueUrl=given["queue"], MessageBody=json.dumps({"detail": finding}))["MessageId"] for _ in range(2)]
+"#;
+/// A responder adds a group beside that of the isolation.
+const EXAMINE: &str = r#"
+nic = ec2.describe_network_interfaces()["NetworkInterfaces"][0]
+result = ec2.create_security_group(VpcId=nic["VpcId"], GroupName="forensics", Description="forensics")["GroupId"]
+ec2.modify_network_interface_attribute(NetworkInterfaceId=nic["NetworkInterfaceId"], Groups=[nic["Groups"][0]["GroupId"], result])
 "#;
 const STATE: &str = r#"
 queue = sqs.get_queue_attributes(QueueUrl=given["queue"], AttributeNames=["All"])["Attributes"]
@@ -68,7 +76,6 @@ async fn approve(cordon: &Cordon, action: &str) -> Result<String> {
         &waiting["id"].to_string(),
         "--reason",
         "test",
-        "--confirm",
     ])?;
     Ok(waiting["run_id"].as_str().context("no run")?.to_owned())
 }
@@ -122,7 +129,7 @@ fn finding_disables_a_key_and_isolates_an_instance_while_leaders_die_and_a_rollb
         reaches(&json!({"key": "Inactive", "policies": ["CordonDenyOlderSessions"], "groups": ["cordon-isolation"], "queued": 0})).await?;
         assert_eq!(
             cordon
-                .cli(&["event", "search", "--class", "detection_finding", "-o", "jsonl"])?
+                .cli(&["event", "search", "detection_finding", "-o", "jsonl"])?
                 .lines()
                 .count(),
             1
@@ -143,6 +150,7 @@ fn finding_disables_a_key_and_isolates_an_instance_while_leaders_die_and_a_rollb
             &format!("do aws.snapshot_volumes --confirm -- instance={instance}"),
             &["snap-"],
         )?;
+        python(&world, &moto, EXAMINE, &made).await?;
         cordon.says(&format!("lift isolation via aws {instance} --confirm"), &["Done"])?;
         reaches(&restored).await
     });

@@ -68,7 +68,7 @@ fn polled_alerts_are_stored_once_although_the_source_fails_and_the_leader_dies()
                 .all(|request| request.path.contains("after="))
         );
         let events = cordon.says(
-            "event search --class detection_finding --limit 1000 -o jsonl",
+            "event search detection_finding --limit 1000 -o jsonl",
             &["feed/all could not be read"],
         )?;
         assert_eq!(events.matches("finding_info").count(), 130);

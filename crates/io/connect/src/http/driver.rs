@@ -227,7 +227,7 @@ async fn exchange(
         }
         builder = builder.header(name, value);
     }
-    match request.body {
+    match request.body.filter(|body| !body.is_empty()) {
         Some(body) => builder = builder.body(body),
         // Some servers answer 411 otherwise.
         None if matches!(request.method, "POST" | "PUT" | "PATCH") => {
