@@ -47,7 +47,7 @@ impl Node<'_> {
 
         self.says("ls node-1:/etc", &["outside_policy"])?;
         self.says(
-            "do host.collect node-1 -- globs=/**/0.log",
+            "do host.collect node-1 -- files=/**/0.log max_bytes=1MiB",
             &["partly_outside_policy"],
         )?;
         self.says("ps -n shop web-1", &["/tmp/sleep 1d"])?;

@@ -90,6 +90,7 @@ fn read(action: &str, parameters: &Value) -> Result<(), String> {
         "mail.search" => typed::<mail::Search>,
         "net.block" => typed::<net::Block<Peer>>,
         "net.unblock" => typed::<net::Unblock<Peer>>,
+        "person.ask" => typed::<catalogue::person::Ask>,
         "process.dump" => typed::<process::Dump>,
         "process.kill" => typed::<process::Kill<Program>>,
         "process.list" => typed::<process::List<Program>>,
