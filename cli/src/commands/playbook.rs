@@ -99,7 +99,7 @@ pub fn run(out: Output, global: &Global, command: Playbook) -> Result<u8> {
                 }
                 None => None,
             };
-            let actions = adhoc::custom_actions::for_playbook(client, &yaml).await?;
+            let actions = actions_for(client, &playbook, &yaml).await?;
             graph(out, &playbook, &yaml, &actions, format, run.as_ref())
         }),
         Plan(args) => with_client(global, async |client| plan::plan(out, client, &args).await),
@@ -282,11 +282,17 @@ pub fn check(name: &str, yaml: &str) -> Result<Checked> {
 
 /// As [`check`], for a playbook that may use the actions of the cluster's integrations.
 pub async fn check_for(client: &mut client::Client, name: &str, yaml: &str) -> Result<Checked> {
-    check_with(
-        name,
-        yaml,
-        &adhoc::custom_actions::for_playbook(client, yaml).await?,
-    )
+    check_with(name, yaml, &actions_for(client, name, yaml).await?)
+}
+
+/// Asks the cluster for its custom actions. If that fails, a mistyped action is still reported as such.
+async fn actions_for(client: &mut client::Client, name: &str, yaml: &str) -> Result<CustomActions> {
+    let asked = adhoc::custom_actions::for_playbook(client, yaml).await;
+    if asked.is_err() {
+        super::warn(&["the actions of published integrations could not be read from the cluster".to_owned()]);
+        check(name, yaml)?;
+    }
+    Ok(asked?)
 }
 
 /// As [`check`], for a playbook that may use these actions.
