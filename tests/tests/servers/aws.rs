@@ -1,9 +1,10 @@
 //! The integration `aws` against moto, which checks signatures and policies. It has the role and the policy of the guide.
 
 use anyhow::{Context as _, Result, ensure};
+use proto::v1::ListApprovalsRequest;
 use serde_json::{Value, json};
-use testbed::World;
 use testbed::servers::{Recipe, Server};
+use testbed::{OperatorClient, World};
 
 use crate::harness::{Cordon, eventually, on_loopback};
 
@@ -59,25 +60,27 @@ async fn python(world: &World, moto: &Server, code: &str, given: &Value) -> Resu
 }
 
 /// Returns the run of the request.
-async fn approve(cordon: &Cordon, action: &str) -> Result<String> {
+async fn approve([first, second]: &[OperatorClient; 2], action: &str) -> Result<String> {
+    let request = ListApprovalsRequest {
+        limit: 10,
+        ..Default::default()
+    };
     let waiting = eventually(action, async || {
-        let all = cordon.json(&["approval", "list"])?;
-        let found = all
-            .as_array()
-            .into_iter()
-            .flatten()
-            .find(|one| one["action"] == action);
-        found.cloned().with_context(|| all.to_string())
+        let all = first
+            .call("ListApprovals", async |mut api| {
+                api.list_approvals(request.clone()).await
+            })
+            .await?
+            .approvals;
+        let found = all.iter().find(|one| one.action == action);
+        found.cloned().with_context(|| format!("{all:?}"))
     })
     .await?;
-    cordon.cli(&[
-        "approval",
-        "approve",
-        &waiting["id"].to_string(),
-        "--reason",
-        "test",
-    ])?;
-    Ok(waiting["run_id"].as_str().context("no run")?.to_owned())
+    // The policy asks for two people before a trigger isolates a device that has no agent.
+    if first.approve(&waiting, "test").await?.status == "waiting" {
+        second.approve(&waiting, "test").await?;
+    }
+    Ok(waiting.run_id)
 }
 
 #[test]
@@ -106,6 +109,9 @@ fn finding_disables_a_key_and_isolates_an_instance_while_leaders_die_and_a_rollb
             made["role"],
         );
         let cordon = Cordon::start_with(&mut world, 3, &keys).await?;
+        cordon.operator.grant("ann", &["approver"]).await?;
+        cordon.operator.grant("ben", &["approver"]).await?;
+        let approvers = [cordon.cluster.person("ann")?, cordon.cluster.person("ben")?];
         let reaches = async |expected: &Value| {
             let check = async || {
                 let state = python(&world, &moto, STATE, &made).await?;
@@ -118,9 +124,9 @@ fn finding_disables_a_key_and_isolates_an_instance_while_leaders_die_and_a_rollb
         cordon.cli(&["playbook", "publish", "library:leaked-credential"])?;
         python(&world, &moto, FINDING, &made).await?;
 
-        let run = approve(&cordon, "aws.disable_key").await?;
+        let run = approve(&approvers, "aws.disable_key").await?;
         cordon.replace_leader().await?;
-        approve(&cordon, "host.isolate").await?;
+        approve(&approvers, "host.isolate").await?;
         cordon.replace_leader().await?;
         assert_eq!(
             cordon.operator.ended(&run, crate::support::RUN_MAX).await?.status,
@@ -136,8 +142,8 @@ fn finding_disables_a_key_and_isolates_an_instance_while_leaders_die_and_a_rollb
         );
 
         cordon.cli(&["run", "rollback", &run, "--reason", "test", "--confirm"])?;
-        approve(&cordon, "host.release").await?;
-        approve(&cordon, "aws.enable_key").await?;
+        approve(&approvers, "host.release").await?;
+        approve(&approvers, "aws.enable_key").await?;
         let restored = json!({"key": "Active", "policies": [], "groups": ["ssh", "web"], "queued": 0});
         reaches(&restored).await?;
 
