@@ -6,6 +6,7 @@ use std::sync::Arc;
 use connect::intel::Intel;
 use connect::{Call, CallError, Connections, codes};
 use engine::command::DocumentKind;
+use engine::command::links::Link;
 use engine::state::people::access::View;
 use engine::state::{Document, Run};
 use engine::{Actor, Command, Envelope, Reply, State};
@@ -25,7 +26,10 @@ use crate::control::Control;
 use crate::events::Events;
 use crate::evidence::Evidence;
 use crate::history::History;
-use crate::hooks::Hooks;
+use crate::intake::Intake;
+
+/// Gives the address at which a person answers a question. None: this node has no listener for that.
+type AnswerUrl = Arc<dyn Fn(Link) -> Option<String> + Send + Sync>;
 
 /// The parts of a node that actions use. A clone shares them.
 #[derive(Clone)]
@@ -37,7 +41,8 @@ pub struct Context {
     pub(crate) config: LiveConfig,
     pub(crate) outbox: Outbox,
     pub(crate) connection_tests: ConnectionTests,
-    pub(super) hooks: Arc<Hooks>,
+    pub(super) intake: Intake,
+    pub(super) answer_url: AnswerUrl,
     pub(super) versions: Versions,
     pub(super) intel: Intel,
     pub(super) tickets: Tickets,
@@ -63,7 +68,8 @@ impl Context {
         control: Control,
         evidence: Evidence,
         config: LiveConfig,
-        hooks: Arc<Hooks>,
+        intake: Intake,
+        answer_url: AnswerUrl,
     ) -> Context {
         Context {
             events: Events::new(control.clone(), config.clone()),
@@ -73,7 +79,8 @@ impl Context {
             evidence,
             config,
             connection_tests: ConnectionTests::default(),
-            hooks,
+            intake,
+            answer_url,
             versions: Versions::default(),
             intel: Intel::default(),
             tickets: Tickets::default(),

@@ -39,7 +39,7 @@ async fn send_link(context: &Context, task: &Task<'_>) -> Result<Link, CallError
         attempt: task.assignment.key,
         until: context.control.raft().now().plus_ms(expires.ms()),
     };
-    let url = context.hooks.answer_url(link).ok_or_else(|| {
+    let url = (context.answer_url)(link).ok_or_else(|| {
         let message = "a link needs the HTTPS listener: add `[hooks]` with `listen` to the configuration of each coordinator";
         CallError::failed(codes::NO_CONNECTION, message)
     })?;

@@ -166,7 +166,15 @@ fn start_leader(
     hooks: &Arc<Hooks>,
     tasks: &mut Tasks,
 ) -> actions::Context {
-    let actions = actions::Context::new(control.clone(), evidence.clone(), config.clone(), hooks.clone());
+    let (intake, hooks) = (hooks.intake.clone(), hooks.clone());
+    let answer_url = Arc::new(move |link| hooks.answer_url(link));
+    let actions = actions::Context::new(
+        control.clone(),
+        evidence.clone(),
+        config.clone(),
+        intake,
+        answer_url,
+    );
     tasks.spawn("the archive", actions.history.clone().run_upkeep());
     tasks.spawn("the event store", actions.events.clone().run_upkeep());
     tasks.spawn(

@@ -143,7 +143,7 @@ impl Poller<'_> {
 
         let mut seen = HashSet::<u64>::from_iter(known.ids);
         alerts.retain(|alert| seen.insert(alert.hash()));
-        let (intake, name) = (&self.context.hooks.intake, self.name.to_owned());
+        let (intake, name) = (&self.context.intake, self.name.to_owned());
         let mapping = intake
             .mapping(&source.mapping)
             .await
@@ -252,7 +252,7 @@ impl Poller<'_> {
             source: self.name.to_owned(),
             ..progress
         });
-        Box::pin(self.context.hooks.intake.take(Batch { sender, events }))
+        Box::pin(self.context.intake.take(Batch { sender, events }))
             .await
             .map(drop)
     }
