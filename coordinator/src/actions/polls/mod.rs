@@ -238,13 +238,24 @@ impl Poller<'_> {
         Duration::from_millis(every_ms).max(error.retry_after.unwrap_or_default().min(PAUSE_MAX))
     }
 
+    /// The progress so far. The start of a new source is committed before its first request. Otherwise the alerts of the time
+    /// in which that request hangs, or in which the leader dies, would never be asked for.
     async fn committed(&self) -> Result<PolledSource, CallError> {
-        let control = &self.context.control;
-        let known = control
-            .query(|state| state.polled_source(self.name).cloned())
+        let read = || {
+            self.context
+                .control
+                .query(|state| state.polled_source(self.name).cloned())
+        };
+        if let Some(known) = read().await.map_err(not_stored)? {
+            return Ok(known);
+        }
+        self.commit(PollProgress::default(), Vec::new())
             .await
             .map_err(not_stored)?;
-        Ok(known.unwrap_or_else(|| PolledSource::new(control.raft().now())))
+        read()
+            .await
+            .map_err(not_stored)?
+            .ok_or_else(|| not_stored("the start of the source was not committed"))
     }
 
     async fn commit(&self, progress: PollProgress, events: Vec<Event>) -> Result<(), ApiError> {

@@ -76,3 +76,20 @@ fn polled_alerts_are_stored_once_although_the_source_fails_and_the_leader_dies()
         Ok(())
     });
 }
+
+#[test]
+fn source_that_never_answers_its_first_poll_is_named() {
+    on_loopback(async |mut world| {
+        let hanging = std::net::TcpListener::bind((world.address(), 0))?;
+        let keys = format!(
+            "[connections.okta]\nkind = 'okta'\nurl = 'http://{}'\nalerts = ['system_log']\nalerts_silent_after = '1s'",
+            hanging.local_addr()?
+        );
+        let cordon = Cordon::start(&mut world, &keys).await?;
+        eventually("the warning", async || {
+            cordon.says("status", &["okta/system_log is silent"])
+        })
+        .await?;
+        Ok(())
+    });
+}
