@@ -18,8 +18,13 @@ rules:
       process: item.service.runtimeDetails.process
       score: double(item.severity)
       is_archived: coalesce(item.service.archived, false)
+      # A type begins with the threat's purpose. Most purposes are tactics of ATT&CK, and these are the others.
+      purpose: item.type.split(":")[0]
+      tags: '{"Backdoor": "Command and Control", "Trojan": "Command and Control", "CryptoCurrency": "T1496", "Recon": "Reconnaissance", "Stealth": "Defense Evasion"}'
     class: detection_finding
-    techniques: '[item.type.split(":")[0]]'
+    techniques: >-
+      item.type.endsWith("BruteForce") && is_inbound ? "T1110" : item.type.contains("CredentialExfiltration") ? "T1552"
+      : item.type.contains("DataExfiltration") ? "Exfiltration" : coalesce(tags[purpose], purpose)
     evidences:
       - src_endpoint: {ip: "${is_inbound ? remote : coalesce(caller.remoteIpDetails.ipAddressV4, caller.remoteIpDetails.ipAddressV6)}"}
         dst_endpoint: {ip: "${is_inbound ? null : remote}", port: "${is_inbound ? null : coalesce(action.networkConnectionAction.remotePortDetails.port)}"}
@@ -55,7 +60,7 @@ examples:
       {"detail-type":"GuardDuty Finding","detail":{"id":"f1","type":"Backdoor:EC2/C&CActivity.B","severity":8,"updatedAt":"2026-03-02T09:00:00Z",
        "resource":{"resourceType":"Instance","instanceDetails":{"instanceId":"i-0123abcd","networkInterfaces":[{"privateIpAddress":"10.0.1.5"}]}},
        "service":{"action":{"networkConnectionAction":{"connectionDirection":"OUTBOUND","remoteIpDetails":{"ipAddressV4":"203.0.113.9"}}}}}}
-    events: [{severity_id: 4, device: {uid: i-0123abcd, ip: 10.0.1.5}, evidences: [{dst_endpoint: {ip: 203.0.113.9}}]}]
+    events: [{severity_id: 4, finding_info: {attacks: [{tactic: {uid: TA0011}}]}, device: {uid: i-0123abcd, ip: 10.0.1.5}, evidences: [{dst_endpoint: {ip: 203.0.113.9}}]}]
   - name: a key is used on an instance, from the command line
     origin: model-written after botocore's model of a finding
     input: |

@@ -9,6 +9,8 @@ rules:
       keys: item.Resources.filter(r, r.Type == "AwsIamAccessKey")
       instances: item.Resources.filter(r, r.Type == "AwsEc2Instance")
       instance: "size(instances) == 1 && size(keys) == 0 ? instances[0] : null"
+      instance_id: coalesce(instance.Id, "").extract("i-[0-9a-f]+$")
+      address: coalesce(coalesce(instance.Details.AwsEc2Instance.IpV4Addresses, []).filter(a, a.matches("^(10|172[.](1[6-9]|2[0-9]|3[01])|192[.]168)[.]"))[0])
       levels: "{'CRITICAL': 5, 'HIGH': 4, 'MEDIUM': 3, 'LOW': 2, 'INFORMATIONAL': 1}"
       is_resolved: coalesce(item.RecordState, "") == "ARCHIVED" || coalesce(item.Workflow.Status, "") in ["RESOLVED", "SUPPRESSED"]
       remote: item.Action.NetworkConnectionAction.RemoteIpDetails.IpAddressV4
@@ -35,9 +37,8 @@ rules:
         analytic: {type_id: 1, name: "${coalesce(item.Compliance.SecurityControlId, item.Types[0], item.Title)}"}
         modified_time: ${item.UpdatedAt}
         src_url: ${item.SourceUrl}
-      device:
-        uid: ${coalesce(instance.Id, "").extract("i-[0-9a-f]+$")}
-        ip: ${coalesce(coalesce(instance.Details.AwsEc2Instance.IpV4Addresses, []).filter(a, a.matches("^(10|172[.](1[6-9]|2[0-9]|3[01])|192[.]168)[.]"))[0])}
+      # A name would keep triage from finding the host by its address, so only an instance without an address gets one.
+      device: {uid: "${instance_id}", ip: "${address}", name: "${address == null ? instance_id : null}"}
       cloud: {provider: AWS, region: "${item.Region}", account: {uid: "${item.AwsAccountId}"}}
       metadata: {product: {name: AWS Security Hub}}
       unmapped: '${size(toJson(item)) > 40000 ? {"ProductArn": item.ProductArn} : item.merge({"Title": null, "Description": null})}'
@@ -50,3 +51,8 @@ examples:
        "Compliance":{"Status":"FAILED"},"Resources":[{"Type":"AwsEc2Instance","Id":"arn:aws:ec2:us-east-1:111122223333:instance/i-0123abcd",
        "Details":{"AwsEc2Instance":{"IpV4Addresses":["198.51.100.1","10.0.1.5"]}}}]}
     events: [{severity_id: 4, device: {uid: i-0123abcd, ip: 10.0.1.5}, finding_info: {types: [compliance]}}]
+  - name: an instance without details
+    origin: model-written after botocore's model of a finding
+    input: |
+      {"Id":"f2","ProductArn":"p","Title":"Malware","Resources":[{"Type":"AwsEc2Instance","Id":"i-0123abcd"}]}
+    events: [{device: {uid: i-0123abcd, name: i-0123abcd}}]

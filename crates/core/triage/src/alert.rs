@@ -98,7 +98,7 @@ pub struct Alert {
     pub title: String,
     /// OCSF's `severity_id`. 0: unknown.
     pub severity: u8,
-    /// What it is about: a host, or else the first thing that it names.
+    /// What it is about: a host, the owner of a credential that was used, or else the first thing that it names.
     pub subject: Option<Entity>,
     /// The other things that it names.
     pub entities: Vec<Entity>,
@@ -331,6 +331,7 @@ impl Alert {
     fn read_entities(&mut self, event: &Value, inventory: &dyn Inventory) {
         let (mut devices, mut others) = (Vec::new(), Vec::new());
         let (mut source, mut destination, mut sees_inside_host) = (None, None, false);
+        let mut credential_owner = None;
         for part in std::iter::once(event).chain(items(&event["evidences"])) {
             devices.extend(host(&part["device"], inventory).or_else(|| address(&part["device"]["ip"])));
             for (side, first) in [("src_endpoint", &mut source), ("dst_endpoint", &mut destination)] {
@@ -352,6 +353,9 @@ impl Alert {
                 if common::is_account(&account, user, devices.first()) {
                     self.shared.push(account.clone());
                 }
+                if first_text([&user["credential_uid"]], NAME_BYTES_MAX).is_some() {
+                    credential_owner.get_or_insert_with(|| account.clone());
+                }
                 others.push(account);
             }
             // Some products give a process its program as the `file` beside it.
@@ -371,9 +375,10 @@ impl Alert {
         }
         let is_from_sensor = devices.is_empty();
         if is_from_sensor {
-            let best = others
-                .iter()
-                .min_by_key(|entity| (self.shared.contains(entity), !entity.is_ours()));
+            let best = others.iter().min_by_key(|entity| {
+                let is_owner = Some(*entity) == credential_owner.as_ref();
+                (self.shared.contains(entity), !entity.is_ours(), !is_owner)
+            });
             devices.extend(best.cloned());
         }
         let hosts = devices.iter().filter(|device| matches!(device, Entity::Host(_)));
@@ -386,8 +391,10 @@ impl Alert {
         self.has_namesake = self.agents.is_empty()
             && matches!(&self.subject, Some(host @ Entity::Host(_)) if inventory.agent(host.short_name()).is_some());
         self.read_direction(source, destination);
-        // A rule without a tactic that has seen only traffic to its victim cannot know of a success.
-        if self.tactics.is_empty() && self.source.is_some() && !sees_inside_host && self.severity < CRITICAL {
+        // A rule without a tactic that has seen only traffic to its victim cannot know of a success. A caller who has a
+        // credential is already inside.
+        let sees_only_traffic = self.source.is_some() && !sees_inside_host && credential_owner.is_none();
+        if self.tactics.is_empty() && sees_only_traffic && self.severity < CRITICAL {
             self.is_probe = true;
             if is_from_sensor && self.source.as_ref().is_some_and(|source| !source.is_ours()) {
                 self.category = Some(attack::INITIAL_ACCESS.to_owned());

@@ -181,3 +181,18 @@ fn cleanup_ends_routine_and_repetition_but_not_for_a_resolved_alert() {
     assert_eq!(send(30, 1, 1), Placement::Row(30));
     assert_eq!(send(30, 1, 1), Placement::Repeated);
 }
+
+#[test]
+fn use_of_a_credential_is_about_its_owner_and_is_no_probe() {
+    let read = |user: Value| {
+        let evidence = json!({"src_endpoint": {"ip": "203.0.113.9"}, "user": user});
+        let event = json!({"class_uid": 2004, "severity_id": 4, "evidences": [evidence]});
+        let alert = Alert::read(&event, 0, &Fleet).unwrap();
+        (alert.subject.unwrap().kind(), alert.is_probe)
+    };
+    assert_eq!(
+        read(json!({"name": "deploy", "credential_uid": "key-1"})),
+        ("account", false)
+    );
+    assert_eq!(read(json!({"name": "deploy"})).0, "address");
+}
