@@ -1,6 +1,7 @@
 # Every branch of leaked-credential.
 playbook: leaked-credential
 fakes:
+  incident: {output: {id: INC-1}}
   activity: {output: {events: []}}
   disable: {output: {user: deploy}}
   deny_sessions: {output: {}}
@@ -18,9 +19,9 @@ cases:
       run: succeeded
       asked: [{step: deny_sessions, with: {name: deploy}}, {step: isolate, with: {device: i-0123abcd}}]
 
-  a key is disabled although its history cannot be read:
+  a key is disabled although its history cannot be read, and no incident opens:
     inputs: {key_id: *key}
-    fakes: {activity: {error: denied}}
+    fakes: {incident: {error: refused}, activity: {error: denied}}
     expect: {run: succeeded, steps: {isolate: skipped}, outputs: {activity: "unknown, because CloudTrail was not read"}}
 
   nothing changes without approval:

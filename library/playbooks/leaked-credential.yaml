@@ -1,7 +1,7 @@
 # Answers a leaked AWS access key. Once somebody approves, it disables the key, denies the sessions that were made with it,
 # and isolates the instance that the finding names. A rollback restores all three.
 playbook: leaked-credential
-version: 1
+version: 2
 info: {attack: [T1078.004, T1552], category: containment, impact: 60, owner: soc, description: Disable a leaked AWS access key}
 triggers:
   - event: detection_finding
@@ -16,6 +16,10 @@ defaults:
   on_coordinator:
     retry: {max: 3, initial: 2s, when: 'error.code in ["rate_limited", "unavailable", "unreachable"]'}
 steps:
+  incident:
+    do: incident.open
+    with: {title: "The access key ${inputs.key_id} may have leaked", category: credential_access, dedupe_key: "${inputs.key_id}"}
+    on_failure: continue
   activity:
     do: aws.key_activity
     with: &key {connection: "${inputs.connection}", key_id: "${inputs.key_id}"}
