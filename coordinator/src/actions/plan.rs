@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::{CONNECTION, Connections as Uses};
 use connect::{CallError, Connections};
-use engine::plan::Plan;
+use engine::plan::{Plan, PlannedStep};
 use expr::eval::Scope;
 use playbook::manifest::{Kind, Manifest, OnFailure, Step, Template};
 use serde_json::Value;
@@ -17,8 +17,7 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
     for step in &plan.steps {
         let routes = step.routes.iter().filter_map(|one| one.call.as_ref().ok());
         let names = BTreeSet::from_iter(routes.map(|(route, _)| &route.connection));
-        let named = step.parameters[CONNECTION]
-            .as_str()
+        let named = named_connections(step)
             .into_iter()
             .chain(names.iter().map(|name| name.as_str()));
         let integrations = named.filter_map(|name| connections.integration_of(name));
@@ -34,7 +33,20 @@ pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
     all
 }
 
-/// The same for a playbook that has no plan. `inputs` may lack some.
+/// The connection of a step, or all of them if the step goes through a list of connections.
+fn named_connections(step: &PlannedStep) -> Vec<&str> {
+    let named = &step.parameters[CONNECTION];
+    let each = step
+        .each
+        .as_ref()
+        .filter(|each| *named == format!("${{{}}}", each.name));
+    match each.and_then(|each| each.list.as_array()) {
+        Some(items) => items.iter().filter_map(Value::as_str).collect(),
+        None => Vec::from_iter(named.as_str()),
+    }
+}
+
+/// Like [`warnings`], for a playbook that has no plan. `inputs` may lack some.
 pub(crate) fn warnings_of(
     connections: &Connections,
     manifest: &Manifest,
@@ -203,6 +215,22 @@ steps:
             "{warnings:?}"
         );
         assert_eq!(warnings.len(), expected.len());
+    }
+
+    #[test]
+    fn each_connection_of_a_list_adds_its_own_warning() {
+        let toml = "[google]\nkind = 'google-workspace'\nurl = 'http://127.0.101.1'";
+        let plan = plan_of(
+            playbook::library::find("offboarding").unwrap(),
+            &json!({"user": "u", "directories": ["google"]}),
+        );
+        let warnings = warnings(&Connections::from_toml(".".as_ref(), toml).unwrap(), &plan);
+        assert!(
+            warnings
+                .iter()
+                .any(|warning| warning.starts_with("step sign_out: ")),
+            "{warnings:?}"
+        );
     }
 
     #[test]

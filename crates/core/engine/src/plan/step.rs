@@ -168,6 +168,7 @@ impl PlannedStep {
                 .is_some_and(|on| on.kind == Object::Resource);
             if action.device_parameter().is_some()
                 && !is_resource
+                && action.impact > Impact::Collect
                 && self.runs_on == Some(RunsOn::Coordinator)
             {
                 to.push(format!(
