@@ -14,7 +14,7 @@ settings:
 devices: ^i-[0-9a-f]{8,17}$
 error_message: >-
   ${[coalesce(response.json.Response.Errors.Error, response.json.ErrorResponse.Error, response.json)]
-    .map(e, coalesce(e.Code, e.__type, "") + ": " + coalesce(e.Message, e.message, ""))[0]}
+    .map(e, [coalesce(e.Code, e.__type), coalesce(e.Message, e.message)].filter(part, part != null).join(": "))[0]}
 errors:
   - {when: response.status < 300 && has(response.json.error), code: bad_answer, message: this is not AWS}
   - {when: 'response.status >= 400 && response.text.matches("Throttl|RequestLimitExceeded|TooManyRequests")', code: rate_limited, retry_after: 2s}

@@ -96,13 +96,11 @@ impl Exchange {
                 format!("the header `{name}` would contain a control character"),
             ));
         }
-        // Some servers refuse these methods without a length.
-        let empty = matches!(self.method, "POST" | "PUT" | "PATCH").then(Vec::new);
         Ok(Request {
             method: self.method,
             url: self.url(base, page, scope)?.into(),
             headers,
-            body: body.map(|(_, text)| text.into_bytes()).or(empty),
+            body: body.map(|(_, text)| text.into_bytes()),
             only_reads: self.only_reads,
             api: self.api.clone(),
             as_user: self

@@ -186,3 +186,17 @@ async fn a_search_uses_the_published_mapping_of_its_product() {
         tool.connections = tool.connections.with_mappings([("wazuh", own)].into_iter());
     }
 }
+
+#[tokio::test]
+async fn post_without_a_body_gives_its_length() {
+    let server = Mock::start(&[ok(json!({}))]).await;
+    tool(&server.url, "")
+        .call("account.enable", json!({"user": "u"}))
+        .await
+        .unwrap();
+    let has_length = server
+        .requests()
+        .into_iter()
+        .map(|request| request.contains("content-length: 0"));
+    assert_eq!(Vec::from_iter(has_length), [false, true]);
+}
