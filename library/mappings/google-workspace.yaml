@@ -9,8 +9,8 @@ rules:
     class: detection_finding
     techniques: 'is_login ? ["T1078.004"] : record.type.matches("(?i)phishing") ? ["T1566"] : []'
     evidences:
-      - user: {name: "${coalesce(record.data.email, record.data.actorEmail)}"}
-        src_endpoint: {ip: "${record.data.loginDetails.ipAddress}"}
+      - user: {name: "${coalesce(record.data.email, record.data.actorEmail, record.data.ruleViolationInfo.triggeringUserEmail)}"}
+        src_endpoint: {ip: "${coalesce(record.data.loginDetails.ipAddress, record.data.sourceIp)}"}
       - >-
         ${coalesce(record.data.messages, []).take(20).map(m, {"email": {"from": coalesce(record.data.maliciousEntity.fromHeader),
         "to": has(m.recipient) ? [m.recipient] : null, "subject": coalesce(m.subjectText), "message_uid": coalesce(m.messageId)}})}
@@ -22,7 +22,7 @@ rules:
       finding_info:
         uid: ${record.alertId}
         title: ${record.type}
-        types: '${is_login ? ["suspicious_login"] : null}'
+        types: '${is_login ? ["suspicious_login"] : record.type == "Apps outage" ? ["health"] : null}'
         analytic: {type_id: 1, name: "${record.type}"}
         modified_time: ${record.updateTime}
         src_url: ${record.securityInvestigationToolLink}
@@ -36,3 +36,13 @@ examples:
       {"alertId":"a1","createTime":"2026-03-02T09:00:00Z","type":"Suspicious login","source":"Google identity","metadata":{"severity":"HIGH"},
        "data":{"email":"user@corp.example","loginDetails":{"ipAddress":"203.0.113.9"}}}
     events: [{severity_id: 4, finding_info: {types: [suspicious_login]}, evidences: [{user: {name: user@corp.example}, src_endpoint: {ip: 203.0.113.9}}]}]
+  - name: a rule against data loss names its user
+    origin: model-written
+    input: |
+      {"alertId":"a2","type":"Data Loss Prevention","data":{"ruleViolationInfo":{"triggeringUserEmail":"user@corp.example"}}}
+    events: [{evidences: [{user: {name: user@corp.example}}]}]
+  - name: an outage is no attack
+    origin: model-written
+    input: |
+      {"alertId":"a3","type":"Apps outage"}
+    events: [{finding_info: {types: [health]}}]

@@ -16,7 +16,10 @@ rules:
       remote: item.Action.NetworkConnectionAction.RemoteIpDetails.IpAddressV4
       is_inbound: coalesce(item.Action.NetworkConnectionAction.ConnectionDirection, "").startsWith("IN")
     class: detection_finding
-    techniques: coalesce(item.Types, []).filter(t, t.startsWith("TTPs/")).map(t, t.split("/")[1])
+    # GuardDuty files theft and mining under `Effects`, which names no tactic.
+    techniques: >-
+      coalesce(item.Types, []).map(t, t.contains("CredentialExfiltration") ? "T1552" : t.contains("/CryptoCurrency:") ? "T1496"
+      : t.startsWith("Effects/Data Exfiltration/") ? "Exfiltration" : t.startsWith("TTPs/") ? t.split("/")[1] : null)
     evidences:
       - >-
         ${keys.map(k, {"user": {"name": coalesce(k.Details.AwsIamAccessKey.PrincipalName), "type": coalesce(k.Details.AwsIamAccessKey.PrincipalType),
@@ -39,6 +42,8 @@ rules:
         src_url: ${item.SourceUrl}
       # A name would keep triage from finding the host by its address, so only an instance without an address gets one.
       device: {uid: "${instance_id}", ip: "${address}", name: "${address == null ? instance_id : null}"}
+      # The playbook for leaked keys takes its instance from here.
+      resources: '${size(instances) == 1 ? [{"type": "Instance", "uid": instances[0].Id.extract("i-[0-9a-f]+$")}] : null}'
       cloud: {provider: AWS, region: "${item.Region}", account: {uid: "${item.AwsAccountId}"}}
       metadata: {product: {name: AWS Security Hub}}
       unmapped: '${size(toJson(item)) > 40000 ? {"ProductArn": item.ProductArn} : item.merge({"Title": null, "Description": null})}'
@@ -56,3 +61,8 @@ examples:
     input: |
       {"Id":"f2","ProductArn":"p","Title":"Malware","Resources":[{"Type":"AwsEc2Instance","Id":"i-0123abcd"}]}
     events: [{device: {uid: i-0123abcd, name: i-0123abcd}}]
+  - name: data leaves an instance
+    origin: model-written
+    input: |
+      {"ProductArn":"p","Id":"f","Title":"t","Severity":{"Label":"HIGH"},"Types":["Effects/Data Exfiltration/Example"],"Resources":[{"Type":"AwsEc2Instance","Id":"instance/i-0123abcd"}]}
+    events: [{finding_info: {attacks: [{tactic: {uid: TA0010}}]}, resources: [{uid: i-0123abcd}]}]

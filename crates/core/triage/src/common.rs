@@ -86,6 +86,10 @@ pub(crate) fn is_program(file: &Value, is_running: bool) -> bool {
     };
     let path = path.to_lowercase().replace('\\', "/").replace("//", "/");
     let path = path.split_once(':').map_or(path.as_str(), |(_drive, rest)| rest);
+    // Sensors in the kernel of Windows name the volume instead of the drive.
+    let path = path
+        .strip_prefix("/device/harddiskvolume")
+        .map_or(path, |rest| rest.trim_start_matches(|c: char| c.is_ascii_digit()));
     let name = path.rsplit('/').next().unwrap_or(path).trim_end_matches(".exe");
     let is_known = PROGRAMS.contains(&name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.'));
     if SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder)) {

@@ -102,6 +102,10 @@ fn built_in_accounts_and_common_programs_join_nothing() {
         (user(json!({"name": "ann", "uid": "S-1-5-21-1-2-3-1104"})), true),
         (user(json!({"name": "NT\\ann"})), true),
         (program(r"C:\Windows\System32\whoami.exe"), false),
+        (
+            program(r"\Device\HarddiskVolume3\Windows\System32\whoami.exe"),
+            false,
+        ),
         (program("/usr/bin/python3.11"), false),
         (program(r"C:\Users\Public\svchost.exe"), true),
         (
