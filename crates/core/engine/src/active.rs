@@ -4,6 +4,7 @@
 //! of each agent. Nobody observes a measure behind a connection.
 
 mod holders;
+mod superseded;
 
 use std::cell::OnceCell;
 use std::collections::BTreeMap;
@@ -24,6 +25,7 @@ use crate::state::{Agent, Run, State, TaskStatus};
 use crate::time::Timestamp;
 
 pub(crate) use holders::Holders;
+pub(crate) use superseded::{SUPERSEDED, superseded_items};
 
 /// Where a measure is in force.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -404,20 +406,22 @@ fn replay(mut changes: Vec<Change>, mut ended: impl FnMut(RunId, &Measure)) -> B
 }
 
 fn steps_of(run: &Run) -> impl Iterator<Item = MeasureStep<'_>> {
-    (0..run.steps.len() as u16).filter_map(move |step| {
-        let action = run.steps[usize::from(step)]
-            .shared
-            .as_ref()
-            .and_then(|_| run.action(step))?;
-        let (kind, begins) = action.measure()?;
-        Some(MeasureStep {
-            run,
-            step,
-            action,
-            kind,
-            begins,
-            shared: OnceCell::new(),
-        })
+    (0..run.steps.len() as u16).filter_map(move |step| measure_step(run, step))
+}
+
+fn measure_step(run: &Run, step: u16) -> Option<MeasureStep<'_>> {
+    let action = run.steps[usize::from(step)]
+        .shared
+        .as_ref()
+        .and_then(|_| run.action(step))?;
+    let (kind, begins) = action.measure()?;
+    Some(MeasureStep {
+        run,
+        step,
+        action,
+        kind,
+        begins,
+        shared: OnceCell::new(),
     })
 }
 

@@ -271,6 +271,9 @@ impl Explainer<'_> {
             (TaskStatus::Succeeded, _) => {
                 format!("succeeded{when}{tries}, though {}", self.error(task))
             }
+            (TaskStatus::Skipped, _) if self.run.undoes(step).is_some() => {
+                format!("was skipped: {}", crate::active::SUPERSEDED)
+            }
             (TaskStatus::Skipped, _) => format!(
                 "was skipped: its condition{} was false",
                 declared.when.as_ref().map_or(String::new(), |when| format!(

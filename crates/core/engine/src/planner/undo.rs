@@ -13,6 +13,7 @@ use super::lists::{ListState, bind};
 use super::open::{Opening, parameters};
 use super::run::RunPlanner;
 use super::task_action::TaskWork;
+use crate::active::superseded_items;
 use crate::command::{Decision, InitialOutcome, NewTask, NewTasks, NewUndo, TaskError};
 use crate::host_set::HostSet;
 use crate::id::{AgentId, TaskKey};
@@ -289,6 +290,8 @@ impl RunPlanner<'_> {
     /// The items that a rollback would undo, including running tasks.
     fn to_undo(&self, of: u16) -> Vec<u32> {
         let mut items = self.run.to_undo(of);
+        let superseded = superseded_items(self.state, self.run, of);
+        items.retain(|item| !superseded.contains(item));
         items.extend(self.run.going_on(of));
         items.sort_unstable();
         // A retried task may be in both lists, because an earlier attempt may have taken effect.
@@ -488,12 +491,14 @@ impl RunPlanner<'_> {
             })
             .collect();
         let gated = self.gated(self.run.declared(of), hosts, from, held.into_iter());
+        let superseded = superseded_items(self.state, self.run, of);
         let tasks = items.iter().zip(parameters).map(|(&item, parameters)| {
             let undone = self.run.task(of, item);
             // A call that undoes a host's task takes the host's id as its item.
             let host = self.run.agent_of(of, item).filter(|_| called);
             let host = host.map(|host| Arc::from(canonical_json(&host.to_string().into())));
             let (parameters, born) = match parameters {
+                _ if superseded.contains(&item) => (parameters.ok(), Some(InitialOutcome::Skipped)),
                 Ok(parameters) => (Some(parameters), None),
                 Err(why) => (None, Some(InitialOutcome::Failed(why))),
             };

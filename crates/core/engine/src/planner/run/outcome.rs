@@ -126,6 +126,8 @@ impl RunPlanner<'_> {
                 StepStatus::Skipped,
                 if has_duplicate {
                     DONE_BY_OTHERS
+                } else if self.run.undoes(step).is_some() {
+                    crate::active::SUPERSEDED
                 } else {
                     ALL_RULED_OUT
                 }

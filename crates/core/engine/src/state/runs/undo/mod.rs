@@ -314,7 +314,7 @@ impl Run {
             .filter(|(undo, _)| undo.is_of(of))
             .flat_map(|(undo, state)| undo.each_item().zip(&state.tasks));
         tasks
-            .filter(|(_, task)| task.status == TaskStatus::Succeeded)
+            .filter(|(_, task)| leaves_nothing_to_undo(task))
             .map(|(item, _)| item)
             .collect()
     }
@@ -325,7 +325,8 @@ impl Run {
             return false;
         };
         let state = &self.steps[usize::from(step)];
-        if !state.status.is_end() || state.status == StepStatus::Succeeded {
+        let is_superseded = state.status == StepStatus::Skipped && state.counts.skipped > 0;
+        if !state.status.is_end() || state.status == StepStatus::Succeeded || is_superseded {
             return false;
         }
         let behind = usize::from(step - self.manifest.step_count());
@@ -337,7 +338,7 @@ impl Run {
         }
         let later: Vec<_> = later.collect();
         undo.each_item().enumerate().any(|(at, item)| {
-            let undone = state.tasks.get(at).map(|task| task.status) == Some(TaskStatus::Succeeded);
+            let undone = state.tasks.get(at).is_some_and(leaves_nothing_to_undo);
             !undone && !later.iter().any(|undo| undo.has(item)) && self.may_have_taken_effect(undo.of, item)
         })
     }
@@ -497,8 +498,13 @@ impl Run {
 
 /// Whether an undo task ended before it started, and cannot be retried.
 fn never_begins(task: &Task) -> bool {
-    let ended = task.status.is_end() && task.status != TaskStatus::Succeeded;
+    let ended = task.status.is_end() && !leaves_nothing_to_undo(task);
     ended && task.token == 0 && !may_be_tried_again(task, true)
+}
+
+/// An undo task is skipped only if its measure was already lifted.
+fn leaves_nothing_to_undo(undo: &Task) -> bool {
+    matches!(undo.status, TaskStatus::Succeeded | TaskStatus::Skipped)
 }
 
 /// Whether a task took effect.
