@@ -100,7 +100,7 @@ impl MeasureLine {
     /// Whether somebody still has to see to it. A removal is meant to last, and a block ends by itself.
     pub(crate) fn is_open(&self) -> bool {
         self.status == MeasureStatus::Lost
-            || matches!(self.kind, Kind::Isolation | Kind::Account | Kind::Process)
+            || !matches!(self.kind, Kind::Service | Kind::Key | Kind::File | Kind::Block)
     }
 }
 
@@ -139,7 +139,7 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
                 Kind::Key => "The removal of an SSH key of {}",
                 Kind::File => "The quarantine of {}",
                 Kind::Block => "The block of {}",
-                Kind::Resource => "The change {}",
+                Kind::Resource => "The containment by {}",
             };
             let minutes = BTreeSet::from_iter(ends.iter().map(|end| end.map(time::date_and_minute)));
             let last = ends.last().copied().flatten().filter(|_| !ends.contains(&None));
