@@ -82,12 +82,12 @@ fn source_that_never_answers_its_first_poll_is_named() {
     on_loopback(async |mut world| {
         let hanging = std::net::TcpListener::bind((world.address(), 0))?;
         let keys = format!(
-            "[connections.okta]\nkind = 'okta'\nurl = 'http://{}'\nalerts = ['system_log']\nalerts_silent_after = '1s'",
+            "[connections.defender]\nkind = 'defender'\nurl = 'http://{}'\nalerts = ['alerts']\nalerts_silent_after = '1s'",
             hanging.local_addr()?
         );
         let cordon = Cordon::start(&mut world, &keys).await?;
         eventually("the warning", async || {
-            cordon.says("status", &["okta/system_log is silent"])
+            cordon.says("status", &["defender/alerts is silent"])
         })
         .await?;
         Ok(())
