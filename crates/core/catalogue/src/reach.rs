@@ -4,7 +4,6 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::Action;
-use crate::custom::Object;
 
 /// How an action reaches hosts that are not among its targets.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +73,7 @@ impl Action {
     /// The host that a call with these parameters changes. A resource counts as one, under a name that no host can have.
     pub fn device_in(&self, parameters: &Value) -> Option<String> {
         match self.custom() {
-            Some(custom) if custom.acts_on.as_ref()?.kind == Object::Resource => Some(format!(
+            Some(custom) if self.acts_on_resource() => Some(format!(
                 "the resource {} of {}",
                 custom.object_in(parameters),
                 parameters[crate::CONNECTION].as_str()?

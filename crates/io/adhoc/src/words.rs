@@ -79,6 +79,7 @@ pub fn summary(results: &Results) -> String {
         .filter(|outcome| matches!(outcome, Outcome::Done | Outcome::Partial));
     let hosts = format!("{} of {}", answered.count(), plural(worst.len() as u32, "host"));
     let rows = results.steps.iter().map(|step| step.row_count()).sum::<usize>();
+    let has_rows = rows > 0;
     let rows = match &results.view.conditions[..] {
         [] => plural(rows as u32, "row"),
         conditions => format!(
@@ -107,6 +108,16 @@ pub fn summary(results: &Results) -> String {
     let counts = match (is_change, worst.is_empty()) {
         (true, false) => format!("succeeded on {hosts}"),
         (false, false) => format!("{rows} from {hosts}"),
+        (true, true) if !has_rows => {
+            let done = results
+                .answers()
+                .filter(|answer| matches!(answer.outcome, Outcome::Done | Outcome::Partial));
+            format!(
+                "{} of {} succeeded",
+                done.count(),
+                plural(results.answers().count() as u32, "task")
+            )
+        }
         (_, true) => rows,
     };
     match results.verdict() {

@@ -72,9 +72,18 @@ fn custom_action_is_planned_listed_and_undone_in_its_own_version() {
             "do token.revoke --dry-run -- user=deploy id=7",
             &["contain", "token.restore"],
         )?;
+        cordon.cli(&["incident", "open", "A token has leaked"])?;
         for _ in 0..2 {
-            cordon.says("do token.revoke --confirm -- user=deploy id=7", &["Done"])?;
+            cordon.says(
+                "do token.revoke --incident INC-1 --confirm -- user=deploy id=7",
+                &["Done"],
+            )?;
         }
+        let report = cordon.cli(&["incident", "report", "INC-1"])?;
+        assert!(
+            report.contains("Cordon has not lifted it") && !report.contains("no measure is left to lift"),
+            "{report}"
+        );
         let playbook =
             "{playbook: p, version: 1, steps: {s: {do: token.revoke, with: {user: deploy, id: 8}}}}";
         cordon.cli(&[
@@ -105,7 +114,7 @@ fn custom_action_is_planned_listed_and_undone_in_its_own_version() {
         }
         cordon.says(
             "lift resource via tokens token.revoke deploy/7 --confirm",
-            &["Done"],
+            &["Done: 1 of 1 task succeeded"],
         )?;
         let other = "{playbook: p, version: 1, inputs: {lifted_measure: {type: json}}, steps: {s: {do: token.restore, with: {user: root, id: 1}}}}";
         let lifted = json!({"lifted_measure": {"run": run, "subject": "token.revoke deploy/8"}});

@@ -126,7 +126,12 @@ impl Declaration {
             Value::String(text) => text.clone(),
             other => other.to_string(),
         });
-        Vec::from_iter(values).join("/")
+        let mut parts = Vec::from_iter(values);
+        // Two things must not get one name. A slash in the last part, as in a network or a path, cannot cause that.
+        for part in parts.iter_mut().rev().skip(1) {
+            *part = part.replace('%', "%25").replace('/', "%2F");
+        }
+        parts.join("/")
     }
 
     /// The subject of the measure that a task begins or ends, such as `kubernetes.detach_pod shop/web-1`.
@@ -216,6 +221,13 @@ impl Declaration {
 }
 
 impl Action {
+    /// Whether it is a custom action on an [`Object::Resource`].
+    pub fn acts_on_resource(&self) -> bool {
+        self.custom()
+            .and_then(|custom| custom.acts_on.as_ref())
+            .is_some_and(|on| on.kind == Object::Resource)
+    }
+
     /// Its declaration, if it is a custom action.
     pub fn custom(&self) -> Option<&'static Declaration> {
         match self.connections {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::custom::{Custom, Object};
+use catalogue::custom::Custom;
 use catalogue::{Impact, RunsOn};
 use expr::canonical::canonical_json;
 use expr::eval::{Scope, as_written};
@@ -162,18 +162,17 @@ impl PlannedStep {
             ));
         }
         if let Some(action) = self.declared_action() {
-            let is_resource = action
-                .custom()
-                .and_then(|custom| custom.acts_on.as_ref())
-                .is_some_and(|on| on.kind == Object::Resource);
             if action.device_parameter().is_some()
-                && !is_resource
                 && action.impact > Impact::Collect
                 && self.runs_on == Some(RunsOn::Coordinator)
             {
-                to.push(format!(
-"step {name} changes hosts over a connection: they are not in this plan, but scopes and the policy apply"
-));
+                let what = match action.acts_on_resource() {
+                    true => "resources: the policy counts each as a host, so it may wait for approval",
+                    false => {
+                        "hosts over a connection: they are not in this plan, but scopes and the policy apply"
+                    }
+                };
+                to.push(format!("step {name} changes {what}"));
             }
             if action.name == "backup.restore"
                 && self.runs_on == Some(RunsOn::Agent)

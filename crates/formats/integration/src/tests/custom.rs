@@ -133,3 +133,15 @@ fn id_from_the_output_tells_two_measures_on_one_object_apart() {
         assert_eq!(action.declaration().subject_in(&given), "token.revoke deploy/7/5");
     }
 }
+
+#[test]
+fn slash_in_a_parameter_gives_no_two_things_one_name() {
+    let action = crate::CustomActions::default()
+        .action("kubernetes.detach_pod")
+        .unwrap()
+        .custom()
+        .unwrap();
+    let names = [("a/b", "c"), ("a", "b/c"), ("a%2Fb", "c")]
+        .map(|(namespace, pod)| action.object_in(&json!({"namespace": namespace, "pod": pod})));
+    assert_eq!(names, ["a%2Fb/c", "a/b/c", "a%252Fb/c"]);
+}

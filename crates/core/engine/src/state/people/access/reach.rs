@@ -67,9 +67,14 @@ impl State {
         if let Some(why) = parameters[CONNECTION].as_str().and_then(|name| denied.get(name)) {
             return Some(error(NOT_ALLOWED, why));
         }
-        let name = &call.declared_action()?.device_in(&parameters)?;
+        let action = call.declared_action()?;
+        let name = &action.device_in(&parameters)?;
         let View { operator, scope, .. } = view;
         (!view.has_device(name)).then(|| {
+            if action.acts_on_resource() {
+                let why = format!("{operator} has a scope ({scope}), and no scope includes {name}: ask somebody without a scope");
+                return error(OUT_OF_SCOPE, why);
+            }
             let why = format!(
                 "{name:?} is not certainly a host within the scope of {operator} ({scope}): use the agent's id or \
                  its label device_uid, or ask somebody without a scope"

@@ -335,6 +335,10 @@ impl Run {
             reasons.push("this may widen or shorten an isolation, which is a release".to_owned());
         }
         let why = policy.explain(reasons, items.iter().any(on_critical))?;
+        let why = match self.action(step).is_some_and(catalogue::Action::acts_on_resource) {
+            true => format!("{why} (each resource counts as a host)"),
+            false => why,
+        };
         let why = match self.siblings(step) {
             1 => why,
             runs => format!(
