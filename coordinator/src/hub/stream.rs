@@ -1,6 +1,7 @@
 //! A session's response stream, which also drives the session. Polling it executes the decisions of `core::session`,
 //! and dropping it detaches the agent.
 
+use std::pin::Pin;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
@@ -11,6 +12,7 @@ use futures::stream::BoxStream;
 use futures::{Stream, StreamExt};
 use proto::v1;
 use rand::RngExt as _;
+use tokio::time::Sleep;
 use tonic::Status;
 
 use super::Hub;
@@ -30,6 +32,8 @@ struct Attached {
     inbound: Inbound,
     /// Set while the session is attached.
     handle: Option<Arc<SessionHandle>>,
+    /// Kept between waits, because adding a timer and removing it each take a lock that all sessions share.
+    timer: Pin<Box<Sleep>>,
     is_over: bool,
 }
 
@@ -62,6 +66,7 @@ impl Hub {
             session: Session::new(caller, next_mark, self),
             inbound,
             handle: None,
+            timer: Box::pin(tokio::time::sleep_until(self.inner.began)),
             is_over: false,
         });
         futures::stream::unfold(attached, |mut attached| async move {
@@ -118,13 +123,14 @@ impl Attached {
             }
         };
         let deadline = self.hub.inner.began + Duration::from_millis(self.session.deadline_ms());
+        self.timer.as_mut().reset(deadline);
         tokio::select! {
             () = changed => {}
             message = self.inbound.next(), if self.session.takes_messages() => match message {
                 None => self.session.handle_stream_end(),
                 Some(message) => self.session.handle_message(&self.hub, message.map_err(unreadable)?),
             },
-            () = tokio::time::sleep_until(deadline) => self.session.wake(&self.hub),
+            () = &mut self.timer => self.session.wake(&self.hub),
         }
         Ok(())
     }

@@ -70,16 +70,7 @@ impl LeaderShell {
             self.actions.outbox.begin_term(term);
             tokio::select! {
                 _over = self.serve() => {}
-                () = members::promote_learners(&self.control) => {}
-                () = actions::announcements::announce_approvals(&self.actions) => {}
-                () = Box::pin(actions::connection_tests::test_regularly(&self.actions)) => {}
-                () = Box::pin(self.actions.history.keep_state_small()) => {}
-                () = Box::pin(actions::polls::poll_all(&self.actions)) => {}
-                () = actions::mailbox::poll_all(&self.actions) => {}
-                () = Box::pin(actions::triage::run(&self.actions)) => {}
-                () = Box::pin(actions::incident::maintain(&self.actions)) => {}
-                () = Box::pin(self.actions.evidence.run_expiry()) => {}
-                () = Box::pin(self.actions.evidence.run_bucket()) => {}
+                () = self.run_upkeep() => {}
                 _gone = role.wait_for(|role| !role.is_leader || role.term != term) => {}
             }
             tracing::info!(term, "this node no longer leads");
@@ -91,6 +82,24 @@ impl LeaderShell {
                 return;
             }
         }
+    }
+
+    /// Does the leader's background work, until a part of it ends. [`Self::serve`] wakes the same task for each entry
+    /// of the log. `select!` would then poll every part, while `FuturesUnordered` polls only those that were woken.
+    async fn run_upkeep(&self) {
+        let mut parts = FuturesUnordered::from_iter([
+            members::promote_learners(&self.control).boxed(),
+            actions::announcements::announce_approvals(&self.actions).boxed(),
+            actions::connection_tests::test_regularly(&self.actions).boxed(),
+            self.actions.history.keep_state_small().boxed(),
+            actions::polls::poll_all(&self.actions).boxed(),
+            actions::mailbox::poll_all(&self.actions).boxed(),
+            actions::triage::run(&self.actions).boxed(),
+            actions::incident::maintain(&self.actions).boxed(),
+            self.actions.evidence.run_expiry().boxed(),
+            self.actions.evidence.run_bucket().boxed(),
+        ]);
+        parts.next().await;
     }
 
     /// Serves one term.

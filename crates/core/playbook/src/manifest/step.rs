@@ -96,15 +96,16 @@ impl Step {
 
     /// An action that it, its undo or its probe names.
     pub fn action_named(&self, name: &str) -> Option<&'static Action> {
-        let custom = self
-            .custom_actions
+        catalogue::custom::or_built_in(self.custom_action_named(name), name)
+    }
+
+    /// As [`Step::action_named`], without a search among the built-in actions.
+    pub fn custom_action_named(&self, name: &str) -> Option<Custom> {
+        self.custom_actions
             .iter()
             .flat_map(|custom| [Some(*custom), custom.inverse()])
-            .flatten();
-        custom
-            .map(Custom::action)
-            .find(|action| action.name == name)
-            .or_else(|| catalogue::find(name))
+            .flatten()
+            .find(|custom| custom.action().name == name)
     }
 
     /// A step that runs once, starts at once, and fails the run if it fails.

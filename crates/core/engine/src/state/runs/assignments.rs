@@ -200,10 +200,7 @@ pub(crate) fn assignment_of(run: &Run, key: TaskKey, task: &Task) -> Option<Assi
         },
         step: declared.name.clone(),
         action: action.to_owned(),
-        custom_action: declared
-            .action_named(action)
-            .and_then(catalogue::Action::custom)
-            .map(Custom::new),
+        custom_action: declared.custom_action_named(action),
         parameters: parameters.cloned().unwrap_or_else(|| "{}".into()),
         signatures: run.steps[usize::from(key.step)]
             .signing
