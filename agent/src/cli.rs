@@ -348,6 +348,9 @@ fn open_journal(config: &Config) -> Result<FileJournal, Failed> {
         })
     };
     if !FileJournal::exists(&folder).map_err(failed)? {
+        if Machine::has_mark(&config.state_dir) {
+            stored::mark_damaged(&folder);
+        }
         forget_mark()?;
     }
     let opened = match FileJournal::open(&folder) {

@@ -29,7 +29,7 @@ pub(crate) struct Ledger {
 
 impl Ledger {
     pub fn exists(state_dir: &Path, name: &str) -> bool {
-        state_dir.join(name).join(FILE).exists()
+        stored::exists(&state_dir.join(name).join(FILE))
     }
 
     pub async fn open(state_dir: &Path, name: &str) -> Result<Ledger, ActionError> {
@@ -106,7 +106,7 @@ fn read<T: DeserializeOwned + Default>(file: &Path) -> Result<T, ActionError> {
             "io"
         };
         let message = format!(
-            "reading {}: {error}. Remove it to forget what it records",
+            "reading {}: {error}. Remove it and the copy beside it to forget what it records",
             file.display()
         );
         ActionError::new(code, message)

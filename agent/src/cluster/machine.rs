@@ -38,6 +38,11 @@ impl Machine {
         }
     }
 
+    /// Whether the cluster has recorded a session of this state folder.
+    pub(crate) fn has_mark(state_dir: &Path) -> bool {
+        stored::exists(&state_dir.join(FILE))
+    }
+
     /// Removes the stored mark. Call it before a new journal is begun: a mark tells the cluster that the journal holds
     /// every attempt that earlier sessions began.
     ///

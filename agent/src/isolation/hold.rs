@@ -20,9 +20,10 @@ use super::lease::DRIFT;
 use super::observed::{Observed, foreign_edits, observe};
 use super::owned::ProtectedTable;
 use super::ruleset::Spec;
-use super::state::Saved;
+use super::state::{FILE, Saved};
 use super::tampering::{DISTURBED, Disturbances};
 use crate::status::{HostStatus, Isolation};
+use crate::stored;
 
 /// The interval between passes when no event arrives.
 const LOOK_EVERY: Duration = Duration::from_secs(5);
@@ -149,8 +150,28 @@ impl Holder {
         }
     }
 
+    /// Repairs a missing record from its copy, if the kernel still isolates the host. Otherwise an older agent may have
+    /// released the host, and left the copy because it knows of none.
+    async fn recover_missing_record(&self) -> Result<(), ActionError> {
+        let file = self.state_dir.join(FILE);
+        if stored::orphaned_copy(&file).is_some()
+            && let Some(_lock) = Lock::try_take(&self.state_dir)?
+            && let Some(content) = stored::orphaned_copy(&file)
+        {
+            let recovered = if observe(&Nft::find()?).await?.leased {
+                stored::mark_damaged(&file);
+                stored::write(&file, &content).map_err(std::io::Error::other)
+            } else {
+                stored::remove(&file)
+            };
+            recovered.map_err(|error| ActionError::io("repairing the saved isolation", &error))?;
+        }
+        Ok(())
+    }
+
     /// Runs one reconciliation pass. `by` is the process that last changed the firewall.
     async fn reconcile_once(&mut self, by: Option<String>) -> Result<Restored, ActionError> {
+        self.recover_missing_record().await?;
         let load = || {
             Saved::load(&self.state_dir)
                 .map_err(|error| ActionError::io("reading the saved isolation", &error))

@@ -14,7 +14,7 @@ use crate::disk_reserve::with_room;
 use crate::stored;
 
 /// In the agent's state folder.
-const FILE: &str = "isolation.json";
+pub(super) const FILE: &str = "isolation.json";
 
 /// The version of the file format.
 const VERSION: u32 = 1;

@@ -2,8 +2,8 @@
 //!
 //! | beside the file `NAME` | meaning |
 //! |---|---|
-//! | `copy-of-NAME` | the same bytes. It counts only while the file exists, so root can still delete a file to forget it |
-//! | `damaged-NAME` | an empty mark: the file or its copy was found damaged at this time |
+//! | `copy-of-NAME` | the same bytes |
+//! | `damaged-NAME` | a mark: the file or its copy was found damaged at this time. It is empty, or says what to do |
 //! | `lost-NAME` | the file as it was found when neither it nor its copy was intact. A further loss adds `+` |
 
 pub(crate) mod scrub;
@@ -24,6 +24,9 @@ const COPY: &str = "copy-of-";
 const DAMAGED: &str = "damaged-";
 const LOST: &str = "lost-";
 
+/// The files that root or an older agent deletes on purpose, without their copies. Any other missing file is damage.
+const DELETABLE: [&str; 4] = ["agent.toml", "isolation.json", "pinned-id", "session-mark"];
+
 /// What a file and its copy hold.
 #[derive(Debug, PartialEq, Eq)]
 enum Condition {
@@ -31,7 +34,7 @@ enum Condition {
     Intact(Vec<u8>),
     /// It has no checksum or no current copy yet, as after an upgrade or a crash.
     Unprotected(Vec<u8>),
-    /// One of the two is damaged, and this is the content of the other.
+    /// One of the two is damaged or the file is missing, and this is the content of the other.
     Repairable(Vec<u8>),
     Lost,
 }
@@ -94,6 +97,22 @@ pub(crate) fn keep_as_lost(file: &Path) -> io::Error {
     }
 }
 
+/// Whether there is anything for [`read`] to read.
+pub(crate) fn exists(file: &Path) -> bool {
+    file.exists() || matches!(inspect(file), Ok(Condition::Repairable(_)))
+}
+
+/// The content of the intact copy of a file that is missing.
+pub(crate) fn orphaned_copy(file: &Path) -> Option<Vec<u8>> {
+    // Both looks are needed, because another process may write or delete the two files meanwhile.
+    let is_missing = || matches!(file.try_exists(), Ok(false));
+    let copy = is_missing().then(|| fs::read(beside(file, COPY)))?.ok()?;
+    match seal::check(&copy) {
+        Checked::Intact(content) if is_missing() => Some(content.to_vec()),
+        _ => None,
+    }
+}
+
 /// Whether neither a file nor its copy is intact now.
 pub(crate) fn is_lost(file: &Path) -> bool {
     matches!(inspect(file), Ok(Condition::Lost))
@@ -112,8 +131,13 @@ pub(crate) fn lost_content(file: &Path) -> Option<PathBuf> {
 
 /// Leaves the mark by which any of the agent's processes gets damage reported.
 pub(crate) fn mark_damaged(file: &Path) {
+    mark_damaged_with(file, "");
+}
+
+/// As [`mark_damaged`], for a file that the agent cannot repair. People get to see `text`.
+pub(crate) fn mark_damaged_with(file: &Path, text: &str) {
     tracing::warn!(file = %file.display(), "a file of the state is damaged");
-    if let Err(error) = replace(&beside(file, DAMAGED), b"", SECRET_MODE) {
+    if let Err(error) = replace(&beside(file, DAMAGED), text.as_bytes(), SECRET_MODE) {
         tracing::warn!(%error, "cannot record the damage");
     }
 }
@@ -126,7 +150,9 @@ fn inspect(file: &Path) -> io::Result<Condition> {
     };
     let own = fs::read(file);
     if is_missing(&own) {
-        return Ok(Condition::Missing);
+        let is_deletable = DELETABLE.iter().any(|name| file.ends_with(name));
+        let content = orphaned_copy(file).filter(|_| !is_deletable);
+        return Ok(content.map_or(Condition::Missing, Condition::Repairable));
     }
     let copy = fs::read(beside(file, COPY));
     let copied = match copy.as_deref().map(seal::check) {
@@ -145,6 +171,10 @@ fn inspect(file: &Path) -> io::Result<Condition> {
             Condition::Unprotected(content.to_vec())
         }
         Checked::Intact(content) => Condition::Repairable(content.to_vec()),
+        // Plain text has no syntax by which a cut would show, so a damaged copy is the only sign.
+        Checked::Unsealed if file.extension().is_none() && copy.is_ok() && copied.is_none() => {
+            Condition::Lost
+        }
         Checked::Unsealed if is_plausible(file, &own, copied) => Condition::Unprotected(own),
         Checked::Unsealed | Checked::Damaged => from_copy().unwrap_or(Condition::Lost),
     })

@@ -1,5 +1,6 @@
 //! Goes through the state folder, repairs its files from their copies, and names the damage.
 
+use std::collections::BTreeSet;
 use std::error::Error;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -49,7 +50,7 @@ pub(crate) fn protect(state_dir: &Path) {
 
 /// Repairs and protects the records of measures. One that is in use is left for the next call.
 pub(crate) fn mend_records(state_dir: &Path) {
-    for file in files_with(state_dir, "").iter().filter(|file| is_record(file)) {
+    for file in all_files(state_dir).iter().filter(|file| is_record(file)) {
         if !matches!(inspect(file), Ok(Condition::Intact(_)))
             && let Some(Ok(Some(_lock))) = file.parent().map(Lock::try_take)
         {
@@ -77,12 +78,13 @@ pub(crate) fn noticed(state_dir: &Path) -> Vec<Damage> {
         .filter(is_recent)
         .map(|file| Damage {
             is_loss: false,
-            text: match is_lost(&file) {
-                true => format!(
+            text: match std::fs::read_to_string(beside(&file, DAMAGED)) {
+                Ok(text) if !text.is_empty() => text,
+                _ if is_lost(&file) => format!(
                     "{} is damaged, and has no intact copy: check the disk, and delete the file",
                     file.display()
                 ),
-                false => format!(
+                _ => format!(
                     "{} was damaged, and the agent has recovered: check the disk",
                     file.display()
                 ),
@@ -93,7 +95,7 @@ pub(crate) fn noticed(state_dir: &Path) -> Vec<Damage> {
 
 /// The files that are damaged now. It changes nothing.
 pub(crate) fn examine(state_dir: &Path) -> Vec<Damage> {
-    let mut files = files_with(state_dir, "");
+    let mut files = all_files(state_dir);
     files.retain(|file| is_record(file) || beside(file, COPY).exists());
     let damage = |file: PathBuf| {
         let (is_loss, what) = match inspect(&file) {
@@ -136,6 +138,14 @@ fn mend(file: &Path) -> Result<(), Box<dyn Error>> {
 
 fn is_record(file: &Path) -> bool {
     RECORDS.iter().any(|name| file.ends_with(name))
+}
+
+/// All files, also those of which only the copy is left.
+fn all_files(state_dir: &Path) -> BTreeSet<PathBuf> {
+    ["", COPY]
+        .into_iter()
+        .flat_map(|prefix| files_with(state_dir, prefix))
+        .collect()
 }
 
 /// The paths beside which there is an entry with this prefix, in the state folder and in its folders.

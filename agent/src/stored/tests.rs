@@ -45,8 +45,40 @@ fn older_agents_read_the_file_and_what_they_write_counts() {
     scrub::mend_records(folder.path());
     assert_eq!(inspect(&file).unwrap(), Condition::Intact(b"[2]".to_vec()));
     assert!(scrub::noticed(folder.path()).is_empty());
-    fs::remove_file(&file).unwrap();
-    assert_eq!(read(&file).unwrap(), None);
+}
+
+#[test]
+fn a_missing_file_comes_back_from_its_copy_unless_it_may_be_deleted() {
+    for (name, comes_back) in [
+        ("ledger.json", true),
+        ("key.pem", true),
+        ("pinned-id", false),
+        ("isolation.json", false),
+    ] {
+        let folder = tempfile::tempdir().unwrap();
+        let file = folder.path().join(name);
+        write(&file, b"[1]").unwrap();
+        fs::remove_file(&file).unwrap();
+        assert_eq!(
+            scrub::examine(folder.path()).len(),
+            usize::from(comes_back),
+            "{name}"
+        );
+        assert_eq!(read(&file).unwrap(), comes_back.then(|| b"[1]".to_vec()));
+        scrub::repair_at_start(folder.path());
+        scrub::mend_records(folder.path());
+        assert_eq!(file.exists(), comes_back, "{name}");
+    }
+}
+
+#[test]
+fn a_text_that_is_cut_like_its_copy_is_not_used() {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("session-mark");
+    for cut in [&file, &beside(&file, COPY)] {
+        fs::write(cut, "9f86").unwrap();
+    }
+    assert_eq!(inspect(&file).unwrap(), Condition::Lost);
 }
 
 #[test]

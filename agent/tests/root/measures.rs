@@ -219,6 +219,7 @@ fn random_measures_are_undone_exactly_after_bits_have_flipped_in_every_file() {
         flip_bits(random, QUARANTINED);
         assert_eq!(undo(host, "file.quarantine", &with).await, "failed damaged");
         shell("test ! -e /srv/a");
+        shell("/cordon-agent check 2>&1 | grep -q 'take the file from the evidence'");
     });
 }
 

@@ -66,8 +66,26 @@ fn lost_records_are_rebuilt_from_those_of_the_cluster() {
         run("lift isolation web-1 --confirm")?;
         assert_eq!((reaches(&blocked).await?, reaches(&lifted).await?), (false, true));
 
-        // Without the cluster, root can still end the blocks of a lost ledger.
+        // A record that is missing comes back from its copy, and a missing journal is named.
+        run("isolate web-1 --confirm")?;
         agent.kill().await?;
+        std::fs::remove_file(state.join("isolation.json"))?;
+        std::fs::remove_dir_all(state.join("journal"))?;
+        agent.start().await?;
+        level("the repair from the copy", RUN_MAX, async || {
+            let absent = ["isolation.json", "copy-of-isolation.json", "damaged-journal"]
+                .into_iter()
+                .find(|name| !state.join(name).exists());
+            Ok(absent.map_or(Ok(()), |name| Err(format!("there is no {name}"))))
+        })
+        .await?;
+        assert!(!reaches(&lifted).await?);
+
+        // Without the cluster, root can still end an isolation that has no record, and the blocks of a lost ledger.
+        agent.kill().await?;
+        for name in ["isolation.json", "copy-of-isolation.json"] {
+            std::fs::remove_file(state.join(name))?;
+        }
         for name in ["blocks/ledger.json", "blocks/copy-of-ledger.json"] {
             std::fs::write(state.join(name), "damaged")?;
         }

@@ -113,6 +113,7 @@ impl Slot {
             "the copy {} is damaged: take the file from the evidence",
             self.file().display()
         );
+        crate::stored::mark_damaged_with(&self.file(), &message);
         Err(ActionError::new("damaged", message))
     }
 
