@@ -1,14 +1,15 @@
 //! Selects files by glob, size and age.
 
 use std::ops::ControlFlow;
+use std::path::Path;
 
 use catalogue::Span;
 use catalogue::file::Find;
-use host::ActionError;
 use host::confined::Fence;
 use host::patterns::Patterns;
 use host::times::changed_ms;
 use host::walk::{Entry, Selection, Step, Walked, walk};
+use host::{ActionError, Refusal};
 use tokio_util::sync::CancellationToken;
 
 use super::parameters::FilePath;
@@ -71,11 +72,12 @@ impl Filter {
         cancel: &CancellationToken,
         mut visit: impl FnMut(Step<'_>) -> ControlFlow<()>,
     ) -> Result<Walked, ActionError> {
-        for glob in self.globs.outside(roots).filter(|_| !roots.is_empty()) {
+        for (glob, problem) in self.futile_globs(fence, roots) {
             // Visitors stop only when they have enough files.
-            let _ = visit(Step::Problem(glob.as_bytes(), "outside_roots"));
+            let _ = visit(Step::Problem(glob.as_bytes(), problem));
         }
         let selection = Selection {
+            globs: Some(&self.globs),
             exclude: &self.exclude,
             wants_linked: &|entry| self.admits(entry),
             opens_linked: false,
@@ -84,6 +86,25 @@ impl Filter {
             Step::File(entry) if !self.admits(&entry) => ControlFlow::Continue(()),
             step => visit(step),
         })
+    }
+
+    /// The absolute globs that will not find what they name, each with the code of its gap.
+    fn futile_globs(&self, fence: &Fence, roots: &[FilePath]) -> Vec<(&str, Refusal)> {
+        let outside = Vec::from_iter(self.globs.outside(roots));
+        let matches = |path: &str| self.globs.matches(path.as_bytes(), path.as_bytes());
+        let problem = |glob: &str| {
+            if outside.contains(&glob) {
+                Some("outside_roots")
+            } else if !matches(&format!("{glob}/any")) && fence.open_folder(Path::new(glob)).is_ok() {
+                Some("glob_is_folder")
+            } else if !matches(glob) && fence.open_file(Path::new(glob)).is_ok() {
+                Some("glob_not_escaped")
+            } else {
+                None
+            }
+        };
+        let globs = self.globs.absolute().filter(|_| !roots.is_empty());
+        globs.filter_map(|glob| Some((glob, problem(glob)?))).collect()
     }
 
     /// Whether the file matches the filter. An empty list of globs matches every name.

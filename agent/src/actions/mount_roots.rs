@@ -86,8 +86,10 @@ impl Roots {
         }
     }
 
-    /// Notes the globs that ask for more of the host than its policy allows.
+    /// Notes the globs that ask for more of the host than its policy allows, or for the kernel's own files.
     pub fn note_globs(&mut self, globs: &[String]) {
+        self.of_kernel
+            .retain(|mount| !globs.iter().any(|glob| Path::new(glob).starts_with(mount)));
         let is_wider = |glob: &&String| {
             glob.starts_with('/') && !self.paths.iter().any(|root| Path::new(glob).starts_with(&root.0))
         };

@@ -269,6 +269,58 @@ async fn link_to_a_wanted_file_outside_the_search_is_a_gap() {
 }
 
 #[tokio::test]
+async fn glob_that_misses_the_file_that_it_names_is_a_gap() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let root = folder.path();
+    write(root, "usr/bin/implant", "abc");
+    write(root, "copy[1]", "abc");
+    symlink("usr/bin", root.join("bin")).expect("linked");
+    symlink("usr", root.join("current")).expect("linked");
+    for (glob, gap) in [
+        ("ROOT/bin/implant", Some(("bin", "link_outside"))),
+        ("bin/*", Some(("bin", "link_outside"))),
+        ("**/current/*/implant", Some(("current", "link_outside"))),
+        ("ROOT/usr", Some(("usr", "glob_is_folder"))),
+        ("ROOT/copy[1]", Some(("copy[1]", "glob_not_escaped"))),
+        ("ROOT/usr/", None),
+        ("ROOT/**/imp*", None),
+        ("**/bin/implant", None),
+        ("implant", None),
+    ] {
+        let glob = glob.replace("ROOT", &root.to_string_lossy());
+        let found = run_in("file.find", &[], json!({"roots": [root], "globs": [glob]})).await;
+        let gaps = Vec::from_iter(gap.map(|(path, code)| json!({"path": root.join(path), "code": code})));
+        assert_eq!(found["errors"], json!(gaps), "{glob}");
+        assert_eq!(found["files"][0].is_object(), gap.is_none(), "{glob}");
+    }
+}
+
+#[tokio::test]
+async fn exact_path_is_found_as_it_was_written() {
+    let folder = tempfile::tempdir().expect("a folder");
+    let root = folder.path();
+    write(root, "usr/bin/sh", "abc");
+    symlink("usr/bin", root.join("bin")).expect("linked");
+    for (path, kind) in [
+        ("bin/sh", "regular"),
+        ("bin", "symlink"),
+        ("usr/", "directory"),
+        ("usr/bin/sh", "regular"),
+    ] {
+        let path = root.join(path);
+        for (searched, depth) in [(path.as_path(), 0), (root, 3)] {
+            let with =
+                json!({"table": "files", "paths": [searched], "depth": depth, "equals": {"path": [path]}});
+            let rows = &run_in("host.query", &[root], with).await["rows"];
+            assert_eq!(
+                json!([rows[0]["path"], rows[0]["type"], rows[1]]),
+                json!([path, kind, null])
+            );
+        }
+    }
+}
+
+#[tokio::test]
 async fn the_policy_is_never_left() {
     let folder = tempfile::tempdir().expect("a folder");
     write(folder.path(), "mine/a", "abc");

@@ -65,6 +65,7 @@ pub(super) fn visit_files(
         &search.fence,
         &starts,
         Selection {
+            globs: None,
             exclude: &Patterns::new("exclude", &[])?,
             wants_linked: &|entry| files == Files::Any || crate::actions::logs::may_be_log(entry),
             // Every host has many links from `/usr/bin` to programs elsewhere.

@@ -168,6 +168,7 @@ fn find_files(
     let is_root = |path: &[u8]| folders.iter().any(|root| bytes_of(root) == path);
     let exclude = Patterns::new("logs", &BINARY_LOGS.map(str::to_owned))?;
     let selection = Selection {
+        globs: None,
         exclude: &exclude,
         wants_linked: &logs::may_be_log,
         opens_linked: false,

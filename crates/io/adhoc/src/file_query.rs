@@ -1,9 +1,56 @@
 //! Keeps a query of the table `files` from answering about a place that it does not search.
 
+use std::path::Path;
+
 use client::Result;
 use serde_json::{Map, Value, json};
 
-use crate::view::Filter;
+use crate::{Row, view::Filter};
+
+/// Notices that a condition such as `path.startsWith("/bin/")` leads through a link. Rows have real paths, so no row
+/// would fit it.
+#[derive(Debug)]
+pub(crate) struct LinkCheck {
+    folders: Vec<String>,
+    prefixes: Vec<String>,
+}
+
+impl LinkCheck {
+    /// None: the conditions seek no beginning of a path.
+    pub(crate) fn new<'a>(folders: &Value, prefixes: impl Iterator<Item = &'a str>) -> Option<LinkCheck> {
+        let folders = folders.as_array().into_iter().flatten().filter_map(Value::as_str);
+        let check = LinkCheck {
+            folders: folders.map(str::to_owned).collect(),
+            prefixes: prefixes.map(str::to_owned).collect(),
+        };
+        (!check.prefixes.is_empty()).then_some(check)
+    }
+
+    /// Fails if this row, which does not fit the conditions, shows such a link.
+    pub(crate) fn check(&self, row: &Row) -> std::result::Result<(), String> {
+        let cell = |name| row.get(name).and_then(Value::as_str).unwrap_or_default();
+        let path = cell("path");
+        let leads_through = |prefix: &String| {
+            prefix
+                .strip_prefix(path)
+                .is_some_and(|rest| rest.starts_with('/'))
+        };
+        if cell("type") == "symlink" && self.prefixes.iter().any(leads_through) {
+            return Err(format!(
+                "{path} is a link, which the search does not follow: name its target instead"
+            ));
+        }
+        let may_hold = |folder: &String| folder.contains('*') || Path::new(path).starts_with(folder);
+        let is_elsewhere =
+            path.starts_with('/') && !self.folders.is_empty() && !self.folders.iter().any(may_hold);
+        if is_elsewhere && !self.prefixes.iter().any(|prefix| path.starts_with(prefix)) {
+            return Err(format!(
+                "a searched folder is behind a link, and its files have paths such as {path}: name the link's target instead"
+            ));
+        }
+        Ok(())
+    }
+}
 
 /// Without `paths`, the table `files` lists only the entries of `/`. A condition on the path must not be answered from those.
 pub(crate) fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> Result<()> {
@@ -64,7 +111,7 @@ fn is_out_of_reach(path: &str, given: &Map<String, Value>) -> bool {
     };
     let depth = given.get("depth").and_then(Value::as_u64).unwrap_or(usual);
     let misses = |root: &str| {
-        let below = std::path::Path::new(path)
+        let below = Path::new(path)
             .strip_prefix(root)
             .map(|rest| rest.iter().count() as u64);
         !root.contains(['*', ':']) && !root.contains("/..") && !below.is_ok_and(|below| below <= depth)
@@ -107,6 +154,21 @@ mod tests {
             ["/srv/a", "/srv/a/b", "/tmp/a"].map(|path| is_out_of_reach(path, &given)),
             [false, true, true]
         );
+    }
+
+    #[test]
+    fn prefix_that_leads_through_a_link_is_a_gap() {
+        for (folder, path, kind, is_gap) in [
+            ("/www", "/www/current", "symlink", true),
+            ("/www", "/www/current", "directory", false),
+            ("/www", "/www/cur", "symlink", false),
+            ("/www/current", "/releases/7/index.php", "regular", true),
+            ("/www/current/", "/www/current/index.php", "regular", false),
+        ] {
+            let links = LinkCheck::new(&json!([folder]), ["/www/current/"].into_iter()).unwrap();
+            let row = crate::output::row("web-1", json!({"path": path, "type": kind}));
+            assert_eq!(links.check(&row).is_err(), is_gap, "{path} in {folder}");
+        }
     }
 
     #[test]

@@ -553,7 +553,10 @@ fn columns_and_filter(
             Columns::of_rows(&Vec::from_iter(rows))
         }
     };
-    let filter = Filter::new(view, &columns)?;
+    let mut filter = Filter::new(view, &columns)?;
+    if table.is_some() && inputs["table"] == "files" {
+        filter.expect_files_of(&inputs["paths"]);
+    }
     if let Some(table) = table {
         // A run stays readable, whatever condition an earlier version has saved with it.
         let saved = narrowed(&inputs[VIEW_INPUT], &View::default());

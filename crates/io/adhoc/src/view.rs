@@ -14,7 +14,7 @@ use expr::{
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{Row, columns::Columns, invalid};
+use crate::{Row, columns::Columns, file_query::LinkCheck, invalid};
 
 /// Which rows and columns somebody wants to see.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,6 +36,7 @@ pub struct Filter {
     required: BTreeMap<String, Vec<Value>>,
     prefixes: Vec<(String, Vec<Value>)>,
     compared: Vec<(String, Vec<Value>)>,
+    links: Option<LinkCheck>,
 }
 
 impl Filter {
@@ -50,6 +51,7 @@ impl Filter {
             required: BTreeMap::new(),
             prefixes: Vec::new(),
             compared: Vec::new(),
+            links: None,
         };
         filter.named.iter().try_for_each(|name| columns.check(name))?;
         for source in &view.conditions {
@@ -63,17 +65,23 @@ impl Filter {
         Ok(filter)
     }
 
+    /// Tells the filter that its rows are those of the table `files`, from these folders.
+    pub(crate) fn expect_files_of(&mut self, folders: &Value) {
+        self.links = LinkCheck::new(folders, self.prefixes_of("path"));
+    }
+
     /// Every column that the view names.
     pub fn columns(&self) -> impl Iterator<Item = &str> {
         self.named.iter().map(String::as_str)
     }
 
-    /// The columns that the conditions name.
+    /// The columns that [`Filter::holds`] reads.
     pub(crate) fn tested_columns(&self) -> Vec<String> {
         self.conditions
             .iter()
             .flat_map(|(_, names)| names)
             .cloned()
+            .chain(self.links.as_ref().map(|_| "type".to_owned()))
             .collect()
     }
 
@@ -117,7 +125,10 @@ impl Filter {
                     return Err(error.to_string());
                 }
                 Err(error) if !names.iter().any(|name| cell(name).is_null()) => return Err(error.to_string()),
-                _ => return Ok(false),
+                _ => {
+                    self.links.iter().try_for_each(|links| links.check(row))?;
+                    return Ok(false);
+                }
             }
         }
         Ok(true)

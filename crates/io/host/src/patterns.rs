@@ -1,5 +1,7 @@
 //! Globs that match a file's name, its path relative to the root, or its absolute path.
 
+use std::collections::BTreeSet;
+use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use globset::{Candidate, GlobSet, GlobSetBuilder};
@@ -14,8 +16,8 @@ use crate::error::ActionError;
 pub struct Patterns {
     names: GlobSet,
     paths: GlobSet,
-    /// The globs that are absolute paths.
-    absolute: Vec<String>,
+    /// The globs of `paths`.
+    path_globs: Vec<String>,
 }
 
 impl Patterns {
@@ -32,7 +34,7 @@ impl Patterns {
             )));
         }
         let (mut names, mut paths) = (GlobSetBuilder::new(), GlobSetBuilder::new());
-        let mut absolute = Vec::new();
+        let mut path_globs = Vec::new();
         for text in globs {
             let text = &if cfg!(windows) {
                 for_windows(text).map_err(wrong)?
@@ -40,10 +42,8 @@ impl Patterns {
                 text.clone()
             };
             let glob = glob::parse(text).map_err(wrong)?;
-            if Path::new(glob.glob()).has_root() {
-                absolute.push(glob.glob().to_owned());
-            }
             if values::path::canonical(text.trim()).contains('/') {
+                path_globs.push(glob.glob().to_owned());
                 paths.add(glob)
             } else {
                 names.add(glob)
@@ -53,7 +53,7 @@ impl Patterns {
         Ok(Patterns {
             names: built(names)?,
             paths: built(paths)?,
-            absolute,
+            path_globs,
         })
     }
 
@@ -62,17 +62,36 @@ impl Patterns {
         self.names.is_empty() && self.paths.is_empty()
     }
 
+    /// The globs that are absolute paths.
+    pub fn absolute(&self) -> impl Iterator<Item = &str> {
+        let all = self.path_globs.iter().map(String::as_str);
+        all.filter(|glob| Path::new(glob).has_root())
+    }
+
+    /// What the globs seek inside a folder, as globs that begin there. `paths` are its absolute path and those relative
+    /// to roots. A glob without `/` seeks the same in every folder, and is left out.
+    pub fn sought_in(&self, paths: &[&Path]) -> BTreeSet<&Path> {
+        let mut sought = BTreeSet::new();
+        for glob in self.path_globs.iter().map(Path::new) {
+            for folder in paths.iter().filter(|path| path.has_root() == glob.has_root()) {
+                sought.extend(rests_in(glob, folder));
+            }
+        }
+        sought.remove(Path::new(""));
+        sought
+    }
+
     /// The absolute globs that can match nothing beneath any of these roots.
     pub fn outside(&self, roots: &[impl AsRef<Path>]) -> impl Iterator<Item = &str> {
         let roots = Vec::from_iter(roots.iter().map(|root| match cfg!(windows) {
             true => PathBuf::from(fold(&root.as_ref().to_string_lossy())),
             false => root.as_ref().to_owned(),
         }));
-        self.absolute.iter().map(String::as_str).filter(move |glob| {
+        self.absolute().filter(move |glob| {
             // On Windows, `/` stands for all drives.
             !roots
                 .iter()
-                .any(|root| root == Path::new("/") || may_match_beneath(glob, root))
+                .any(|root| root == Path::new("/") || !rests_in(Path::new(glob), root).is_empty())
         })
     }
 
@@ -89,20 +108,30 @@ impl Patterns {
     }
 }
 
-fn may_match_beneath(glob: &str, root: &Path) -> bool {
-    let mut parts = Path::new(glob).components();
-    for name in root.components() {
-        let Some(part) = parts.next() else { return false };
-        let text = part.as_os_str().to_string_lossy();
-        // These can stand for several folders.
-        if text.contains("**") || text.matches('{').count() != text.matches('}').count() {
-            return true;
-        }
-        if part != name && !glob::parse(&text).is_ok_and(|part| part.compile_matcher().is_match(name)) {
-            return false;
-        }
+/// What is left of a glob after it has matched the path of a folder. With `**`, there can be several ways to match.
+fn rests_in<'a>(glob: &'a Path, folder: &Path) -> BTreeSet<&'a Path> {
+    folder.iter().fold(BTreeSet::from([glob]), |rests, name| {
+        rests
+            .into_iter()
+            .flat_map(|rest| rests_after(rest, name))
+            .collect()
+    })
+}
+
+fn rests_after<'a>(glob: &'a Path, name: &OsStr) -> Vec<&'a Path> {
+    let mut parts = glob.iter();
+    let Some(part) = parts.next() else {
+        return Vec::new();
+    };
+    let text = part.to_string_lossy();
+    // These can stand for any number of folders.
+    if text.contains("**") || text.matches('{').count() != text.matches('}').count() {
+        return [vec![glob], rests_after(parts.as_path(), name)].concat();
     }
-    true
+    let is_match = part == name
+        || (text.contains(['*', '?', '[', '{', '\\'])
+            && glob::parse(&text).is_ok_and(|part| part.compile_matcher().is_match(name)));
+    Vec::from_iter(is_match.then_some(parts.as_path()))
 }
 
 /// On Windows, a backslash separates folders. Walks see only long names, so a short one or a variable

@@ -24,6 +24,9 @@ pub(crate) const LINKS_MAX: usize = 20;
 /// What a walk looks for.
 #[derive(Clone, Copy)]
 pub struct Selection<'a> {
+    /// The globs by which the visitor chooses files. If one leads through a link to a folder, that is a problem, because
+    /// the walk finds those files only under their other path.
+    pub globs: Option<&'a Patterns>,
     /// Files and whole folders that are skipped.
     pub exclude: &'a Patterns,
     /// Whether the visitor would want the target of a link under this path. If the walk does not reach it, that is a problem.

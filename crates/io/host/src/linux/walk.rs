@@ -18,6 +18,7 @@ use tokio_util::sync::CancellationToken;
 use super::confined::{self, Fence, RegularFile};
 pub use crate::common::walk::*;
 use crate::error::{ActionError, Refusal};
+use crate::patterns::Patterns;
 
 /// A regular file found by the walk.
 pub struct Entry<'a> {
@@ -53,21 +54,30 @@ fn unvisited_target(
     (relative, link): (&[u8], &[u8]),
     roots: &[PathBuf],
     fence: &Fence,
+    globs: Option<&Patterns>,
     wants: impl Fn(&[u8], &[u8], &Stat) -> bool,
 ) -> Option<FileType> {
     let (target, is_remote) = fence.target_of(Path::new(OsStr::from_bytes(link)))?;
-    // A link to an ancestor of a root does not indicate where data is.
-    if roots.iter().any(|root| root.starts_with(&target)) {
-        return None;
-    }
-    let mut beneath_roots = roots.iter().filter_map(|root| target.strip_prefix(root).ok());
+    let beneath_roots = Vec::from_iter(roots.iter().filter_map(|root| target.strip_prefix(root).ok()));
+    let is_unvisited_folder = || {
+        if beneath_roots.is_empty() {
+            // A link to an ancestor of a root does not indicate where data is.
+            return !roots.iter().any(|root| root.starts_with(&target));
+        }
+        globs.is_some_and(|globs| {
+            let through_link =
+                globs.sought_in(&[relative, link].map(|path| Path::new(OsStr::from_bytes(path))));
+            let directly = globs.sought_in(&[&beneath_roots[..], &[target.as_path()]].concat());
+            !through_link.is_subset(&directly) && !directly.contains(Path::new("**"))
+        })
+    };
     if is_remote {
-        return beneath_roots.next().is_none().then_some(FileType::Directory);
+        return is_unvisited_folder().then_some(FileType::Directory);
     }
     let stat = rustix::fs::stat(&*fence.on_host(&target)).ok()?;
     let kind = FileType::from_raw_mode(stat.st_mode);
     let is_unvisited = match kind {
-        FileType::Directory => beneath_roots.next().is_none(),
+        FileType::Directory => is_unvisited_folder(),
         FileType::RegularFile => {
             let is_visited = |inside: &Path| {
                 wants(
@@ -76,7 +86,7 @@ fn unvisited_target(
                     &stat,
                 )
             };
-            wants(relative, link, &stat) && !beneath_roots.any(is_visited)
+            wants(relative, link, &stat) && !beneath_roots.iter().copied().any(is_visited)
         }
         _ => false,
     };
@@ -218,7 +228,7 @@ pub(crate) fn walk_one(
                         })),
                         FileType::Symlink if walked.links < LINKS_MAX || selection.opens_linked => {
                             let link = Step::Problem(&path, "link_outside");
-                            match unvisited_target((relative, &path), roots, fence, wants) {
+                            match unvisited_target((relative, &path), roots, fence, selection.globs, wants) {
                                 Some(FileType::RegularFile) if selection.opens_linked => visit(link),
                                 Some(_) if walked.links < LINKS_MAX => {
                                     walked.links += 1;
@@ -253,7 +263,6 @@ mod tests {
     use std::sync::atomic::{AtomicBool, Ordering};
 
     use super::*;
-    use crate::patterns::Patterns;
 
     fn nothing() -> Patterns {
         Patterns::new("exclude", &[]).expect("no globs")
@@ -261,6 +270,7 @@ mod tests {
 
     fn all_but(exclude: &Patterns) -> Selection<'_> {
         Selection {
+            globs: None,
             exclude,
             wants_linked: &|_| false,
             opens_linked: false,

@@ -1,6 +1,6 @@
 //! The table `files`.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
@@ -43,18 +43,25 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
     };
     let depth = query.depth.or(query.changed_since_ms.is_none().then_some(1));
     let everywhere = [PathBuf::from("/")];
-    for wanted in if query.paths.is_empty() {
+    let searched = if query.paths.is_empty() {
         &everywhere[..]
     } else {
         &query.paths
-    } {
+    };
+    let exact_paths = query.equals.get("path").into_iter().flatten();
+    let mut unlisted = BTreeSet::from_iter(exact_paths.filter_map(serde_json::Value::as_str));
+    let mut push = |rows: &mut Rows<'_, File>, row: File| {
+        unlisted.remove(row.path.as_str());
+        rows.push(row)
+    };
+    for wanted in searched {
         for start in tree::starts(query, rows, wanted) {
             match Folder::open(query, &start) {
                 Ok(top) if depth != Some(0) => {
                     tree::walk(query, rows, top, depth, &mut |rows, folder, name| {
                         let row = lister.row(folder, name, rows.gaps());
                         if let Some(Some(row)) = present(row, &folder.path.join(name), rows.gaps()) {
-                            rows.push(row)?;
+                            push(rows, row)?;
                         }
                         Ok(true)
                     })?;
@@ -63,10 +70,26 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
                     rows.missing(&start, refusal);
                 }
                 opened => match lister.named(&start, opened.ok(), rows.gaps()) {
-                    Ok(Some(row)) => rows.push(row)?,
+                    Ok(Some(row)) => push(rows, row)?,
                     Ok(None) => {}
                     Err(refusal) => rows.missing(&start, refusal),
                 },
+            }
+        }
+    }
+    // Those rows have real paths, but people also ask for `/bin/sh` where `/bin` is a link.
+    for path in unlisted {
+        let mut below = searched
+            .iter()
+            .filter_map(|top| Path::new(path).strip_prefix(top).ok());
+        if below.any(|below| depth.is_none_or(|depth| below.iter().count() <= depth)) {
+            let row = lister.named(Path::new(path), None, rows.gaps());
+            if let Some(Some(row)) = present(row, Path::new(path), rows.gaps()) {
+                rows.push(File {
+                    path: path.to_owned(),
+                    path_base64: None,
+                    ..row
+                })?;
             }
         }
     }
