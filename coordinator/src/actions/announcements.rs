@@ -157,6 +157,11 @@ fn text(state: &State, approval: &Approval) -> String {
             "\nSigning takes an approver's own key: cordon approval approve {} --reason REASON",
             approval.id
         ),
+        // The policy's reason can name an account from an event.
+        _ if approval.needs.is_some() && !approval.note.is_empty() => {
+            let why = values::shorten(&approval.note, QUESTION_CHARS_MAX);
+            format!("\nWhy: {}.", values::escape::visible(&why))
+        }
         _ => String::new(),
     };
     let others = state

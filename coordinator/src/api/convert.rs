@@ -411,6 +411,8 @@ pub fn approval(state: &State, approval: &Approval, detail: Detail, now: Timesta
         incident_ids: (state.line_of(approval.run).into_iter().filter(|_| full))
             .flat_map(|run| state.incidents().of_run(run))
             .map(|incident| incident.id.to_string())
+            .collect::<std::collections::BTreeSet<_>>()
+            .into_iter()
             .collect(),
         on_expiry: if escalates { "escalate" } else { "reject" }.into(),
         note: approval.note.clone(),

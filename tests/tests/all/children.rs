@@ -212,3 +212,36 @@ fn what_is_cancelled_is_cancelled_with_all_that_it_began() {
         deployment.end().await
     });
 }
+
+#[test]
+fn plan_of_an_incidents_rollback_names_the_hosts_of_child_runs() {
+    const UNDONE: &str = "playbook: undone
+version: 1
+targets: {one: {hosts: [host-1]}}
+steps: {look: {targets: one, do: host.info, compensate: {do: host.info}}}
+";
+    const CALLER: &str = "playbook: caller
+version: 1
+steps: {call: {playbook: {name: undone}}}
+";
+    in_world(async |world| {
+        let deployment = Deployment::start(world, 1, 1).await?;
+        let home = deployment.cluster.operator_home();
+        let (config, file) = (home.join("config.toml"), home.join("playbook.yaml"));
+        let cordon =
+            |line: &str| crate::support::cordon(&config.to_string_lossy(), &Vec::from_iter(line.split(' ')));
+        for text in [UNDONE, CALLER] {
+            std::fs::write(&file, text)?;
+            cordon(&format!("playbook publish {}", file.display()))?;
+        }
+        cordon("incident open outbreak")?;
+        cordon("run start caller --incident INC-1 --watch --confirm")?;
+        let said = cordon("incident rollback INC-1 --reason over --confirm")?;
+        assert!(
+            said.lines()
+                .any(|line| line.starts_with("look") && line.contains("host-1")),
+            "{said}"
+        );
+        Ok(deployment.cluster.shut_down().await?)
+    });
+}

@@ -94,6 +94,8 @@ fn outbreak_isolates_each_host_once_and_asks_once() {
             .filter(|request| request.path == "/pagerduty" && !request.body.contains("\"update\""));
         let pages = std::collections::BTreeSet::from_iter(pages.map(|page| page.body));
         assert_eq!(pages.len(), 1, "{pages:?}");
+        let says_why = |body: &str| body.contains("host.isolate") && body.contains("Why: ");
+        assert!(people.requests().iter().any(|request| says_why(&request.body)));
         for agent in agents {
             let journal = agent.journal().await?;
             let isolations = journal

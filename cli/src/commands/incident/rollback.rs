@@ -6,7 +6,7 @@ use std::time::Duration;
 use client::view::{RollbackStatus, RunStatus};
 use client::{Api, Client, request_id};
 use proto::v1;
-use serde::Serialize;
+use serde::{Deserialize, Serialize};
 
 use crate::{
     commands::rollback::{confirm_tasks, plan},
@@ -26,6 +26,12 @@ struct Outcome {
     rolled_back: Vec<String>,
     /// By run, with the reason.
     not_rolled_back: BTreeMap<String, String>,
+}
+
+/// The parameters of a task that rolls back child runs.
+#[derive(Deserialize)]
+struct ChildRuns {
+    runs: Vec<String>,
 }
 
 pub(super) async fn run(
@@ -64,12 +70,12 @@ pub(super) async fn run(
             Err(error) => outcome.refused(run, error)?,
         }
     }
-    let undos = || plans.iter().flat_map(|(_, plan)| &plan.undo);
+    let undos = with_child_runs(client, &plans).await?;
     if out.format == Format::Table && !plans.is_empty() {
-        out.one(&plan_text(out, undos()), &())?;
+        out.one(&plan_text(out, undos.iter()), &())?;
     }
     if !confirm && !plans.is_empty() {
-        let done = undos().filter(|undo| !undo.action.is_empty());
+        let done = undos.iter().filter(|undo| !undo.action.is_empty());
         confirm_tasks(done.map(|undo| undo.tasks_total).sum())?;
     }
     for (run, shown) in plans {
@@ -99,6 +105,37 @@ pub(super) async fn run(
     } else {
         exit_codes::FAILED
     })
+}
+
+/// The steps of these plans, and those of the runs that they roll back. Hosts that a scan has found are only in the latter.
+async fn with_child_runs(
+    client: &mut Client,
+    plans: &[(String, v1::PlanRollbackReply)],
+) -> Result<Vec<v1::Undo>> {
+    let mut seen = BTreeSet::from_iter(plans.iter().map(|(run, _)| run.clone()));
+    let mut pending = Vec::from_iter(plans.iter().flat_map(|(_, plan)| plan.undo.clone()));
+    let mut all = Vec::new();
+    while let Some(undo) = pending.pop() {
+        for task in undo.tasks.iter().filter(|_| undo.action == "run rollback") {
+            let children: ChildRuns = serde_json::from_str(&task.parameters_json).map_err(|error| {
+                CliError::new(
+                    exit_codes::INTERNAL,
+                    format!("the plan of a rollback cannot be read: {error}"),
+                )
+            })?;
+            for run in children.runs.into_iter().filter(|run| seen.insert(run.clone())) {
+                match plan(client, &run).await {
+                    Ok(plan) => pending.extend(plan.undo),
+                    Err(error) if error.exit_code == exit_codes::REFUSED => {
+                        crate::commands::warn(&[error.what])
+                    }
+                    Err(error) => return Err(error),
+                }
+            }
+        }
+        all.push(undo);
+    }
+    Ok(all)
 }
 
 /// Everybody may read the plans, so without this a person would be refused only after confirming them all.
@@ -186,7 +223,8 @@ async fn ended(client: &mut Client, id: &str) -> Result<v1::Run> {
         polls += 1;
         if polls == QUIET_POLLS {
             print_stderr(format_args!(
-                "Waiting for run {id}; `cordon run explain` says for what. The rollbacks go on if you stop this command."
+                "Waiting for run {id}. It may need an approval or a host: see `cordon approval list` and `cordon run explain`. \
+                 The rollbacks go on if you stop this command."
             ));
         }
         tokio::time::sleep(POLL_EVERY).await;

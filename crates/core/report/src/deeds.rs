@@ -23,6 +23,8 @@ pub(crate) struct Deed {
     /// See [`Action::verb`].
     verb: Option<&'static str>,
     pub is_undo: bool,
+    /// It was to end a measure that was not in force, so its time is not that of the measure's end.
+    found_ended: bool,
     pub reason: String,
     pub approvers: Names,
     pub objects: Names,
@@ -54,6 +56,7 @@ impl Deed {
             action: step.action.clone(),
             verb: step.declared_action().and_then(Action::verb),
             is_undo: step.role == Role::Undo,
+            found_ended: false,
             reason: String::new(),
             approvers: Names::new(),
             objects: Names::new(),
@@ -83,6 +86,9 @@ impl Deed {
         Deed {
             at,
             until: at,
+            // Other systems do not all tell the earlier state.
+            found_ended: parameters[catalogue::CONNECTION].is_null()
+                && output.as_ref().is_some_and(found_ended),
             reason: parameters["reason"].as_str().unwrap_or_default().to_owned(),
             objects: custom.unwrap_or_else(|| objects(&parameters, output.as_ref())),
             hosts: Names::from_iter(task.host.as_ref().map(ToString::to_string).or(device)),
@@ -105,6 +111,10 @@ impl Deed {
     pub fn sentence(&self) -> Text {
         let on_hosts = say_if_any(" on {}", &self.hosts);
         let done = match self.verb.map(|verb| (verb, verb.contains("{}"))) {
+            _ if self.found_ended => say(
+                "ran {}{}{}, but the measure was not in force at that time",
+                [name(&self.action), say_if_any(" for {}", &self.objects), on_hosts],
+            ),
             Some((verb, true)) if !self.objects.is_empty() => say(verb, [list(&self.objects)]) + on_hosts,
             Some((verb, false)) if !self.hosts.is_empty() => say("{} {}", [words(verb), list(&self.hosts)]),
             _ => say("carried out {}{}", [name(&self.action), on_hosts]),
@@ -118,6 +128,7 @@ impl Deed {
     fn is_like(&self, other: &Deed) -> bool {
         (&self.by, &self.action, &self.reason) == (&other.by, &other.action, &other.reason)
             && (&self.approvers, &self.caveat) == (&other.approvers, &other.caveat)
+            && self.found_ended == other.found_ended
             && self.objects.is_empty() == other.objects.is_empty()
             // Otherwise the sentence would put each object on each host.
             && (self.objects == other.objects || self.hosts == other.hosts)
@@ -176,6 +187,16 @@ fn objects(parameters: &Value, output: Option<&Output>) -> Names {
         false => &["user", "address", "unit", "program", "path", "container"],
     };
     Names::from_iter(fields.iter().find_map(|field| text(field)).map(str::to_owned))
+}
+
+fn found_ended(output: &Output) -> bool {
+    match output {
+        Output::HostRelease(output) => !output.was_isolated && output.device_id.is_none(),
+        Output::ContainerRelease(output) => !output.was_isolated,
+        Output::NetUnblock(output) => output.was_blocked == Some(false),
+        Output::AccountEnable(output) => output.was_disabled == Some(false),
+        _ => false,
+    }
 }
 
 /// A task can succeed and leave something as it was.

@@ -244,6 +244,27 @@ fn report_gives_a_later_change_its_own_time() {
 }
 
 #[test]
+fn report_does_not_date_a_release_by_an_order_that_came_after_it() {
+    let tasks = [("a", true), ("b", false)].map(|(host, was_isolated)| {
+        task(
+            host,
+            "Succeeded",
+            &json!({"released": true, "was_isolated": was_isolated, "foreign_edits": []}),
+        )
+    });
+    let page = first_page(&report(
+        "text",
+        &[step("host.release", &json!("undo"), &json!({}), &tasks)],
+    ));
+    for words in [
+        "ended the isolation of a.",
+        "on b, but the measure was not in force",
+    ] {
+        assert!(page.contains(words), "{page}");
+    }
+}
+
+#[test]
 fn report_names_gaps_and_counts_no_log_line_as_a_message() {
     let gap = json!({"matches": [], "scanned": 1, "truncated": false, "skipped": [{"path": "/a", "code": "link_outside"}]});
     let notify = |to: &str| {
