@@ -7,15 +7,19 @@ use catalogue::incident::{self, ReportFile, Reported};
 use connect::CallError;
 use engine::State;
 use engine::command::incidents::IncidentId;
-use engine::state::{Run, StepStatus};
+use engine::state::Run;
 use report::{Format, Report, Section};
 use serde_json::Value;
+use tokio::time::Instant;
 
 use super::{query, records, refused, unavailable};
 use crate::actions::{Context, Task};
 
-/// A report waits while further runs of its incident keep arriving with shorter pauses than this.
-const QUIET: Duration = Duration::from_secs(1);
+/// How often a report that waits looks at the other runs of its incident.
+const LOOK_EVERY: Duration = Duration::from_secs(1);
+/// It stops waiting when they have stood still for this time for each run of the incident. The more runs there are, the
+/// more a second report costs: with a thousand, it is 14 MB.
+const QUIET_PER_RUN: Duration = Duration::from_millis(30);
 /// It waits for at most this part of its timeout.
 const PATIENCE_DIVISOR: u64 = 4;
 
@@ -75,23 +79,49 @@ pub(in crate::actions) async fn report(context: &Context, task: &Task<'_>) -> Re
 async fn wait_for_other_runs(context: &Context, id: IncidentId, patience: Duration) {
     let asks_for_report = |run: &Run| {
         (0u16..).zip(&run.steps).any(|(number, step)| {
-            step.status == StepStatus::Running && run.kind(number).1 == Some(catalogue::INCIDENT_REPORT.name)
+            !step.calls.is_empty() && run.kind(number).1 == Some(catalogue::INCIDENT_REPORT.name)
         })
     };
-    let last_change = |state: &State| {
+    let progress = |state: &State| {
         let incident = state.incidents().get(state.incidents().resolve(id))?;
         let runs = incident.runs.iter().filter_map(|run| state.run(run));
-        let behind = runs.filter(|run| !run.status.is_end() && !asks_for_report(run));
-        behind
-            .map(|run| (1_usize, run.revision))
-            .reduce(|all, one| (all.0 + 1, all.1.max(one.1)))
+        let behind = Vec::from_iter(runs.filter(|run| !run.status.is_end() && !asks_for_report(run)));
+        Some(Progress {
+            runs: incident.runs.len().try_into().unwrap_or(u32::MAX),
+            behind: behind.len(),
+            last_revision: behind.iter().map(|run| run.revision).max()?,
+        })
     };
-    let (began, mut before) = (tokio::time::Instant::now(), None);
-    while began.elapsed() + QUIET <= patience
-        && let Some(now) = context.control.local(last_change)
-        && before.replace(now) != Some(now)
+    let (began, mut last_change) = (Instant::now(), LastChange::default());
+    while began.elapsed() + LOOK_EVERY <= patience
+        && let Some(now) = context.control.local(progress)
+        && !last_change.stands_still(now, began.elapsed())
     {
-        tokio::time::sleep(QUIET).await;
+        tokio::time::sleep(LOOK_EVERY).await;
+    }
+}
+
+/// The runs of an incident, while some of them are behind: they are active, and do not ask for a report yet.
+#[derive(Clone, Copy, PartialEq)]
+struct Progress {
+    runs: u32,
+    behind: usize,
+    last_revision: u64,
+}
+
+#[derive(Default)]
+struct LastChange {
+    progress: Option<Progress>,
+    at: Duration,
+}
+
+impl LastChange {
+    /// Notes the progress at a time of the wait. True: nothing has changed for so long that the wait should end.
+    fn stands_still(&mut self, progress: Progress, now: Duration) -> bool {
+        if self.progress.replace(progress) != Some(progress) {
+            self.at = now;
+        }
+        now >= self.at + QUIET_PER_RUN * progress.runs
     }
 }
 
@@ -139,4 +169,25 @@ async fn store_reports(context: &Context, task: &Task<'_>, state: State) -> Resu
         });
     }
     Ok(Reported { reports })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn only_a_large_report_waits_long_for_runs_that_stand_still() {
+        for (runs, moves_for_s, waits_s) in [(5, 0, 1), (5, 4, 5), (1_000, 0, 30)] {
+            let mut last_change = LastChange::default();
+            let ends_at_s = (0_u64..60).find(|second| {
+                let progress = Progress {
+                    runs,
+                    behind: 1,
+                    last_revision: (*second).min(moves_for_s),
+                };
+                last_change.stands_still(progress, Duration::from_secs(*second))
+            });
+            assert_eq!(ends_at_s, Some(waits_s), "{runs} runs");
+        }
+    }
 }
