@@ -291,7 +291,7 @@ async fn glob_that_misses_the_file_that_it_names_is_a_gap() {
         let found = run_in("file.find", &[], json!({"roots": [root], "globs": [glob]})).await;
         let gaps = Vec::from_iter(gap.map(|(path, code)| json!({"path": root.join(path), "code": code})));
         assert_eq!(found["errors"], json!(gaps), "{glob}");
-        assert_eq!(found["files"][0].is_object(), gap.is_none(), "{glob}");
+        assert_eq!(found["matches"][0].is_object(), gap.is_none(), "{glob}");
     }
 }
 

@@ -235,7 +235,7 @@ steps: {call: {playbook: {name: undone}}}
             cordon(&format!("playbook publish {}", file.display()))?;
         }
         cordon("incident open outbreak")?;
-        cordon("run start caller --incident INC-1 --watch --confirm")?;
+        cordon("run start published:caller --incident INC-1 --watch --confirm")?;
         let said = cordon("incident rollback INC-1 --reason over --confirm")?;
         assert!(
             said.lines()
