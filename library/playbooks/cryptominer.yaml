@@ -132,7 +132,7 @@ steps:
     with:
       roots: [/etc, /root, /home, /var/spool, /usr/lib/systemd]
       globs: ["cron*/**", "crontab", "*.service", "*.timer", "authorized_keys*", ".bashrc", ".bash_profile", ".profile",
-        "profile.d/*", "ld.so.preload", "rc.local", "init.d/*"]
+        "profile.d/*", "ld.so.preload", "rc.local", "**/init.d/*"]
       newer_than: ${inputs.since}
       hash: true
       size_max: 4MiB

@@ -98,7 +98,7 @@ steps:
       <<: *recent
       roots: [/etc, /root, /home, /var/spool, /usr/lib/systemd, /usr/local/lib/systemd]
       globs: ["cron*/**", "crontab", "*.service", "*.timer", "authorized_keys*", ".bashrc", ".bash_profile", ".profile", ".zshrc",
-        "profile.d/*", "ld.so.preload", "rc.local", "init.d/*", "sudoers", "sudoers.d/*", "passwd", "pam.d/*"]
+        "profile.d/*", "ld.so.preload", "rc.local", "**/init.d/*", "sudoers", "sudoers.d/*", "passwd", "pam.d/*"]
   keep_programs:              # copied from the processes, because many have deleted their file
     <<: &keep {targets: all, do: file.collect, strategy: {max_parallel: 50}}
     needs: [processes.done]
