@@ -127,7 +127,7 @@ async fn with_child_runs(
                 match plan(client, &run).await {
                     Ok(plan) => pending.extend(plan.undo),
                     Err(error) if error.exit_code == exit_codes::REFUSED => {
-                        crate::commands::warn(&[error.what])
+                        crate::commands::warn(&[error.what]);
                     }
                     Err(error) => return Err(error),
                 }
