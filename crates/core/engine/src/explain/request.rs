@@ -84,9 +84,14 @@ fn reach(state: &State, approval: &Approval) -> String {
         Some(_) => format!(
             " The answer counts for all runs that wait with this question (now {count}), and for those that reach it in the next {time}."
         ),
+        None if run.lifts_only_run_limits(approval) => format!(
+            " The policy's limit on the hosts of one run has stopped {playbook}. An approval lets this step pass it in all runs that \
+             wait (now {count}), and in further runs for {time}. The caps per hour and on isolated hosts still apply. \
+             A denial fails the step in all runs that wait."
+        ),
         None => format!(
             " The policy's caps have stopped {playbook}. An approval lets this step pass them in all runs that wait (now {count}), \
-             and in any number of further runs for {time}. A denial fails the step in all runs that wait."
+             and in any number of further runs for {time}, however many hosts they have. A denial fails the step in all runs that wait."
         ),
     }
 }

@@ -104,6 +104,7 @@ fn triggered_runs_share_work_and_requests() {
     let cases = include_str!("../access/outbreak.txt")
         .replace("CAPPED", "newest-level\npolicy {\"hosts_isolated\":1}")
         .replace("ON_ALERT", "triggers: [{event: authentication}], inputs: {host: {type: host, from: '${event.host}'}}, targets: {hosts: {hosts: ['${inputs.host}']}}")
+        .replace("ON_PAIR", "triggers: [{event: authentication}], inputs: {host: {type: host, from: '${event.host}'}}, targets: {hosts: {hosts: ['${inputs.host}', '${inputs.host}0']}}")
         .replace("OVER_HOSTS", "inputs: {hosts: {type: list<host>}}, targets: {hosts: {hosts: '${inputs.hosts}'}}")
         .replace("BATCHED", "playbook: {name: kid}, batch: 1m, with: {hosts: ['${inputs.host}']}");
     let alert = |cases: String, number| {

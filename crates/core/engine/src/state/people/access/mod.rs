@@ -64,6 +64,7 @@ pub(crate) use containers::{ContainerCounts, container_id};
 pub use revocations::Revoked;
 pub use sessions::{ConsoleSession, SessionProof};
 pub use stop::EmergencyStop;
+pub(in crate::state) use two_person_hold::HostLimits;
 pub use two_person_hold::TwoPersonState;
 pub(crate) use usage::total_with;
 

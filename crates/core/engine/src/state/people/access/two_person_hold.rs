@@ -35,6 +35,9 @@ pub struct TwoPersonState {
     why: String,
     /// Items to which two people have agreed, and when.
     agreed: BTreeMap<u32, Timestamp>,
+    /// Those of them whose agreement lifts only [`HostLimits::OfOneRun`].
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    still_capped: BTreeSet<u32>,
     /// Everybody who has agreed to some of them.
     pub(in crate::state) approvers: BTreeSet<String>,
 }
@@ -45,21 +48,36 @@ impl TwoPersonState {
         *self == TwoPersonState::default()
     }
 
-    pub(in crate::state) fn agree(&mut self, item: u32, now: Timestamp) {
-        self.held.remove(&item);
+    pub(in crate::state) fn agree(&mut self, item: u32, is_still_capped: bool, now: Timestamp) {
+        self.forget(item);
         self.agreed.insert(item, now);
+        self.still_capped.extend(is_still_capped.then_some(item));
+    }
+
+    fn is_fully_agreed(&self, item: u32) -> bool {
+        self.agreed.contains_key(&item) && !self.still_capped.contains(&item)
     }
 
     /// Clears the item's hold and agreement, so that the policy evaluates it again.
     pub(in crate::state) fn forget(&mut self, item: u32) {
         self.held.remove(&item);
         self.agreed.remove(&item);
+        self.still_capped.remove(&item);
     }
 
     /// After a pause, an agreement counts for an hour only.
     pub(in crate::state) fn forget_old(&mut self, now: Timestamp) {
         self.agreed.retain(|_, at| at.plus_ms(APPROVAL_MS_MAX) > now);
     }
+}
+
+/// The policy's limits on the number of hosts, which the approval of a shared request lifts.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(in crate::state) enum HostLimits {
+    /// The cap on hosts in one run, and the share of the fleet.
+    OfOneRun,
+    /// Those, and the caps on all runs together: hosts per hour, and isolated hosts.
+    All,
 }
 
 /// Tasks that need two people, and why.
@@ -282,34 +300,45 @@ impl Run {
             && !self.undoes_runs(step)
     }
 
-    /// Whether only the caps on all runs together hold these tasks back: per hour, or on isolated hosts.
-    pub(in crate::state) fn is_only_capped(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> bool {
-        self.covered_by(false, step, items, ctx).is_none()
+    /// The fewest limits that must be lifted for these tasks to pass. None: something else holds them back too.
+    pub(in crate::state) fn limits_to_lift(
+        &self,
+        step: u16,
+        items: &[u32],
+        ctx: &RunContext<'_>,
+    ) -> Option<HostLimits> {
+        [HostLimits::OfOneRun, HostLimits::All]
+            .into_iter()
+            .find(|limits| self.covered_without(Some(*limits), step, items, ctx).is_none())
     }
 
     /// Selects the tasks that need two people and are not yet approved.
     fn covered(&self, step: u16, items: &[u32], ctx: &RunContext<'_>) -> Option<TwoPersonTasks> {
-        self.covered_by(true, step, items, ctx)
+        self.covered_without(None, step, items, ctx)
     }
 
-    fn covered_by(
+    fn covered_without(
         &self,
-        counts_other_runs: bool,
+        lifted: Option<HostLimits>,
         step: u16,
         items: &[u32],
         ctx: &RunContext<'_>,
     ) -> Option<TwoPersonTasks> {
-        let agreed = &self.steps[usize::from(step)].oversight.agreed;
+        let oversight = &self.steps[usize::from(step)].oversight;
         let mut items = items.to_vec();
         // While a task is being probed, its impact is the probe's.
-        items.retain(|&item| !agreed.contains_key(&item) && self.impact_of(step, item) > Impact::Collect);
+        items
+            .retain(|&item| !oversight.is_fully_agreed(item) && self.impact_of(step, item) > Impact::Collect);
         if items.is_empty() {
             return None;
         }
         let devices = self.devices_at(step, &items, ctx);
         let policy = ctx.access.policy()?;
         let mut footprint = self.footprint(step, &items, &devices, policy, ctx);
-        if !counts_other_runs {
+        if lifted.is_some() || items.iter().all(|item| oversight.agreed.contains_key(item)) {
+            footprint.in_run = 0;
+        }
+        if lifted == Some(HostLimits::All) {
             (footprint.in_hour, footprint.isolated) = (0, 0);
         }
         let is_alone = policy.lets_act_alone(footprint.breaks_glass);

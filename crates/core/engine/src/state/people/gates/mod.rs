@@ -165,6 +165,7 @@ impl Run {
                 .extend(approvers);
         }
         let (step, missing) = (approval.step, approval.missing());
+        let is_still_capped = self.lifts_only_run_limits(approval);
         ctx.events.note(verb, self.id, detail);
         ctx.out.approvals = true;
         match (said, no) {
@@ -181,7 +182,9 @@ impl Run {
                 let items = self.end_approval(id, ApprovalStatus::Approved, ctx);
                 for &item in &items {
                     if by_policy {
-                        self.steps[usize::from(step)].oversight.agree(item, ctx.now);
+                        self.steps[usize::from(step)]
+                            .oversight
+                            .agree(item, is_still_capped, ctx.now);
                     }
                     self.release(step, item, ctx);
                 }

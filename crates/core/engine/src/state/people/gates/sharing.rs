@@ -1,5 +1,5 @@
-//! Requests that triggered runs share: a question with `dedupe`, or a containment that only the caps hold back
-//! (docs/design/adr/0215-outbreaks.md).
+//! Requests that triggered runs share: a question with `dedupe`, or a containment that is held back only for its
+//! number of hosts (docs/design/adr/0215-outbreaks.md).
 //!
 //! Each run keeps a request of its own, with its own checks and audit. People see the oldest. Their answer is given to
 //! all others, and stands for a while for those that open later.
@@ -13,9 +13,10 @@ use crate::command::{AnswerContent, GiveAnswer};
 use crate::id::{ApprovalId, Digest};
 use crate::level::OUTBREAK_LEVEL;
 use crate::limits::{CAP_PERIOD_MS, MESSAGE_BYTES_MAX};
+use crate::state::people::access::HostLimits;
 use crate::state::people::approvals::{Approval, Approvals};
 use crate::state::timers::Timer;
-use crate::state::{ApplyContext, State};
+use crate::state::{ApplyContext, Run, State};
 use crate::time::Timestamp;
 
 /// By [`Approval::shared`].
@@ -77,6 +78,24 @@ fn open_member(approvals: &Approvals, id: ApprovalId) -> Option<&Approval> {
     approvals
         .get(id)
         .filter(|one| !one.status.is_end() && one.shared.is_some())
+}
+
+impl Run {
+    fn key_of_limits(&self, step: u16, limits: HostLimits) -> Digest {
+        let mut key = self.sharing_key(step);
+        if limits == HostLimits::OfOneRun {
+            key.text("the limits of one run");
+        }
+        key.finish()
+    }
+
+    /// Whether the caps on all runs together still apply to the tasks of this request after its approval. Otherwise,
+    /// an approval for a few hosts of a small fleet would also lift those caps, before anybody was asked about them.
+    pub(crate) fn lifts_only_run_limits(&self, approval: &Approval) -> bool {
+        approval
+            .shared
+            .is_some_and(|key| key == self.key_of_limits(approval.step, HostLimits::OfOneRun))
+    }
 }
 
 impl State {
@@ -146,8 +165,7 @@ impl State {
             return None;
         }
         self.with_run(run.id, ctx, |run, ctx| {
-            run.is_only_capped(step, &items, ctx)
-                .then(|| run.sharing_key(step).finish())
+            Some(run.key_of_limits(step, run.limits_to_lift(step, &items, ctx)?))
         })?
     }
 
