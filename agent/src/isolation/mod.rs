@@ -353,13 +353,14 @@ pub(crate) async fn lift(
 
 /// The isolation as a measure, compared with the firewall.
 pub(crate) async fn measure(state_dir: &Path) -> Result<Option<Measure>, ActionError> {
-    // The record may have been deleted. Where nftables cannot be used, no agent has isolated the host.
-    let is_in_kernel = async || match Nft::find() {
-        Ok(nft) => observe(&nft).await.is_ok_and(|now| now.leased),
-        Err(_) => false,
+    // The record may have been deleted.
+    let is_in_kernel = async || match async { observe(&Nft::find()?).await }.await {
+        // Where nftables cannot be used, no agent has isolated the host.
+        Err(NftError::Missing | NftError::Denied(_) | NftError::Tables(_)) => Ok(false),
+        observed => observed.map(|now| now.leased),
     };
     let saved = match Saved::load(state_dir) {
-        Ok(None) if !is_in_kernel().await => return Ok(None),
+        Ok(None) if !is_in_kernel().await? => return Ok(None),
         Ok(saved) => saved,
         // Root must be able to lift an isolation whose record is lost.
         Err(error) if error.kind() == std::io::ErrorKind::InvalidData => None,
