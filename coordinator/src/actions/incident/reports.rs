@@ -17,8 +17,8 @@ use crate::actions::{Context, Task};
 
 /// How often a report that waits looks at the other runs of its incident.
 const LOOK_EVERY: Duration = Duration::from_secs(1);
-/// It stops waiting when they have stood still for this time for each run of the incident. The more runs there are, the
-/// more a second report costs: with a thousand, it is 14 MB.
+/// It stops waiting when none of them has changed for a while: this time, multiplied by the incident's number of runs.
+/// A larger incident is worth a longer wait, because a second report costs more. With a thousand runs, it is 14 MB.
 const QUIET_PER_RUN: Duration = Duration::from_millis(30);
 /// It waits for at most this part of its timeout.
 const PATIENCE_DIVISOR: u64 = 4;
