@@ -9,6 +9,6 @@ where: >-
   integrity == "backdated" && provenance == "unowned"
 identity: [application, integrity]
 remove: false
-advice: This names one file of its application. `cordon query files --where 'integrity == "backdated"'` lists the others.
+advice: This names one file of its application. `cordon query files HOST --path FOLDER --depth 20 --where 'integrity == "backdated"'` lists the others.
 fires: {provenance: unowned, integrity: backdated}
 passes: {provenance: unowned, integrity: intact}

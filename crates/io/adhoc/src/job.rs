@@ -107,7 +107,7 @@ impl Job {
             }
         }
         if table.name == "files" {
-            choose_paths(&mut given, &filter)?;
+            warnings.extend(choose_paths(&mut given, &filter)?);
         }
         given.insert("table".into(), table.name.into());
         if !include.is_empty() {

@@ -9,7 +9,7 @@ use catalogue::table::Table;
 use client::Result;
 use expr::{
     Expression,
-    eval::{self, Read, Scope, TypeError},
+    eval::{self, Read, Scope, SoughtText, TypeError},
 };
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -34,7 +34,7 @@ pub struct Filter {
     conditions: Vec<(Expression, BTreeSet<String>)>,
     named: BTreeSet<String>,
     required: BTreeMap<String, Vec<Value>>,
-    prefixes: Vec<(String, Vec<Value>)>,
+    sought: Vec<SoughtText>,
     compared: Vec<(String, Vec<Value>)>,
     links: Option<LinkCheck>,
 }
@@ -49,7 +49,7 @@ impl Filter {
             conditions: Vec::new(),
             named: view.group_by.iter().chain(&view.columns).cloned().collect(),
             required: BTreeMap::new(),
-            prefixes: Vec::new(),
+            sought: Vec::new(),
             compared: Vec::new(),
             links: None,
         };
@@ -57,7 +57,7 @@ impl Filter {
         for source in &view.conditions {
             let parsed = check(source, columns)?;
             filter.required.extend(eval::required_values(&parsed));
-            filter.prefixes.extend(eval::sought_prefixes(&parsed));
+            filter.sought.extend(eval::sought_texts(&parsed));
             filter.compared.extend(eval::compared_values(&parsed));
             filter.named.extend(parsed.names.iter().cloned());
             filter.conditions.push((Expression(source.clone()), parsed.names));
@@ -67,7 +67,7 @@ impl Filter {
 
     /// Tells the filter that its rows are those of the table `files`, from these folders.
     pub(crate) fn expect_files_of(&mut self, folders: &Value) {
-        self.links = LinkCheck::new(folders, self.prefixes_of("path"));
+        self.links = LinkCheck::new(folders, self);
     }
 
     /// Every column that the view names.
@@ -95,10 +95,9 @@ impl Filter {
             .map_err(|why| invalid(why, "write one of these in the condition"))
     }
 
-    /// The texts with which the conditions want a column to begin.
-    pub(crate) fn prefixes_of(&self, column: &str) -> impl Iterator<Item = &str> {
-        let own = self.prefixes.iter().filter(move |(name, _)| name == column);
-        own.flat_map(|(_, texts)| texts).filter_map(Value::as_str)
+    /// The texts that the conditions seek in a column.
+    pub(crate) fn sought_in(&self, column: &str) -> impl Iterator<Item = &SoughtText> {
+        self.sought.iter().filter(move |sought| sought.name == column)
     }
 
     /// Columns with the values of which a fitting row must have one.

@@ -157,6 +157,7 @@ pub fn cell(name: &str, value: Option<&Value>) -> String {
 fn advice(code: &str) -> &'static str {
     match code {
         "symlink" => " (links are not followed; `cordon ls -o wide` shows the target)",
+        "outside_roots" | "partly_outside_roots" => " (add its folder to the folders that are searched)",
         "not_regular" => " (a folder, device or pipe; `cordon collect` takes a folder that ends in `/`)",
         _ => "",
     }

@@ -72,7 +72,7 @@ use meter::{Fault, Meter};
 pub use named::{ADDED, with_definitions};
 pub use pattern::from_re2;
 pub use program::{ParseError, Parsed, Program, parse};
-pub use required::{compared_values, required_values, sought_prefixes};
+pub use required::{SoughtText, TextTest, compared_values, required_values, sought_texts};
 pub use shape::Shape;
 pub use sought::searched_lists;
 pub use syntax_hints::{Braced, braced, type_as_value};

@@ -56,14 +56,58 @@ pub fn compared_values(parsed: &Parsed) -> Vec<(String, Vec<Value>)> {
     compared
 }
 
-/// The texts with which a condition wants a name to begin. Those within a negation are left out.
-pub fn sought_prefixes(parsed: &Parsed) -> Vec<(String, Vec<Value>)> {
-    let (mut sought, mut nodes) = (Vec::new(), vec![parsed.program.expression()]);
-    while let Some(node) = nodes.pop() {
+/// How a condition tests a name against a text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum TextTest {
+    /// `==` or `in`.
+    Equals,
+    /// `startsWith`.
+    StartsWith,
+    /// `matches`. The text is a regular expression.
+    Matches,
+}
+
+/// A text that a condition seeks in one of its names.
+#[derive(Clone, Debug)]
+pub struct SoughtText {
+    /// The name that is tested.
+    pub name: String,
+    /// How it is tested.
+    pub test: TextTest,
+    /// The literal in the condition.
+    pub text: String,
+    /// The test is on one side of an `||`, so the condition can hold without it.
+    pub is_optional: bool,
+}
+
+/// The texts that a condition seeks. Those within a negation are left out.
+pub fn sought_texts(parsed: &Parsed) -> Vec<SoughtText> {
+    let (mut sought, mut nodes) = (Vec::new(), vec![(parsed.program.expression(), false)]);
+    while let Some((node, is_optional)) = nodes.pop() {
         let Expr::Call(call) = &node.expr else { continue };
-        match (call.func_name.as_str(), &call.target) {
-            (operators::LOGICAL_AND | operators::LOGICAL_OR, _) => nodes.extend(&call.args),
-            ("startsWith", Some(name)) => sought.extend(one_of(name, &call.args)),
+        let mut add = |test, name: &IdedExpr, literals: &[IdedExpr]| {
+            let (name, values) = one_of(name, literals).unwrap_or_default();
+            sought.extend(values.iter().filter_map(Value::as_str).map(|text| SoughtText {
+                name: name.clone(),
+                test,
+                text: text.to_owned(),
+                is_optional,
+            }));
+        };
+        match (call.func_name.as_str(), &call.target, call.args.as_slice()) {
+            (operators::LOGICAL_AND, _, parts) => nodes.extend(parts.iter().map(|part| (part, is_optional))),
+            (operators::LOGICAL_OR, _, parts) => nodes.extend(parts.iter().map(|part| (part, true))),
+            (operators::EQUALS, _, [left, right]) => {
+                add(TextTest::Equals, left, std::slice::from_ref(right));
+                add(TextTest::Equals, right, std::slice::from_ref(left));
+            }
+            (operators::IN, _, [name, list]) => {
+                if let Expr::List(list) = &list.expr {
+                    add(TextTest::Equals, name, &list.elements);
+                }
+            }
+            ("startsWith", Some(name), text) => add(TextTest::StartsWith, name, text),
+            ("matches", Some(name), pattern) => add(TextTest::Matches, name, pattern),
             _ => {}
         }
     }
