@@ -6,7 +6,7 @@ use std::path::Path;
 use catalogue::Span;
 use catalogue::file::Find;
 use host::confined::Fence;
-use host::patterns::Patterns;
+use host::patterns::{Patterns, beyond_roots};
 use host::times::changed_ms;
 use host::walk::{Entry, Selection, Step, Walked, walk};
 use host::{ActionError, Refusal};
@@ -88,13 +88,12 @@ impl Filter {
         })
     }
 
-    /// The absolute globs that will not find what they name, each with the code of its gap.
+    /// The absolute globs that may not find all that they name, each with the code of its gap.
     fn futile_globs(&self, fence: &Fence, roots: &[FilePath]) -> Vec<(&str, Refusal)> {
-        let outside = Vec::from_iter(self.globs.outside(roots));
         let matches = |path: &str| self.globs.matches(path.as_bytes(), path.as_bytes());
         let problem = |glob: &str| {
-            if outside.contains(&glob) {
-                Some("outside_roots")
+            if let Some(code) = beyond_roots(glob, roots) {
+                Some(code)
             } else if !matches(&format!("{glob}/any")) && fence.open_folder(Path::new(glob)).is_ok() {
                 Some("glob_is_folder")
             } else if !matches(glob) && fence.open_file(Path::new(glob)).is_ok() {

@@ -66,9 +66,7 @@ pub(super) async fn run(mut context: Context) -> Result<Collected, ActionError> 
             wanted.globs = globs;
             roots = Roots::choose(&context, parameters.roots, parameters.containers).await?;
             wanted.roots.clone_from(&roots.paths);
-            if !are_roots_named {
-                roots.note_globs(&wanted.globs);
-            }
+            roots.note_globs(&host::patterns::Patterns::new("files", &wanted.globs)?);
         } else {
             // Artifacts are the host's own files.
             roots = Roots::default();

@@ -7,6 +7,7 @@ use catalogue::Gap;
 use host::ActionError;
 use host::confined::Fence;
 use host::path::{bytes_of, path_of};
+use host::patterns::Patterns;
 use host::threads::blocking;
 
 use super::parameters::FilePath;
@@ -23,8 +24,8 @@ pub(super) struct Roots {
     not_entered: Vec<PathBuf>,
     /// Mounts such as `/proc`. They hold no files of the host, so a search of the whole host lacks nothing without them.
     of_kernel: BTreeSet<PathBuf>,
-    /// The absolute globs that can also match outside of `paths`.
-    wider_globs: Vec<String>,
+    /// The task has named no folders, so `paths` are all that the host's policy allows.
+    is_whole_host: bool,
 }
 
 impl Roots {
@@ -82,24 +83,14 @@ impl Roots {
             paths: paths.into_iter().map(FilePath).collect(),
             not_entered,
             of_kernel,
-            wider_globs: Vec::new(),
+            is_whole_host: true,
         }
     }
 
-    /// Notes the globs that ask for more of the host than its policy allows, or for the kernel's own files.
-    pub fn note_globs(&mut self, globs: &[String]) {
+    /// A mount with the kernel's own files becomes a gap if one of these globs asks for it.
+    pub fn note_globs(&mut self, globs: &Patterns) {
         self.of_kernel
-            .retain(|mount| !globs.iter().any(|glob| Path::new(glob).starts_with(mount)));
-        let is_wider = |glob: &&String| {
-            glob.starts_with('/') && !self.paths.iter().any(|root| Path::new(glob).starts_with(&root.0))
-        };
-        // On Windows, each drive is a root of its own, also without a policy.
-        self.wider_globs = globs
-            .iter()
-            .filter(|_| !cfg!(windows))
-            .filter(is_wider)
-            .cloned()
-            .collect();
+            .retain(|mount| !globs.absolute().any(|glob| Path::new(glob).starts_with(mount)));
     }
 
     /// Notes that a part of the task enters no container.
@@ -114,9 +105,9 @@ impl Roots {
         let is_root = |path: &str| self.paths.iter().any(|root| root.0 == Path::new(path));
         let is_covered = |path: &str| is_root(path) || self.of_kernel.contains(Path::new(path));
         skipped.retain(|problem| problem.code != "other_mount" || !is_covered(&problem.path.path));
-        for glob in &self.wider_globs {
-            if !skipped.iter().any(|problem| problem.path.path == *glob) {
-                skipped.insert(0, Gap::new(glob.as_bytes(), "partly_outside_policy"));
+        for gap in skipped.iter_mut() {
+            if self.is_whole_host && gap.code == "partly_outside_roots" {
+                gap.code = "partly_outside_policy".into();
             }
         }
         let problem = |root: &PathBuf| Gap::new(&bytes_of(root), "container_not_entered");

@@ -278,6 +278,11 @@ async fn glob_that_misses_the_file_that_it_names_is_a_gap() {
     symlink("usr", root.join("current")).expect("linked");
     for (glob, gap) in [
         ("ROOT/bin/implant", Some(("bin", "link_outside"))),
+        (
+            "{ROOT/none,/elsewhere}/implant",
+            Some(("/elsewhere/implant", "outside_roots")),
+        ),
+        ("/**/absent", Some(("/**/absent", "partly_outside_roots"))),
         ("bin/*", Some(("bin", "link_outside"))),
         ("**/current/*/implant", Some(("current", "link_outside"))),
         ("ROOT/usr", Some(("usr", "glob_is_folder"))),
@@ -318,6 +323,12 @@ async fn exact_path_is_found_as_it_was_written() {
             );
         }
     }
+    let too_deep = root.join("usr/bin/sh");
+    let with = json!({"table": "files", "paths": [root], "equals": {"path": [too_deep]}});
+    assert_eq!(
+        run_in("host.query", &[root], with).await["gaps"],
+        json!([{"path": too_deep, "code": "outside_roots"}])
+    );
 }
 
 #[tokio::test]

@@ -1,13 +1,16 @@
 //! Globs that match a file's name, its path relative to the root, or its absolute path.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeSet, VecDeque};
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
 use globset::{Candidate, GlobSet, GlobSetBuilder};
 use values::glob::{self, GLOBS_MAX};
 
-use crate::error::ActionError;
+use crate::error::{ActionError, Refusal};
+
+/// The braces of a glob are written out until it has this many alternatives.
+const ALTERNATIVES_MAX: usize = 64;
 
 /// A set of globs. A glob without `/` matches the file name at any depth (`*.locked`). A glob with `/` matches the path
 /// relative to the root (`home/*/notes.txt`) or the absolute path (`/srv/**/README*`). `*` does not cross a `/`; `**`
@@ -16,7 +19,7 @@ use crate::error::ActionError;
 pub struct Patterns {
     names: GlobSet,
     paths: GlobSet,
-    /// The globs of `paths`.
+    /// The globs of `paths`, one for each alternative in braces.
     path_globs: Vec<String>,
 }
 
@@ -43,7 +46,7 @@ impl Patterns {
             };
             let glob = glob::parse(text).map_err(wrong)?;
             if values::path::canonical(text.trim()).contains('/') {
-                path_globs.push(glob.glob().to_owned());
+                path_globs.extend(alternatives(glob.glob()));
                 paths.add(glob)
             } else {
                 names.add(glob)
@@ -81,20 +84,6 @@ impl Patterns {
         sought
     }
 
-    /// The absolute globs that can match nothing beneath any of these roots.
-    pub fn outside(&self, roots: &[impl AsRef<Path>]) -> impl Iterator<Item = &str> {
-        let roots = Vec::from_iter(roots.iter().map(|root| match cfg!(windows) {
-            true => PathBuf::from(fold(&root.as_ref().to_string_lossy())),
-            false => root.as_ref().to_owned(),
-        }));
-        self.absolute().filter(move |glob| {
-            // On Windows, `/` stands for all drives.
-            !roots
-                .iter()
-                .any(|root| root == Path::new("/") || !rests_in(Path::new(glob), root).is_empty())
-        })
-    }
-
     /// Whether any of them matches the file.
     pub fn matches(&self, relative: &[u8], absolute: &[u8]) -> bool {
         #[cfg(windows)]
@@ -106,6 +95,60 @@ impl Patterns {
             |set: &GlobSet, path| !set.is_empty() && set.is_match_candidate(&Candidate::from_bytes(path));
         fits(&self.names, name) || fits(&self.paths, relative) || fits(&self.paths, absolute)
     }
+}
+
+/// The code of a gap, if an absolute glob can match files that are beneath none of these roots.
+pub fn beyond_roots(glob: &str, roots: &[impl AsRef<Path>]) -> Option<Refusal> {
+    let unescaped = |path: &str| PathBuf::from(path.replace(['[', ']', '\\'], ""));
+    let mut code = "outside_roots";
+    for root in roots {
+        let mut root = root.as_ref().to_string_lossy().into_owned();
+        if cfg!(windows) {
+            root = fold(&root).replace('\\', "/");
+        }
+        let can_match = !rests_in(Path::new(glob), Path::new(&root)).is_empty();
+        // On Windows, `/` stands for all drives.
+        if root == "/" || (can_match && unescaped(glob).starts_with(unescaped(&root))) {
+            return None;
+        }
+        if can_match {
+            code = "partly_outside_roots";
+        }
+    }
+    Some(code)
+}
+
+/// Writes the braces of a valid glob out, from the left: `/{run,tmp}/x` gives `/run/x` and `/tmp/x`.
+fn alternatives(glob: &str) -> Vec<String> {
+    let (mut done, mut open) = (Vec::new(), VecDeque::from([glob.to_owned()]));
+    while let Some(glob) = open.pop_front() {
+        match &first_braces(&glob)[..] {
+            marks @ [first, .., last] if done.len() + open.len() < ALTERNATIVES_MAX => {
+                let each = marks.windows(2).map(|pair| &glob[pair[0] + 1..pair[1]]);
+                open.extend(each.map(|one| [&glob[..*first], one, &glob[last + 1..]].concat()));
+            }
+            _ => done.push(glob),
+        }
+    }
+    done
+}
+
+/// The positions of the first `{`, of its commas, and of its `}`. Empty if the glob has no braces.
+fn first_braces(glob: &str) -> Vec<usize> {
+    let (mut marks, mut depth, mut chars) = (Vec::new(), 0, glob.char_indices());
+    while let Some((at, char)) = chars.next() {
+        depth += i32::from(char == '{');
+        match char {
+            '\\' => _ = chars.next(),
+            // The first character of a class may be a `]`.
+            '[' => _ = chars.by_ref().skip(1).find(|(_, char)| *char == ']'),
+            '{' | ',' if depth == 1 => marks.push(at),
+            '}' if depth == 1 => return [marks, vec![at]].concat(),
+            '}' => depth -= 1,
+            _ => {}
+        }
+    }
+    Vec::new()
 }
 
 /// What is left of a glob after it has matched the path of a folder. With `**`, there can be several ways to match.
@@ -186,27 +229,28 @@ mod tests {
     }
 
     #[test]
-    fn globs_that_no_root_can_satisfy_are_named() {
-        let inside = [
-            "*.php",
-            "a/b",
-            "/srv/www/a*",
-            "/*/www/x",
-            "/**/x",
-            "/{srv/www,opt}/x",
-            "/srv/",
-        ];
-        let outside = [
-            "/{tmp,opt}/imp*",
-            "/tmp/imp*",
-            "/srv/www2/x",
-            "/srv/*.txt",
-            "/srv",
-        ];
-        let globs = Vec::from_iter(inside.into_iter().chain(outside).map(str::to_owned));
-        let patterns = Patterns::new("globs", &globs).expect("globs");
-        assert_eq!(Vec::from_iter(patterns.outside(&["/root", "/srv/www/"])), outside);
-        assert_eq!(patterns.outside(&["/"]).count(), 0);
+    fn globs_that_reach_beyond_the_roots_are_named() {
+        for (glob, expected) in [
+            ("*.php", ""),
+            ("a/b", ""),
+            ("/srv/www/a*", ""),
+            ("/{srv/www,a[[]1]}/*.{php,js}", ""),
+            ("/*/www/x", "/*/www/x partly_outside_roots"),
+            ("/**/x", "/**/x partly_outside_roots"),
+            ("/srv/", "/srv/** partly_outside_roots"),
+            ("/{srv/www,opt}/x", "/opt/x outside_roots"),
+            ("{/srv/{www,ftp},a}/x", "/srv/ftp/x outside_roots"),
+            ("/\\{a,b[}]", "/\\{a,b[}] outside_roots"),
+            ("/srv/www2/x", "/srv/www2/x outside_roots"),
+            ("/srv/*.txt", "/srv/*.txt outside_roots"),
+            ("/srv", "/srv outside_roots"),
+        ] {
+            let patterns = Patterns::new("globs", &[glob.to_owned()]).expect("a glob");
+            let gap = |one| Some(format!("{one} {}", beyond_roots(one, &["/a[1]", "/srv/www/"])?));
+            assert_eq!(String::from_iter(patterns.absolute().filter_map(gap)), expected);
+            assert!(patterns.absolute().all(|one| beyond_roots(one, &["/"]).is_none()));
+        }
+        assert!(alternatives(&"/{a,b}".repeat(100)).len() < 2 * ALTERNATIVES_MAX);
     }
 
     #[test]

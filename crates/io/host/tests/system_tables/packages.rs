@@ -86,6 +86,23 @@ fn packages_that_are_linked_zipped_or_bare_are_not_missed() {
 }
 
 #[test]
+fn linked_folder_that_the_named_paths_leave_out_is_a_gap() {
+    let system = System::new();
+    system.write("/data/7/node_modules/a/package.json", r#"{"version": "1"}"#);
+    system.write("/srv/lib/file", "");
+    system.link("/srv/current", "/data/7");
+    system.link("/srv/lib64", "lib");
+    system.link("/srv/manifest", "/data/7/node_modules/a/package.json");
+    system.link("/srv/dangling", "/absent");
+    let mut query = system.query();
+    query.paths = vec!["/srv".into()];
+    assert_eq!(ask(packages::read, &query).1, ["/srv/current link_outside"]);
+    query.paths.push("/srv/current".into());
+    let (rows, gaps) = ask(packages::read, &query);
+    assert_eq!((rows.len(), gaps.len()), (1, 0));
+}
+
+#[test]
 fn package_changes_name_each_damage_that_leaves_a_file_unchecked() {
     let status = "Package: p\nVersion: 1\n";
     for (file, content, gap) in [

@@ -82,15 +82,16 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
         let mut below = searched
             .iter()
             .filter_map(|top| Path::new(path).strip_prefix(top).ok());
-        if below.any(|below| depth.is_none_or(|depth| below.iter().count() <= depth)) {
-            let row = lister.named(Path::new(path), None, rows.gaps());
-            if let Some(Some(row)) = present(row, Path::new(path), rows.gaps()) {
-                rows.push(File {
-                    path: path.to_owned(),
-                    path_base64: None,
-                    ..row
-                })?;
-            }
+        let is_searched = below.any(|below| depth.is_none_or(|depth| below.iter().count() <= depth));
+        let row = lister.named(Path::new(path), None, rows.gaps());
+        match present(row, Path::new(path), rows.gaps()).flatten() {
+            Some(row) if is_searched => rows.push(File {
+                path: path.to_owned(),
+                path_base64: None,
+                ..row
+            })?,
+            Some(_) => rows.gap(Path::new(path), "outside_roots"),
+            None => {}
         }
     }
     Ok(())

@@ -5,7 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
 use catalogue::table::packages::Package;
-use rustix::fs::FileType;
+use rustix::fs::{FileType, Stat};
 use serde::Deserialize;
 
 use super::system::disk::{Folder, TEXT_BYTES_MAX, content, present, shown};
@@ -130,6 +130,9 @@ fn visit(
             Err("not_regular" | "symlink") => return Ok(true),
             found => (path, found),
         }
+    } else if leads_out_of_paths(query, folder, name) {
+        rows.gap(folder.path.join(name), "link_outside");
+        return Ok(false);
     } else {
         let is_layers =
             |known: &&str| known.as_bytes().ends_with(bytes) && folder.path.join(name).ends_with(known);
@@ -139,6 +142,23 @@ fn visit(
         rows.push(package)?;
     }
     Ok(true)
+}
+
+/// Whether an entry is a link to a folder that the named `paths` leave out, such as an application's `current` release.
+fn leads_out_of_paths(query: &Query<'_>, folder: &Folder, name: &OsStr) -> bool {
+    let is_link = |stat: Stat| FileType::from_raw_mode(stat.st_mode) == FileType::Symlink;
+    if query.paths.is_empty() || !folder.stat(query, name).is_ok_and(is_link) {
+        return false;
+    }
+    match Folder::open(query, &folder.path.join(name)) {
+        Ok(target) => {
+            let starts = query.paths.iter().flat_map(|path| query.fence.narrow(path).0);
+            let mut searched = starts.filter_map(|start| query.fence.resolve(&start).ok());
+            // A link to an ancestor does not indicate where packages are.
+            !searched.any(|top| target.path.starts_with(&top) || top.starts_with(&target.path))
+        }
+        Err(refusal) => !matches!(refusal, "not_found" | "not_a_folder" | "pseudo_filesystem"),
+    }
 }
 
 /// Whether a folder is `node_modules/NAME` or `node_modules/@SCOPE/NAME`. Debian calls that folder `nodejs`.
