@@ -69,6 +69,9 @@ auth,authpriv.* action(type="omfile" file="$DIR/auth.traditional.log" template="
 auth,authpriv.* action(type="omfile" file="$DIR/auth.rfc5424.log" template="RSYSLOG_SyslogProtocol23Format")
 CONF
 
+# journald drops the lines that do not fit into rsyslog's socket. Its queue holds 10 in a new network namespace, and 512
+# on a host that systemd has booted.
+echo 512 >/proc/sys/net/unix/max_dgram_qlen
 background rsyslogd rsyslogd -n -iNONE -f "$DIR/rsyslog.conf"
 wait_until test -S /run/systemd/journal/syslog
 background journald /lib/systemd/systemd-journald
