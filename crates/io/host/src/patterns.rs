@@ -1,6 +1,6 @@
 //! Globs that match a file's name, its path relative to the root, or its absolute path.
 
-use std::collections::{BTreeSet, VecDeque};
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 
@@ -46,7 +46,7 @@ impl Patterns {
             };
             let glob = glob::parse(text).map_err(wrong)?;
             if values::path::canonical(text.trim()).contains('/') {
-                path_globs.extend(alternatives(glob.glob()));
+                path_globs.extend(alternatives(glob.glob(), ALTERNATIVES_MAX));
                 paths.add(glob)
             } else {
                 names.add(glob)
@@ -119,12 +119,13 @@ pub fn beyond_roots(glob: &str, roots: &[impl AsRef<Path>]) -> Option<Refusal> {
 }
 
 /// Writes the braces of a valid glob out, from the left: `/{run,tmp}/x` gives `/run/x` and `/tmp/x`.
-fn alternatives(glob: &str) -> Vec<String> {
-    let (mut done, mut open) = (Vec::new(), VecDeque::from([glob.to_owned()]));
-    while let Some(glob) = open.pop_front() {
+/// Once there are `enough` results, the remaining braces are left as they are.
+pub(crate) fn alternatives(glob: &str, enough: usize) -> Vec<String> {
+    let (mut done, mut open) = (Vec::new(), vec![glob.to_owned()]);
+    while let Some(glob) = open.pop() {
         match &first_braces(&glob)[..] {
-            marks @ [first, .., last] if done.len() + open.len() < ALTERNATIVES_MAX => {
-                let each = marks.windows(2).map(|pair| &glob[pair[0] + 1..pair[1]]);
+            marks @ [first, .., last] if done.len() + open.len() < enough => {
+                let each = marks.windows(2).rev().map(|pair| &glob[pair[0] + 1..pair[1]]);
                 open.extend(each.map(|one| [&glob[..*first], one, &glob[last + 1..]].concat()));
             }
             _ => done.push(glob),
@@ -250,7 +251,15 @@ mod tests {
             assert_eq!(String::from_iter(patterns.absolute().filter_map(gap)), expected);
             assert!(patterns.absolute().all(|one| beyond_roots(one, &["/"]).is_none()));
         }
-        assert!(alternatives(&"/{a,b}".repeat(100)).len() < 2 * ALTERNATIVES_MAX);
+        assert!(alternatives(&"/{a,b}".repeat(100), ALTERNATIVES_MAX).len() < 2 * ALTERNATIVES_MAX);
+    }
+
+    #[test]
+    fn alternatives_nest_and_keep_their_order() {
+        assert_eq!(
+            alternatives("a{,/{b,c}}.{d,e}", ALTERNATIVES_MAX),
+            ["a.d", "a.e", "a/b.d", "a/b.e", "a/c.d", "a/c.e"]
+        );
     }
 
     #[test]

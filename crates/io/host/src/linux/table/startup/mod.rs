@@ -18,7 +18,7 @@ use sha2::{Digest, Sha256};
 
 use self::places::{
     OF_A_HOME, OF_A_SESSION, OF_THE_SYSTEM, Place, SERVER_SETTING, SERVICE_VARIABLE, SOURCED, SSHD,
-    USER_UNITS, alternatives,
+    USER_UNITS,
 };
 use self::units::{Units, classify};
 use super::system::disk::{
@@ -106,7 +106,7 @@ fn find_all<'a>(query: &Query<'_>, homes: &'a [Home], gaps: &mut Gaps) -> Result
     let find = |base: &Path, places: &[Place], home: Option<&'a Home>, gaps: &mut Gaps| {
         let mut all = Vec::new();
         for &(kind, format, pattern) in places {
-            for pattern in alternatives(pattern) {
+            for pattern in crate::patterns::alternatives(pattern, usize::MAX) {
                 let nodes = disk::find(query, base, &pattern, gaps).into_iter();
                 all.extend(nodes.map(|node| Found::new(query, (kind, format), node, home)));
             }

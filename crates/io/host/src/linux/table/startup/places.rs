@@ -200,43 +200,9 @@ pub(super) const OF_A_SESSION: &[Place] = &[
     ("dbus", EXEC, "dbus-1/services/*"),
 ];
 
-/// The patterns that a pattern's alternatives stand for, in their order.
-pub(super) fn alternatives(pattern: &str) -> Vec<String> {
-    let Some((before, rest)) = pattern.split_once('{') else {
-        return vec![pattern.to_owned()];
-    };
-    let (mut depth, mut start, mut choices) = (0, 0, Vec::new());
-    for (at, letter) in rest.char_indices() {
-        match letter {
-            '{' => depth += 1,
-            '}' if depth > 0 => depth -= 1,
-            ',' | '}' if depth == 0 => {
-                choices.push(&rest[start..at]);
-                start = at + 1;
-                if letter == '}' {
-                    break;
-                }
-            }
-            _ => {}
-        }
-    }
-    let whole = choices
-        .into_iter()
-        .map(|choice| format!("{before}{choice}{}", &rest[start..]));
-    whole.flat_map(|pattern| alternatives(&pattern)).collect()
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;
-
-    #[test]
-    fn alternatives_nest_and_keep_their_order() {
-        assert_eq!(
-            alternatives("a{,/{b,c}}.{d,e}"),
-            ["a.d", "a.e", "a/b.d", "a/b.e", "a/c.d", "a/c.e"]
-        );
-    }
 
     #[test]
     fn places_are_well_formed() {
@@ -250,7 +216,7 @@ mod tests {
                 pattern.matches('}').count(),
                 "{pattern}"
             );
-            for plain in alternatives(pattern) {
+            for plain in crate::patterns::alternatives(pattern, usize::MAX) {
                 assert!(
                     !plain.contains(['{', '}', ',']) && !plain.split('/').any(str::is_empty),
                     "{plain}"
