@@ -14,13 +14,21 @@ pub(crate) fn machine_life(life: String, boot_id: &str) -> String {
     }
 }
 
-/// An older agent would refuse the parameter `pack`. Without it, the agent sends the same rows whole.
-pub(crate) fn fit_to_agent(mut assignment: Assignment, packs_rows: bool) -> Assignment {
-    if !packs_rows
+/// The parameters of `host.query` that an older agent would refuse. Without them, it sends the same rows.
+pub(crate) fn unknown_query_parameters(hello: &proto::v1::Hello) -> Vec<&'static str> {
+    let pack = (!hello.packs_rows).then_some(catalogue::query::PACK);
+    let sought = (!hello.checks_sought).then_some(catalogue::sought::SOUGHT);
+    pack.into_iter().chain(sought).collect()
+}
+
+/// Removes the agent's [`unknown_query_parameters`].
+pub(crate) fn fit_to_agent(mut assignment: Assignment, unknown: &[&str]) -> Assignment {
+    if !unknown.is_empty()
         && assignment.action == catalogue::HOST_QUERY.name
         && let Ok(serde_json::Value::Object(mut with)) = serde_json::from_str(&assignment.parameters)
-        && with.remove(catalogue::query::PACK).is_some()
+        && unknown.iter().any(|name| with.contains_key(*name))
     {
+        with.retain(|name, _| !unknown.contains(&name.as_str()));
         assignment.parameters = serde_json::Value::Object(with).to_string().into();
     }
     assignment

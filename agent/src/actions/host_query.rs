@@ -28,6 +28,7 @@ type Parameters = catalogue::query::Query<parameters::FilePath>;
 pub async fn run(context: Context) -> Result<Rows, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let (table, missing, is_packed) = (parameters.table.clone(), parameters.missing, parameters.pack);
+    let sought_checked = (!parameters.sought.is_empty()).then_some(true);
     let (rows, gaps) = blocking({
         let context = context.clone();
         move || read(parameters, &context)
@@ -54,6 +55,7 @@ pub async fn run(context: Context) -> Result<Rows, ActionError> {
         rows: rows.items,
         whole_list: rows.whole,
         gaps: named.into_items(),
+        sought_checked,
     };
     missing::end(missing, &gaps.missing, output)
 }
@@ -75,6 +77,7 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         changed_before_ms: parameters.changed_before.map(time_ms).transpose()?,
         repeats_max: parameters.repeats_max,
         equals: parameters.equals,
+        sought: parameters.sought,
         secrets: secret_paths.map(|_| &check as SecretCheck<'_>),
         cancel: context.cancel.clone(),
     };

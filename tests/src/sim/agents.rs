@@ -141,6 +141,7 @@ impl SimAgent {
                 protocol: 1,
                 status: None,
                 packs_rows: true,
+                checks_sought: true,
                 machine: Some(v1::Machine {
                     life: format!("{}-{}", self.id, self.life),
                     mark: self.mark.clone(),

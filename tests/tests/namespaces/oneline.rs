@@ -1,7 +1,7 @@
 //! The commands of `docs/guides/queries.md` and `responding.md`, against a real coordinator and real agents.
 
 use std::fs;
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 use std::time::Duration;
 
@@ -16,6 +16,7 @@ use crate::support::{RUN_MAX, desk::Desk, executable, in_real_world, replay_all}
 pub const TESTS: &[Test] = tests![
     oneline_examples_of_the_guide_run,
     oneline_query_reads_long_tables_whole_and_names_gaps,
+    oneline_query_searches_the_places_of_its_condition_or_names_them,
     oneline_files_keep_their_bytes_and_names,
     oneline_names_silent_hosts_and_asks_them_later,
     oneline_kill_spares_a_process_that_changed_before_the_approval,
@@ -255,6 +256,61 @@ fn oneline_query_reads_long_tables_whole_and_names_gaps() {
             "the condition failed",
         );
         replay_all(&fleet.cordon.cluster)
+    });
+}
+
+fn oneline_query_searches_the_places_of_its_condition_or_names_them() {
+    in_real_world(async |world| {
+        let fleet = Fleet::start(world, 0, &["a role=web"]).await?;
+        for path in ["usr/bin/implant", "www/index", "releases/7/shell"] {
+            fleet.plant(0, path, "x")?;
+        }
+        for (link, target) in [
+            ("bin", "usr/bin"),
+            ("www/current", "../releases/7"),
+            ("www/up", ".."),
+        ] {
+            symlink(target, fleet.hosts[0].disk_outside.join(link))?;
+        }
+        // The host leaves out the rows of links, so only it can notice them.
+        let query = |root: &str, condition: &str| {
+            format!("query files a --path @{root} --depth 5 --where type=='regular' --where {condition}")
+                .replace('@', &fleet.disk)
+        };
+        for (root, condition, code, words) in [
+            (
+                "/",
+                "path.startsWith('@/bin/')||path.startsWith('@/sbin/')",
+                0,
+                "1 row ",
+            ),
+            (
+                "/",
+                "path.startsWith('@/bin/')||path.startsWith('@/usr/bin/')",
+                0,
+                "1 row ",
+            ),
+            ("/", "path.endsWith('/current/shell')", 0, "/releases/7/shell"),
+            ("/bin", "path.startsWith('@/usr/bin/')", 0, "1 row "),
+            ("/www/current", "path.startsWith('@/www/')", 0, "1 row "),
+            ("/www", "path.matches('^@/www/current/')", 10, "link_outside"),
+            ("/www", "path.startsWith('@/www/current')", 10, "link_outside"),
+            ("/www", "path.contains('/current/')", 10, "link_outside"),
+            ("/www", "path.startsWith('@/www/up/')", 10, "link_outside"),
+            ("/www", "path=='@/bin/implant'||size>1", 10, "outside_roots"),
+            ("/www", "path.startsWith('@/absent/')", 0, "0 rows"),
+        ] {
+            let printed = fleet.desk.check(&query(root, condition), code, words);
+            assert!(!printed.contains("warning"), "{printed}");
+        }
+        let run = fleet.json(0, &query("/www", "size>0"));
+        let later = format!(
+            "results {} --where path=='{}/usr/bin/implant'",
+            run_id(&run),
+            fleet.disk
+        );
+        fleet.desk.check(&later, 10, "outside of the folders");
+        Ok(())
     });
 }
 

@@ -115,6 +115,7 @@ impl Driver {
                     status: Some(self.status.to_wire()),
                     machine: Some(self.cluster.machine.to_wire()),
                     packs_rows: true,
+                    checks_sought: true,
                 })
             }
             OutgoingMessage::Heartbeat { sequence } => {

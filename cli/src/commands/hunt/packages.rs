@@ -104,7 +104,7 @@ pub(super) async fn start(
 ) -> Result<String> {
     let chosen = choice.unwrap_or_default().resolve(client).await?;
     let mut job = packages::job(packages, &args.roots)?;
-    job.pack_rows(client, chosen.len()).await?;
+    job.fit_query(client, chosen.len()).await?;
     job.set_hosts(chosen);
     job.wait_for_hosts(args.wait_offline.unwrap_or(WAIT_MS_DEFAULT));
     let yaml = job.yaml();

@@ -142,7 +142,7 @@ async fn carry_out(
 ) -> Result<Option<Results>> {
     let (flags, seen) = (order.flags.clone(), order.seen.take());
     warn(&order.job.warnings);
-    let mut wants_first_rows = order.job.pack_rows(client, hosts.len()).await? && out.format == Format::Table;
+    let mut wants_first_rows = order.job.fit_query(client, hosts.len()).await? && out.format == Format::Table;
     let edr_connection = std::mem::take(&mut order.edr_connection);
     let (wait_offline_ms, custom) = (order.job.wait_offline_ms, order.job.custom_actions());
     let (yaml, inputs) = order.into_run(hosts);

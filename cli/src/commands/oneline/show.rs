@@ -212,6 +212,9 @@ fn group_table(out: Output, groups: &[Group], by: &[String]) -> String {
 
 /// Prints what is missing and the verdict, and returns the exit code.
 pub(super) fn conclude(results: &Results) -> u8 {
+    for step in &results.steps {
+        crate::commands::warn(step.warning.as_slice());
+    }
     print_problems(results);
     let (run, verdict) = (&results.run, results.verdict());
     let mut lines = Vec::new();

@@ -94,8 +94,7 @@ pub struct Session {
     /// Whether the session is committed. Its machine is identified only then.
     is_recorded: bool,
     is_renewing: bool,
-    /// The agent knows the parameter `pack`.
-    packs_rows: bool,
+    unknown_query_parameters: Vec<&'static str>,
     /// The members' agent listeners in the last Welcome.
     members_sent: Vec<String>,
     silent_until_ms: u64,
@@ -125,7 +124,7 @@ impl Session {
             held: None,
             is_recorded: false,
             is_renewing: false,
-            packs_rows: false,
+            unknown_query_parameters: Vec::new(),
             members_sent: Vec::new(),
             silent_until_ms: node.now().monotonic_ms + HELLO_WITHIN_MS,
         }
@@ -265,6 +264,7 @@ impl Session {
         hello::check(&hello, &self.caller.agent, &self.caller.trust_domain)?;
         self.next_mark =
             crate::compat::next_mark(std::mem::take(&mut self.next_mark), hello.machine.is_some());
+        self.unknown_query_parameters = crate::compat::unknown_query_parameters(&hello);
         let machine = hello.machine.clone().unwrap_or_default();
         let machine = wire::machine(machine, &hello.boot_id, self.caller.addr, &self.next_mark);
         if self.is_enrolled(node, &machine) {
@@ -323,7 +323,6 @@ impl Session {
             outbox.note_running(*key, step.clone());
         }
         self.stage = Stage::Attached(outbox);
-        self.packs_rows = hello.packs_rows;
         self.mark_hash = machine.next_mark;
         self.renew_lease(node);
         let opened = SessionOpened {
@@ -457,9 +456,10 @@ impl Session {
         }
         for order in orders {
             self.outputs.push_back(Output::Send(match order {
-                Instruction::Assign(assignment) => {
-                    wire::assign(&crate::compat::fit_to_agent(assignment, self.packs_rows), now)
-                }
+                Instruction::Assign(assignment) => wire::assign(
+                    &crate::compat::fit_to_agent(assignment, &self.unknown_query_parameters),
+                    now,
+                ),
                 Instruction::Cancel { key, step, reason } => wire::cancel(&key, &step, reason),
             }));
         }

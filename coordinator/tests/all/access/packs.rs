@@ -253,7 +253,7 @@ async fn unchanged_file_must_be_sound_and_from_the_same_host() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn older_agent_is_not_asked_to_pack() {
+async fn older_agent_gets_no_parameter_that_it_would_refuse() {
     let cluster = Cluster::start(1);
     let agent = cluster.enroll(0, "old").await;
     let mut session = agent
@@ -261,15 +261,14 @@ async fn older_agent_is_not_asked_to_pack() {
             &cluster.agent_endpoint(0),
             v1::Hello {
                 packs_rows: false,
+                checks_sought: false,
                 ..agent.hello()
             },
         )
         .await
         .unwrap();
     session.next().await.unwrap();
-    start_run(&mut cluster.operator(0).await, PLAYBOOK, &["old"]).await;
-    assert_eq!(
-        session.assignment().await.parameters_json,
-        r#"{"table":"startup"}"#
-    );
+    let playbook = PLAYBOOK.replace("startup", "files, sought: {prefixes: [/bin/]}");
+    start_run(&mut cluster.operator(0).await, &playbook, &["old"]).await;
+    assert_eq!(session.assignment().await.parameters_json, r#"{"table":"files"}"#);
 }

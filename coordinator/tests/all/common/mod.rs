@@ -273,6 +273,7 @@ impl Enrolled {
             status: None,
             machine: None,
             packs_rows: true,
+            checks_sought: true,
         }
     }
 

@@ -8,7 +8,7 @@
 //!   and `reach` have the types of these fields.
 //! - `list`: all actions, and the enums on which the agent and the coordinator dispatch.
 //! - `host`, `container`, `file`, `scan`, `indicators`, `process`: actions on hosts, one file for each noun.
-//! - `query`, [`table`]: the action that reads a host's tables, and their columns.
+//! - `query`, [`table`]: the action that reads a host's tables, and their columns. [`sought`]: what a query of files looks for.
 //! - `findings`: the actions that check these tables for signs of an intruder.
 //! - `removal`: actions on hosts that take things out of use. [`measure`] names what any action leaves in force.
 //! - `alert`, `artifact`, `email`, `events`, `http`, `incident`, `intel`, `inventory`, `mail`, `person`: actions
@@ -73,6 +73,7 @@ mod reach;
 pub mod removal;
 pub mod scan;
 pub mod schema;
+pub mod sought;
 pub mod table;
 pub mod trace;
 mod typed;

@@ -15,6 +15,7 @@ use crate::schema::{
     between, boolean, container, given_file, list, listing, map, missing, one_of, secrets, some, truncated,
     whole_list,
 };
+use crate::sought::{SOUGHT, SOUGHT_LEVEL, Sought};
 use crate::table::{self, TEXT_BYTES_MAX};
 
 /// The values of `include`: columns that are costly or private.
@@ -42,9 +43,10 @@ pub const READ_DISK: [&str; 2] = ["__agent-child", "timeline"];
 const WITH_ENVIRONMENT: Condition = Condition::Contains("include", "environment");
 
 /// The parameters that only some tables take.
-const OF_SOME_TABLES: [&str; 6] = [
+const OF_SOME_TABLES: [&str; 7] = [
     "paths",
     "depth",
+    SOUGHT,
     "changed_since",
     "changed_before",
     "repeats_max",
@@ -58,7 +60,12 @@ pub static HOST_QUERY: Action = Action {
     example: r#"{"table": "mounts"}"#,
     levels: Levels {
         action: 1,
-        parameters: &[("pack", 3), ("changed_before", 4), ("repeats_max", 4)],
+        parameters: &[
+            ("pack", 3),
+            ("changed_before", 4),
+            ("repeats_max", 4),
+            (SOUGHT, SOUGHT_LEVEL),
+        ],
     },
     impact: Impact::Observe,
     impact_if: Some((WITH_ENVIRONMENT, Impact::Collect)),
@@ -105,6 +112,9 @@ parameters! {
         container: Option<String> = None => container(),
         /// Only rows in which each of these columns has one of its values, such as `{state: [listen]}`.
         equals: BTreeMap<String, Vec<Value>> = BTreeMap::new() => map(some(cell())),
+        /// For `files`: the `paths`, `prefixes` and `substrings` that the caller will look for in `path`. It leaves out no
+        /// row. Files that they name through a link get `linked_paths`, and a place that is not searched is a gap.
+        sought: Sought = Sought::default() => Sought::schema(),
         /// For many hosts: rows that hosts share travel and are stored once. All but a short list is then only in
         /// `whole_list`. Default: false.
         pack: bool = false => boolean(),
@@ -125,6 +135,8 @@ outputs! {
         /// Whether there is no gap, and every row is in `rows` or in `whole_list`.
         complete: bool,
         truncated: bool => truncated(),
+        /// True if the host has checked `sought`. Agents up to 0.3.0 do not.
+        sought_checked: Option<bool>,
     }
 }
 

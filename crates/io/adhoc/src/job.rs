@@ -7,6 +7,7 @@ use catalogue::{
     Action, CONNECTION, Impact, RunsOn,
     container::PARAMETER as CONTAINER,
     query::{PACK, PACK_LEVEL},
+    sought::{SOUGHT, SOUGHT_LEVEL},
 };
 use client::{Client, ErrorKind, Result};
 use playbook::CustomActions;
@@ -251,12 +252,20 @@ impl Job {
         Ok(())
     }
 
-    /// Lets a query of many hosts pack its rows, if the cluster can. Returns whether it does.
+    /// Fits a query to the cluster's feature level. Returns whether it packs its rows, which it does for many hosts.
     ///
     /// # Errors
     /// A call failed.
-    pub async fn pack_rows(&mut self, client: &mut Client, hosts: usize) -> Result<bool> {
+    pub async fn fit_query(&mut self, client: &mut Client, hosts: usize) -> Result<bool> {
         const STEP: &str = "host_query";
+        // Only a query with a view has a `sought` that its user did not write.
+        if self.inputs.contains_key(SOUGHT)
+            && self.inputs.contains_key(VIEW_INPUT)
+            && compat::feature_level(client).await? < SOUGHT_LEVEL
+        {
+            self.inputs.remove(SOUGHT);
+            self.one_action().with.remove(SOUGHT);
+        }
         let is_packed = hosts >= PACK_HOSTS_MIN
             && matches!(&self.source, Source::Action(one) if one.step_name() == STEP && !one.is_for_each_container)
             && !self.inputs.contains_key(PACK)

@@ -19,6 +19,7 @@
 //! | `compat` | what only older clusters need |
 //! | [`columns`] | the columns of an action's rows |
 //! | [`view`] | conditions on rows |
+//! | `file_query`, `unchecked_places` | the places that conditions on files name, and whether they were searched |
 //! | [`groups`] | equal rows, counted |
 //! | [`words`] | a result for people: its cells, its problems and its summary |
 //! | [`inputs`], [`lists`] | the inputs of a run, and lists of indicators |
@@ -61,6 +62,7 @@ pub mod results;
 pub mod snapshots;
 pub mod start;
 pub mod trace;
+mod unchecked_places;
 pub mod view;
 pub mod words;
 

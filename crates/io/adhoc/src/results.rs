@@ -22,13 +22,15 @@ use serde_json::Value;
 use crate::{
     Row,
     columns::{AGENT, Columns},
+    file_query::sought_by,
     groups::{Group, group},
     hosts, invalid,
     job::VIEW_INPUT,
     output,
     packed::PackedRows,
     refusal,
-    view::{Filter, View},
+    unchecked_places::{self, UncheckedPlaces},
+    view::{Filter, View, paths_of},
 };
 
 /// The most rows of a step that are kept in memory. Further ones are a gap.
@@ -59,6 +61,10 @@ pub struct StepResult {
     /// Rows stay packed if the view has groups, and after [`Results::load_for_pages`].
     packed: PackedRows,
     pub answers: Vec<Answer>,
+    /// What may be missing, although no gap is known.
+    pub warning: Option<String>,
+    /// What no host has searched. [`Results::gaps`] has these too.
+    gaps: Vec<String>,
 }
 
 /// What the caller does with the rows.
@@ -191,6 +197,7 @@ impl Results {
         if run.status != RunStatus::Succeeded && has_first_step && gaps.is_empty() {
             add_unasked(&run, &mut results);
         }
+        gaps.extend(results.iter().flat_map(|step| step.gaps.clone()));
         Ok(Results {
             run,
             view,
@@ -321,6 +328,19 @@ impl StepResult {
         details
     }
 
+    fn has_path_with(&self, text: &str) -> bool {
+        let has_it = |row: &Row| {
+            paths_of(row)
+                .filter_map(Value::as_str)
+                .any(|path| path.contains(text))
+        };
+        let mut is_found = self.rows.iter().any(has_it);
+        let columns = unchecked_places::COLUMNS.map(str::to_owned);
+        self.packed
+            .scan(&columns, has_it, |_, _, has_it| is_found |= has_it);
+        is_found
+    }
+
     async fn load(
         client: &mut Client,
         step: &Step,
@@ -377,7 +397,12 @@ impl StepResult {
             rows,
             packed: if is_listed { PackedRows::default() } else { packed },
             answers,
+            warning: None,
+            gaps: Vec::new(),
         };
+        if let Some(places) = &filter.unchecked_places {
+            (result.gaps, result.warning) = places.conclude(|text| result.has_path_with(text));
+        }
         result.columns.extend_from(&result.rows);
         result
             .columns
@@ -555,7 +580,7 @@ fn columns_and_filter(
     };
     let mut filter = Filter::new(view, &columns)?;
     if table.is_some() && inputs["table"] == "files" {
-        filter.expect_files_of(&inputs["paths"]);
+        filter.unchecked_places = UncheckedPlaces::new(sought_by(&filter), inputs, answers);
     }
     if let Some(table) = table {
         // A run stays readable, whatever condition an earlier version has saved with it.

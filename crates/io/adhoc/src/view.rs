@@ -5,7 +5,7 @@ use std::{
     collections::{BTreeMap, BTreeSet},
 };
 
-use catalogue::table::Table;
+use catalogue::{sought::LINKED_PATHS, table::Table};
 use client::Result;
 use expr::{
     Expression,
@@ -14,7 +14,12 @@ use expr::{
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
-use crate::{Row, columns::Columns, file_query::LinkCheck, invalid};
+use crate::{
+    Row,
+    columns::Columns,
+    invalid,
+    unchecked_places::{self, UncheckedPlaces},
+};
 
 /// Which rows and columns somebody wants to see.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,7 +41,8 @@ pub struct Filter {
     required: BTreeMap<String, Vec<Value>>,
     sought: Vec<SoughtText>,
     compared: Vec<(String, Vec<Value>)>,
-    links: Option<LinkCheck>,
+    /// Only for the table `files`.
+    pub(crate) unchecked_places: Option<UncheckedPlaces>,
 }
 
 impl Filter {
@@ -51,7 +57,7 @@ impl Filter {
             required: BTreeMap::new(),
             sought: Vec::new(),
             compared: Vec::new(),
-            links: None,
+            unchecked_places: None,
         };
         filter.named.iter().try_for_each(|name| columns.check(name))?;
         for source in &view.conditions {
@@ -65,11 +71,6 @@ impl Filter {
         Ok(filter)
     }
 
-    /// Tells the filter that its rows are those of the table `files`, from these folders.
-    pub(crate) fn expect_files_of(&mut self, folders: &Value) {
-        self.links = LinkCheck::new(folders, self);
-    }
-
     /// Every column that the view names.
     pub fn columns(&self) -> impl Iterator<Item = &str> {
         self.named.iter().map(String::as_str)
@@ -77,12 +78,13 @@ impl Filter {
 
     /// The columns that [`Filter::holds`] reads.
     pub(crate) fn tested_columns(&self) -> Vec<String> {
-        self.conditions
-            .iter()
-            .flat_map(|(_, names)| names)
-            .cloned()
-            .chain(self.links.as_ref().map(|_| "type".to_owned()))
-            .collect()
+        let mut columns = Vec::from_iter(self.conditions.iter().flat_map(|(_, names)| names).cloned());
+        if self.unchecked_places.is_some() {
+            columns.extend(unchecked_places::COLUMNS.map(str::to_owned));
+        } else if columns.iter().any(|name| name == "path") {
+            columns.push(LINKED_PATHS.to_owned());
+        }
+        columns
     }
 
     /// Refuses a condition that seeks a value which the table's column never has.
@@ -118,20 +120,45 @@ impl Filter {
             for name in names {
                 scope.bind(name, cell(name));
             }
-            match scope.test(condition) {
+            let outcome = match row.contains_key(LINKED_PATHS) {
+                true => test_each_path(&scope, row, condition),
+                false => scope.test(condition),
+            };
+            match outcome {
                 Ok(true) => {}
                 Err(error) if error.to_string().contains(eval::VERSION_IN_DOUBT) => {
                     return Err(error.to_string());
                 }
                 Err(error) if !names.iter().any(|name| cell(name).is_null()) => return Err(error.to_string()),
                 _ => {
-                    self.links.iter().try_for_each(|links| links.check(row))?;
+                    self.unchecked_places
+                        .iter()
+                        .try_for_each(|places| places.check(row))?;
                     return Ok(false);
                 }
             }
         }
         Ok(true)
     }
+}
+
+/// The real path of a file, and its paths through links.
+pub(crate) fn paths_of(row: &Row) -> impl Iterator<Item = &Value> {
+    let linked = row.get(LINKED_PATHS).and_then(Value::as_array);
+    row.get("path").into_iter().chain(linked.into_iter().flatten())
+}
+
+fn test_each_path(
+    scope: &Scope<'_>,
+    row: &Row,
+    condition: &Expression,
+) -> std::result::Result<bool, eval::EvalError> {
+    let scopes = paths_of(row).map(|path| {
+        let mut scope = scope.child();
+        scope.bind("path", path);
+        scope
+    });
+    eval::test_alternatives(&Vec::from_iter(scopes), condition)
 }
 
 fn check(source: &str, columns: &Columns) -> Result<eval::Parsed> {
@@ -269,6 +296,25 @@ mod tests {
         ] {
             let error = of_table(table, condition).unwrap_err();
             assert!(error.message.contains(listed), "{error}");
+        }
+    }
+
+    #[test]
+    fn filter_selects_and_excludes_a_file_by_any_of_its_paths() {
+        let row = row(json!({"path": "/usr/bin/sh", "linked_paths": ["/bin/sh"], "size": 1}));
+        for (condition, expected) in [
+            ("path.startsWith('/bin/') && size == 1", Some(true)),
+            ("path.startsWith('/bin/') && path != '/bin/ls'", Some(true)),
+            ("path.startsWith('/bin/') && path != '/usr/bin/sh'", Some(false)),
+            ("path.contains('/bin/') && !(path in ['/bin/sh'])", Some(false)),
+            ("int(path) > 0 || path == '/bin/sh'", Some(true)),
+            ("int(path) > 0 || path == '/bin/ls'", None),
+        ] {
+            assert_eq!(
+                of_table("files", condition).unwrap().holds(&row).ok(),
+                expected,
+                "{condition}"
+            );
         }
     }
 

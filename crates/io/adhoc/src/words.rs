@@ -158,6 +158,7 @@ fn advice(code: &str) -> &'static str {
     match code {
         "symlink" => " (links are not followed; `cordon ls -o wide` shows the target)",
         "outside_roots" | "partly_outside_roots" => " (add its folder to the folders that are searched)",
+        "link_outside" => " (a link leads out of the search; add its target to what is searched)",
         "not_regular" => " (a folder, device or pipe; `cordon collect` takes a folder that ends in `/`)",
         _ => "",
     }

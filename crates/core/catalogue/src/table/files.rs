@@ -2,7 +2,7 @@
 
 super::table! {
     /// What the folders of `paths` hold, or the file that a path names. With `changed_since` it is a timeline, and `depth` has no limit by default.
-    pub struct File in "files" takes ["paths", "depth", "changed_since", "container", "hash", "provenance", "traits", "code"] {
+    pub struct File in "files" takes ["paths", "depth", "changed_since", "sought", "container", "hash", "provenance", "traits", "code"] {
         /// The permissions in octal, such as `4755`.
         mode: String = shown,
         /// The owner's name, if it is a local account.
@@ -69,5 +69,7 @@ super::table! {
         behaviour: Option<Vec<String>> => super::BEHAVIOURS,
         /// With `code`: the number of the line that shows the first behaviour, from 1.
         line: Option<u32>,
+        /// With `sought`: its paths through the links that were named, such as `/bin/sh` for `/usr/bin/sh`.
+        linked_paths: Option<Vec<String>>,
     }
 }

@@ -58,7 +58,7 @@ pub struct Table {
     pub name: &'static str,
     /// What a row is, for people.
     pub summary: &'static str,
-    /// Which of `paths`, `depth`, `changed_since`, `changed_before`, `repeats_max` and `container` it takes, and which values of `include`.
+    /// Which parameters it takes of those that only some tables take, such as `paths`, and which values of `include`.
     pub takes: &'static [&'static str],
     /// In the order in which they are shown.
     pub columns: &'static [Column],

@@ -16,6 +16,7 @@
 //! function that reads a clock.
 
 mod aliases;
+mod alternatives;
 mod condition;
 mod convert;
 mod entries;
@@ -58,6 +59,7 @@ use crate::{Expression, Syntax, Template, TextPart};
 
 use aliases::Host;
 pub use aliases::{HostAliases, collect_device_names, compares_devices};
+pub use alternatives::test_alternatives;
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub use entries::EntryParameter;
@@ -251,13 +253,7 @@ impl<'a> Scope<'a> {
 
     /// Evaluates a condition; anything but a bool is an error.
     pub fn test(&self, expression: &Expression) -> Result<bool, EvalError> {
-        match self.run(expression)? {
-            Cel::Bool(holds) => Ok(holds),
-            other => Err(failed(
-                expression,
-                format!("a condition must be true or false, found {}", other.kind()),
-            )),
-        }
+        truth(self.run(expression)?).map_err(|reason| failed(expression, reason))
     }
 
     fn run(&self, expression: &Expression) -> Result<Cel, EvalError> {
@@ -436,6 +432,16 @@ fn render_parts(
         write(eval(expression)?).map_err(|reason| failed(expression, reason))
     });
     text.map(Value::String)
+}
+
+fn truth(value: Cel) -> Result<bool, String> {
+    match value {
+        Cel::Bool(holds) => Ok(holds),
+        other => Err(format!(
+            "a condition must be true or false, found {}",
+            other.kind()
+        )),
+    }
 }
 
 fn failed(expression: &Expression, reason: String) -> EvalError {

@@ -63,6 +63,10 @@ pub enum TextTest {
     Equals,
     /// `startsWith`.
     StartsWith,
+    /// `endsWith`.
+    EndsWith,
+    /// `contains`.
+    Contains,
     /// `matches`. The text is a regular expression.
     Matches,
 }
@@ -76,28 +80,53 @@ pub struct SoughtText {
     pub test: TextTest,
     /// The literal in the condition.
     pub text: String,
-    /// The test is on one side of an `||`, so the condition can hold without it.
-    pub is_optional: bool,
 }
 
-/// The texts that a condition seeks. Those within a negation are left out.
+/// The texts that a condition seeks. Those that it excludes are left out.
 pub fn sought_texts(parsed: &Parsed) -> Vec<SoughtText> {
     let (mut sought, mut nodes) = (Vec::new(), vec![(parsed.program.expression(), false)]);
-    while let Some((node, is_optional)) = nodes.pop() {
+    // In `["/a/", "/b/"].exists(p, path.startsWith(p))`, the variable stands for each text of its list.
+    let mut lists: BTreeMap<&str, &[IdedExpr]> = BTreeMap::new();
+    while let Some((node, is_negated)) = nodes.pop() {
+        if let Expr::Comprehension(each) = &node.expr
+            && let Expr::List(list) = &each.iter_range.expr
+        {
+            lists.insert(&each.iter_var, &list.elements);
+            nodes.push((&each.loop_step, is_negated));
+        }
         let Expr::Call(call) = &node.expr else { continue };
+        let function = call.func_name.as_str();
+        let is_negated = is_negated ^ matches!(function, operators::LOGICAL_NOT | operators::NOT_EQUALS);
         let mut add = |test, name: &IdedExpr, literals: &[IdedExpr]| {
+            let literals = match literals {
+                [
+                    IdedExpr {
+                        expr: Expr::Ident(variable),
+                        ..
+                    },
+                ] => lists.get(variable.as_str()).copied().unwrap_or_default(),
+                _ => literals,
+            };
+            let name = match &name.expr {
+                Expr::Call(call) if call.func_name == "lowerAscii" => call.target.as_deref().unwrap_or(name),
+                _ => name,
+            };
             let (name, values) = one_of(name, literals).unwrap_or_default();
             sought.extend(values.iter().filter_map(Value::as_str).map(|text| SoughtText {
                 name: name.clone(),
                 test,
                 text: text.to_owned(),
-                is_optional,
             }));
         };
-        match (call.func_name.as_str(), &call.target, call.args.as_slice()) {
-            (operators::LOGICAL_AND, _, parts) => nodes.extend(parts.iter().map(|part| (part, is_optional))),
-            (operators::LOGICAL_OR, _, parts) => nodes.extend(parts.iter().map(|part| (part, true))),
-            (operators::EQUALS, _, [left, right]) => {
+        match (function, &call.target, call.args.as_slice()) {
+            (operators::LOGICAL_AND | operators::LOGICAL_OR | operators::LOGICAL_NOT, _, parts) => {
+                nodes.extend(parts.iter().map(|part| (part, is_negated)));
+            }
+            (operators::CONDITIONAL, _, [_, then, otherwise]) => {
+                nodes.extend([(otherwise, is_negated), (then, is_negated)])
+            }
+            _ if is_negated => {}
+            (operators::EQUALS | operators::NOT_EQUALS, _, [left, right]) => {
                 add(TextTest::Equals, left, std::slice::from_ref(right));
                 add(TextTest::Equals, right, std::slice::from_ref(left));
             }
@@ -107,6 +136,8 @@ pub fn sought_texts(parsed: &Parsed) -> Vec<SoughtText> {
                 }
             }
             ("startsWith", Some(name), text) => add(TextTest::StartsWith, name, text),
+            ("endsWith", Some(name), text) => add(TextTest::EndsWith, name, text),
+            ("contains", Some(name), text) => add(TextTest::Contains, name, text),
             ("matches", Some(name), pattern) => add(TextTest::Matches, name, pattern),
             _ => {}
         }

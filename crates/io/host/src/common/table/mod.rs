@@ -2,6 +2,7 @@
 
 mod query;
 mod rows;
+mod sought;
 
 use std::path::{Path, PathBuf};
 
@@ -10,6 +11,7 @@ use serde::Serialize;
 
 pub use query::{FolderCheck, Query, SecretCheck};
 pub use rows::{Gap, Gaps, Rows, Stop};
+pub(crate) use sought::LinkedFolders;
 
 use crate::hashing::hash;
 use crate::path::{bytes_of, path_of};

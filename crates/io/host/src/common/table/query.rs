@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
+use catalogue::sought::{Search, Sought};
 use serde_json::Value;
 use tokio_util::sync::CancellationToken;
 
@@ -37,6 +38,8 @@ pub struct Query<'a> {
     pub repeats_max: Option<usize>,
     /// The values that a row must have. [`super::Rows`] applies it.
     pub equals: BTreeMap<String, Vec<Value>>,
+    /// For `files`: what the caller will look for in the paths.
+    pub sought: Sought,
     /// None: the task may read secrets.
     pub secrets: Option<SecretCheck<'a>>,
     /// Fires when the task ends.
@@ -56,9 +59,15 @@ impl Query<'_> {
             changed_before_ms: None,
             repeats_max: None,
             equals: BTreeMap::new(),
+            sought: Sought::default(),
             secrets: None,
             cancel: CancellationToken::new(),
         }
+    }
+
+    /// Where the table `files` searches.
+    pub(crate) fn search(&self) -> Search {
+        Search::new(self.paths.clone(), self.depth, self.changed_since_ms.is_some())
     }
 
     /// Whether `include` has this value.

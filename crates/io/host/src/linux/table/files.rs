@@ -5,12 +5,13 @@ use std::ffi::OsStr;
 use std::os::unix::ffi::OsStrExt;
 use std::path::{Path, PathBuf};
 
+use catalogue::sought::Place;
 use catalogue::table::files::File;
 use rustix::fs::{AtFlags, FileType, StatxFlags, readlinkat, statx};
 
 use super::system::disk::{Folder, is_recent, present, shown};
 use super::system::{traits, tree, users};
-use super::{Gaps, Query, Rows, Stop, hash_of, text};
+use super::{Gaps, LinkedFolders, Query, Rows, Stop, hash_of, text};
 use crate::confined::code;
 use crate::times::changed_ms;
 use crate::{ExactPath, Refusal};
@@ -41,20 +42,21 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
             .map(|group| (group.gid, group.name))
             .collect(),
     };
-    let depth = query.depth.or(query.changed_since_ms.is_none().then_some(1));
-    let everywhere = [PathBuf::from("/")];
-    let searched = if query.paths.is_empty() {
-        &everywhere[..]
-    } else {
-        &query.paths
-    };
+    let search = query.search();
+    let depth = search.depth;
     let exact_paths = query.equals.get("path").into_iter().flatten();
     let mut unlisted = BTreeSet::from_iter(exact_paths.filter_map(serde_json::Value::as_str));
-    let mut push = |rows: &mut Rows<'_, File>, row: File| {
+    let linked = match unlisted.is_empty() {
+        true => LinkedFolders::find(query, read, rows.gaps())?,
+        // Only the exact paths can give rows, and each is looked up below.
+        false => LinkedFolders::default(),
+    };
+    let mut push = |rows: &mut Rows<'_, File>, mut row: File| {
+        row.linked_paths = linked.paths_of(&row.path);
         unlisted.remove(row.path.as_str());
         rows.push(row)
     };
-    for wanted in searched {
+    for wanted in &search.roots {
         for start in tree::starts(query, rows, wanted) {
             match Folder::open(query, &start) {
                 Ok(top) if depth != Some(0) => {
@@ -79,10 +81,10 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
     }
     // Those rows have real paths, but people also ask for `/bin/sh` where `/bin` is a link.
     for path in unlisted {
-        let mut below = searched
-            .iter()
-            .filter_map(|top| Path::new(path).strip_prefix(top).ok());
-        let is_searched = below.any(|below| depth.is_none_or(|depth| below.iter().count() <= depth));
+        let is_searched = search.reaches(Place {
+            text: path,
+            is_whole_path: true,
+        });
         let row = lister.named(Path::new(path), None, rows.gaps());
         match present(row, Path::new(path), rows.gaps()).flatten() {
             Some(row) if is_searched => rows.push(File {

@@ -1,12 +1,11 @@
 //! The table `files`.
 
 use std::ops::ControlFlow;
-use std::path::PathBuf;
 
 use catalogue::table::Row;
 use catalogue::table::files::File;
 
-use super::{Query, Rows, Stop, hash_of};
+use super::{LinkedFolders, Query, Rows, Stop, hash_of};
 use crate::confined::Node;
 use crate::files::Stat;
 use crate::owners::Owners;
@@ -16,13 +15,9 @@ use crate::walk::each_node;
 use crate::{ActionError, ExactPath, Refusal};
 
 pub(super) fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
-    let (owners, everywhere) = (Owners::read(), [PathBuf::from("/")]);
-    let depth = query.depth.or(query.changed_since_ms.is_none().then_some(1));
-    for wanted in if query.paths.is_empty() {
-        &everywhere[..]
-    } else {
-        &query.paths
-    } {
+    let (owners, search) = (Owners::read(), query.search());
+    let linked = LinkedFolders::find(query, read, rows.gaps())?;
+    for wanted in &search.roots {
         let (starts, refusal) = query.fence.narrow(wanted);
         match refusal {
             Some(code) if starts.is_empty() => rows.missing(wanted, code),
@@ -31,8 +26,8 @@ pub(super) fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), S
         }
         for start in starts {
             match query.fence.open(&start).and_then(|top| {
-                visit(query, rows, top, depth, |rows, node, stat| {
-                    add(query, &owners, rows, node, stat)
+                visit(query, rows, top, search.depth, |rows, node, stat| {
+                    add(query, &owners, &linked, rows, node, stat)
                 })
             }) {
                 Ok(outcome) => outcome?,
@@ -77,6 +72,7 @@ pub(super) fn visit<R: Row>(
 fn add(
     query: &Query<'_>,
     owners: &Owners,
+    linked: &LinkedFolders,
     rows: &mut Rows<'_, File>,
     node: &Node,
     stat: &Stat,
@@ -98,6 +94,7 @@ fn add(
         size: stat.st_size.unsigned_abs(),
         changed_ms: changed_ms(stat),
         r#type: kind.to_owned(),
+        linked_paths: linked.paths_of(&path),
         path,
         path_base64,
         filename: node
@@ -117,6 +114,17 @@ fn add(
         provenance: query.provenance(),
         ..File::default()
     };
+    // As on Linux, an exact path is answered as it was written.
+    if !query.wants("path", row.path.as_str())
+        && let Some(written) = row
+            .linked_paths
+            .take()
+            .into_iter()
+            .flatten()
+            .find(|path| query.wants("path", path.as_str()))
+    {
+        (row.path, row.path_base64) = (written, None);
+    }
     let note = |code| rows.gap(&node.path, code);
     if kind == "symlink" {
         row.target = node
