@@ -15,9 +15,9 @@ pub(crate) fn machine_life(life: String, boot_id: &str) -> String {
 }
 
 /// The parameters of `host.query` that an older agent would refuse. Without them, it sends the same rows.
-pub(crate) fn unknown_query_parameters(hello: &proto::v1::Hello) -> Vec<&'static str> {
-    let pack = (!hello.packs_rows).then_some(catalogue::query::PACK);
-    let sought = (!hello.checks_sought).then_some(catalogue::sought::SOUGHT);
+pub(crate) fn unknown_query_parameters(packs_rows: bool, checks_sought: bool) -> Vec<&'static str> {
+    let pack = (!packs_rows).then_some(catalogue::query::PACK);
+    let sought = (!checks_sought).then_some(catalogue::sought::SOUGHT);
     pack.into_iter().chain(sought).collect()
 }
 

@@ -28,7 +28,7 @@ type Parameters = catalogue::query::Query<parameters::FilePath>;
 pub async fn run(context: Context) -> Result<Rows, ActionError> {
     let parameters: Parameters = parameters::parse(context.parameters.clone())?;
     let (table, missing, is_packed) = (parameters.table.clone(), parameters.missing, parameters.pack);
-    let sought_checked = (!parameters.sought.is_empty()).then_some(true);
+    let has_sought = parameters.sought.is_some();
     let (rows, gaps) = blocking({
         let context = context.clone();
         move || read(parameters, &context)
@@ -55,7 +55,7 @@ pub async fn run(context: Context) -> Result<Rows, ActionError> {
         rows: rows.items,
         whole_list: rows.whole,
         gaps: named.into_items(),
-        sought_checked,
+        unfollowed_links: has_sought.then_some(gaps.unfollowed_links),
     };
     missing::end(missing, &gaps.missing, output)
 }

@@ -61,7 +61,7 @@ pub(crate) fn main(mut arguments: impl Iterator<Item = OsString>) -> anyhow::Res
             .map(|gap| Gap::new(&bytes_of(&gap.path), gap.code))
             .collect(),
         truncated: false,
-        sought_checked: None,
+        unfollowed_links: None,
     };
     let mut stdout = std::io::stdout().lock();
     stdout.write_all(answer.to_json().to_string().as_bytes())?;

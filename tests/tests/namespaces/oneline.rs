@@ -262,13 +262,14 @@ fn oneline_query_reads_long_tables_whole_and_names_gaps() {
 fn oneline_query_searches_the_places_of_its_condition_or_names_them() {
     in_real_world(async |world| {
         let fleet = Fleet::start(world, 0, &["a role=web"]).await?;
-        for path in ["usr/bin/implant", "www/index", "releases/7/shell"] {
+        for path in ["usr/bin/implant", "www/index", "releases/7/shell", "shared/drop"] {
             fleet.plant(0, path, "x")?;
         }
         for (link, target) in [
             ("bin", "usr/bin"),
             ("www/current", "../releases/7"),
             ("www/up", ".."),
+            ("releases/7/Uploads", "../../shared"),
         ] {
             symlink(target, fleet.hosts[0].disk_outside.join(link))?;
         }
@@ -291,6 +292,19 @@ fn oneline_query_searches_the_places_of_its_condition_or_names_them() {
                 "1 row ",
             ),
             ("/", "path.endsWith('/current/shell')", 0, "/releases/7/shell"),
+            (
+                "/",
+                "path.contains('current')&&path.matches('(?i)/uploads/')",
+                0,
+                "/shared/drop",
+            ),
+            (
+                "/",
+                "path.startsWith('@/www/current/')",
+                0,
+                "/Uploads: to include",
+            ),
+            ("/www", "filename=='shell'", 0, "were not followed"),
             ("/bin", "path.startsWith('@/usr/bin/')", 0, "1 row "),
             ("/www/current", "path.startsWith('@/www/')", 0, "1 row "),
             ("/www", "path.matches('^@/www/current/')", 10, "link_outside"),
@@ -301,7 +315,7 @@ fn oneline_query_searches_the_places_of_its_condition_or_names_them() {
             ("/www", "path.startsWith('@/absent/')", 0, "0 rows"),
         ] {
             let printed = fleet.desk.check(&query(root, condition), code, words);
-            assert!(!printed.contains("warning"), "{printed}");
+            assert!(!printed.contains("may be missing"), "{printed}");
         }
         let run = fleet.json(0, &query("/www", "size>0"));
         let later = format!(

@@ -34,6 +34,7 @@ client::view! {
         groups: Vec<Group> = groups(results),
         tasks: Vec<Answer> = results.answers().cloned().collect(),
         gaps: Vec<String>,
+        warnings: Vec<String> = results.warnings(),
     }
 }
 
@@ -212,9 +213,7 @@ fn group_table(out: Output, groups: &[Group], by: &[String]) -> String {
 
 /// Prints what is missing and the verdict, and returns the exit code.
 pub(super) fn conclude(results: &Results) -> u8 {
-    for step in &results.steps {
-        crate::commands::warn(step.warning.as_slice());
-    }
+    crate::commands::warn(&results.warnings());
     print_problems(results);
     let (run, verdict) = (&results.run, results.verdict());
     let mut lines = Vec::new();

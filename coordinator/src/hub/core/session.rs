@@ -264,7 +264,8 @@ impl Session {
         hello::check(&hello, &self.caller.agent, &self.caller.trust_domain)?;
         self.next_mark =
             crate::compat::next_mark(std::mem::take(&mut self.next_mark), hello.machine.is_some());
-        self.unknown_query_parameters = crate::compat::unknown_query_parameters(&hello);
+        self.unknown_query_parameters =
+            crate::compat::unknown_query_parameters(hello.packs_rows, hello.checks_sought);
         let machine = hello.machine.clone().unwrap_or_default();
         let machine = wire::machine(machine, &hello.boot_id, self.caller.addr, &self.next_mark);
         if self.is_enrolled(node, &machine) {

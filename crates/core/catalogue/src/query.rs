@@ -12,10 +12,10 @@ use crate::declaration::*;
 use crate::output::{Gap, WholeList, outputs};
 use crate::parameters::{Missing, parameters};
 use crate::schema::{
-    between, boolean, container, given_file, list, listing, map, missing, one_of, secrets, some, truncated,
-    whole_list,
+    between, boolean, container, given_file, list, listing, map, missing, one_of, secrets, some, text,
+    truncated, whole_list,
 };
-use crate::sought::{SOUGHT, SOUGHT_LEVEL, Sought};
+use crate::sought::{LINK_BYTES_MAX, SOUGHT, SOUGHT_LEVEL, Sought, UNFOLLOWED_LINKS_MAX};
 use crate::table::{self, TEXT_BYTES_MAX};
 
 /// The values of `include`: columns that are costly or private.
@@ -114,7 +114,8 @@ parameters! {
         equals: BTreeMap<String, Vec<Value>> = BTreeMap::new() => map(some(cell())),
         /// For `files`: the `paths`, `prefixes` and `substrings` that the caller will look for in `path`. It leaves out no
         /// row. Files that they name through a link get `linked_paths`, and a place that is not searched is a gap.
-        sought: Sought = Sought::default() => Sought::schema(),
+        /// To find the links, the host reads the folders twice.
+        sought: Option<Sought> = None => Sought::schema(),
         /// For many hosts: rows that hosts share travel and are stored once. All but a short list is then only in
         /// `whole_list`. Default: false.
         pack: bool = false => boolean(),
@@ -135,8 +136,9 @@ outputs! {
         /// Whether there is no gap, and every row is in `rows` or in `whole_list`.
         complete: bool,
         truncated: bool => truncated(),
-        /// True if the host has checked `sought`. Agents up to 0.3.0 do not.
-        sought_checked: Option<bool>,
+        /// With `sought`: the first five links to folders that were not followed, and that may lead to more of what is
+        /// sought. Absent if the agent is too old for `sought`.
+        unfollowed_links: Option<Vec<String>> => list(text(LINK_BYTES_MAX as u64), UNFOLLOWED_LINKS_MAX as u64),
     }
 }
 

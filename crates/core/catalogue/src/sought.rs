@@ -15,6 +15,10 @@ pub const SOUGHT: &str = "sought";
 pub const SOUGHT_LEVEL: u32 = 4;
 /// The column with the other paths of a file.
 pub const LINKED_PATHS: &str = "linked_paths";
+/// The most entries of the output `unfollowed_links`.
+pub const UNFOLLOWED_LINKS_MAX: usize = 5;
+/// A longer entry of `unfollowed_links` is cut, so that the output stays within its size.
+pub const LINK_BYTES_MAX: usize = 256;
 
 parameters! {
     /// The texts that a caller will look for in the column `path`.
@@ -24,7 +28,7 @@ parameters! {
         paths: Vec<String> = Vec::new() => listing(text(TEXT_BYTES_MAX as u64)),
         /// Texts with which a path begins.
         prefixes: Vec<String> = Vec::new() => listing(text(TEXT_BYTES_MAX as u64)),
-        /// Texts anywhere in a path. To find the links that they name, the host reads the folders twice.
+        /// Texts anywhere in a path.
         substrings: Vec<String> = Vec::new() => listing(text(TEXT_BYTES_MAX as u64)),
     }
 }
@@ -42,6 +46,30 @@ impl Sought {
             is_whole_path: true,
         });
         paths.chain(self.prefixes.iter().map(|text| Place::prefix(text)))
+    }
+
+    /// The prefixes that the texts name behind a link. For `/srv/current`, the text `/current/img/` gives
+    /// `/srv/current/img/`. The case of the link's path is ignored, because conditions can ignore it.
+    pub fn prefixes_behind(&self, link: &str) -> Vec<String> {
+        let lower_link = link.to_lowercase();
+        let name = lower_link.rsplit(is_separator).next().unwrap_or_default();
+        let anchored = self.places().map(|place| (place, true));
+        let unanchored = self.substrings.iter().map(|text| (Place::prefix(text), false));
+        let mut prefixes = Vec::new();
+        for (Place { text, is_whole_path }, is_anchored) in anchored.chain(unanchored) {
+            let ends = text.match_indices(is_separator).map(|(at, _)| at);
+            for end in ends.chain((!is_whole_path).then_some(text.len())) {
+                let (head, rest) = (
+                    text[..end].to_lowercase(),
+                    text[end..].trim_start_matches(is_separator),
+                );
+                if lower_link == head || (!is_anchored && lower_link.ends_with(&head) && head.ends_with(name))
+                {
+                    prefixes.push(Path::new(link).join(rest).to_string_lossy().into_owned());
+                }
+            }
+        }
+        prefixes
     }
 }
 

@@ -1,12 +1,14 @@
 //! Tells hosts which places the conditions on the table `files` name, so that none is left out in silence.
 
+use std::collections::BTreeSet;
+
 use catalogue::sought::{SOUGHT, Sought};
-use client::Result;
+use client::{Result, words::named};
 use expr::eval::TextTest;
 use regex_syntax::hir::{Hir, HirKind, Look, literal::Extractor};
 use serde_json::{Map, Value, json};
 
-use crate::view::Filter;
+use crate::{results::Answer, view::Filter};
 
 /// The hosts may have any operating system.
 const SEPARATORS: [char; 2] = ['/', '\\'];
@@ -23,10 +25,9 @@ pub(crate) fn sought_by(filter: &Filter) -> Sought {
             TextTest::Matches => add_pattern(&one.text, &mut sought),
         }
     }
-    // Substrings cost hosts a second reading, which is of no use for one that names no folder, such as `.php`.
     sought
         .substrings
-        .retain(|text| text.trim_start_matches(SEPARATORS).contains(SEPARATORS));
+        .retain(|text| !text.trim_matches(SEPARATORS).is_empty());
     for texts in [&mut sought.paths, &mut sought.prefixes, &mut sought.substrings] {
         texts.sort();
         texts.dedup();
@@ -77,9 +78,9 @@ fn literals_in(pattern: &Hir) -> Vec<String> {
 /// Fits the parameters to the places that the conditions name. Returns a warning if the search has a limit that the
 /// command does not show.
 pub(crate) fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> Result<Option<String>> {
-    let sought = sought_by(filter);
-    given.extend((!sought.is_empty()).then(|| (SOUGHT.to_owned(), json!(sought))));
     let tested = filter.tested_columns();
+    let tests_names = tested.iter().any(|name| name == "path" || name == "filename");
+    given.extend(tests_names.then(|| (SOUGHT.to_owned(), json!(sought_by(filter)))));
     if tested.is_empty() || given.contains_key("depth") || given.contains_key("changed_since") {
         return Ok(None);
     }
@@ -95,7 +96,7 @@ pub(crate) fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> R
             given.insert("missing".to_owned(), json!("allow"));
             return Ok(None);
         }
-        (None, None) if tested.iter().any(|name| name == "path" || name == "filename") => {
+        (None, None) if tests_names => {
             return Err(crate::invalid(
                 "this condition would be tested only on the entries of `/`",
                 "say where to search, for example with `--path /tmp --depth 5`",
@@ -107,6 +108,28 @@ pub(crate) fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> R
     Ok(Some(format!(
         "the subfolders of {roots} are not searched: to include them, add for example `--depth 10`"
     )))
+}
+
+/// The links that a host did not follow. None: it has not checked what the conditions seek.
+pub(crate) fn unfollowed_links(answer: &Answer) -> Option<&Vec<Value>> {
+    answer.output["unfollowed_links"].as_array()
+}
+
+/// The conditions hide the rows of these links, so people would not learn of them otherwise.
+pub(crate) fn warn_of_links(answers: &[Answer]) -> Option<String> {
+    let links = BTreeSet::from_iter(
+        answers
+            .iter()
+            .filter_map(unfollowed_links)
+            .flatten()
+            .filter_map(Value::as_str),
+    );
+    (!links.is_empty()).then(|| {
+        format!(
+            "links to other folders were not followed, such as {}: to include one, add it with `--path`",
+            named(&Vec::from_iter(links))
+        )
+    })
 }
 
 #[cfg(test)]
@@ -146,7 +169,7 @@ mod tests {
             ("'/a' == path || path in ['/b']", json!({"paths": ["/a", "/b"]})),
             ("path != '/a' && !path.startsWith('/b/')", json!({})),
             ("!(path != '/a' || size > 1)", json!({"paths": ["/a"]})),
-            ("path.endsWith('/a.php') || path.contains('/.')", json!({})),
+            ("path.endsWith('/a.php')", json!({})),
             (
                 "['/a/', '/b/'].exists(p, path.lowerAscii().startsWith(p))",
                 json!({"prefixes": ["/a/", "/b/"]}),
@@ -169,11 +192,7 @@ mod tests {
         ] {
             let inputs = query(json!({"paths": ["/srv"]}), condition).unwrap().inputs;
             let read = |sought: &Value| serde_json::from_value::<Sought>(sought.clone()).unwrap();
-            assert_eq!(
-                inputs.get(SOUGHT).map(read).unwrap_or_default(),
-                read(&expected),
-                "{condition}"
-            );
+            assert_eq!(read(&inputs[SOUGHT]), read(&expected), "{condition}");
         }
     }
 }

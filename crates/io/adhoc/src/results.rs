@@ -22,15 +22,15 @@ use serde_json::Value;
 use crate::{
     Row,
     columns::{AGENT, Columns},
-    file_query::sought_by,
+    file_query::{sought_by, warn_of_links},
     groups::{Group, group},
     hosts, invalid,
     job::VIEW_INPUT,
     output,
     packed::PackedRows,
     refusal,
-    unchecked_places::{self, UncheckedPlaces},
-    view::{Filter, View, paths_of},
+    unchecked_places::UncheckedPlaces,
+    view::{Filter, View},
 };
 
 /// The most rows of a step that are kept in memory. Further ones are a gap.
@@ -61,8 +61,7 @@ pub struct StepResult {
     /// Rows stay packed if the view has groups, and after [`Results::load_for_pages`].
     packed: PackedRows,
     pub answers: Vec<Answer>,
-    /// What may be missing, although no gap is known.
-    pub warning: Option<String>,
+    warnings: Vec<String>,
     /// What no host has searched. [`Results::gaps`] has these too.
     gaps: Vec<String>,
 }
@@ -211,6 +210,11 @@ impl Results {
         self.steps.iter().flat_map(|step| &step.answers)
     }
 
+    /// What may be missing, although it is no gap.
+    pub fn warnings(&self) -> Vec<String> {
+        self.steps.iter().flat_map(|step| step.warnings.clone()).collect()
+    }
+
     /// The worst that can be said of the answers and of the run.
     pub fn verdict(&self) -> Verdict {
         let of_answers = self.answers().map(|answer| match answer.outcome {
@@ -328,19 +332,6 @@ impl StepResult {
         details
     }
 
-    fn has_path_with(&self, text: &str) -> bool {
-        let has_it = |row: &Row| {
-            paths_of(row)
-                .filter_map(Value::as_str)
-                .any(|path| path.contains(text))
-        };
-        let mut is_found = self.rows.iter().any(has_it);
-        let columns = unchecked_places::COLUMNS.map(str::to_owned);
-        self.packed
-            .scan(&columns, has_it, |_, _, has_it| is_found |= has_it);
-        is_found
-    }
-
     async fn load(
         client: &mut Client,
         step: &Step,
@@ -389,6 +380,11 @@ impl StepResult {
                 answer.outcome = Outcome::Partial;
             }
         }
+        let (gaps, warning) = filter
+            .unchecked_places
+            .map(|places| places.conclude())
+            .unwrap_or_default();
+        let warnings = warning.into_iter().chain(warn_of_links(&answers)).collect();
         let mut result = StepResult {
             name: step.name.clone(),
             action: step.action.clone(),
@@ -397,12 +393,9 @@ impl StepResult {
             rows,
             packed: if is_listed { PackedRows::default() } else { packed },
             answers,
-            warning: None,
-            gaps: Vec::new(),
+            warnings,
+            gaps,
         };
-        if let Some(places) = &filter.unchecked_places {
-            (result.gaps, result.warning) = places.conclude(|text| result.has_path_with(text));
-        }
         result.columns.extend_from(&result.rows);
         result
             .columns

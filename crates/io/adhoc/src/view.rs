@@ -112,6 +112,14 @@ impl Filter {
     /// # Errors
     /// Why a condition could not be evaluated.
     pub fn holds(&self, row: &Row) -> std::result::Result<bool, String> {
+        if let Some(places) = &self.unchecked_places {
+            places.observe(row);
+        }
+        // Links only ever add rows. Otherwise an intruder could hide a file by linking to it from an excluded folder.
+        let linked_paths = row
+            .get(LINKED_PATHS)
+            .and_then(Value::as_array)
+            .map_or(&[][..], Vec::as_slice);
         for (condition, names) in &self.conditions {
             let cell = |name: &String| row.get(name).unwrap_or(&Value::Null);
             let mut scope = Scope::new();
@@ -120,45 +128,17 @@ impl Filter {
             for name in names {
                 scope.bind(name, cell(name));
             }
-            let outcome = match row.contains_key(LINKED_PATHS) {
-                true => test_each_path(&scope, row, condition),
-                false => scope.test(condition),
-            };
-            match outcome {
+            match scope.test_with_alternatives(condition, "path", linked_paths) {
                 Ok(true) => {}
                 Err(error) if error.to_string().contains(eval::VERSION_IN_DOUBT) => {
                     return Err(error.to_string());
                 }
                 Err(error) if !names.iter().any(|name| cell(name).is_null()) => return Err(error.to_string()),
-                _ => {
-                    self.unchecked_places
-                        .iter()
-                        .try_for_each(|places| places.check(row))?;
-                    return Ok(false);
-                }
+                _ => return Ok(false),
             }
         }
         Ok(true)
     }
-}
-
-/// The real path of a file, and its paths through links.
-pub(crate) fn paths_of(row: &Row) -> impl Iterator<Item = &Value> {
-    let linked = row.get(LINKED_PATHS).and_then(Value::as_array);
-    row.get("path").into_iter().chain(linked.into_iter().flatten())
-}
-
-fn test_each_path(
-    scope: &Scope<'_>,
-    row: &Row,
-    condition: &Expression,
-) -> std::result::Result<bool, eval::EvalError> {
-    let scopes = paths_of(row).map(|path| {
-        let mut scope = scope.child();
-        scope.bind("path", path);
-        scope
-    });
-    eval::test_alternatives(&Vec::from_iter(scopes), condition)
 }
 
 fn check(source: &str, columns: &Columns) -> Result<eval::Parsed> {
@@ -300,13 +280,13 @@ mod tests {
     }
 
     #[test]
-    fn filter_selects_and_excludes_a_file_by_any_of_its_paths() {
+    fn filter_finds_a_file_through_a_link_and_never_hides_it_by_one() {
         let row = row(json!({"path": "/usr/bin/sh", "linked_paths": ["/bin/sh"], "size": 1}));
         for (condition, expected) in [
             ("path.startsWith('/bin/') && size == 1", Some(true)),
             ("path.startsWith('/bin/') && path != '/bin/ls'", Some(true)),
             ("path.startsWith('/bin/') && path != '/usr/bin/sh'", Some(false)),
-            ("path.contains('/bin/') && !(path in ['/bin/sh'])", Some(false)),
+            ("path.contains('/bin/') && !(path in ['/bin/sh'])", Some(true)),
             ("int(path) > 0 || path == '/bin/sh'", Some(true)),
             ("int(path) > 0 || path == '/bin/ls'", None),
         ] {

@@ -158,7 +158,9 @@ fn advice(code: &str) -> &'static str {
     match code {
         "symlink" => " (links are not followed; `cordon ls -o wide` shows the target)",
         "outside_roots" | "partly_outside_roots" => " (add its folder to the folders that are searched)",
-        "link_outside" => " (a link leads out of the search; add its target to what is searched)",
+        "link_outside" => {
+            " (the search does not reach a link's target; `cordon ls -o wide` shows the target to add)"
+        }
         "not_regular" => " (a folder, device or pipe; `cordon collect` takes a folder that ends in `/`)",
         _ => "",
     }

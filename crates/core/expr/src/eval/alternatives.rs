@@ -1,22 +1,36 @@
 //! Tests a condition on something that has several names, such as a file that links lead to.
 
 use cel::common::ast::{Expr, IdedExpr, operators};
+use serde_json::Value;
 
 use super::{EvalError, Parsed, Scope, cached, failed, machine, truth};
 use crate::Expression;
 
-/// Each test between `&&`, `||` and `!` holds if it holds in any of the scopes. `a != b` counts as `!(a == b)`.
-///
-/// So a condition can select the thing by one of its names, and exclude it by another.
-///
-/// # Errors
-/// As [`Scope::test`].
-pub fn test_alternatives(scopes: &[Scope<'_>], expression: &Expression) -> Result<bool, EvalError> {
-    cached(expression)
-        .and_then(|parsed| test(&parsed, parsed.program.expression(), scopes))
-        .map_err(|reason| failed(expression, reason))
+impl Scope<'_> {
+    /// As [`Scope::test`], but the condition may also hold by one of the `alternatives` to the value of `name`.
+    ///
+    /// It does not hold by an alternative if it excludes the value itself, with `!` or `!=`.
+    pub fn test_with_alternatives(
+        &self,
+        expression: &Expression,
+        name: &str,
+        alternatives: &[Value],
+    ) -> Result<bool, EvalError> {
+        let by_alternatives = alternatives.iter().map(|alternative| {
+            let mut other = self.child();
+            other.bind(name, alternative);
+            cached(expression)
+                .and_then(|parsed| test(&parsed, parsed.program.expression(), &[self.child(), other]))
+                .map_err(|reason| failed(expression, reason))
+        });
+        decided_by(
+            true,
+            std::iter::once(self.test(expression)).chain(by_alternatives),
+        )
+    }
 }
 
+/// Each test between `&&`, `||` and `!` holds if it holds in any of the scopes. `a != b` counts as `!(a == b)`.
 fn test(parsed: &Parsed, node: &IdedExpr, scopes: &[Scope<'_>]) -> Result<bool, String> {
     let in_scopes = scopes
         .iter()
@@ -35,7 +49,10 @@ fn test(parsed: &Parsed, node: &IdedExpr, scopes: &[Scope<'_>]) -> Result<bool, 
 }
 
 /// `||` if `decisive` is true, else `&&`. As in CEL, an error counts only if no other result decides.
-fn decided_by(decisive: bool, results: impl Iterator<Item = Result<bool, String>>) -> Result<bool, String> {
+fn decided_by<E: PartialEq>(
+    decisive: bool,
+    results: impl Iterator<Item = Result<bool, E>>,
+) -> Result<bool, E> {
     let mut undecided = Ok(!decisive);
     for result in results {
         if result == Ok(decisive) {

@@ -59,7 +59,6 @@ use crate::{Expression, Syntax, Template, TextPart};
 
 use aliases::Host;
 pub use aliases::{HostAliases, collect_device_names, compares_devices};
-pub use alternatives::test_alternatives;
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub use entries::EntryParameter;

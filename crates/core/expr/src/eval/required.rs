@@ -123,7 +123,7 @@ pub fn sought_texts(parsed: &Parsed) -> Vec<SoughtText> {
                 nodes.extend(parts.iter().map(|part| (part, is_negated)));
             }
             (operators::CONDITIONAL, _, [_, then, otherwise]) => {
-                nodes.extend([(otherwise, is_negated), (then, is_negated)])
+                nodes.extend([(otherwise, is_negated), (then, is_negated)]);
             }
             _ if is_negated => {}
             (operators::EQUALS | operators::NOT_EQUALS, _, [left, right]) => {

@@ -165,7 +165,7 @@ fn summary(results: &Results) -> Markup {
             }
             @if problems.len() > PROBLEMS_SHOWN { p { "And " (problems.len() - PROBLEMS_SHOWN) " more problems." } }
             @for gap in results.gaps.iter().take(PROBLEMS_SHOWN) { p { "GAP: " (ui::short(gap, 300)) } }
-            @for warning in results.steps.iter().flat_map(|step| &step.warning) { p { "Warning: " (ui::short(warning, 600)) } }
+            @for warning in &results.warnings() { p { "Warning: " (ui::short(warning, 600)) } }
             @if !results.run.reason.is_empty() && problems.is_empty() { p { (ui::short(&results.run.reason, 600)) } }
         },
     )

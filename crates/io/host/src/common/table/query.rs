@@ -39,7 +39,7 @@ pub struct Query<'a> {
     /// The values that a row must have. [`super::Rows`] applies it.
     pub equals: BTreeMap<String, Vec<Value>>,
     /// For `files`: what the caller will look for in the paths.
-    pub sought: Sought,
+    pub sought: Option<Sought>,
     /// None: the task may read secrets.
     pub secrets: Option<SecretCheck<'a>>,
     /// Fires when the task ends.
@@ -59,7 +59,7 @@ impl Query<'_> {
             changed_before_ms: None,
             repeats_max: None,
             equals: BTreeMap::new(),
-            sought: Sought::default(),
+            sought: None,
             secrets: None,
             cancel: CancellationToken::new(),
         }

@@ -45,6 +45,8 @@ pub struct Gaps {
     pub all: BTreeSet<Gap>,
     /// Those of them that the query named.
     pub missing: MissingTargets,
+    /// Links that `files` did not follow. They are no gaps, because the query did not name them.
+    pub unfollowed_links: Vec<String>,
 }
 
 /// The rows of a table, while it is read.

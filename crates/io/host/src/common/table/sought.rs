@@ -5,13 +5,17 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{MAIN_SEPARATOR, Path, is_separator};
 
-use catalogue::sought::{Place, Search};
+use catalogue::sought::{LINK_BYTES_MAX, Place, Search, UNFOLLOWED_LINKS_MAX};
+use catalogue::table::LIST_LENGTH_MAX;
 use catalogue::table::files::File;
 
 use super::{Gaps, Query, Reader, each};
 use crate::confined::Fence;
 use crate::path::bytes_of;
 use crate::{ActionError, ExactPath};
+
+/// How many separately named links one path can lead through. Without a limit, a link to an ancestor gives endless paths.
+const COMBINED_LINKS_MAX: usize = 3;
 
 /// For each real folder, the other paths by which the query names it. All end with a separator.
 #[derive(Default)]
@@ -20,10 +24,9 @@ pub(crate) struct LinkedFolders(BTreeMap<String, BTreeSet<String>>);
 impl LinkedFolders {
     /// Resolves the query's `sought`, and adds a gap for each place that is not searched. `files` reads that table.
     pub(crate) fn find(query: &Query<'_>, files: Reader<File>, gaps: &mut Gaps) -> Result<Self, ActionError> {
-        let (sought, fence) = (&query.sought, &query.fence);
-        if sought.is_empty() {
+        let (Some(sought), fence) = (&query.sought, &query.fence) else {
             return Ok(Self::default());
-        }
+        };
         let mut search = query.search();
         let starts = Vec::from_iter(search.roots.iter().flat_map(|root| fence.narrow(root).0));
         search.roots.extend(starts);
@@ -42,59 +45,76 @@ impl LinkedFolders {
             checker.check(place, Named::Certainly);
         }
         // `/var/www/current` is also the beginning of `/var/www/current/index.php`.
-        for prefix in sought
+        let open_ended = sought
             .prefixes
             .iter()
-            .filter(|prefix| !prefix.ends_with(is_separator))
-        {
-            checker.check(
-                Place::prefix(&format!("{prefix}{MAIN_SEPARATOR}")),
-                Named::Possibly,
-            );
-        }
+            .filter(|prefix| !prefix.ends_with(is_separator));
+        checker.check_possible(open_ended.map(|prefix| format!("{prefix}{MAIN_SEPARATOR}")));
         for root in &roots {
-            if sought.prefixes.iter().any(|prefix| root.starts_with(prefix))
-                || sought.substrings.iter().any(|substring| root.contains(substring))
-            {
-                checker.resolve(root);
-            }
-            checker.check_substrings(root, &sought.substrings);
+            // Beneath a root of the policy that is a link, rows have the link's path instead of the real one.
+            let real = checker.resolve(root);
+            checker.linked.add(root, &real);
+            // The root may be a file.
+            let root = root.trim_end_matches(is_separator);
+            checker.resolve(Place::prefix(root).folder());
+            checker.check_possible(sought.prefixes_behind(root));
         }
-        if !sought.substrings.is_empty() {
-            let links = Query {
-                paths: query.paths.clone(),
-                depth: checker.search.depth.or(Some(usize::MAX)),
-                equals: [("type".to_owned(), vec!["symlink".into()])].into(),
-                secrets: query.secrets,
-                cancel: query.cancel.clone(),
-                ..Query::new(fence.clone())
-            };
-            // The query itself reads the same folders afterwards, and reports their gaps.
-            each(files, &links, |link: File| {
-                checker.check_substrings(&folder_text(Path::new(&link.path)), &sought.substrings);
-                true
-            })?;
-        }
+        let real_prefixes = Vec::from_iter(
+            sought
+                .prefixes
+                .iter()
+                .map(|prefix| checker.real_text(Place::prefix(prefix))),
+        );
+        let links = Query {
+            paths: query.paths.clone(),
+            depth: checker.search.depth.or(Some(usize::MAX)),
+            equals: [("type".to_owned(), vec!["symlink".into()])].into(),
+            secrets: query.secrets,
+            cancel: query.cancel.clone(),
+            ..Query::new(fence.clone())
+        };
+        // The query itself reads the same folders afterwards, and reports their gaps.
+        each(files, &links, |link: File| {
+            checker.check_possible(sought.prefixes_behind(&link.path));
+            checker.note_if_unfollowed(&link.path, &real_prefixes);
+            true
+        })?;
         Ok(checker.linked)
     }
 
-    /// The column `linked_paths` of the row with this path.
+    /// The column `linked_paths` of the row with this path. A list that is too long becomes a gap when the row is added.
     pub(crate) fn paths_of(&self, path: &str) -> Option<Vec<String>> {
         if self.0.is_empty() {
             return None;
         }
-        let mut paths = BTreeSet::new();
-        for (at, _) in path.match_indices(is_separator) {
-            let (folder, rest) = path.split_at(at + 1);
-            paths.extend(
-                self.0
-                    .get(folder)
-                    .into_iter()
-                    .flatten()
-                    .map(|linked| format!("{linked}{rest}")),
+        let (mut paths, mut newest) = (BTreeSet::new(), vec![path.to_owned()]);
+        for _ in 0..COMBINED_LINKS_MAX {
+            let room = LIST_LENGTH_MAX + 1 - paths.len();
+            let further = newest.iter().flat_map(|known| self.through_one_link(known));
+            newest = Vec::from_iter(
+                further
+                    .filter(|other| other != path && paths.insert(other.clone()))
+                    .take(room),
             );
         }
         (!paths.is_empty()).then(|| Vec::from_iter(paths))
+    }
+
+    fn through_one_link(&self, path: &str) -> impl Iterator<Item = String> {
+        path.match_indices(is_separator).flat_map(move |(at, _)| {
+            let (folder, rest) = path.split_at(at + 1);
+            let others = self.0.get(folder).into_iter().flatten();
+            others.map(move |other| format!("{other}{rest}"))
+        })
+    }
+
+    fn add(&mut self, folder: &str, other: &str) {
+        if folder != other {
+            self.0
+                .entry(folder.to_owned())
+                .or_default()
+                .insert(other.to_owned());
+        }
     }
 }
 
@@ -118,24 +138,28 @@ impl Checker<'_> {
     /// Returns the real path of a folder, and remembers it if it differs.
     fn resolve(&mut self, folder: &str) -> String {
         let real = real_folder(self.fence, folder);
-        if real != folder {
-            self.linked
-                .0
-                .entry(real.clone())
-                .or_default()
-                .insert(folder.to_owned());
-        }
+        self.linked.add(&real, folder);
         real
     }
 
+    fn real_text(&mut self, place: Place<'_>) -> String {
+        place
+            .text
+            .replacen(place.folder(), &self.resolve(place.folder()), 1)
+    }
+
+    fn check_possible(&mut self, prefixes: impl IntoIterator<Item = String>) {
+        for prefix in prefixes {
+            self.check(Place::prefix(&prefix), Named::Possibly);
+        }
+    }
+
     fn check(&mut self, place: Place<'_>, named: Named) {
-        let folder = place.folder();
         // A condition for a mixed fleet also has the paths of other operating systems.
-        if !Path::new(folder).is_absolute() {
+        if !Path::new(place.folder()).is_absolute() {
             return;
         }
-        let real_folder = self.resolve(folder);
-        let real_text = place.text.replacen(folder, &real_folder, 1);
+        let real_text = self.real_text(place);
         let real = Place {
             text: &real_text,
             ..place
@@ -147,7 +171,7 @@ impl Checker<'_> {
             }
             _ => return,
         };
-        match self.fence.open_folder(Path::new(&real_folder)) {
+        match self.fence.open_folder(Path::new(real.folder())) {
             Err("not_found" | "not_a_folder") => {}
             Err(refusal @ "pseudo_filesystem") => self.gaps.add(place.text, refusal),
             _ if self.search.reaches(real) => {}
@@ -155,22 +179,39 @@ impl Checker<'_> {
         }
     }
 
-    /// Checks the substrings that lead through this folder, as `/current/img/` leads through `/var/www/current/`.
-    fn check_substrings(&mut self, folder: &str, substrings: &[String]) {
-        for substring in substrings {
-            let ends = substring.match_indices(is_separator).map(|(at, _)| at);
-            for end in ends.chain([substring.len()]).filter(|end| *end > 0) {
-                if folder.trim_end_matches(is_separator).ends_with(&substring[..end]) {
-                    let rest = substring[end..].trim_start_matches(is_separator);
-                    self.check(Place::prefix(&format!("{folder}{rest}")), Named::Possibly);
-                }
-            }
+    /// Notes a link that no text names, if it leads out of the search or out of the sought prefixes.
+    fn note_if_unfollowed(&mut self, link: &str, real_prefixes: &[String]) {
+        let is_wanted = |folder: &str| {
+            self.search.reaches(Place::prefix(folder))
+                && (real_prefixes.is_empty() || real_prefixes.iter().any(|prefix| folder.starts_with(prefix)))
+        };
+        let (folder, noted) = (folder_text(Path::new(link)), &mut self.gaps.unfollowed_links);
+        if noted.len() == UNFOLLOWED_LINKS_MAX || !is_wanted(&folder) {
+            return;
+        }
+        let target = real_folder(self.fence, &folder);
+        let is_named = self
+            .linked
+            .0
+            .get(&target)
+            .is_some_and(|others| others.contains(&folder));
+        if !is_named
+            && !is_wanted(&target)
+            && !matches!(
+                self.fence.open_folder(Path::new(&target)),
+                Err("not_found" | "not_a_folder" | "pseudo_filesystem")
+            )
+        {
+            noted.push(link[..link.floor_char_boundary(LINK_BYTES_MAX)].to_owned());
         }
     }
 }
 
 /// Resolves as much of a folder's path as exists.
 fn real_folder(fence: &Fence, folder: &str) -> String {
+    if !Path::new(folder).is_absolute() {
+        return folder.to_owned();
+    }
     let folder = Path::new(folder);
     let resolve = |ancestor: &Path| {
         Some(

@@ -46,14 +46,18 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
     let depth = search.depth;
     let exact_paths = query.equals.get("path").into_iter().flatten();
     let mut unlisted = BTreeSet::from_iter(exact_paths.filter_map(serde_json::Value::as_str));
-    let linked = match unlisted.is_empty() {
-        true => LinkedFolders::find(query, read, rows.gaps())?,
+    let has_exact_paths = !unlisted.is_empty();
+    let linked = match has_exact_paths {
+        false => LinkedFolders::find(query, read, rows.gaps())?,
         // Only the exact paths can give rows, and each is looked up below.
-        false => LinkedFolders::default(),
+        true => LinkedFolders::default(),
     };
     let mut push = |rows: &mut Rows<'_, File>, mut row: File| {
         row.linked_paths = linked.paths_of(&row.path);
-        unlisted.remove(row.path.as_str());
+        // Two exact paths can lead to the same file. Names that are not UTF-8 only look the same.
+        if has_exact_paths && !unlisted.remove(row.path.as_str()) && row.path_base64.is_none() {
+            return Ok(());
+        }
         rows.push(row)
     };
     for wanted in &search.roots {
