@@ -317,6 +317,17 @@ fn oneline_query_searches_the_places_of_its_condition_or_names_them() {
             let printed = fleet.desk.check(&query(root, condition), code, words);
             assert!(!printed.contains("may be missing"), "{printed}");
         }
+        let as_advised = fleet.json(
+            0,
+            &query(
+                "/ --path @/www/current/Uploads",
+                "path.startsWith('@/www/current/')",
+            ),
+        );
+        assert_eq!(column(&as_advised["rows"], "filename"), json!(["shell", "drop"]));
+        assert_eq!(as_advised["warnings"], json!([]));
+        let root_itself = format!("ls a:{0}/www --where path=='{0}/www'||size<0", fleet.disk);
+        fleet.desk.check(&root_itself, 0, "1 row ");
         let run = fleet.json(0, &query("/www", "size>0"));
         let later = format!(
             "results {} --where path=='{}/usr/bin/implant'",

@@ -1,5 +1,6 @@
 //! What all tables share.
 
+mod overlap;
 mod query;
 mod rows;
 mod sought;
@@ -9,6 +10,7 @@ use std::path::{Path, PathBuf};
 use base64::Engine as _;
 use serde::Serialize;
 
+pub(crate) use overlap::Overlap;
 pub use query::{FolderCheck, Query, SecretCheck};
 pub use rows::{Gap, Gaps, Rows, Stop};
 pub(crate) use sought::LinkedFolders;

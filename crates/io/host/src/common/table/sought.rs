@@ -190,11 +190,11 @@ impl Checker<'_> {
             return;
         }
         let target = real_folder(self.fence, &folder);
-        let is_named = self
-            .linked
-            .0
-            .get(&target)
-            .is_some_and(|others| others.contains(&folder));
+        let is_named = self.linked.0.get(&target).into_iter().flatten().any(|other| {
+            let text = other.trim_end_matches(is_separator);
+            let parent = Place::prefix(text).folder();
+            text.replacen(parent, &real_folder(self.fence, parent), 1) == link
+        });
         if !is_named
             && !is_wanted(&target)
             && !matches!(

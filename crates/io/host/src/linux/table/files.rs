@@ -11,7 +11,7 @@ use rustix::fs::{AtFlags, FileType, StatxFlags, readlinkat, statx};
 
 use super::system::disk::{Folder, is_recent, present, shown};
 use super::system::{traits, tree, users};
-use super::{Gaps, LinkedFolders, Query, Rows, Stop, hash_of, text};
+use super::{Gaps, LinkedFolders, Overlap, Query, Rows, Stop, hash_of, text};
 use crate::confined::code;
 use crate::times::changed_ms;
 use crate::{ExactPath, Refusal};
@@ -46,24 +46,32 @@ pub fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
     let depth = search.depth;
     let exact_paths = query.equals.get("path").into_iter().flatten();
     let mut unlisted = BTreeSet::from_iter(exact_paths.filter_map(serde_json::Value::as_str));
-    let has_exact_paths = !unlisted.is_empty();
-    let linked = match has_exact_paths {
-        false => LinkedFolders::find(query, read, rows.gaps())?,
+    let overlap = Overlap::of(query);
+    let linked = match unlisted.is_empty() {
+        true => LinkedFolders::find(query, read, rows.gaps())?,
         // Only the exact paths can give rows, and each is looked up below.
-        true => LinkedFolders::default(),
+        false => LinkedFolders::default(),
     };
     let mut push = |rows: &mut Rows<'_, File>, mut row: File| {
-        row.linked_paths = linked.paths_of(&row.path);
-        // Two exact paths can lead to the same file. Names that are not UTF-8 only look the same.
-        if has_exact_paths && !unlisted.remove(row.path.as_str()) && row.path_base64.is_none() {
+        if overlap.is_repeated(&row) {
             return Ok(());
         }
+        row.linked_paths = linked.paths_of(&row.path);
+        unlisted.remove(row.path.as_str());
         rows.push(row)
     };
     for wanted in &search.roots {
         for start in tree::starts(query, rows, wanted) {
             match Folder::open(query, &start) {
                 Ok(top) if depth != Some(0) => {
+                    // The walk lists only what the folder holds.
+                    let mut sought = query.sought.iter().flat_map(|sought| &sought.paths);
+                    if sought.any(|path| Path::new(path) == top.path) {
+                        let row = lister.row(&top, OsStr::new("."), rows.gaps());
+                        if let Some(Some(row)) = present(row, &top.path, rows.gaps()) {
+                            push(rows, row)?;
+                        }
+                    }
                     tree::walk(query, rows, top, depth, &mut |rows, folder, name| {
                         let row = lister.row(folder, name, rows.gaps());
                         if let Some(Some(row)) = present(row, &folder.path.join(name), rows.gaps()) {

@@ -5,7 +5,7 @@ use std::ops::ControlFlow;
 use catalogue::table::Row;
 use catalogue::table::files::File;
 
-use super::{LinkedFolders, Query, Rows, Stop, hash_of};
+use super::{LinkedFolders, Overlap, Query, Rows, Stop, hash_of};
 use crate::confined::Node;
 use crate::files::Stat;
 use crate::owners::Owners;
@@ -15,7 +15,7 @@ use crate::walk::each_node;
 use crate::{ActionError, ExactPath, Refusal};
 
 pub(super) fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), Stop> {
-    let (owners, search) = (Owners::read(), query.search());
+    let (owners, search, overlap) = (Owners::read(), query.search(), Overlap::of(query));
     let linked = LinkedFolders::find(query, read, rows.gaps())?;
     for wanted in &search.roots {
         let (starts, refusal) = query.fence.narrow(wanted);
@@ -27,7 +27,7 @@ pub(super) fn read(query: &Query<'_>, rows: &mut Rows<'_, File>) -> Result<(), S
         for start in starts {
             match query.fence.open(&start).and_then(|top| {
                 visit(query, rows, top, search.depth, |rows, node, stat| {
-                    add(query, &owners, &linked, rows, node, stat)
+                    add(query, &owners, &linked, &overlap, rows, node, stat)
                 })
             }) {
                 Ok(outcome) => outcome?,
@@ -73,6 +73,7 @@ fn add(
     query: &Query<'_>,
     owners: &Owners,
     linked: &LinkedFolders,
+    overlap: &Overlap,
     rows: &mut Rows<'_, File>,
     node: &Node,
     stat: &Stat,
@@ -114,6 +115,9 @@ fn add(
         provenance: query.provenance(),
         ..File::default()
     };
+    if overlap.is_repeated(&row) {
+        return Ok(());
+    }
     // As on Linux, an exact path is answered as it was written.
     if !query.wants("path", row.path.as_str())
         && let Some(written) = row
