@@ -1,6 +1,8 @@
 //! The commands of `docs/guides/queries.md` and `responding.md`, against a real coordinator and real agents.
 
+use std::ffi::OsStr;
 use std::fs;
+use std::os::unix::ffi::OsStrExt;
 use std::os::unix::fs::{PermissionsExt, symlink};
 use std::process::Command;
 use std::time::Duration;
@@ -273,6 +275,12 @@ fn oneline_query_searches_the_places_of_its_condition_or_names_them() {
         ] {
             symlink(target, fleet.hosts[0].disk_outside.join(link))?;
         }
+        let not_utf8 = OsStr::from_bytes(b"../\xff");
+        fs::create_dir(fleet.hosts[0].disk_outside.join("usr").join(not_utf8))?;
+        symlink(
+            not_utf8,
+            fleet.hosts[0].disk_outside.join(OsStr::from_bytes(b"usr/\xfe")),
+        )?;
         // The host leaves out the rows of links, so only it can notice them.
         let query = |root: &str, condition: &str| {
             format!("query files a --path @{root} --depth 5 --where type=='regular' --where {condition}")
@@ -304,6 +312,8 @@ fn oneline_query_searches_the_places_of_its_condition_or_names_them() {
                 0,
                 "/Uploads: to include",
             ),
+            ("/", "path.contains('/current/')", 0, "/Uploads"),
+            ("/usr", r"path.startsWith('@/usr/\\xfe/')", 10, "link_outside"),
             ("/www", "filename=='shell'", 0, "were not followed"),
             ("/bin", "path.startsWith('@/usr/bin/')", 0, "1 row "),
             ("/www/current", "path.startsWith('@/www/')", 0, "1 row "),

@@ -13,8 +13,15 @@ use crate::{results::Answer, view::Filter};
 /// The hosts may have any operating system.
 const SEPARATORS: [char; 2] = ['/', '\\'];
 
-/// What the conditions look for in the column `path`.
-pub(crate) fn sought_by(filter: &Filter) -> Sought {
+/// What the conditions look for in the column `path`. None: they test neither that nor `filename`.
+pub(crate) fn sought_by(filter: &Filter) -> Option<Sought> {
+    if !filter
+        .tested_columns()
+        .iter()
+        .any(|name| name == "path" || name == "filename")
+    {
+        return None;
+    }
     let mut sought = Sought::default();
     for one in filter.sought_in("path") {
         match one.test {
@@ -32,7 +39,7 @@ pub(crate) fn sought_by(filter: &Filter) -> Sought {
         texts.sort();
         texts.dedup();
     }
-    sought
+    Some(sought)
 }
 
 fn without_filename(text: &str) -> String {
@@ -78,10 +85,12 @@ fn literals_in(pattern: &Hir) -> Vec<String> {
 /// Fits the parameters to the places that the conditions name. Returns a warning if the search has a limit that the
 /// command does not show.
 pub(crate) fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> Result<Option<String>> {
-    let tested = filter.tested_columns();
-    let tests_names = tested.iter().any(|name| name == "path" || name == "filename");
-    given.extend(tests_names.then(|| (SOUGHT.to_owned(), json!(sought_by(filter)))));
-    if tested.is_empty() || given.contains_key("depth") || given.contains_key("changed_since") {
+    let sought = sought_by(filter);
+    given.extend(sought.as_ref().map(|sought| (SOUGHT.to_owned(), json!(sought))));
+    if filter.tested_columns().is_empty()
+        || given.contains_key("depth")
+        || given.contains_key("changed_since")
+    {
         return Ok(None);
     }
     let roots = match (
@@ -96,7 +105,7 @@ pub(crate) fn choose_paths(given: &mut Map<String, Value>, filter: &Filter) -> R
             given.insert("missing".to_owned(), json!("allow"));
             return Ok(None);
         }
-        (None, None) if tests_names => {
+        (None, None) if sought.is_some() => {
             return Err(crate::invalid(
                 "this condition would be tested only on the entries of `/`",
                 "say where to search, for example with `--path /tmp --depth 5`",

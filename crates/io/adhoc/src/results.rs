@@ -382,7 +382,7 @@ impl StepResult {
         }
         let (gaps, warning) = filter
             .unchecked_places
-            .map(|places| places.conclude())
+            .map(|places| (places.gaps(), Some(places.warning())))
             .unwrap_or_default();
         let warnings = warning.into_iter().chain(warn_of_links(&answers)).collect();
         let mut result = StepResult {
@@ -573,7 +573,8 @@ fn columns_and_filter(
     };
     let mut filter = Filter::new(view, &columns)?;
     if table.is_some() && inputs["table"] == "files" {
-        filter.unchecked_places = UncheckedPlaces::new(sought_by(&filter), inputs, answers);
+        filter.unchecked_places =
+            sought_by(&filter).and_then(|sought| UncheckedPlaces::new(sought, inputs, answers));
     }
     if let Some(table) = table {
         // A run stays readable, whatever condition an earlier version has saved with it.

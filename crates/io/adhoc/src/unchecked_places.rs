@@ -19,6 +19,8 @@ pub(crate) struct UncheckedPlaces {
     search: Search,
     unchecked: Sought,
     checked: Sought,
+    /// The hosts that have not checked every text.
+    hosts: BTreeSet<String>,
     seen: Mutex<Seen>,
 }
 
@@ -36,18 +38,19 @@ struct Seen {
 impl UncheckedPlaces {
     /// `inputs` are those of the query's run. None: the hosts have checked all that is sought.
     pub(crate) fn new(sought: Sought, inputs: &Value, answers: &[Answer]) -> Option<Self> {
-        let is_too_old =
-            |answer: &Answer| answer.output["table"].is_string() && unfollowed_links(answer).is_none();
-        let checked: Sought = match answers.iter().any(is_too_old) {
+        let answered = answers.iter().filter(|answer| answer.output["table"].is_string());
+        let has_checked_nothing = |answer: &Answer| unfollowed_links(answer).is_none();
+        let sent: Sought = serde_json::from_value(inputs[SOUGHT].clone()).unwrap_or_default();
+        let is_all_sent = without(sought.clone(), &sent).is_empty();
+        let hosts = answered
+            .clone()
+            .filter(|answer| !is_all_sent || has_checked_nothing(answer));
+        let hosts = BTreeSet::from_iter(hosts.map(|answer| answer.agent_id.clone()));
+        let checked = match answered.clone().any(has_checked_nothing) {
             true => Sought::default(),
-            false => serde_json::from_value(inputs[SOUGHT].clone()).unwrap_or_default(),
+            false => sent,
         };
-        let mut unchecked = sought;
-        unchecked.paths.retain(|text| !checked.paths.contains(text));
-        unchecked.prefixes.retain(|text| !checked.prefixes.contains(text));
-        unchecked
-            .substrings
-            .retain(|text| !checked.substrings.contains(text));
+        let unchecked = without(sought, &checked);
         let paths = inputs["paths"].as_array().into_iter().flatten();
         let search = Search::new(
             paths.filter_map(Value::as_str).map(Into::into).collect(),
@@ -59,10 +62,11 @@ impl UncheckedPlaces {
             without_rows: folders.collect(),
             ..Seen::default()
         });
-        (!unchecked.is_empty()).then_some(UncheckedPlaces {
+        (!hosts.is_empty()).then_some(UncheckedPlaces {
             search,
             unchecked,
             checked,
+            hosts,
             seen,
         })
     }
@@ -110,8 +114,17 @@ impl UncheckedPlaces {
             && self.checked.prefixes_behind(link).is_empty()
     }
 
-    /// Returns the gaps. Without any, it returns a warning about the places that may be gaps.
-    pub(crate) fn conclude(&self) -> (Vec<String>, Option<String>) {
+    /// It applies even if there are rows, because these may be from other hosts.
+    pub(crate) fn warning(&self) -> String {
+        format!(
+            "files behind links may be missing on {}. Hosts check for links only if the query itself has the \
+             condition, and both the agent and the cluster are newer than 0.3.0",
+            named(&Vec::from_iter(self.hosts.iter().map(String::as_str)))
+        )
+    }
+
+    /// The gaps that the parameters and the observed rows show.
+    pub(crate) fn gaps(&self) -> Vec<String> {
         let seen = self.seen.lock();
         let mut gaps = Vec::from_iter(seen.links.iter().map(|(link, target)| {
             format!(
@@ -128,15 +141,7 @@ impl UncheckedPlaces {
         {
             gaps.extend(self.gap_at(place, &seen));
         }
-        let in_doubt = BTreeSet::from_iter(seen.without_rows.iter().chain(&self.unchecked.substrings));
-        let warning = (gaps.is_empty() && !in_doubt.is_empty()).then(|| {
-            format!(
-                "files behind a link may be missing for {}. Hosts check for links only if the query itself has the \
-                 condition, and the agents and the cluster are newer than 0.3.0",
-                named(&Vec::from_iter(in_doubt.into_iter().map(String::as_str)))
-            )
-        });
-        (gaps, warning)
+        gaps
     }
 
     fn gap_at(&self, place: Place<'_>, seen: &Seen) -> Option<String> {
@@ -162,6 +167,13 @@ impl UncheckedPlaces {
     }
 }
 
+fn without(mut all: Sought, some: &Sought) -> Sought {
+    all.paths.retain(|text| !some.paths.contains(text));
+    all.prefixes.retain(|text| !some.prefixes.contains(text));
+    all.substrings.retain(|text| !some.substrings.contains(text));
+    all
+}
+
 #[cfg(test)]
 mod tests {
     use serde_json::json;
@@ -173,12 +185,12 @@ mod tests {
     fn answer_of_an_older_agent_is_judged_by_its_rows() {
         for (root, prefixes, path, kind, expected) in [
             ("/", &["/bin/"][..], "/bin", "symlink", "is a link to usr/bin"),
-            ("/", &["/bin"], "/bin", "symlink", "complete"),
-            ("/", &["/bin/"], "/bi", "symlink", "may be missing"),
-            ("/", &["/bin/", "/usr/bin/"], "/bin", "symlink", "may be missing"),
+            ("/", &["/bin"], "/bin", "symlink", "no gap"),
+            ("/", &["/bin/"], "/bi", "symlink", "no gap"),
+            ("/", &["/bin/", "/usr/bin/"], "/bin", "symlink", "no gap"),
             ("/bin", &["/bin/"], "/usr/bin/sh", "regular", "is behind a link"),
-            ("/bin", &["/usr/bin/a"], "/usr/bin/sh", "regular", "complete"),
-            ("/srv/", &["/s", "/srv/b"], "/srv/a", "regular", "complete"),
+            ("/bin", &["/usr/bin/a"], "/usr/bin/sh", "regular", "no gap"),
+            ("/srv/", &["/s", "/srv/b"], "/srv/a", "regular", "no gap"),
             ("/srv", &["/srv/a/b/c/"], "/srv/a", "directory", "is outside"),
             ("/srv", &["/opt"], "/srv/a", "regular", "is outside"),
         ] {
@@ -193,8 +205,8 @@ mod tests {
                 "web-1",
                 json!({"path": path, "type": kind, "target": "usr/bin"}),
             ));
-            let (mut gaps, warning) = places.conclude();
-            let said = gaps.pop().or(warning).unwrap_or("complete".to_owned());
+            assert!(places.warning().contains("missing on web-1."));
+            let said = places.gaps().pop().unwrap_or("no gap".to_owned());
             assert!(said.contains(expected), "{prefixes:?} in {root}: {said}");
         }
     }

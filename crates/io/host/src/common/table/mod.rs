@@ -1,5 +1,6 @@
 //! What all tables share.
 
+mod folder_texts;
 mod overlap;
 mod query;
 mod rows;

@@ -9,10 +9,9 @@ use catalogue::sought::{LINK_BYTES_MAX, Place, Search, UNFOLLOWED_LINKS_MAX};
 use catalogue::table::LIST_LENGTH_MAX;
 use catalogue::table::files::File;
 
-use super::{Gaps, Query, Reader, each};
-use crate::confined::Fence;
-use crate::path::bytes_of;
-use crate::{ActionError, ExactPath};
+use super::folder_texts::FolderTexts;
+use super::{Gaps, Query, Reader, each, exact_path};
+use crate::ActionError;
 
 /// How many separately named links one path can lead through. Without a limit, a link to an ancestor gives endless paths.
 const COMBINED_LINKS_MAX: usize = 3;
@@ -27,15 +26,17 @@ impl LinkedFolders {
         let (Some(sought), fence) = (&query.sought, &query.fence) else {
             return Ok(Self::default());
         };
-        let mut search = query.search();
+        let (mut search, texts) = (query.search(), FolderTexts::new(fence));
         let starts = Vec::from_iter(search.roots.iter().flat_map(|root| fence.narrow(root).0));
         search.roots.extend(starts);
-        let roots = BTreeSet::from_iter(search.roots.iter().map(|root| folder_text(root)));
+        let roots = BTreeSet::from_iter(search.roots.iter().map(|root| texts.text_of(root)));
         search
             .roots
-            .extend(roots.iter().map(|root| real_folder(fence, root).into()));
+            .extend(roots.iter().map(|root| texts.real(root).into()));
         let mut checker = Checker {
-            fence,
+            real_prefixes: sought.prefixes.iter().map(|prefix| texts.real(prefix)).collect(),
+            has_substrings: !sought.substrings.is_empty(),
+            texts,
             search,
             gaps,
             linked: Self::default(),
@@ -59,12 +60,6 @@ impl LinkedFolders {
             checker.resolve(Place::prefix(root).folder());
             checker.check_possible(sought.prefixes_behind(root));
         }
-        let real_prefixes = Vec::from_iter(
-            sought
-                .prefixes
-                .iter()
-                .map(|prefix| checker.real_text(Place::prefix(prefix))),
-        );
         let links = Query {
             paths: query.paths.clone(),
             depth: checker.search.depth.or(Some(usize::MAX)),
@@ -75,8 +70,11 @@ impl LinkedFolders {
         };
         // The query itself reads the same folders afterwards, and reports their gaps.
         each(files, &links, |link: File| {
+            let folder = checker
+                .texts
+                .text_of(&exact_path(&link.path, link.path_base64.as_deref()));
             checker.check_possible(sought.prefixes_behind(&link.path));
-            checker.note_if_unfollowed(&link.path, &real_prefixes);
+            checker.note_if_unfollowed(&link.path, &folder);
             true
         })?;
         Ok(checker.linked)
@@ -127,7 +125,9 @@ enum Named {
 }
 
 struct Checker<'a> {
-    fence: &'a Fence,
+    texts: FolderTexts<'a>,
+    real_prefixes: Vec<String>,
+    has_substrings: bool,
     /// Has each root as it was written, and by its real path.
     search: Search,
     gaps: &'a mut Gaps,
@@ -137,15 +137,9 @@ struct Checker<'a> {
 impl Checker<'_> {
     /// Returns the real path of a folder, and remembers it if it differs.
     fn resolve(&mut self, folder: &str) -> String {
-        let real = real_folder(self.fence, folder);
+        let real = self.texts.real(folder);
         self.linked.add(&real, folder);
         real
-    }
-
-    fn real_text(&mut self, place: Place<'_>) -> String {
-        place
-            .text
-            .replacen(place.folder(), &self.resolve(place.folder()), 1)
     }
 
     fn check_possible(&mut self, prefixes: impl IntoIterator<Item = String>) {
@@ -159,7 +153,7 @@ impl Checker<'_> {
         if !Path::new(place.folder()).is_absolute() {
             return;
         }
-        let real_text = self.real_text(place);
+        let real_text = self.resolve(place.folder()) + &place.text[place.folder().len()..];
         let real = Place {
             text: &real_text,
             ..place
@@ -171,60 +165,42 @@ impl Checker<'_> {
             }
             _ => return,
         };
-        match self.fence.open_folder(Path::new(real.folder())) {
-            Err("not_found" | "not_a_folder") => {}
-            Err(refusal @ "pseudo_filesystem") => self.gaps.add(place.text, refusal),
+        match self.texts.refusal(real.folder()) {
+            Some("not_found" | "not_a_folder") => {}
+            Some(refusal @ "pseudo_filesystem") => self.gaps.add(place.text, refusal),
             _ if self.search.reaches(real) => {}
             _ => self.gaps.add(place.text, code),
         }
     }
 
-    /// Notes a link that no text names, if it leads out of the search or out of the sought prefixes.
-    fn note_if_unfollowed(&mut self, link: &str, real_prefixes: &[String]) {
-        let is_wanted = |folder: &str| {
-            self.search.reaches(Place::prefix(folder))
-                && (real_prefixes.is_empty() || real_prefixes.iter().any(|prefix| folder.starts_with(prefix)))
+    /// Notes a link that no text names, if files might fit the condition by their paths through it.
+    fn note_if_unfollowed(&mut self, link: &str, folder: &str) {
+        let has_prefix = |folder: &str| {
+            self.real_prefixes.is_empty()
+                || self.real_prefixes.iter().any(|prefix| folder.starts_with(prefix))
         };
-        let (folder, noted) = (folder_text(Path::new(link)), &mut self.gaps.unfollowed_links);
-        if noted.len() == UNFOLLOWED_LINKS_MAX || !is_wanted(&folder) {
+        let is_searched = |folder: &str| self.search.reaches(Place::prefix(folder));
+        let mut other_paths = self.linked.through_one_link(folder);
+        if self.gaps.unfollowed_links.len() == UNFOLLOWED_LINKS_MAX
+            || !has_prefix(folder)
+            || !(is_searched(folder) || other_paths.any(|other| is_searched(&other)))
+        {
             return;
         }
-        let target = real_folder(self.fence, &folder);
-        let is_named = self.linked.0.get(&target).into_iter().flatten().any(|other| {
-            let text = other.trim_end_matches(is_separator);
-            let parent = Place::prefix(text).folder();
-            text.replacen(parent, &real_folder(self.fence, parent), 1) == link
-        });
+        let target = self.texts.real(folder);
+        let mut others = self.linked.0.get(&target).into_iter().flatten();
+        let is_named = others.any(|other| self.texts.real(other.trim_end_matches(is_separator)) == link);
+        // A substring can be in the path through the link, and not in the real one.
+        let is_found_by_real_path = is_searched(&target) && has_prefix(&target) && !self.has_substrings;
         if !is_named
-            && !is_wanted(&target)
+            && !is_found_by_real_path
             && !matches!(
-                self.fence.open_folder(Path::new(&target)),
-                Err("not_found" | "not_a_folder" | "pseudo_filesystem")
+                self.texts.refusal(&target),
+                Some("not_found" | "not_a_folder" | "pseudo_filesystem")
             )
         {
-            noted.push(link[..link.floor_char_boundary(LINK_BYTES_MAX)].to_owned());
+            let shown = &link[..link.floor_char_boundary(LINK_BYTES_MAX)];
+            self.gaps.unfollowed_links.push(shown.to_owned());
         }
     }
-}
-
-/// Resolves as much of a folder's path as exists.
-fn real_folder(fence: &Fence, folder: &str) -> String {
-    if !Path::new(folder).is_absolute() {
-        return folder.to_owned();
-    }
-    let folder = Path::new(folder);
-    let resolve = |ancestor: &Path| {
-        Some(
-            fence
-                .resolve(ancestor)
-                .ok()?
-                .join(folder.strip_prefix(ancestor).ok()?),
-        )
-    };
-    folder_text(folder.ancestors().find_map(resolve).as_deref().unwrap_or(folder))
-}
-
-/// The text with which the paths of a folder's entries begin.
-fn folder_text(folder: &Path) -> String {
-    ExactPath::new(&bytes_of(&folder.join(""))).path
 }
