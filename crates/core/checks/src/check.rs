@@ -209,7 +209,7 @@ impl Check {
             scope.bind(column, &row[column]);
         }
         match scope.test(&self.document.r#where) {
-            Err(error) if error.reason.contains(eval::VERSION_IN_DOUBT) => Err(error.reason),
+            Err(error) if error.kind == eval::ErrorKind::VersionInDoubt => Err(error.reason),
             Err(_) if self.columns.iter().any(|column| row[column].is_null()) => Ok(false),
             tested => tested.map_err(|error| error.reason),
         }

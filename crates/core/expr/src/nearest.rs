@@ -24,9 +24,6 @@ pub fn all_near<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str>, m
         .collect()
 }
 
-/// The prefix of a hint that lists all candidates.
-pub(crate) const LISTED: &str = "expected one of: ";
-
 /// A hint that names the nearest candidate, or lists them all.
 pub fn hint<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str> + Clone) -> String {
     match nearest(name, candidates.clone()) {
@@ -36,7 +33,7 @@ pub fn hint<'a>(name: &str, candidates: impl IntoIterator<Item = &'a str> + Clon
             if all.is_empty() {
                 "there are none".to_owned()
             } else {
-                format!("{LISTED}{}", all.join(", "))
+                format!("expected one of: {}", all.join(", "))
             }
         }
     }

@@ -130,7 +130,7 @@ impl Filter {
             }
             match scope.test_with_alternatives(condition, "path", linked_paths) {
                 Ok(true) => {}
-                Err(error) if error.to_string().contains(eval::VERSION_IN_DOUBT) => {
+                Err(error) if error.kind == eval::ErrorKind::VersionInDoubt => {
                     return Err(error.to_string());
                 }
                 Err(error) if !names.iter().any(|name| cell(name).is_null()) => return Err(error.to_string()),
@@ -168,6 +168,7 @@ fn check(source: &str, columns: &Columns) -> Result<eval::Parsed> {
     if let Some(
         TypeError::Field { message, hint }
         | TypeError::Comparison { message, hint }
+        | TypeError::UnknownText { message, hint, .. }
         | TypeError::Operand { message, hint }
         | TypeError::Share { message, hint },
     ) = mistakes.first()

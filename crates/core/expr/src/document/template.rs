@@ -265,7 +265,9 @@ pub trait ReadTemplates: ReadFields {
         for mistake in mistakes {
             let (code, message, hint) = match mistake {
                 TypeError::Field { message, hint } => ("E0313", message, hint),
-                TypeError::Comparison { message, hint } => ("E0316", message, hint),
+                TypeError::Comparison { message, hint } | TypeError::UnknownText { message, hint, .. } => {
+                    ("E0316", message, hint)
+                }
                 TypeError::Operand { message, hint } => ("E0318", message, hint),
                 TypeError::Share { message, hint } => ("E0317", message, hint),
             };

@@ -3,7 +3,7 @@
 use cel::common::ast::{Expr, IdedExpr, operators};
 use serde_json::Value;
 
-use super::{EvalError, Parsed, Scope, cached, failed, machine, truth};
+use super::{EvalError, Failure, Parsed, Scope, cached, failed, machine, truth};
 use crate::Expression;
 
 impl Scope<'_> {
@@ -20,6 +20,7 @@ impl Scope<'_> {
             let mut other = self.child();
             other.bind(name, alternative);
             cached(expression)
+                .map_err(Failure::from)
                 .and_then(|parsed| test(&parsed, parsed.program.expression(), &[self.child(), other]))
                 .map_err(|reason| failed(expression, reason))
         });
@@ -31,7 +32,7 @@ impl Scope<'_> {
 }
 
 /// Each test between `&&`, `||` and `!` holds if it holds in any of the scopes. `a != b` counts as `!(a == b)`.
-fn test(parsed: &Parsed, node: &IdedExpr, scopes: &[Scope<'_>]) -> Result<bool, String> {
+fn test(parsed: &Parsed, node: &IdedExpr, scopes: &[Scope<'_>]) -> Result<bool, Failure> {
     let in_scopes = scopes
         .iter()
         .map(|scope| machine::run_part(parsed, node, scope).and_then(truth));

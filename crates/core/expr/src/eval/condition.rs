@@ -11,12 +11,12 @@ use cel::common::ast::{CallExpr, EntryExpr, Expr, IdedExpr, operators};
 use serde_json::Value;
 
 use super::aliases::ValueSource;
-use super::machine::{self, MISSING_FIELD_HINT};
+use super::machine;
 use super::meter::Meter;
 use super::program::{Parsed, parse, path_of};
 use super::typed::{ReadAs, respelled};
 use super::value::Cel;
-use super::{Fact, HostAliases, STEPS_MAX, Scope, Shared, reads};
+use super::{ErrorKind, Fact, HostAliases, STEPS_MAX, Scope, Shared, reads, truth};
 
 /// A longer list is not worth looking for text by text.
 const TEXTS_MAX: usize = 32;
@@ -147,14 +147,9 @@ impl Condition {
     fn test(&self, node: &IdedExpr, event: &Shared) -> Result<bool, String> {
         let mut scope = self.scope.child();
         scope.bind_shared("event", event);
-        match machine::run_part(&self.parsed, node, &scope) {
-            Ok(Cel::Bool(holds)) => Ok(holds),
-            Ok(other) => Err(format!(
-                "a condition must be true or false, found {}",
-                other.kind()
-            )),
-            Err(reason) if reason.contains(MISSING_FIELD_HINT) => Ok(false),
-            Err(reason) => Err(reason),
+        match machine::run_part(&self.parsed, node, &scope).and_then(truth) {
+            Err(failure) if failure.kind == ErrorKind::MissingField => Ok(false),
+            tested => tested.map_err(|failure| failure.reason),
         }
     }
 

@@ -29,6 +29,12 @@ pub enum TypeError {
     Field { message: String, hint: String },
     /// A comparison that always fails, or always comes out the same.
     Comparison { message: String, hint: String },
+    /// A comparison with a text that the value never has. `is_typo`: one of its texts is similar.
+    UnknownText {
+        message: String,
+        hint: String,
+        is_typo: bool,
+    },
     /// A value that an operator or a function cannot take.
     Operand { message: String, hint: String },
     /// A ratio that integer division truncates.
@@ -440,16 +446,18 @@ impl<'s> Form<'_, 's> {
                 continue;
             };
             if !names.iter().any(|name| name == written) {
-                let hint = nearest::hint(written, names.iter().filter_map(Value::as_str));
+                let texts = names.iter().filter_map(Value::as_str);
+                let is_typo = nearest::nearest(written, texts.clone()).is_some();
                 // Authors compare with values that no rule sets yet, so only likely typos are reported.
                 let is_chosen = of.is_some_and(|of| of.get("chosen").is_some());
-                if is_chosen && (written.is_empty() || hint.starts_with(nearest::LISTED)) {
+                if is_chosen && (written.is_empty() || !is_typo) {
                     continue;
                 }
                 let value = name_of(node).map_or("this".to_owned(), |name| format!("`{name}`"));
-                self.report(Some(TypeError::Comparison {
+                self.report(Some(TypeError::UnknownText {
                     message: format!("{value} is never \"{written}\""),
-                    hint,
+                    hint: nearest::hint(written, texts),
+                    is_typo,
                 }));
             }
         }
@@ -463,7 +471,8 @@ impl<'s> Form<'_, 's> {
                 self.compare(item, (element, of.as_deref()), false);
             }
             // An extra word in the list is harmless, unless it is a typo.
-            let is_harmless = |mistake: &TypeError| matches!(mistake, TypeError::Comparison { hint, .. } if hint.starts_with(nearest::LISTED));
+            let is_harmless =
+                |mistake: &TypeError| matches!(mistake, TypeError::UnknownText { is_typo: false, .. });
             if self.mistakes.len() - before < list.elements.len() {
                 let reported = self.mistakes.split_off(before);
                 self.mistakes
@@ -471,7 +480,9 @@ impl<'s> Form<'_, 's> {
             }
             if has_mixed_literals(&list.elements) {
                 for mistake in &mut self.mistakes[before..] {
-                    if let TypeError::Comparison { message, .. } = mistake {
+                    if let TypeError::Comparison { message, .. } | TypeError::UnknownText { message, .. } =
+                        mistake
+                    {
                         message.insert_str(0, "`in` does not take a list of mixed types: ");
                     }
                 }

@@ -18,21 +18,19 @@ use super::program::Parsed;
 use super::shape::Shape;
 use super::typed::Lookups;
 use super::value::Cel;
-use super::{STEPS_MAX, STEPS_TAKEN, Scope, Shared};
+use super::{ErrorKind, Failure, STEPS_MAX, STEPS_TAKEN, Scope, Shared};
 
 pub(super) use reuse::KeptValues;
 
-/// Ends the message about a missing field. A search recognises that error by it.
-pub(super) const MISSING_FIELD_HINT: &str = "check with `has(...)` first";
 const NEGATIVE_UNSIGNED: &str = "an unsigned integer cannot be negative; leave out the `u`";
 
 /// Evaluates an expression. An error names its character, counted from 1.
-pub(crate) fn run(program: &Parsed, scope: &Scope<'_>) -> Result<Cel, String> {
+pub(crate) fn run(program: &Parsed, scope: &Scope<'_>) -> Result<Cel, Failure> {
     run_part(program, program.program.expression(), scope)
 }
 
 /// Evaluates a node of an expression that is outside of all comprehensions.
-pub(super) fn run_part(program: &Parsed, node: &IdedExpr, scope: &Scope<'_>) -> Result<Cel, String> {
+pub(super) fn run_part(program: &Parsed, node: &IdedExpr, scope: &Scope<'_>) -> Result<Cel, Failure> {
     run_noting(program, node, scope, None)
 }
 
@@ -42,7 +40,7 @@ pub(super) fn run_noting(
     node: &IdedExpr,
     scope: &Scope<'_>,
     sought: Option<&mut Vec<Arc<str>>>,
-) -> Result<Cel, String> {
+) -> Result<Cel, Failure> {
     let steps_max = STEPS_MAX + scope.extra_steps;
     let mut machine = Machine {
         program,
@@ -56,10 +54,13 @@ pub(super) fn run_noting(
     let value = machine.eval(node, None);
     STEPS_TAKEN.set(STEPS_TAKEN.get() + steps_max - machine.meter.steps_left);
     value.map_err(|fault| match fault {
-        Fault::Limit(message) => message,
-        Fault::Error { message, node } => match node.and_then(|id| place(program, id)) {
-            Some(at) => format!("{message} (at character {})", at + 1),
-            None => message,
+        Fault::Limit(failure) => failure,
+        Fault::Error { failure, node } => match node.and_then(|id| place(program, id)) {
+            Some(at) => Failure {
+                reason: format!("{} (at character {})", failure.reason, at + 1),
+                ..failure
+            },
+            None => failure,
         },
     })
 }
@@ -581,14 +582,13 @@ fn is_unsigned(node: &IdedExpr) -> bool {
 }
 
 fn field(operand: &Cel, name: &str) -> Result<Cel, Fault> {
+    let missing = |place: &str| {
+        let reason = format!("there is no `{name}`{place}; check with `has(...)` first");
+        Fault::of_kind(ErrorKind::MissingField, reason)
+    };
     match operand {
-        Cel::Map(entries) => entries
-            .get(name)
-            .cloned()
-            .ok_or_else(|| Fault::error(format!("there is no `{name}`; {MISSING_FIELD_HINT}"))),
-        Cel::Null => Err(Fault::error(format!(
-            "there is no `{name}` on null; {MISSING_FIELD_HINT}"
-        ))),
+        Cel::Map(entries) => entries.get(name).cloned().ok_or_else(|| missing("")),
+        Cel::Null => Err(missing(" on null")),
         other => Err(Fault::error(format!("{} has no `{name}`", other.kind()))),
     }
 }

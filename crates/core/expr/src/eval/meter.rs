@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use super::value::Cel;
-use super::{ALLOCATED_BYTES_MAX, STEPS_MAX};
+use super::{ALLOCATED_BYTES_MAX, ErrorKind, Failure, STEPS_MAX};
 
 /// The memory cost of one list item.
 const ITEM_BYTES: u64 = size_of::<Cel>() as u64;
@@ -13,26 +13,30 @@ const ITEM_BYTES: u64 = size_of::<Cel>() as u64;
 pub(crate) enum Fault {
     /// The expression is wrong for these values. `false && error` is still false.
     Error {
-        message: String,
+        failure: Failure,
         /// The node, once known.
         node: Option<u64>,
     },
     /// A limit was reached. Nothing absorbs this.
-    Limit(String),
+    Limit(Failure),
 }
 
 impl Fault {
     pub(crate) fn error(message: impl Into<String>) -> Fault {
+        Fault::of_kind(ErrorKind::Other, message.into())
+    }
+
+    pub(super) fn of_kind(kind: ErrorKind, reason: String) -> Fault {
         Fault::Error {
-            message: message.into(),
+            failure: Failure { kind, reason },
             node: None,
         }
     }
 
     pub(super) fn at(self, id: u64) -> Fault {
         match self {
-            Fault::Error { message, node: None } => Fault::Error {
-                message,
+            Fault::Error { failure, node: None } => Fault::Error {
+                failure,
                 node: Some(id),
             },
             other => other,
@@ -59,17 +63,18 @@ impl Meter {
         self.steps_left = left.unwrap_or(0);
         match left {
             Some(_) => Ok(()),
-            None => Err(Fault::Limit(format!(
-                "the evaluation exceeds {STEPS_MAX} steps; use shorter lists, or split the expression"
-            ))),
+            None => Err(Fault::Limit(
+                format!(
+                    "the evaluation exceeds {STEPS_MAX} steps; use shorter lists, or split the expression"
+                )
+                .into(),
+            )),
         }
     }
 
     pub(crate) fn bytes(&mut self, bytes: u64) -> Result<(), Fault> {
         self.bytes_left = self.bytes_left.checked_sub(bytes).ok_or_else(|| {
-            Fault::Limit(format!(
-                "the evaluation allocates more than {ALLOCATED_BYTES_MAX} bytes"
-            ))
+            Fault::Limit(format!("the evaluation allocates more than {ALLOCATED_BYTES_MAX} bytes").into())
         })?;
         Ok(())
     }

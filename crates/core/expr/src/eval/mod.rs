@@ -20,6 +20,7 @@ mod alternatives;
 mod condition;
 mod convert;
 mod entries;
+mod error;
 mod facts;
 mod fields;
 mod form;
@@ -62,6 +63,8 @@ pub use aliases::{HostAliases, collect_device_names, compares_devices};
 pub use condition::{Condition, FieldTest, Requirement};
 pub use convert::url_encode;
 pub use entries::EntryParameter;
+use error::Failure;
+pub use error::{ErrorKind, EvalError};
 pub use facts::{Fact, Facts, STATUSES, follows, implied, left_over, reads};
 pub use fields::{FieldsRead, reads_whole_names};
 pub use form::{Read, Schema, TypeError, fits, follow, form_of, in_words, list_of, missing, name_of, types};
@@ -89,31 +92,12 @@ pub const NODES_MAX: usize = 1_500;
 pub const DEPTH_MAX: usize = 64;
 /// Steps of one evaluation.
 pub const STEPS_MAX: u64 = 5_000_000;
-/// Begins the error about two versions whose comparison could mislead.
-pub const VERSION_IN_DOUBT: &str = "cannot compare the version";
 /// Bytes of new values that one evaluation makes.
 pub(crate) const ALLOCATED_BYTES_MAX: u64 = 64 << 20;
 /// The size of a result as JSON.
 pub const RESULT_BYTES_MAX: usize = 4 << 20;
 /// Compiled programs that a thread keeps.
 const CACHED_MAX: usize = 1_024;
-
-/// Why an expression could not be evaluated.
-#[derive(Clone, Debug, thiserror::Error, PartialEq, Eq)]
-#[error("`{expression}`: {reason}")]
-pub struct EvalError {
-    /// The source text, as its author wrote it.
-    pub expression: String,
-    /// The cause, for people.
-    pub reason: String,
-}
-
-impl EvalError {
-    /// Whether the result exceeds [`RESULT_BYTES_MAX`].
-    pub fn is_too_large(&self) -> bool {
-        self.reason.starts_with(value::TOO_LARGE)
-    }
-}
 
 /// A value made ready for expressions once, to be bound into many scopes for the price of a pointer.
 #[derive(Clone, Debug)]
@@ -257,10 +241,13 @@ impl<'a> Scope<'a> {
 
     fn run(&self, expression: &Expression) -> Result<Cel, EvalError> {
         let parsed = cached(expression).map_err(|reason| failed(expression, reason))?;
-        machine::run(&parsed, self).map_err(|reason| {
+        machine::run(&parsed, self).map_err(|failure| {
             let mut withheld = self.withheld.iter();
             let withheld = withheld.find(|(name, _)| parsed.names.iter().any(|read| read == name));
-            failed(expression, withheld.map_or(reason, |(_, why)| why.clone()))
+            failed(
+                expression,
+                withheld.map_or(failure, |(_, why)| why.clone().into()),
+            )
         })
     }
 
@@ -303,7 +290,7 @@ impl<'a> Scope<'a> {
             self.run(expression)?,
             &mut Meter::new(STEPS_MAX + self.extra_steps),
         );
-        let converted = converted.map_err(|(Fault::Error { message, .. } | Fault::Limit(message))| message);
+        let converted = converted.map_err(|(Fault::Error { failure, .. } | Fault::Limit(failure))| failure);
         let json = converted.and_then(|value| value.to_json());
         json.map_err(|reason| failed(expression, reason))
     }
@@ -433,19 +420,18 @@ fn render_parts(
     text.map(Value::String)
 }
 
-fn truth(value: Cel) -> Result<bool, String> {
+fn truth(value: Cel) -> Result<bool, Failure> {
     match value {
         Cel::Bool(holds) => Ok(holds),
-        other => Err(format!(
-            "a condition must be true or false, found {}",
-            other.kind()
-        )),
+        other => Err(format!("a condition must be true or false, found {}", other.kind()).into()),
     }
 }
 
-fn failed(expression: &Expression, reason: String) -> EvalError {
+fn failed(expression: &Expression, failure: impl Into<Failure>) -> EvalError {
+    let Failure { kind, reason } = failure.into();
     EvalError {
         expression: as_written(expression),
+        kind,
         reason,
     }
 }

@@ -506,3 +506,20 @@ fn functions_on_entries_group_subtract_and_project() {
         assert_eq!(scope.eval(&expression(source)), Ok(expected), "{source}");
     }
 }
+
+#[test]
+fn error_kind_does_not_depend_on_the_text_that_the_error_quotes() {
+    let quoted = "cannot compare the version";
+    let error = scope()
+        .eval(&expression(&format!("inputs['{quoted}']")))
+        .unwrap_err();
+    assert!(error.reason.contains(quoted), "{error}");
+    assert_eq!(error.kind, super::ErrorKind::MissingField);
+}
+
+#[test]
+fn condition_takes_only_a_missing_field_for_false() {
+    let condition = super::Condition::new("int(event.port) == 22", &json!({}), &json!({})).unwrap();
+    assert_eq!(condition.holds(&json!({})), Ok(false));
+    assert!(condition.holds(&json!({"port": "ssh"})).is_err());
+}

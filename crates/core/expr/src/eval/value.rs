@@ -7,13 +7,10 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use serde_json::{Number, Value};
 
-use super::{DEPTH_MAX, RESULT_BYTES_MAX};
+use super::{DEPTH_MAX, ErrorKind, Failure, RESULT_BYTES_MAX};
 
 /// The key under which a map holds its short form.
 pub(super) const SHORT_FORM: &str = "";
-
-/// The start of the error for a result beyond its limit.
-pub(super) const TOO_LARGE: &str = "the result is larger than";
 
 /// A value of the expression language.
 #[derive(Clone, Debug)]
@@ -66,28 +63,31 @@ impl Cel {
     }
 
     /// The result as JSON; an error when it is too large or too deep.
-    pub(crate) fn to_json(&self) -> Result<Value, String> {
+    pub(crate) fn to_json(&self) -> Result<Value, Failure> {
         let mut left = RESULT_BYTES_MAX as u64;
         self.json_within(&mut left, 0)
     }
 
-    fn json_within(&self, left: &mut u64, depth: usize) -> Result<Value, String> {
+    fn json_within(&self, left: &mut u64, depth: usize) -> Result<Value, Failure> {
         if depth > DEPTH_MAX {
-            return Err(format!("the result is nested deeper than {DEPTH_MAX}"));
+            return Err(format!("the result is nested deeper than {DEPTH_MAX}").into());
         }
         *left = left
             .checked_sub(match self {
                 Cel::Text(text) => text.len() as u64 + 2,
                 _ => 8,
             })
-            .ok_or_else(|| format!("{TOO_LARGE} {RESULT_BYTES_MAX} bytes"))?;
+            .ok_or_else(|| Failure {
+                kind: ErrorKind::TooLarge,
+                reason: format!("the result is larger than {RESULT_BYTES_MAX} bytes"),
+            })?;
         Ok(match self {
             Cel::Null => Value::Null,
             Cel::Bool(b) => Value::Bool(*b),
             Cel::Int(i) => Value::from(*i),
             Cel::Float(f) => Number::from_f64(*f)
                 .map(Value::Number)
-                .ok_or("the result is not a finite number")?,
+                .ok_or_else(|| "the result is not a finite number".to_owned())?,
             Cel::Text(text) => Value::String(text.as_ref().to_owned()),
             Cel::List(items) => items
                 .iter()

@@ -6,7 +6,7 @@ use cel::common::ast::{CallExpr, Expr, IdedExpr, operators};
 use values::version::Scheme;
 
 use super::{Frame, Machine};
-use crate::eval::VERSION_IN_DOUBT;
+use crate::eval::ErrorKind;
 use crate::eval::meter::Fault;
 use crate::eval::value::Cel;
 
@@ -76,9 +76,13 @@ impl<'p> Machine<'p, '_> {
                 return Ok(Some(true));
             }
             let (own, other) = (values::first_chars(&own, 64), values::first_chars(other, 64));
-            doubt = Some(format!("{VERSION_IN_DOUBT} `{own}` with `{other}`: {why}"));
+            doubt = Some(format!(
+                "cannot compare the version `{own}` with `{other}`: {why}"
+            ));
         }
-        doubt.map_or(Ok(Some(false)), |doubt| Err(Fault::error(doubt)))
+        doubt.map_or(Ok(Some(false)), |doubt| {
+            Err(Fault::of_kind(ErrorKind::VersionInDoubt, doubt))
+        })
     }
 
     /// The scheme and the value, if the node is `version` or `ROW.version` of a package.
