@@ -53,6 +53,7 @@ pub static ACCOUNT_ENABLE: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "enabled the account {}",
+        keeps_evidence: false,
     },
     reach: None,
     inverse: None,

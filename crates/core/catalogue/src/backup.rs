@@ -53,6 +53,7 @@ pub static BACKUP_RESTORE: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "restored a backup on",
+        keeps_evidence: false,
     },
     reach: Some(Reach::Device("host")),
     inverse: None,

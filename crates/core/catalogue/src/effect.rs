@@ -17,6 +17,8 @@ pub enum Effect {
     Changes {
         /// As [`Containment::verb`].
         verb: &'static str,
+        /// See [`Action::keeps_evidence`].
+        keeps_evidence: bool,
     },
 }
 
@@ -33,7 +35,7 @@ pub struct Containment {
     pub already_done: Option<&'static str>,
     /// Whether it ends processes on hosts. No undo brings them back, so break-glass access does not cover it.
     pub ends_processes: bool,
-    /// Whether the agent may upload what it takes away as evidence.
+    /// See [`Action::keeps_evidence`].
     pub keeps_evidence: bool,
 }
 
@@ -49,14 +51,18 @@ impl Action {
     /// Whether the agent may upload evidence although the action does not collect: what it takes away, or what
     /// Kubernetes may delete because of it.
     pub fn keeps_evidence(&self) -> bool {
-        self.containment().is_some_and(|it| it.keeps_evidence)
-            || self.output_schema()["properties"]["kept"].is_object()
+        match self.effect {
+            Effect::Contains(Containment { keeps_evidence, .. }) | Effect::Changes { keeps_evidence, .. } => {
+                keeps_evidence
+            }
+            Effect::Reads | Effect::KeepsIncident | Effect::MarksEvidence => false,
+        }
     }
 
     /// See [`Containment::verb`]. None: it changes neither a host nor another system.
     pub fn verb(&self) -> Option<&'static str> {
         match self.effect {
-            Effect::Contains(Containment { verb, .. }) | Effect::Changes { verb } => Some(verb),
+            Effect::Contains(Containment { verb, .. }) | Effect::Changes { verb, .. } => Some(verb),
             Effect::Reads | Effect::KeepsIncident | Effect::MarksEvidence => None,
         }
     }
@@ -64,5 +70,17 @@ impl Action {
     /// See [`Containment::already_done`].
     pub fn found_already_done(&self) -> Option<&'static str> {
         self.containment()?.already_done
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn keeps_evidence_is_declared_by_each_action_that_outputs_kept_evidence() {
+        for action in crate::all() {
+            let has_evidence = action.output_schema()["properties"]["kept"].is_object()
+                || action.name == crate::FILE_QUARANTINE.name;
+            assert_eq!(action.keeps_evidence(), has_evidence, "{}", action.name);
+        }
     }
 }

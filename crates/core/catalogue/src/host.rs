@@ -63,7 +63,7 @@ pub static HOST_ISOLATE: Action = Action {
         restricts: None,
         already_done: Some("was_isolated"),
         ends_processes: false,
-        keeps_evidence: false,
+        keeps_evidence: true,
     }),
     reach: Some(Reach::Device("device")),
     inverse: Some("host.release"),
@@ -108,6 +108,7 @@ pub static HOST_RELEASE: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "ended the isolation of",
+        keeps_evidence: true,
     },
     reach: Some(Reach::Device("device")),
     inverse: None,
@@ -254,6 +255,7 @@ pub static HOST_RUN: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "ran the program {}",
+        keeps_evidence: false,
     },
     reach: None,
     inverse: None,

@@ -87,6 +87,7 @@ pub static MAIL_RESTORE: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "put the mail back into the mailboxes of {}",
+        keeps_evidence: false,
     },
     reach: None,
     inverse: None,

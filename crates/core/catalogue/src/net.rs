@@ -60,6 +60,7 @@ pub static NET_UNBLOCK: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "lifted the block of {}",
+        keeps_evidence: false,
     },
     reach: None,
     inverse: None,

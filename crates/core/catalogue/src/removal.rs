@@ -126,7 +126,10 @@ pub static FILE_RESTORE: Action = Action {
     },
     impact: Impact::Contain,
     impact_if: None,
-    effect: Effect::Changes { verb: "put back {}" },
+    effect: Effect::Changes {
+        verb: "put back {}",
+        keeps_evidence: false,
+    },
     reach: None,
     inverse: None,
     idempotent: true,
@@ -197,7 +200,10 @@ pub static SERVICE_ENABLE: Action = Action {
     },
     impact: Impact::Contain,
     impact_if: None,
-    effect: Effect::Changes { verb: "enabled {}" },
+    effect: Effect::Changes {
+        verb: "enabled {}",
+        keeps_evidence: false,
+    },
     reach: None,
     inverse: None,
     idempotent: true,
@@ -264,6 +270,7 @@ pub static SSH_KEY_RESTORE: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "put back an SSH key of {}",
+        keeps_evidence: false,
     },
     reach: None,
     inverse: None,
@@ -299,7 +306,7 @@ pub static PROCESS_PAUSE: Action = Action {
         restricts: None,
         already_done: None,
         ends_processes: false,
-        keeps_evidence: false,
+        keeps_evidence: true,
     }),
     reach: None,
     inverse: Some("process.resume"),
@@ -331,6 +338,7 @@ pub static PROCESS_RESUME: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "resumed the process {}",
+        keeps_evidence: false,
     },
     reach: None,
     inverse: None,

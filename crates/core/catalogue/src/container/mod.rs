@@ -95,6 +95,7 @@ pub static CONTAINER_RELEASE: Action = Action {
     impact_if: None,
     effect: Effect::Changes {
         verb: "ended the isolation of the container {}",
+        keeps_evidence: false,
     },
     reach: None,
     inverse: None,

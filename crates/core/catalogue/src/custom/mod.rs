@@ -171,7 +171,10 @@ impl Declaration {
         let verb = &*format!("carried out {} on {{}}", self.name).leak();
         let effect = match self.undoes {
             _ if self.impact <= Impact::Collect => Effect::Reads,
-            Some(_) => Effect::Changes { verb },
+            Some(_) => Effect::Changes {
+                verb,
+                keeps_evidence: false,
+            },
             None => Effect::Contains(Containment {
                 verb,
                 measure: self.inverse.as_ref().map(|_| measure::Kind::Resource),
