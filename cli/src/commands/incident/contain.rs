@@ -1,7 +1,7 @@
 //! `incident contain`: gets a proposal, lets the person choose and confirm, runs it, and prints what the hosts verify.
 
 use adhoc::{contain, job::NO_UNDO_WARNING, library::Library};
-use catalogue::contain::{Item, Proposal};
+use catalogue::contain::{Change, FilePath, Item, Proposal, Step};
 use catalogue::trace::Certainty;
 use client::{Client, view::RunStatus, words::named};
 use report::Overview;
@@ -166,16 +166,9 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
                 item.id.clone(),
                 format!("{}, on {}", item.text, named(&item.hosts)),
             ];
-            // The person may sign this task, so the parameters are shown whole where the text has cut them.
-            let is_shown =
-                |value: &&serde_json::Value| value.as_str().is_none_or(|text| item.text.contains(text));
-            let cut = ["path", "text"]
-                .iter()
-                .filter_map(|name| item.parameters.get(name))
-                .filter(|value| value.is_object() || !is_shown(value));
             let notes = [format!("{doubt}{}", item.why)]
                 .into_iter()
-                .chain(cut.map(|value| format!("In full: {value}")));
+                .chain(details_to_sign(item).into_iter().flatten());
             let notes = notes.chain(item.breaks.iter().map(|breaks| format!("BREAKS: {breaks}")));
             Vec::from_iter([order].into_iter().chain(notes.map(|note| [String::new(), note])))
         });
@@ -196,10 +189,7 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
         }
     }
     if !chosen.is_empty() {
-        let but = if chosen
-            .iter()
-            .any(|item| item.action == catalogue::PROCESS_KILL.name)
-        {
+        let but = if chosen.iter().any(|item| item.change.step() == Step::Processes) {
             ", but starts no process again"
         } else {
             ""
@@ -209,31 +199,47 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
     text
 }
 
-/// The tasks that the person has confirmed. An item comes from the coordinators, which may be stolen, so it counts only
-/// if its text names the very process or file of its parameters.
-fn tasks_of(chosen: &[&Item]) -> Vec<Seen> {
-    let is_plain = |item: &&&Item| match item.parameters["processes"].as_array().map(Vec::as_slice) {
-        Some([process]) if item.action == catalogue::PROCESS_KILL.name => {
-            item.parameters.get("with_children").is_none()
-                && format!("{} ", item.text).starts_with(&format!("End process {} ", process["pid"]))
-        }
-        _ => {
-            item.parameters.get("path").is_some()
-                && [catalogue::FILE_QUARANTINE.name, catalogue::SERVICE_DISABLE.name]
-                    .contains(&item.action.as_str())
-        }
+/// The lines that the person must see besides an item's text, so that a confirmation can count as a signature. The text
+/// comes from the coordinators, which may be stolen, so these lines are made from the change itself.
+/// None: a confirmation does not sign this kind of change.
+fn details_to_sign(item: &Item) -> Option<Vec<String>> {
+    let of_text = |text: &str| (!item.text.contains(text)).then(|| format!("In full: {}", json!(text)));
+    let of_path = |path: &FilePath| match path {
+        FilePath::Text(path) => of_text(path),
+        FilePath::Bytes { .. } => Some(format!("In full: {}", json!(path))),
     };
+    match &item.change {
+        Change::Processes {
+            processes: [process], ..
+        } => Some(vec![format!(
+            "Kills PID {}, which cannot be undone.",
+            process.pid
+        )]),
+        Change::Lines { path, text, .. } => Some(of_path(path).into_iter().chain(of_text(text)).collect()),
+        Change::Traits { path, .. } | Change::Links { path, .. } | Change::Files { path, .. } => {
+            Some(of_path(path).into_iter().collect())
+        }
+        Change::Addresses { .. }
+        | Change::Keys { .. }
+        | Change::Accounts { .. }
+        | Change::Units { .. }
+        | Change::AccessKeys { .. } => None,
+    }
+}
+
+/// The tasks that the person has seen in full and confirmed.
+fn tasks_of(chosen: &[&Item]) -> Vec<Seen> {
     let on_hosts = |item: &&Item| {
         Vec::from_iter(item.hosts.iter().map(|host| Seen {
-            action: item.action.clone(),
+            action: item.change.step().action().to_owned(),
             host: host.clone(),
-            parameters: item.parameters.clone(),
+            parameters: item.change.parameters(),
         }))
     };
     chosen
         .iter()
         .filter(|item| item.hosts.len() == 1)
-        .filter(is_plain)
+        .filter(|item| details_to_sign(item).is_some())
         .flat_map(on_hosts)
         .collect()
 }
@@ -290,4 +296,29 @@ fn show_result(
             (true, false) => exit_codes::OK,
         },
     )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn kill_is_shown_and_signed_by_its_fields_whatever_its_text_says() {
+        let parameters = json!({"signal": "KILL", "processes": [{"pid": 7, "start_ticks": 9}]});
+        let mut item = json!({
+            "id": "a", "step": "processes", "action": "host.run", "parameters": parameters, "hosts": ["web"],
+            "text": "End process 70", "why": "", "certainty": "recorded",
+        });
+        item["parameters"]["with_children"] = true.into();
+        let item = serde_json::from_value(item).unwrap();
+        assert_eq!(
+            details_to_sign(&item).unwrap(),
+            ["Kills PID 7, which cannot be undone."]
+        );
+        let signed = tasks_of(&[&item]).remove(0);
+        assert_eq!(
+            (signed.action.as_str(), signed.parameters),
+            ("process.kill", parameters)
+        );
+    }
 }

@@ -117,7 +117,7 @@ async fn start_plan(stage: &Stage<'_>, can_block: bool) -> Result<()> {
     for item in &proposal.items {
         if item.certainty == Certainty::Inferred && item.text.contains("ops@shop") {
             line.extend(["--include", &item.id]);
-        } else if item.action == catalogue::NET_BLOCK.name && !can_block {
+        } else if item.change.step() == catalogue::contain::Step::Addresses && !can_block {
             stage
                 .checks
                 .story

@@ -1,6 +1,6 @@
 //! `contain.propose`: stores a proposal as evidence, and gives it to its incident.
 
-use catalogue::contain::{Item, Proposed, Round};
+use catalogue::contain::{DISABLE_ACCESS_KEY, Item, Proposed, Round};
 use catalogue::measure::Kind;
 use catalogue::table::timeline::Record;
 use connect::{CallError, codes};
@@ -121,7 +121,7 @@ async fn read_survey(
     let timelines = of_run::<Record>(context, state, run).await?.into_iter();
     let (logins, uses) = timelines.partition(|answer| answer.parameters["equals"]["user"].is_array());
     Ok(Survey {
-        access_key_connections: context.connections().providing(contain::DISABLE_ACCESS_KEY),
+        access_key_connections: context.connections().providing(DISABLE_ACCESS_KEY),
         accounts: by_host(of_run(context, state, run).await?, "accounts", &mut gaps),
         files: by_host(
             of_run(context, state, run).await?,

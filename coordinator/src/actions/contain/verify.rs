@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use catalogue::contain::{Item, Proposal, Verified, Verify};
+use catalogue::contain::{Change, Item, Proposal, Verified, Verify};
 use catalogue::measure::Kind;
 use catalogue::trace::Certainty;
 use connect::{CallError, codes};
@@ -50,15 +50,15 @@ pub(in crate::actions) async fn verify(context: &Context, task: &Task<'_>) -> Re
         .map(|item| way_of(&state, run, item, items.contains(&item.id)));
     let ways = Vec::from_iter(ways);
     let verified = wait_for_agents(context, &ways).await;
-    let chosen = |parameter: &str| {
-        let all = proposal.items.iter().filter(|item| items.contains(&item.id));
-        BTreeSet::from_iter(all.filter_map(|item| item.parameters[parameter].as_str().map(str::to_owned)))
-    };
-    let (revoked, addresses, now) = (
-        chosen("fingerprint"),
-        chosen("address"),
-        context.control.raft().now(),
-    );
+    let (mut revoked, mut addresses) = (BTreeSet::new(), BTreeSet::new());
+    for item in proposal.items.iter().filter(|item| items.contains(&item.id)) {
+        match &item.change {
+            Change::Keys { fingerprint, .. } => revoked.insert(fingerprint.clone()),
+            Change::Addresses { address } => addresses.insert(address.clone()),
+            _ => continue,
+        };
+    }
+    let now = context.control.raft().now();
     proposal
         .keys
         .retain(|fingerprint, _| revoked.contains(fingerprint));
@@ -87,10 +87,11 @@ pub(in crate::actions) async fn verify(context: &Context, task: &Task<'_>) -> Re
 
 fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
     let hosts = BTreeSet::<AgentId>::from_iter(item.hosts.iter().filter_map(|host| host.parse().ok()));
+    let (planned_step, planned) = (item.change.step(), item.change.parameters());
     let action = state
         .custom_actions()
         .behind(run.manifest().custom_actions())
-        .action(&item.action);
+        .action(planned_step.action());
     let kind = action.and_then(|action| Some(action.measure()?.0));
     let subjects = |parameters: &Value| {
         action
@@ -104,8 +105,8 @@ fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
             .map(|host| (host.clone(), "no_task".to_owned())),
     );
     let step = state
-        .step_number(&run.id, &item.step)
-        .filter(|step| is_chosen && run.kind(*step).1 == Some(&item.action));
+        .step_number(&run.id, planned_step.name())
+        .filter(|step| is_chosen && run.kind(*step).1 == Some(planned_step.action()));
     // A host's policy may shorten a block, so each host says when its own ends.
     let mut ends_ms = BTreeSet::new();
     for task in step.into_iter().flat_map(|step| state.tasks(&run.id, step, 0)) {
@@ -117,8 +118,8 @@ fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
             .or(shared.and_then(|shared| shared.parameters.as_deref()));
         let parameters = parameters.and_then(|text| serde_json::from_str::<Value>(text).ok());
         let is_own = parameters.is_some_and(|given| {
-            subjects(&given) == subjects(&item.parameters)
-                && given[catalogue::CONNECTION] == item.parameters[catalogue::CONNECTION]
+            subjects(&given) == subjects(&planned)
+                && given[catalogue::CONNECTION] == planned[catalogue::CONNECTION]
         });
         // A call to another system settles the item for all of its hosts.
         for host in hosts
@@ -144,7 +145,7 @@ fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
         id: item.id.clone(),
         text: item.text.clone(),
         hosts,
-        measure: kind.zip(subjects(&item.parameters).pop()),
+        measure: kind.zip(subjects(&planned).pop()),
         until: ends_ms.pop_first().map(Timestamp),
         is_chosen,
         is_inferred: item.certainty == Certainty::Inferred,

@@ -2,13 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::contain::Item;
+use catalogue::contain::{Change, Item};
 use catalogue::findings::{Remedy, Removal};
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::{Credential, Exposure, IndicatorKind};
 use serde_json::json;
 
-use crate::draft::{Draft, id, item};
+use crate::draft::{Draft, id};
 use crate::{host_of, of_kinds, rows, rows_on, short};
 
 impl Draft<'_> {
@@ -35,20 +35,20 @@ impl Draft<'_> {
         }
         for ((fingerprint, user, certainty, why), hosts) in places {
             let habits = self.habits_of_key(fingerprint);
-            let remedy = Remedy {
-                user: Some(user.clone()),
-                fingerprint: Some(fingerprint.clone()),
-                ..Remedy::new(Removal::RemoveKey)
-            };
             let uses = self.team_logins(&self.survey.uses, |row| {
-                row.fingerprint.as_ref() == Some(fingerprint) && row.user.as_ref() == Some(user)
+                row.event.fingerprint() == Some(fingerprint) && row.user.as_ref() == Some(user)
             });
             self.add(Item {
                 id: id(&json!([fingerprint, user, certainty])),
+                change: Change::Keys {
+                    user: user.clone(),
+                    fingerprint: fingerprint.clone(),
+                },
                 hosts: Vec::from_iter(hosts),
                 text: format!("Remove the key {} from the account {}", habits.name, short(user)),
                 breaks: uses.in_words("The key was used", "the last 30 days"),
-                ..item("", &remedy, self.trusted(certainty), &why)
+                why,
+                certainty: self.trusted(certainty),
             });
             self.keys.insert(fingerprint.clone(), habits);
         }
@@ -174,10 +174,10 @@ impl Draft<'_> {
                 (false, Inferred) => "The intruder may have logged in with its password.",
             };
             let breaks = "Nobody can log in to this account, not even with a key, and its cron jobs stop.";
-            self.add(Item {
-                breaks: (!is_added).then(|| breaks.to_owned()),
-                ..item(host, &remedy, self.trusted(certainty), why)
-            });
+            if let Some(item) = self.item_or_task(host, &remedy, self.trusted(certainty), why) {
+                let breaks = (!is_added).then(|| breaks.to_owned());
+                self.add(Item { breaks, ..item });
+            }
         }
     }
 
@@ -199,9 +199,9 @@ impl Draft<'_> {
             let breaks = self.other_users_of_address(&address.value);
             self.add(Item {
                 id: id(&json!(address.value)),
-                step: "addresses".to_owned(),
-                action: catalogue::NET_BLOCK.name.to_owned(),
-                parameters: json!({"address": address.value}),
+                change: Change::Addresses {
+                    address: address.value.clone(),
+                },
                 hosts: hosts.clone(),
                 text: format!("Block {}", address.value),
                 why: if has_come {

@@ -1,14 +1,10 @@
 //! The items that disable exposed access keys over a connection.
 
-use catalogue::contain::Item;
+use catalogue::contain::{Change, Item};
 use catalogue::trace::{Certainty, Exposure};
-use serde_json::json;
 
 use crate::draft::{Draft, id};
 use crate::short;
-
-/// The action of the library's integration that disables such a key.
-pub const DISABLE_ACCESS_KEY: &str = "aws.disable_key";
 
 impl Draft<'_> {
     /// One item for each key and connection. Its hosts are those on which the key was exposed.
@@ -26,12 +22,13 @@ impl Draft<'_> {
                 _ => ("read", self.trusted(Certainty::Recorded)),
             };
             for connection in connections {
-                let parameters = json!({"connection": connection, "key_id": key});
+                let change = Change::AccessKeys {
+                    connection: connection.clone(),
+                    key_id: key.clone(),
+                };
                 let mut item = Item {
-                    id: id(&parameters),
-                    step: "access_keys".to_owned(),
-                    action: DISABLE_ACCESS_KEY.to_owned(),
-                    parameters,
+                    id: id(&change.parameters()),
+                    change,
                     hosts: vec![file.host.clone()],
                     text: format!(
                         "Use the connection {connection} to disable the access key {key}, which was exposed"

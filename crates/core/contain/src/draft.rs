@@ -2,27 +2,14 @@
 
 use std::collections::BTreeMap;
 
-use catalogue::contain::{Item, KeyHabits, Proposal};
+use catalogue::contain::{Change, FilePath, Item, KeyHabits, ProcessKey, Proposal, Step};
 use catalogue::findings::{Remedy, Removal};
+use catalogue::process::Signal;
 use catalogue::trace::{Certainty, Traced, Verdict};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
 use crate::{Survey, short};
-
-/// The steps of the library's `contain`, in their order.
-const STEPS: [&str; 10] = [
-    "addresses",
-    "keys",
-    "accounts",
-    "traits",
-    "units",
-    "lines",
-    "links",
-    "files",
-    "processes",
-    "access_keys",
-];
 
 pub(crate) struct Draft<'a> {
     pub story: &'a Traced,
@@ -54,9 +41,7 @@ impl<'a> Draft<'a> {
 
     /// Of two items that do the same, the more certain one stays.
     pub fn add(&mut self, item: Item) {
-        let is_same = |known: &&mut Item| {
-            (&known.step, &known.parameters, &known.hosts) == (&item.step, &item.parameters, &item.hosts)
-        };
+        let is_same = |known: &&mut Item| (&known.change, &known.hosts) == (&item.change, &item.hosts);
         match self.items.iter_mut().find(is_same) {
             Some(known) if known.certainty < item.certainty => *known = item,
             Some(_) => {}
@@ -64,12 +49,59 @@ impl<'a> Draft<'a> {
         }
     }
 
-    /// The most certain item on a host whose parameter has this value.
-    pub fn certainty_of(&self, host: &str, step: &str, parameter: &str, value: &str) -> Option<Certainty> {
-        let own = self
-            .items
-            .iter()
-            .filter(|item| item.step == step && item.parameters[parameter] == value);
+    /// The item that carries a remedy out on one host. A remedy that lacks a parameter becomes a task for people.
+    pub fn item_or_task(
+        &mut self,
+        host: &str,
+        remedy: &Remedy,
+        certainty: Certainty,
+        why: &str,
+    ) -> Option<Item> {
+        let line = remedy.text.iter().map(|line| format!(": {}", short(line)));
+        let text = match (remedy.action, &remedy.user) {
+            (Removal::DisableAccount, Some(user)) => format!("Disable the account {}", short(user)),
+            _ => checks::remedy::words(remedy, short) + &String::from_iter(line),
+        };
+        let Some(change) = change_of(remedy) else {
+            self.add_task(format!(
+                "{text}. Do this by hand on {host}, whose answer was incomplete. {why}"
+            ));
+            return None;
+        };
+        Some(Item {
+            id: id(&json!([change.step().name(), host, change.parameters()])),
+            change,
+            hosts: vec![host.to_owned()],
+            text,
+            why: why.to_owned(),
+            breaks: None,
+            certainty,
+        })
+    }
+
+    pub fn add_remedy(&mut self, host: &str, remedy: &Remedy, certainty: Certainty, why: &str) {
+        if let Some(item) = self.item_or_task(host, remedy, certainty, why) {
+            self.add(item);
+        }
+    }
+
+    /// The highest certainty among the items that remove this key on a host.
+    pub fn certainty_of_key(&self, host: &str, key: &str) -> Option<Certainty> {
+        self.certainty_of(
+            host,
+            |change| matches!(change, Change::Keys { fingerprint, .. } if fingerprint == key),
+        )
+    }
+
+    /// The highest certainty among the items of a step that change this file on a host.
+    pub fn certainty_of_file(&self, host: &str, step: Step, path: &FilePath) -> Option<Certainty> {
+        self.certainty_of(host, |change| {
+            change.step() == step && change.path() == Some(path)
+        })
+    }
+
+    fn certainty_of(&self, host: &str, is_wanted: impl Fn(&Change) -> bool) -> Option<Certainty> {
+        let own = self.items.iter().filter(|item| is_wanted(&item.change));
         own.filter(|item| item.hosts.iter().any(|one| one == host))
             .map(|item| item.certainty)
             .max()
@@ -78,21 +110,15 @@ impl<'a> Draft<'a> {
     pub fn finish(self) -> Proposal {
         // After an edit, a file's hash no longer fits its quarantine. So only one of the two can be carried out.
         let is_outdone = |item: &&Item| {
-            let path = item.parameters["path"].as_str().unwrap_or_default();
-            let other = |step| self.certainty_of(&item.hosts[0], step, "path", path);
-            match item.step.as_str() {
-                "lines" => other("files") == Some(Certainty::Recorded),
-                "files" => item.certainty == Certainty::Inferred && other("lines").is_some(),
+            let other = |step| self.certainty_of_file(&item.hosts[0], step, item.change.path()?);
+            match item.change.step() {
+                Step::Lines => other(Step::Files) == Some(Certainty::Recorded),
+                Step::Files => item.certainty == Certainty::Inferred && other(Step::Lines).is_some(),
                 _ => false,
             }
         };
         let mut items = Vec::from_iter(self.items.iter().filter(|item| !is_outdone(item)).cloned());
-        items.sort_by_key(|item| {
-            (
-                std::cmp::Reverse(item.certainty),
-                STEPS.iter().position(|step| *step == item.step),
-            )
-        });
+        items.sort_by_key(|item| (std::cmp::Reverse(item.certainty), item.change.step()));
         Proposal {
             items,
             tasks: self.tasks,
@@ -102,38 +128,53 @@ impl<'a> Draft<'a> {
     }
 }
 
-/// The item that carries a remedy out on one host.
-pub(crate) fn item(host: &str, remedy: &Remedy, certainty: Certainty, why: &str) -> Item {
-    let step = match remedy.action {
-        Removal::RemoveKey => "keys",
-        Removal::DisableAccount => "accounts",
-        Removal::DisableService if remedy.unit.is_some() => "units",
-        Removal::DisableService => "lines",
-        Removal::Quarantine if remedy.only.is_some() => "traits",
-        Removal::Quarantine if remedy.target.is_some() => "links",
-        Removal::Quarantine => "files",
-        Removal::Kill => "processes",
-    };
-    let mut parameters = checks::remedy::parameters(remedy);
-    if remedy.path.is_some() {
-        parameters.entry("secrets").or_insert(false.into());
-    }
-    let line = remedy.text.iter().map(|line| format!(": {}", short(line)));
-    let text = match (remedy.action, &remedy.user) {
-        (Removal::DisableAccount, Some(user)) => format!("Disable the account {}", short(user)),
-        _ => checks::remedy::words(remedy, short) + &String::from_iter(line),
-    };
-    Item {
-        id: id(&json!([step, host, parameters])),
-        step: step.to_owned(),
-        action: remedy.action.as_str().to_owned(),
-        parameters: parameters.into(),
-        hosts: vec![host.to_owned()],
-        text,
-        why: why.to_owned(),
-        breaks: None,
-        certainty,
-    }
+/// None: the remedy lacks a parameter of its action.
+fn change_of(remedy: &Remedy) -> Option<Change> {
+    let (secrets, remedy) = (checks::remedy::needs_secrets(remedy), remedy.clone());
+    let path = remedy.path.map(|path| match remedy.path_base64 {
+        Some(path_base64) => FilePath::Bytes { path, path_base64 },
+        None => FilePath::Text(path),
+    });
+    Some(match remedy.action {
+        Removal::RemoveKey => Change::Keys {
+            user: remedy.user?,
+            fingerprint: remedy.fingerprint?,
+        },
+        Removal::DisableAccount => Change::Accounts { user: remedy.user? },
+        Removal::DisableService => match remedy.unit {
+            Some(unit) => Change::Units { unit },
+            None => Change::Lines {
+                path: path?,
+                text: remedy.text?,
+                secrets,
+            },
+        },
+        Removal::Quarantine => match (remedy.only, remedy.target) {
+            (Some(only), _) => Change::Traits {
+                path: path?,
+                sha256: remedy.sha256?,
+                only,
+                secrets,
+            },
+            (None, Some(target)) => Change::Links {
+                path: path?,
+                target,
+                secrets,
+            },
+            (None, None) => Change::Files {
+                path: path?,
+                sha256: remedy.sha256?,
+                secrets,
+            },
+        },
+        Removal::Kill => Change::Processes {
+            signal: Signal::Kill,
+            processes: [ProcessKey {
+                pid: remedy.pid?,
+                start_ticks: remedy.start_ticks?,
+            }],
+        },
+    })
 }
 
 /// Short enough to type.

@@ -2,12 +2,13 @@
 
 use catalogue::contain::Item;
 use catalogue::findings::{Remedy, Severity};
-use catalogue::table::{Row, startup::Startup};
+use catalogue::table::startup::Startup;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::{Indicator, IndicatorKind};
 use checks::judge::grouped;
+use checks::remedy::Row;
 
-use crate::draft::{Draft, item};
+use crate::draft::Draft;
 use crate::{host_of, of_kinds, rows, rows_on, short};
 
 const WRITTEN: [IndicatorKind; 2] = [IndicatorKind::File, IndicatorKind::ChangedFile];
@@ -43,9 +44,9 @@ impl Draft<'_> {
                 let known = remedy
                     .fingerprint
                     .as_ref()
-                    .and_then(|key| self.certainty_of(host, "keys", "fingerprint", key));
+                    .and_then(|key| self.certainty_of_key(host, key));
                 if known < Some(certainty) {
-                    self.add(item(host, remedy, certainty, &why));
+                    self.add_remedy(host, remedy, certainty, &why);
                 }
             }
             let needs_people = group
@@ -77,22 +78,26 @@ impl Draft<'_> {
         // Without its line, a row's remedy is about the whole unit.
         let units = units
             .flat_map(|row| {
-                remedies(&Startup {
+                Row::Startup(Startup {
                     text: None,
                     ..row.clone()
                 })
+                .remedies()
             })
             .filter(|remedy| remedy.unit.is_some());
         let files = (rows_on(&self.survey.files, host).iter()).filter(|row| row.path == file.value);
-        let whole = Vec::from_iter(files.flat_map(remedies));
+        let whole = Vec::from_iter(files.flat_map(|row| Row::File(row.clone()).remedies()));
         for remedy in units.filter(|_| !whole.is_empty()).chain(whole.clone()) {
-            self.add(match certainty {
-                Recorded => item(host, &remedy, certainty, "The intruder created it."),
-                Inferred => Item {
-                    breaks: Some("If the intruder has only edited a file of yours, whatever needs that file will fail.".to_owned()),
-                    ..item(host, &remedy, certainty, "It was written while the intruder was there.")
-                },
-            });
+            let why = match certainty {
+                Recorded => "The intruder created it.",
+                Inferred => "It was written while the intruder was there.",
+            };
+            let breaks =
+                "If the intruder has only edited a file of yours, whatever needs that file will fail.";
+            if let Some(item) = self.item_or_task(host, &remedy, certainty, why) {
+                let breaks = (certainty == Inferred).then(|| breaks.to_owned());
+                self.add(Item { breaks, ..item });
+            }
         }
     }
 
@@ -107,8 +112,9 @@ impl Draft<'_> {
                 .as_deref()
                 .and_then(|line| self.suspicion_of_line(host, line))
             {
-                for remedy in remedies(row).iter().filter(|remedy| remedy.text.is_some()) {
-                    self.add(item(host, remedy, self.trusted(certainty), &why));
+                let remedies = Row::Startup(row.clone()).remedies();
+                for remedy in remedies.iter().filter(|remedy| remedy.text.is_some()) {
+                    self.add_remedy(host, remedy, self.trusted(certainty), &why);
                 }
             }
         }
@@ -168,7 +174,10 @@ impl Draft<'_> {
                     };
                     Some((self.trusted(one.certainty), why))
                 });
-            if let Some(((certainty, why), remedy)) = suspicions.max().zip(remedies(process).first()) {
+            if let Some((certainty, why)) = suspicions.max()
+                && let Some(remedy) = Row::of_process(process).remedies().first()
+                && let Some(item) = self.item_or_task(host, remedy, certainty, why)
+            {
                 self.add(Item {
                     text: format!(
                         "End process {} ({}, as {})",
@@ -176,15 +185,11 @@ impl Draft<'_> {
                         short(&process.name),
                         short(&process.user)
                     ),
-                    ..item(host, remedy, certainty, why)
+                    ..item
                 });
             }
         }
     }
-}
-
-fn remedies<R: Row>(row: &R) -> Vec<Remedy> {
-    checks::remedy::of_row(R::TABLE.name, &serde_json::json!(row))
 }
 
 /// Whether a line has a whole address or path, and not only a part of a longer one.

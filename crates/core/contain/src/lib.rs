@@ -31,11 +31,15 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::contain::{HostFiles, Proposal, Proposed};
 use catalogue::findings::Finding;
 use catalogue::table::{
-    accounts::Account, files::File, processes::Process, ssh_keys::SshKey, startup::Startup, timeline::Record,
+    accounts::Account,
+    files::File,
+    processes::Process,
+    ssh_keys::SshKey,
+    startup::Startup,
+    timeline::{EventKind, Record},
 };
 use catalogue::trace::{Indicator, IndicatorKind, Traced};
 
-pub use self::cloud::DISABLE_ACCESS_KEY;
 use self::draft::Draft;
 
 const DAY_MS: u64 = 86_400_000;
@@ -120,7 +124,7 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     let cited = (story
         .steps
         .iter()
-        .filter(|step| step.record.starts_with("request") || step.record.starts_with("history")))
+        .filter(|step| matches!(step.row_kind(), Some(EventKind::Request | EventKind::History))))
     .map(|step| {
         (
             step.host.as_str(),

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use catalogue::contain::{FilePath, Step};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
 
@@ -86,8 +87,7 @@ impl Draft<'_> {
                 format!("Decide whether to reinstall {}. The intruder {was} root there, and root can hide from any check.", named(&hosts))
             }));
         }
-        let collecting =
-            (self.story.steps.iter()).filter(|step| step.signs.iter().any(|sign| sign == "collects_data"));
+        let collecting = (self.story.steps.iter()).filter(|step| step.collects_data());
         let hosts = BTreeSet::from_iter(collecting.map(|step| &step.host));
         tasks.extend((!hosts.is_empty()).then(|| {
             format!(
@@ -102,9 +102,10 @@ impl Draft<'_> {
     fn review_changes(&self) -> Vec<String> {
         let files = of_kinds(self.story, &[IndicatorKind::File, IndicatorKind::ChangedFile]).filter(|file| {
             let (host, path) = (host_of(file), &file.value);
-            let has_item = ["files", "links", "lines"]
-                .iter()
-                .any(|step| self.certainty_of(host, step, "path", path).is_some());
+            let has_item = [Step::Files, Step::Links, Step::Lines].into_iter().any(|step| {
+                self.certainty_of_file(host, step, &FilePath::Text(path.clone()))
+                    .is_some()
+            });
             !has_item
                 && rows_on(&self.survey.files, host)
                     .iter()
@@ -137,7 +138,7 @@ impl Draft<'_> {
             !quiet
                 .zip(key.user.as_ref())
                 .is_some_and(|(quiet, user)| quiet.contains(user))
-                && self.certainty_of(host, "keys", "fingerprint", &key.fingerprint) == Some(Recorded)
+                && self.certainty_of_key(host, &key.fingerprint) == Some(Recorded)
         });
         let hosts = BTreeSet::from_iter(blind.map(|(host, _)| host));
         Vec::from_iter((!hosts.is_empty()).then(|| {

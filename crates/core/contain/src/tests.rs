@@ -1,6 +1,7 @@
 //! An intruder has logged in to `web` with the key of the deployment, which also opens `app`.
 
 use catalogue::Json;
+use catalogue::contain::{Item, Step};
 use catalogue::table::Row;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::Verdict;
@@ -8,6 +9,7 @@ use engine::Timestamp;
 use engine::command::attack::{Response, Watch};
 use engine::state::incidents::Sightings;
 use serde_json::{Value, json};
+use strum::VariantArray as _;
 
 use super::*;
 
@@ -63,7 +65,7 @@ fn survey() -> Survey {
 fn items(proposal: &Proposal, certainty: Certainty) -> Vec<String> {
     let wanted = proposal.items.iter().filter(|item| item.certainty == certainty);
     wanted
-        .map(|item| format!("{} {}", item.step, item.hosts.join(" ")))
+        .map(|item| format!("{} {}", item.change.step().name(), item.hosts.join(" ")))
         .collect()
 }
 
@@ -123,7 +125,10 @@ fn propose_spares_another_process_with_the_same_pid() {
             0,
         );
         assert_eq!(
-            proposal.items.iter().any(|item| item.step == "processes"),
+            proposal
+                .items
+                .iter()
+                .any(|item| item.change.step() == Step::Processes),
             is_ended,
             "{host} {start_time}"
         );
@@ -173,6 +178,10 @@ fn watch_tells_a_return_from_the_team_and_from_scanners() {
             )
         };
         let first = judge(BTreeMap::new());
+        assert_eq!(
+            first.refused_logins.len(),
+            returns * usize::from(row["kind"] == "failed_login")
+        );
         assert_eq!(first.logins.len(), returns * usize::from(row["kind"] == "login"));
         assert_eq!(
             (first.returns.len(), judge(first.seen_ms).returns.len()),
@@ -192,10 +201,91 @@ fn exposed_access_key_is_one_item_for_each_connection_that_can_disable_it() {
         let items = propose(&story, &survey, 0)
             .items
             .into_iter()
-            .filter(|item| item.action == DISABLE_ACCESS_KEY);
+            .filter(|item| item.change.step() == Step::AccessKeys);
         assert_eq!(Vec::from_iter(items.map(|item| item.certainty)), expected);
         survey
             .access_key_connections
             .push(format!("aws-{}", expected.len()));
     }
+}
+
+/// An id is a hash of the step and the parameters, so this pins their JSON too.
+#[test]
+fn item_ids_stay_as_released() {
+    let (story, survey) = (story(), survey());
+    let mut draft = Draft::new(&story, &survey);
+    for (id, remedy) in [
+        (
+            "b09ba40b",
+            json!({"action": "ssh_key.remove", "user": "a", "fingerprint": "b"}),
+        ),
+        ("a2f42441", json!({"action": "account.disable", "user": "a"})),
+        (
+            "0d78b5fb",
+            json!({"action": "file.quarantine", "path": "/a", "sha256": "b", "only": "setuid"}),
+        ),
+        ("df6b69ce", json!({"action": "service.disable", "unit": "a"})),
+        (
+            "1b1beb2b",
+            json!({"action": "service.disable", "path": "/a", "text": "b"}),
+        ),
+        (
+            "bc3ffe1a",
+            json!({"action": "service.disable", "path": "/etc/crontab", "text": "b"}),
+        ),
+        (
+            "42e9f763",
+            json!({"action": "file.quarantine", "path": "/a", "target": "b"}),
+        ),
+        (
+            "bb1f8609",
+            json!({"action": "file.quarantine", "path": "/a", "path_base64": "L/8=", "sha256": "b", "secrets": true}),
+        ),
+        (
+            "715f31ab",
+            json!({"action": "process.kill", "pid": 7, "start_ticks": 9}),
+        ),
+    ] {
+        let item = draft.item_or_task("web", &Json::from_json(&remedy).unwrap(), Recorded, "");
+        assert_eq!(item.unwrap().id, id, "{remedy}");
+    }
+}
+
+#[test]
+fn remedy_without_a_parameter_becomes_a_task() {
+    let (story, survey) = (story(), survey());
+    let mut draft = Draft::new(&story, &survey);
+    let remedy = Json::from_json(&json!({"action": "file.quarantine", "path": "/a"})).unwrap();
+    draft.add_remedy("web", &remedy, Recorded, "");
+    assert_eq!((draft.items.len(), draft.tasks.len()), (0, 1));
+}
+
+#[test]
+fn item_kinds_match_the_steps_of_the_playbook_and_keep_their_json() {
+    let playbook = expr::yaml::read(include_str!("../../../../library/playbooks/contain.yaml"));
+    let playbook = playbook.unwrap().to_json();
+    let changes =
+        playbook["steps"].as_object().unwrap().iter().filter(|(_, step)| {
+            step["foreach"]["as"] == "order" && step["do"] != catalogue::FILE_COLLECT.name
+        });
+    let example = json!({
+        "address": "a", "user": "b", "fingerprint": "c", "path": "/d", "sha256": "e", "only": "setuid", "unit": "f",
+        "text": "g", "target": "h", "secrets": true, "signal": "KILL", "processes": [{"pid": 7, "start_ticks": 9}],
+        "connection": "i", "key_id": "j",
+    });
+    let mut kinds = Vec::new();
+    for (name, step) in changes {
+        let filter = step["foreach"]["in"].as_str().unwrap();
+        assert!(filter.ends_with(&format!(".step == '{name}')")), "{filter}");
+        let mut parameters = example.as_object().unwrap().clone();
+        parameters.retain(|parameter, _| step["with"].get(parameter).is_some());
+        let stored = json!({
+            "id": "a", "step": name, "action": step["do"], "parameters": parameters, "hosts": ["web"],
+            "text": "b", "why": "c", "breaks": null, "certainty": "recorded",
+        });
+        let item: Item = serde_json::from_value(stored.clone()).unwrap();
+        assert_eq!(json!(item).to_string(), stored.to_string());
+        kinds.push(item.change.step());
+    }
+    assert_eq!(kinds, Step::VARIANTS);
 }

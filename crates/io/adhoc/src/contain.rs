@@ -77,8 +77,16 @@ pub fn job(
 ) -> Result<Job> {
     let items = chosen.iter().enumerate().map(|(number, item)| {
         // Approvers read this beside the task's parameters.
-        let why = format!("{}. {} {}", item.text, item.why, item.breaks.as_deref().unwrap_or_default());
-        json!({"number": number, "id": item.id, "step": item.step, "hosts": item.hosts, "parameters": item.parameters, "why": why.trim_end()})
+        let why = format!(
+            "{}. {} {}",
+            item.text,
+            item.why,
+            item.breaks.as_deref().unwrap_or_default()
+        );
+        json!({
+            "number": number, "id": item.id, "step": item.change.step().name(), "hosts": item.hosts,
+            "parameters": item.change.parameters(), "why": why.trim_end(),
+        })
     });
     let with_evidence = proposal
         .files

@@ -164,7 +164,7 @@ impl Signed {
             application,
             folder,
             is_only_rewritten: self.row["integrity"] == "changed" && !self.has_other_sign_than_integrity,
-            quarantine: remedy::of_row("files", &self.row),
+            quarantine: remedy::Row::read("files", &self.row).remedies(),
             cuts,
             ..Suspect::default()
         }

@@ -16,7 +16,7 @@ use super::{Excerpt, is_protected, is_vital, line};
 const GENERATED: &str = "/run/systemd/generator*";
 
 /// A row, as far as it decides what can be removed.
-pub(crate) enum Row {
+pub enum Row {
     Account(Account),
     File(File),
     Key(SshKey),
@@ -31,31 +31,36 @@ pub(crate) enum Row {
 }
 
 impl Row {
+    /// Reads a row that is only known as JSON, such as one of a query.
     pub fn read(table: &str, cells: &Value) -> Row {
-        let process = |pid: Option<i32>, start_ticks| match pid.filter(|pid| *pid > 1).zip(start_ticks) {
-            Some((pid, start_ticks)) => Row::Process { pid, start_ticks },
-            None => Row::Other,
-        };
         match table {
             "accounts" => Row::Account(Account::from_json(cells)),
             "files" => Row::File(File::from_json(cells)),
             "kernel" => {
                 let item = KernelItem::from_json(cells);
-                process(item.pid, item.start_ticks)
+                Row::of_pid(item.pid, item.start_ticks)
             }
             "network" => Row::Network(NetworkItem::from_json(cells)),
-            "processes" => {
-                let one = Process::from_json(cells);
-                let start_ticks = Some(one.start_ticks).filter(|ticks| *ticks > 0 && !one.kernel_thread);
-                process(Some(one.pid), start_ticks)
-            }
+            "processes" => Row::of_process(&Process::from_json(cells)),
             "sockets" => {
                 let socket = Socket::from_json(cells);
-                process(socket.pid, socket.start_ticks)
+                Row::of_pid(socket.pid, socket.start_ticks)
             }
             "ssh_keys" => Row::Key(SshKey::from_json(cells)),
             "startup" => Row::Startup(Startup::from_json(cells)),
             _ => Row::Other,
+        }
+    }
+
+    pub fn of_process(process: &Process) -> Row {
+        let start_ticks = Some(process.start_ticks).filter(|ticks| *ticks > 0 && !process.kernel_thread);
+        Row::of_pid(Some(process.pid), start_ticks)
+    }
+
+    fn of_pid(pid: Option<i32>, start_ticks: Option<u64>) -> Row {
+        match pid.filter(|pid| *pid > 1).zip(start_ticks) {
+            Some((pid, start_ticks)) => Row::Process { pid, start_ticks },
+            None => Row::Other,
         }
     }
 
@@ -91,7 +96,7 @@ impl Row {
     }
 
     /// The actions for a file of which only the excerpt is hostile.
-    pub fn remedies_of(&self, excerpt: &Excerpt) -> Vec<Remedy> {
+    pub(crate) fn remedies_of(&self, excerpt: &Excerpt) -> Vec<Remedy> {
         let Row::File(file) = self else {
             return Vec::new();
         };
@@ -106,7 +111,7 @@ impl Row {
     }
 
     /// The actions that take these traits from the row's file, as far as it has them.
-    pub fn remedies_for(&self, traits: &[Trait]) -> Vec<Remedy> {
+    pub(crate) fn remedies_for(&self, traits: &[Trait]) -> Vec<Remedy> {
         let Row::File(file) = self else {
             return Vec::new();
         };
@@ -129,7 +134,7 @@ impl Row {
     }
 
     /// Whether the row's file must stay, because a package, the host or a server needs the rest of it.
-    pub fn is_shared(&self) -> bool {
+    pub(crate) fn is_shared(&self) -> bool {
         let is_needed =
             |provenance, path| matches!(provenance, Some("packaged" | "modified")) || is_vital(path);
         match self {
@@ -147,7 +152,7 @@ impl Row {
     }
 
     /// The row's line, or its block of lines, if the file works without it.
-    pub fn spare_text(&self) -> Option<&str> {
+    pub(crate) fn spare_text(&self) -> Option<&str> {
         match self {
             Row::Account(account) => account.text.as_deref().map(str::trim),
             Row::Startup(item) => line::spare_text(item),

@@ -11,7 +11,7 @@ use catalogue::findings::{Finding, Match, Remedy, Removal};
 use catalogue::removal::{COMMAND_FILES, Trait};
 use serde_json::{Map, Value, json};
 
-pub(crate) use self::choice::Row;
+pub use self::choice::Row;
 pub use self::line::{Excerpt, LINES_MAX};
 
 /// Files that often belong to no package, and without which a host does not boot or lets nobody in.
@@ -70,11 +70,6 @@ const PACKAGES_PLACES: &[&str] = &[
     "/usr",
     "/var/lib/dpkg",
 ];
-
-/// The actions for a row. Empty: none is safe, or the row lacks a cell that makes it exact.
-pub fn of_row(table: &str, row: &Value) -> Vec<Remedy> {
-    Row::read(table, row).remedies()
-}
 
 /// For a host whose package database is damaged. Its own files then seem to come from no package. The match stays,
 /// because an intruder can do that damage.
@@ -176,6 +171,11 @@ pub fn keep_edited_files(findings: &mut [Finding]) {
     }
 }
 
+/// Whether the action of a remedy needs `secrets: true`.
+pub fn needs_secrets(remedy: &Remedy) -> bool {
+    remedy.secrets == Some(true) || edits_settings_or_code(remedy)
+}
+
 /// The parameters of a remedy's action.
 pub fn parameters(remedy: &Remedy) -> Map<String, Value> {
     let mut with = match remedy.action {
@@ -187,7 +187,7 @@ pub fn parameters(remedy: &Remedy) -> Map<String, Value> {
     if let (Some(path), Some(bytes)) = (&remedy.path, &remedy.path_base64) {
         with["path"] = json!({"path": path, "path_base64": bytes});
     }
-    if edits_settings_or_code(remedy) {
+    if needs_secrets(remedy) {
         with["secrets"] = true.into();
     }
     let mut with = with.as_object().cloned().unwrap_or_default();
@@ -231,7 +231,7 @@ mod tests {
     fn check(table: &str, mut row: Value, expected: &[&str]) {
         let sha256 = "a".repeat(64);
         row["sha256"] = sha256.clone().into();
-        let commands = of_row(table, &row).into_iter().map(|remedy| {
+        let commands = Row::read(table, &row).remedies().into_iter().map(|remedy| {
             let action = catalogue::find(remedy.action.as_str()).unwrap();
             assert_eq!(action.check_parameters(&parameters(&remedy).into()), [""; 0]);
             command("h", &remedy)
@@ -301,10 +301,11 @@ mod tests {
     #[test]
     fn remedy_takes_no_line_out_of_a_block_of_a_shell() {
         let count = |text: &str| {
-            of_row(
+            Row::read(
                 "startup",
                 &json!({"kind": "shell", "path": "/root/.profile", "added": true, "text": text}),
             )
+            .remedies()
             .len()
         };
         assert_eq!(
@@ -374,7 +375,12 @@ mod tests {
     fn remedy_takes_a_directive_and_never_the_site() {
         let texts = |text: &str| {
             let row = json!({"kind": "server_setting", "path": "/etc/nginx/a", "target": "b", "text": text});
-            Vec::from_iter(of_row("startup", &row).into_iter().map(|remedy| remedy.text))
+            Vec::from_iter(
+                Row::read("startup", &row)
+                    .remedies()
+                    .into_iter()
+                    .map(|remedy| remedy.text),
+            )
         };
         assert_eq!(texts("    alias /;"), [Some("alias /;".to_owned())]);
         for text in [

@@ -142,7 +142,9 @@ fn doubtful_sign_is_removed_if_it_is_new_on_a_compromised_host_and_in_no_applica
         let (_, row) = file("odd-file", path, "a");
         let mut inventory = host(&[("odd-file", row.clone())]);
         let digest = inventory.matches[0].digest.clone();
-        inventory.if_hostile.insert(digest, remedy::of_row("files", &row));
+        inventory
+            .if_hostile
+            .insert(digest, remedy::Row::read("files", &row).remedies());
         inventory
             .matches
             .extend(with_root("a").matches.into_iter().filter(|_| is_compromised));

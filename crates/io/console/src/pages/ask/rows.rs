@@ -232,7 +232,7 @@ fn row_table(
     let remedies = Vec::from_iter(
         shown
             .iter()
-            .map(|row| checks::remedy::of_row(table, &row.clone().into())),
+            .map(|row| checks::remedy::Row::read(table, &row.clone().into()).remedies()),
     );
     let has_actions = remedies.iter().any(|of_row| !of_row.is_empty());
     let mut names = Vec::from_iter(columns.iter().map(|name| ui::short(name, 40)));

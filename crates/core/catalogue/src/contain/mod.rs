@@ -1,18 +1,16 @@
 //! `contain.*`: proposes how to end an intrusion, verifies the result, and watches for a return.
 
+mod item;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use serde_json::Value;
 
+pub use self::item::{Change, DISABLE_ACCESS_KEY, FilePath, Item, ProcessKey, Step};
 use crate::declaration::*;
 use crate::output::outputs;
 use crate::parameters::{Span, parameters};
 use crate::schema::{boolean, duration, filled_text, host, listing, sha256, text};
-use crate::trace::Certainty;
-
-/// The words of a sign of a return that say that the intruder did not get in.
-pub const REFUSED_LOGIN: &str = "tried to log in";
 
 pub static CONTAIN_PROPOSE: Action = Action {
     name: "contain.propose",
@@ -169,26 +167,6 @@ pub struct Proposal {
     pub gaps: Vec<String>,
     /// By fingerprint.
     pub keys: BTreeMap<String, KeyHabits>,
-}
-
-/// One change that closes a way back, on one or more hosts.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Item {
-    /// It stays the same in later proposals.
-    pub id: String,
-    /// The step of the library's `contain` that carries it out.
-    pub step: String,
-    pub action: String,
-    /// An object.
-    pub parameters: Value,
-    pub hosts: Vec<String>,
-    /// What it does, as an order without its hosts.
-    pub text: String,
-    pub why: String,
-    /// What it will break, from the hosts' history.
-    pub breaks: Option<String>,
-    /// An inferred item is carried out only if a person includes it.
-    pub certainty: Certainty,
 }
 
 /// What tells the intruder's use of a revoked key from the team's. The state stores it too.

@@ -1,0 +1,167 @@
+//! An item of a containment plan.
+
+use serde::{Deserialize, Serialize, Serializer};
+use serde_json::{Value, json};
+
+use crate::process::Signal;
+use crate::removal::Trait;
+use crate::trace::Certainty;
+
+/// The action of the library's integration that disables an access key.
+pub const DISABLE_ACCESS_KEY: &str = "aws.disable_key";
+
+/// One change that closes a way back, on one or more hosts.
+#[derive(Clone, Debug, PartialEq, Deserialize)]
+pub struct Item {
+    /// It stays the same in later proposals.
+    pub id: String,
+    /// In JSON: `step`, `action` and `parameters`.
+    #[serde(flatten)]
+    pub change: Change,
+    pub hosts: Vec<String>,
+    /// What it does, as an order without its hosts.
+    pub text: String,
+    pub why: String,
+    /// What it will break, from the hosts' history.
+    pub breaks: Option<String>,
+    /// An inferred item is carried out only if a person includes it.
+    pub certainty: Certainty,
+}
+
+/// What an item changes. Each variant is named after the step of the library's `contain` that carries it out, and has
+/// the parameters of that step's action. The ids of items depend on the order of the fields.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, strum::EnumDiscriminants)]
+#[serde(tag = "step", content = "parameters", rename_all = "snake_case")]
+#[strum_discriminants(
+    name(Step),
+    doc = "The steps of the library's `contain` that carry out items, in their order.",
+    derive(PartialOrd, Ord, strum::IntoStaticStr, strum::VariantArray),
+    strum(serialize_all = "snake_case")
+)]
+pub enum Change {
+    /// Blocks an address.
+    Addresses { address: String },
+    /// Removes an SSH key from an account.
+    Keys { user: String, fingerprint: String },
+    /// Disables an account.
+    Accounts { user: String },
+    /// Takes a trait, such as setuid, from a file that must stay.
+    Traits {
+        path: FilePath,
+        sha256: String,
+        only: Trait,
+        secrets: bool,
+    },
+    /// Disables a unit of systemd, or a Windows service.
+    Units { unit: String },
+    /// Takes a line, or a block of lines, out of a file.
+    Lines {
+        path: FilePath,
+        text: String,
+        secrets: bool,
+    },
+    /// Quarantines a symbolic link.
+    Links {
+        path: FilePath,
+        target: String,
+        secrets: bool,
+    },
+    /// Quarantines a file.
+    Files {
+        path: FilePath,
+        sha256: String,
+        secrets: bool,
+    },
+    /// Ends a process.
+    Processes {
+        signal: Signal,
+        processes: [ProcessKey; 1],
+    },
+    /// Disables a cloud's access key over a connection.
+    AccessKeys { connection: String, key_id: String },
+}
+
+/// A path, as actions take it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(untagged)]
+pub enum FilePath {
+    Text(String),
+    /// A path that is not UTF-8. See [`ExactPath`](crate::ExactPath).
+    Bytes {
+        path: String,
+        path_base64: String,
+    },
+}
+
+/// Identifies a process, even after its id is used again.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ProcessKey {
+    pub pid: i32,
+    pub start_ticks: u64,
+}
+
+impl Change {
+    pub fn step(&self) -> Step {
+        self.into()
+    }
+
+    /// The parameters of its action, as an object.
+    pub fn parameters(&self) -> Value {
+        json!(self)["parameters"].take()
+    }
+
+    /// The file that it changes, if any.
+    pub fn path(&self) -> Option<&FilePath> {
+        match self {
+            Change::Traits { path, .. }
+            | Change::Lines { path, .. }
+            | Change::Links { path, .. }
+            | Change::Files { path, .. } => Some(path),
+            Change::Addresses { .. }
+            | Change::Keys { .. }
+            | Change::Accounts { .. }
+            | Change::Units { .. }
+            | Change::Processes { .. }
+            | Change::AccessKeys { .. } => None,
+        }
+    }
+}
+
+impl Step {
+    pub fn name(self) -> &'static str {
+        self.into()
+    }
+
+    /// The name of its action.
+    pub fn action(self) -> &'static str {
+        match self {
+            Step::Addresses => crate::NET_BLOCK.name,
+            Step::Keys => crate::SSH_KEY_REMOVE.name,
+            Step::Accounts => crate::ACCOUNT_DISABLE.name,
+            Step::Units | Step::Lines => crate::SERVICE_DISABLE.name,
+            Step::Traits | Step::Links | Step::Files => crate::FILE_QUARANTINE.name,
+            Step::Processes => crate::PROCESS_KILL.name,
+            Step::AccessKeys => DISABLE_ACCESS_KEY,
+        }
+    }
+}
+
+/// `action` follows from the step. It is written for programs, and ignored on reading.
+impl Serialize for Item {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let Item {
+            id,
+            change,
+            hosts,
+            text,
+            why,
+            breaks,
+            certainty,
+        } = self;
+        let item = json!({
+            "id": id, "step": change.step().name(), "action": change.step().action(), "parameters": change.parameters(),
+            "hosts": hosts, "text": text, "why": why, "breaks": breaks, "certainty": certainty,
+        });
+        item.serialize(serializer)
+    }
+}
