@@ -2,13 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::contain::{REFUSED_LOGIN, Watched};
+use catalogue::contain::Watched;
 use catalogue::measure::Kind;
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, EventKind, Failure, Record};
 use engine::Timestamp;
 use engine::command::attack::{AddedStep, Look, Response};
 use engine::state::incidents::Sightings;
 
+use crate::usage::address_of;
 use crate::{DAY_MS, Gaps, Rows, rows, rows_on, short};
 
 const MINUTE_MS: u64 = 60_000;
@@ -64,26 +65,33 @@ pub fn judge(
         ..Look::default()
     };
     for (host, row) in rows(answers) {
-        let sign = match row.kind {
+        let sign = match row.kind() {
             _ if seen.seen_ms.get(host) >= Some(&row.time_ms) => None,
-            "authorized_key" => new_place_of_key(response, host, row),
+            EventKind::AuthorizedKey => new_place_of_key(response, host, row),
             _ if row.time_ms < response.watch.from.0.cast_signed() => None,
-            "login" | "failed_login" => hostile_login(response, host, row, rows_on(answers, host)),
+            EventKind::Login | EventKind::FailedLogin => {
+                hostile_login(response, host, row, rows_on(answers, host))
+            }
             _ => None,
         };
         if let Some(sign) = sign {
-            let is_new_login =
-                row.kind == "login" && look.returns.len() < RETURNS_MAX && !look.returns.contains(&sign);
+            let is_new_login = row.kind() == EventKind::Login
+                && look.returns.len() < RETURNS_MAX
+                && !look.returns.contains(&sign);
             look.logins
                 .extend(host.parse().ok().filter(|_| is_new_login).map(|host| AddedStep {
                     host,
                     at: Timestamp(row.time_ms.unsigned_abs()),
                     text: sign.clone(),
                     account: row.user.as_deref().map(short),
-                    address: row.remote_address.as_deref().map(short),
+                    address: address_of(row).as_deref().map(short),
                 }));
-            look.returns
-                .extend((look.returns.len() < RETURNS_MAX).then_some(sign));
+            if look.returns.len() < RETURNS_MAX {
+                if row.kind() == EventKind::FailedLogin {
+                    look.refused_logins.insert(sign.clone());
+                }
+                look.returns.insert(sign);
+            }
             let newest_ms = look.seen_ms.entry(host.to_owned()).or_default();
             *newest_ms = row.time_ms.max(*newest_ms);
         }
@@ -93,7 +101,7 @@ pub fn judge(
 
 /// The agents themselves watch the accounts from which the key was removed.
 fn new_place_of_key(response: &Response, host: &str, row: &Record) -> Option<String> {
-    let (fingerprint, user) = row.fingerprint.as_ref().zip(row.user.as_ref())?;
+    let (fingerprint, user) = row.event.fingerprint().zip(row.user.as_ref())?;
     let (key, measure) = (
         response.watch.keys.get(fingerprint)?,
         Some((Kind::Key, format!("{user} {fingerprint}"))),
@@ -111,29 +119,33 @@ fn new_place_of_key(response: &Response, host: &str, row: &Record) -> Option<Str
 
 /// The team's jobs go on trying a revoked key until it is replaced, so its usual addresses do not count.
 fn hostile_login(response: &Response, host: &str, row: &Record, of_host: &[Record]) -> Option<String> {
-    let (watch, address, user) = (
-        &response.watch,
-        row.remote_address.as_ref()?,
-        row.user.as_deref()?,
-    );
-    let verb = if row.kind == "login" {
+    let (watch, address, user) = (&response.watch, &address_of(row)?, row.user.as_deref()?);
+    let verb = if row.kind() == EventKind::Login {
         "logged in"
     } else {
-        REFUSED_LOGIN
+        "tried to log in"
     };
     let event = format!("{} {verb} as {} on {host}", short(address), short(user));
     if watch.addresses.contains(address) {
         return Some(format!("The intruder's address {event}."));
     }
     let mut keys = watch.keys.iter().filter(|(_, key)| !key.usual.contains(address));
-    if let Some(used) = &row.fingerprint {
+    if let Some(used) = row.event.fingerprint() {
         let (_, key) = keys.find(|(fingerprint, _)| *fingerprint == used)?;
         return Some(format!("{event}, with the revoked key {}.", key.name));
     }
     // By default, sshd logs a refused key only as a connection that ended. Any other record of it says what was tried.
-    let is_other_record =
-        |other: &Record| other.remote_address == row.remote_address && other.status != row.status;
-    if row.status.as_deref() != Some("gave up") || of_host.iter().any(is_other_record) {
+    let gave_up = |row: &Record| {
+        matches!(
+            row.event,
+            Event::FailedLogin {
+                failure: Some(Failure::GaveUp),
+                ..
+            }
+        )
+    };
+    let is_other_record = |other: &Record| other.event.peer() == row.event.peer() && !gave_up(other);
+    if !gave_up(row) || of_host.iter().any(is_other_record) {
         return None;
     }
     let (_, key) = keys.find(|(_, key)| {

@@ -1,6 +1,7 @@
 //! What triage adds to a report: the incident's alerts, the reasons for its score, and who was told.
 
 use engine::Timestamp;
+use engine::state::incidents::EntryKind;
 use serde_json::json;
 use triage::Entity;
 
@@ -75,16 +76,14 @@ impl Report {
     }
 
     pub(crate) fn calls_in_words(&self) -> Text {
-        let entries = self.incident.timeline.iter().filter(|entry| entry.by == "triage");
-        let told = entries
-            .clone()
-            .filter_map(|entry| entry.text.strip_prefix("told "));
-        let failed =
-            entries.filter_map(|entry| Some(entry.text.strip_prefix("could not tell ")?.split_once(": ")?.0));
-        let (told, failed) = (
-            Names::from_iter(told.map(str::to_owned)),
-            Names::from_iter(failed.map(str::to_owned)),
-        );
+        let (mut told, mut failed) = (Names::new(), Names::new());
+        for entry in &self.incident.timeline {
+            match entry.facts().kind {
+                EntryKind::Notified(to) => told.insert(to),
+                EntryKind::NotDelivered(to) => failed.insert(to),
+                _ => continue,
+            };
+        }
         say_if_any("Cordon told {} of the incident. ", &told)
             + say_if_any("A message to {} was not delivered. ", &failed)
     }

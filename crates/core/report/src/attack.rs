@@ -7,7 +7,7 @@ use catalogue::measure::Kind;
 use catalogue::trace::{Certainty, Step, Traced, Verdict};
 use engine::State;
 use engine::id::{Digest, RunId};
-use engine::state::incidents::{Incident, WayStatus};
+use engine::state::incidents::{Incident, WayStatus, old_sentences};
 use serde::{Deserialize, Serialize};
 
 use crate::time;
@@ -76,6 +76,9 @@ pub struct WayLine {
 pub struct Return {
     pub at_ms: u64,
     pub text: String,
+    /// None: the sign, or the coordinator that sent it, is from before feature level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    is_refused_login: Option<bool>,
 }
 
 impl Attack {
@@ -92,6 +95,8 @@ impl Attack {
             record: String::new(),
             address: step.address.clone(),
             signs: Vec::new(),
+            kind: None,
+            root: None,
         });
         Attack {
             run: story.map(|story| story.run),
@@ -162,9 +167,17 @@ impl Response {
                 .map(|(at, text)| Return {
                     at_ms: at.0,
                     text: text.clone(),
+                    is_refused_login: seen.is_refused_login.get(text).copied(),
                 })
                 .collect(),
         })
+    }
+}
+
+impl Return {
+    pub(crate) fn is_refused_login(&self) -> bool {
+        self.is_refused_login
+            .unwrap_or_else(|| old_sentences::is_refused_login(&self.text))
     }
 }
 

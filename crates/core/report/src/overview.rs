@@ -6,7 +6,7 @@ use engine::State;
 use engine::command::incidents::{IncidentVerdict, Observable, Severity};
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::RunStatus;
-use engine::state::incidents::Incident;
+use engine::state::incidents::{EntryFacts, Incident, old_sentences};
 use serde::{Deserialize, Serialize};
 
 use crate::{Attack, FindingLine, MeasureLine, OFFERED_HOSTS_MAX, OFFERED_MAX, RECORDED_TASKS_MAX};
@@ -101,6 +101,23 @@ pub struct TimelineLine {
     pub at_ms: u64,
     pub by: String,
     pub text: String,
+    /// None: the entry, or the coordinator that sent it, is from before feature level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    facts: Option<EntryFacts>,
+}
+
+impl TimelineLine {
+    pub fn facts(&self) -> EntryFacts {
+        self.facts
+            .clone()
+            .unwrap_or_else(|| old_sentences::facts(&self.by, &self.text))
+    }
+
+    /// The note that a person or a run gave with this change, if any.
+    pub fn note(&self) -> Option<&str> {
+        self.text
+            .get(self.text.len().checked_sub(self.facts().note_bytes?)?..)
+    }
 }
 
 impl Overview {
@@ -152,6 +169,7 @@ impl Overview {
             at_ms: entry.at.0,
             by: entry.by.clone(),
             text: entry.text.clone(),
+            facts: entry.facts.clone(),
         });
         Overview {
             id: incident.id.to_string(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use catalogue::measure::Kind;
-use catalogue::trace::{Access, Certainty, Exposure, IndicatorKind, Traced};
+use catalogue::trace::{Access, Certainty, Exposure, IndicatorKind, Step, Traced};
 use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
@@ -51,7 +51,7 @@ impl Overview {
         // A refused login must not hide something worse.
         let worst = signs
             .clone()
-            .max_by_key(|sign| (!sign.text.contains(catalogue::contain::REFUSED_LOGIN), sign.at_ms));
+            .max_by_key(|sign| (!sign.is_refused_login(), sign.at_ms));
         let returns = worst.map(|sign| {
             let others = match signs.count() - 1 {
                 0 => String::new(),
@@ -238,7 +238,7 @@ impl Overview {
         }
         text + say_if_any(
             " Logs or shell histories were erased on {}.",
-            &hosts_with(story, "clears_logs"),
+            &hosts_with(story, Step::clears_logs),
         ) + words(" What left no record is not known.")
     }
 }
@@ -293,25 +293,19 @@ fn reach(story: &Traced) -> Text {
         + say_if_any(" They were probably root on {}.", &with_root(Certainty::Inferred))
 }
 
-fn hosts_with(story: &Traced, sign: &str) -> Names {
-    let steps = story
-        .steps
-        .iter()
-        .filter(|step| step.signs.iter().any(|one| one == sign));
+fn hosts_with(story: &Traced, has_sign: fn(&Step) -> bool) -> Names {
+    let steps = story.steps.iter().filter(|step| has_sign(step));
     steps.map(|step| step.host.clone()).collect()
 }
 
 fn loot(story: &Traced) -> Text {
-    let packed = hosts_with(story, "collects_data");
+    let packed = hosts_with(story, Step::collects_data);
     let mut text = say_if_any("They packed files or dumped a database on {}. ", &packed);
     let addresses = story
         .indicators
         .iter()
         .filter(|one| one.kind == IndicatorKind::Address);
-    let later = story
-        .steps
-        .iter()
-        .skip_while(|step| step.signs.iter().all(|sign| sign != "collects_data"));
+    let later = story.steps.iter().skip_while(|step| !step.collects_data());
     // A step with an address of its own is an arrival, and not a call.
     let later = later.filter(|step| packed.contains(&step.host) && step.address.is_none());
     let called = addresses.filter(|address| later.clone().any(|step| step.text.contains(&address.value)));

@@ -2,7 +2,7 @@
 
 use engine::State;
 use engine::state::TaskCounts;
-use engine::state::incidents::{Incident, TimelineEntry};
+use engine::state::incidents::{EntryKind, Incident, TimelineEntry};
 use serde_json::{Value, json};
 
 use crate::{Format, Report, RunRecord};
@@ -86,6 +86,7 @@ fn report(text: &str, steps: &[Value]) -> Report {
         at: engine::Timestamp(START_MS + after_ms),
         by: "operator/alice".to_owned(),
         text,
+        facts: None,
     }));
     let mut report = Report::new(&State::default(), &incident, None);
     report.add_run(&serde_json::from_value::<RunRecord>(record).unwrap());
@@ -363,6 +364,7 @@ fn report_of_triage_has_the_alerts_their_accounts_and_who_was_told() {
             at: incident.opened_at,
             by: "triage".to_owned(),
             text: text.to_owned(),
+            facts: None,
         }),
     );
     let page = first_page(&Report::new(&State::default(), &incident, None).finish());
@@ -407,4 +409,35 @@ fn report_says_on_which_host_a_measure_is_lost() {
             "The block of 192.0.2.1 on a is in force until 2 March 2026 at 14:30 UTC."
         ]
     );
+}
+
+#[test]
+fn report_takes_who_was_notified_from_the_facts() {
+    let mut incident = Incident::default();
+    incident.timeline.push(TimelineEntry {
+        at: incident.opened_at,
+        by: "triage".to_owned(),
+        text: "told nobody".to_owned(),
+        facts: Some(EntryKind::Notified("chat".to_owned()).into()),
+    });
+    let calls = Report::new(&State::default(), &incident, None)
+        .calls_in_words()
+        .plain();
+    assert_eq!(calls.trim(), "Cordon told chat of the incident.");
+}
+
+#[test]
+fn alarm_names_a_login_before_later_refused_ones() {
+    let response = json!({
+        "run": "00000000-0000-7000-8000-000000000001", "at_ms": 0, "ways": [], "gaps": [], "look_gaps": [],
+        "returns": [
+            {"at_ms": 1, "text": "192.0.2.1 logged in as tried to log in on web"},
+            {"at_ms": 2, "text": "192.0.2.2 tried to log in as ann on web"},
+            {"at_ms": 3, "text": "192.0.2.3 was turned away", "is_refused_login": true},
+        ],
+    });
+    let mut incident = crate::Overview::of(&State::default(), &Incident::default(), None);
+    incident.attack.response = serde_json::from_value(response).unwrap();
+    let alarm = incident.alarms()[0].plain();
+    assert!(alarm.contains("logged in as"), "{alarm}");
 }

@@ -1,6 +1,7 @@
 //! The drawn timeline: a row for each milestone, with a bar that shows when it was and how long it took.
 
 use engine::Timestamp;
+use engine::state::incidents::EntryKind;
 
 use crate::markup::Markup;
 use crate::text::{Text, quote, say, words};
@@ -113,15 +114,13 @@ impl Report {
         }));
         for entry in &self.incident.timeline {
             let by = self.author(&entry.by);
-            let text = match entry.text.split_once(": ") {
+            let text = match (entry.facts().kind, entry.note()) {
                 // The runs have rows of their own.
-                Some(("attached", _)) => continue,
-                Some(("opened", _)) => say("{} opened the incident.", [by]),
-                Some(("note", note)) => say("{} noted: {}.", [by, quote(note)]),
-                _ => match entry.text.strip_prefix("closed as ") {
-                    Some(_) => say("{} closed the incident.", [by]),
-                    None => say("{} updated the incident: {}.", [by, quote(&entry.text)]),
-                },
+                (EntryKind::RunsAttached, _) => continue,
+                (EntryKind::Opened, _) => say("{} opened the incident.", [by]),
+                (EntryKind::Noted, Some(note)) => say("{} noted: {}.", [by, quote(note)]),
+                (EntryKind::Closed, _) => say("{} closed the incident.", [by]),
+                _ => say("{} updated the incident: {}.", [by, quote(&entry.text)]),
             };
             all.push(Milestone::at(Timestamp(entry.at_ms), Kind::Incident, text));
         }

@@ -124,6 +124,9 @@ pub struct Look {
     pub returns: BTreeSet<String>,
     /// Those among them that are successful logins.
     pub logins: Vec<AddedStep>,
+    /// Those among them that are refused logins. Below feature level 5 it is ignored, as older coordinators do.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub refused_logins: BTreeSet<String>,
     /// For each host with such a sign, the time of its newest one by that host's clock.
     pub seen_ms: BTreeMap<String, i64>,
     /// What was not read, in sentences.

@@ -8,7 +8,7 @@ use sha2::Digest as _;
 use values::first_bytes;
 
 use super::decisions::Field;
-use super::{Incident, Mirror, TimelineEntry, count_verdict};
+use super::{EntryFacts, EntryKind, Incident, Mirror, count_verdict};
 use crate::command::Kept;
 use crate::command::StartRun;
 use crate::command::incidents::{IncidentChange, IncidentCommand, IncidentId, NewIncident, OpenIncident};
@@ -292,16 +292,33 @@ impl State {
                 .extend(change.priority.as_ref().map(|_| Field::Priority));
         }
         let closes = incident.closure.is_none() && change.verdict.is_some();
-        let parts = headline.into_iter().chain(incident.apply(change, &by, self.now)?);
-        let text = parts.collect::<Vec<_>>().join("; ");
+        let (observables_before, tasks_before) = (incident.observables.len(), incident.tasks.len());
+        let parts: Vec<_> = headline
+            .into_iter()
+            .chain(incident.apply(change, &by, self.now)?)
+            .collect();
+        if self.stores_facts() {
+            incident.set_author_of_tasks(tasks_before, &by);
+        }
+        let parts_besides_note = parts.len() - usize::from(change.note.is_some());
+        let facts = EntryFacts {
+            kind: match cause {
+                Cause::Open(_) | Cause::Create => EntryKind::Opened,
+                Cause::Attach(_) => EntryKind::RunsAttached,
+                _ if parts_besides_note == 0 => EntryKind::Noted,
+                _ if closes && parts_besides_note == 1 => EntryKind::Closed,
+                _ => EntryKind::Updated,
+            },
+            note_bytes: change.note.as_ref().map(String::len),
+            adds_observables: incident.observables.len() > observables_before,
+            quotes_tasks: !change.tasks.is_empty() || !change.done.is_empty(),
+            quotes_story: false,
+        };
+        let text = parts.join("; ");
         let detail =
             (!text.is_empty()).then(|| json!({"by": by, "change": first_bytes(&text, MESSAGE_BYTES_MAX)}));
         if detail.is_some() {
-            incident.timeline.push(TimelineEntry {
-                at: self.now,
-                by,
-                text,
-            });
+            incident.timeline.push(self.new_entry(by, text, facts));
         }
         // Closing is the way to make room, so no limit may prevent it. It happens once to an incident.
         let mut dropped = Vec::new();
@@ -331,9 +348,10 @@ impl State {
         incident: Incident,
         verb: &'static str,
         text: String,
+        facts: EntryFacts,
         ctx: &ApplyContext<'_>,
     ) {
-        self.store_noted_by(author(ctx), incident, verb, text, ctx);
+        self.store_noted_by(author(ctx), incident, verb, text, facts, ctx);
     }
 
     pub(super) fn store_noted_by(
@@ -342,6 +360,7 @@ impl State {
         mut incident: Incident,
         verb: &'static str,
         text: String,
+        facts: EntryFacts,
         ctx: &ApplyContext<'_>,
     ) {
         let record = (!text.is_empty()).then(|| {
@@ -352,11 +371,7 @@ impl State {
         });
         incident
             .timeline
-            .extend(record.is_some().then_some(TimelineEntry {
-                at: self.now,
-                by,
-                text,
-            }));
+            .extend(record.is_some().then_some(self.new_entry(by, text, facts)));
         let runs_before = self.incidents.get(incident.id).map_or(0, |old| old.runs.len());
         let runs = incident.runs.iter().skip(runs_before).copied().collect();
         self.store_incident(

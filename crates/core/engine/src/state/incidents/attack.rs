@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Incident, Sightings};
+use super::{EntryFacts, Incident, Sightings};
 use crate::command::attack::{AddedStep, AttackCommand, Correction, Response, Story};
 use crate::command::incidents::{IncidentChange, IncidentId, Observable};
 use crate::error::Refusal;
@@ -107,14 +107,24 @@ impl State {
                     incident.size_bytes(),
                     incident.bytes_max(),
                 )?;
-                self.store_noted(incident, "incident.update", text, ctx);
+                let facts = EntryFacts {
+                    quotes_story: !matches!(correction, Correction::WatchFor(_)),
+                    ..EntryFacts::default()
+                };
+                self.store_noted(incident, "incident.update", text, facts, ctx);
             }
             AttackCommand::Proposed(run, sha256) => {
                 incident.add_run(self.known_run(*run)?.id)?;
                 incident.triggered.insert(*run);
                 incident.evidence.insert(*sha256);
                 incident.attack.proposal = Some((*run, *sha256));
-                self.store_noted(incident, "incident.update", String::new(), ctx);
+                self.store_noted(
+                    incident,
+                    "incident.update",
+                    String::new(),
+                    EntryFacts::default(),
+                    ctx,
+                );
             }
             AttackCommand::Contained(response, tasks) => {
                 self.keep_response(incident, response, tasks, ctx)?;
@@ -213,7 +223,12 @@ impl State {
             observables: indicators.to_vec(),
             ..IncidentChange::default()
         };
+        let observables_before = incident.observables.len();
         incident.extend_lists(&change, &mut parts);
+        let facts = EntryFacts {
+            adds_observables: incident.observables.len() > observables_before,
+            ..EntryFacts::default()
+        };
         within(
             "bytes of one incident",
             incident.size_bytes(),
@@ -224,6 +239,7 @@ impl State {
             incident,
             "incident.update",
             parts.join("; "),
+            facts,
             ctx,
         );
         Ok(())

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde::{Deserialize, Serialize};
 use values::first_bytes;
 
-use super::Incident;
+use super::{EntryFacts, EntryKind, Incident};
 use crate::command::incidents::{IncidentId, Severity};
 use crate::command::triage::Call;
 use crate::error::Refusal;
@@ -214,7 +214,13 @@ impl State {
         let mut incident = self.open_incident_for(&person, id)?.clone();
         if incident.acknowledged_by().is_none() {
             incident.attention.get_or_insert_default().acknowledged_by = Some(person);
-            self.store_noted(incident, "incident.acknowledge", "acknowledged".to_owned(), ctx);
+            self.store_noted(
+                incident,
+                "incident.acknowledge",
+                "acknowledged".to_owned(),
+                EntryFacts::default(),
+                ctx,
+            );
         }
         Ok(())
     }
@@ -265,10 +271,13 @@ impl State {
                 attention.told.insert(to.to_owned(), Told { round, since });
             }
         }
-        let text = match error {
-            None => format!("told {to}"),
-            Some(why) => format!("could not tell {to}: {}", first_bytes(why, MESSAGE_BYTES_MAX)),
+        let (kind, text) = match error {
+            None => (EntryKind::Notified(to.to_owned()), format!("told {to}")),
+            Some(why) => (
+                EntryKind::NotDelivered(to.to_owned()),
+                format!("could not tell {to}: {}", first_bytes(why, MESSAGE_BYTES_MAX)),
+            ),
         };
-        self.store_noted(incident, "incident.notify", text, ctx);
+        self.store_noted(incident, "incident.notify", text, kind.into(), ctx);
     }
 }

@@ -7,7 +7,7 @@ use serde_json::json;
 use triage::{Assessment, CRITICAL, Change, Group, Row};
 use values::first_bytes;
 
-use super::Incident;
+use super::{EntryKind, Incident};
 use crate::command::incidents::{IncidentId, Severity};
 use crate::command::triage::{TriageCommand, TriageDecision};
 use crate::effect::Reply;
@@ -171,8 +171,8 @@ impl State {
             .or(of_playbook)
             .unwrap_or(self.incidents.next_id());
         known.into_iter().for_each(|other| self.merge(id, other, ctx));
-        let (mut incident, verb, mut parts) = match self.incidents.get(id) {
-            Some(known) => (known.clone(), "incident.update", Vec::new()),
+        let (mut incident, verb, kind, mut parts) = match self.incidents.get(id) {
+            Some(known) => (known.clone(), "incident.update", EntryKind::Updated, Vec::new()),
             None => {
                 let title = change.assessment.title.clone();
                 let opened = format!("opened: {title}");
@@ -184,6 +184,7 @@ impl State {
                         ..Incident::default()
                     },
                     "incident.open",
+                    EntryKind::Opened,
                     vec![opened],
                 )
             }
@@ -195,7 +196,7 @@ impl State {
         self.in_the_way_of(&incident)?
             .into_iter()
             .for_each(|id| self.drop_incident(id));
-        self.store_noted(incident, verb, parts.join("; "), ctx);
+        self.store_noted(incident, verb, parts.join("; "), kind.into(), ctx);
         Ok(())
     }
 
@@ -234,7 +235,13 @@ impl State {
                 all - NAMED_RUNS_MAX
             ),
         };
-        self.store_noted(incident, "incident.attach", text, ctx);
+        self.store_noted(
+            incident,
+            "incident.attach",
+            text,
+            EntryKind::RunsAttached.into(),
+            ctx,
+        );
     }
 }
 

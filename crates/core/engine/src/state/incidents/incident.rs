@@ -6,7 +6,7 @@ use std::sync::Arc;
 use serde::{Deserialize, Serialize};
 
 use super::decisions::Field;
-use super::{Alerts, Attack, Attention};
+use super::{Alerts, Attack, Attention, TimelineEntry};
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict, Observable, Severity, Ticket};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
@@ -91,15 +91,9 @@ pub struct Closure {
 pub struct IncidentTask {
     pub text: String,
     pub done_by: Option<String>,
-}
-
-/// A change of an incident, in words.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct TimelineEntry {
-    pub at: Timestamp,
-    /// `operator/NAME`, `run/ID`, `triage`, `watch` or `restore`.
-    pub by: String,
-    pub text: String,
+    /// As [`TimelineEntry::by`]. None: it was added below feature level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub added_by: Option<String>,
 }
 
 /// The link to a ticket system.
@@ -268,9 +262,17 @@ impl Incident {
                     self.tasks.push(IncidentTask {
                         text: text.clone(),
                         done_by: None,
+                        added_by: None,
                     });
                 }
             }
+        }
+    }
+
+    /// Records who has added the tasks from this position on.
+    pub(super) fn set_author_of_tasks(&mut self, first: usize, by: &str) {
+        for task in &mut self.tasks[first..] {
+            task.added_by = Some(by.to_owned());
         }
     }
 

@@ -1,7 +1,7 @@
 //! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
 //! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
 //! have the commands of triage. `cleanups` finds the alerts that outlast a verdict. `attack` has what traces have found,
-//! and `response` what was done about it.
+//! and `response` what was done about it. `timeline` has the entries, and `old_sentences` reads those without facts.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
@@ -13,10 +13,12 @@ mod cleanups;
 mod decisions;
 mod incident;
 mod mutes;
+pub mod old_sentences;
 mod regroup;
 mod related;
 mod response;
 mod settings;
+mod timeline;
 mod visibility;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -34,10 +36,11 @@ pub use attack::Attack;
 pub use attention::Attention;
 pub use cleanups::Cleanups;
 pub use decisions::Alerts;
-pub use incident::{Closure, Incident, IncidentTask, Mirror, TimelineEntry};
+pub use incident::{Closure, Incident, IncidentTask, Mirror};
 pub use mutes::{Mute, Muting};
 pub use response::{Sightings, WayStatus};
 pub use settings::{TriageSettings, TriageState};
+pub use timeline::{EntryFacts, EntryKind, TimelineEntry};
 
 /// The number of incidents by playbook and verdict. The verdict None counts the open ones.
 pub type Verdicts = BTreeMap<(String, Option<IncidentVerdict>), u64>;
@@ -178,6 +181,7 @@ impl Incidents {
                 at,
                 by: "restore".to_owned(),
                 text: text.to_owned(),
+                facts: None,
             });
             if let Some(Mirror {
                 ticket: Some(ticket),

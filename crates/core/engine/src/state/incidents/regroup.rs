@@ -3,7 +3,7 @@
 use triage::{Assessment, Group, GroupId, Selector};
 
 use super::decisions::Field;
-use super::{Alerts, Closure, Incident, TimelineEntry};
+use super::{Alerts, Closure, EntryFacts, EntryKind, Incident, TimelineEntry};
 use crate::command::Kept;
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
 use crate::error::Refusal;
@@ -84,10 +84,10 @@ impl State {
             verdict: IncidentVerdict::Duplicate,
             reason: reason.clone(),
         });
-        self.store_noted(other, "incident.merge", reason, ctx);
+        self.store_noted(other, "incident.merge", reason, EntryFacts::default(), ctx);
         self.incidents.triage.merged.insert(other_id, id);
         self.holds.extend(Kept::Incident(other_id), Kept::Incident(id));
-        self.store_noted(incident, "incident.merge", taken, ctx);
+        self.store_noted(incident, "incident.merge", taken, EntryFacts::default(), ctx);
         // Whoever raises a priority acknowledges the incident, but a merge is no such decision.
         if stays_unacknowledged {
             self.change_attention(id, |attention| attention.acknowledged_by = None);
@@ -134,9 +134,16 @@ impl State {
             incident,
             "incident.split",
             format!("split off as {new_id}: {selector}"),
+            EntryFacts::default(),
             ctx,
         );
-        self.store_noted(new, "incident.open", format!("opened: split off from {id}"), ctx);
+        self.store_noted(
+            new,
+            "incident.open",
+            format!("opened: split off from {id}"),
+            EntryKind::Opened.into(),
+            ctx,
+        );
         self.incidents.triage.revision += 1;
         Ok(new_id)
     }
@@ -200,7 +207,13 @@ impl State {
             .into_iter()
             .for_each(|id| self.drop_incident(id));
         let id = incident.id;
-        self.store_noted(incident, verb, format!("{text}: {}", first.title), ctx);
+        self.store_noted(
+            incident,
+            verb,
+            format!("{text}: {}", first.title),
+            EntryFacts::default(),
+            ctx,
+        );
         self.incidents.triage.revision += 1;
         Ok(id)
     }
@@ -220,7 +233,13 @@ impl State {
             .remove(at.ok_or_else(|| not_found("run", &format!("{run} in {id}")))?);
         incident.attached.remove(&run);
         incident.triggered.insert(run);
-        self.store_noted(incident, "incident.detach", format!("detached: {run}"), ctx);
+        self.store_noted(
+            incident,
+            "incident.detach",
+            format!("detached: {run}"),
+            EntryFacts::default(),
+            ctx,
+        );
         self.forget_records(&[run]);
         Ok(())
     }
@@ -299,7 +318,12 @@ impl Incident {
             other
                 .tasks
                 .iter()
-                .filter(|task| !self.tasks.contains(task))
+                .filter(|task| {
+                    !self
+                        .tasks
+                        .iter()
+                        .any(|own| own.text == task.text && own.done_by == task.done_by)
+                })
                 .cloned(),
         );
         self.tasks.extend(tasks);
@@ -311,11 +335,16 @@ impl Incident {
         let description =
             (self.description != other.description && !other.description.is_empty()).then(|| TimelineEntry {
                 text: format!("description: {}", other.description),
+                facts: other.timeline[0].facts.as_ref().map(|_| EntryFacts::default()),
                 ..other.timeline[0].clone()
             });
         let entries = other.timeline.iter().cloned().chain(description);
         self.timeline.extend(entries.map(|entry| TimelineEntry {
             text: format!("in {}: {}", other.id, entry.text),
+            facts: entry.facts.map(|facts| EntryFacts {
+                kind: EntryKind::Updated,
+                ..facts
+            }),
             ..entry
         }));
     }

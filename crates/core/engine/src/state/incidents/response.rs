@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::measure::Kind;
 use serde::{Deserialize, Serialize};
 
-use super::{Incident, Incidents};
+use super::{EntryFacts, Incident, Incidents};
 use crate::command::attack::{AddedStep, Look, Response, Watch, Way};
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
 use crate::error::Refusal;
@@ -32,6 +32,9 @@ pub struct Sightings {
     pub seen_ms: BTreeMap<String, i64>,
     /// The signs of the intruder since the last containment, each with when it was noticed.
     pub returns: Vec<(Timestamp, String)>,
+    /// Whether each of these signs is a refused login. It lacks those that were noticed below feature level 5.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub is_refused_login: BTreeMap<String, bool>,
     /// The newest logins with which the intruder has returned. Later traces start from them too.
     pub logins: Vec<AddedStep>,
 }
@@ -173,17 +176,22 @@ impl State {
         };
         // The timeline counts the tasks, because the incident lists them.
         parts.extend((!change.tasks.is_empty()).then(|| format!("new tasks: {}", change.tasks.len())));
+        let (by, tasks_before) = (format!("run/{run}"), incident.tasks.len());
         incident.extend_lists(&change, &mut Vec::new());
+        if self.stores_facts() {
+            incident.set_author_of_tasks(tasks_before, &by);
+        }
         within(
             "bytes of one incident",
             incident.size_bytes(),
             incident.bytes_max(),
         )?;
         self.store_noted_by(
-            format!("run/{run}"),
+            by,
             incident,
             "incident.update",
             parts.join("; "),
+            EntryFacts::default(),
             ctx,
         );
         Ok(())
@@ -212,7 +220,7 @@ impl State {
         sightings.logins.truncate(LOGINS_MAX);
         match new.is_empty() || incident.watch(self.now).is_none() {
             true => self.incidents.put(incident),
-            false => self.note_returns(incident, &look.returns, ctx),
+            false => self.note_returns(incident, &look.returns, &look.refused_logins, ctx),
         }
     }
 
@@ -238,12 +246,18 @@ impl State {
             ))
         });
         for (incident, text) in Vec::from_iter(affected) {
-            self.note_returns(incident, &BTreeSet::from([text]), ctx);
+            self.note_returns(incident, &BTreeSet::from([text]), &BTreeSet::new(), ctx);
         }
     }
 
     /// Reopens the incident and pages. While it is open, the same sign pages only once.
-    fn note_returns(&mut self, mut incident: Incident, signs: &BTreeSet<String>, ctx: &ApplyContext<'_>) {
+    fn note_returns(
+        &mut self,
+        mut incident: Incident,
+        signs: &BTreeSet<String>,
+        refused_logins: &BTreeSet<String>,
+        ctx: &ApplyContext<'_>,
+    ) {
         let (was_closed, known) = (
             incident.closure.take().is_some(),
             &mut incident.attack.sightings.returns,
@@ -265,6 +279,14 @@ impl State {
             "the"
         };
         let text = format!("{start} intruder may be back: {}", new.join(" "));
+        if self.stores_facts() {
+            let is_refused = &mut incident.attack.sightings.is_refused_login;
+            is_refused.retain(|sign, _| known.iter().any(|(_, old)| old == sign));
+            is_refused.extend(
+                new.iter()
+                    .map(|sign| (sign.clone(), refused_logins.contains(sign))),
+            );
+        }
         known.extend(new.into_iter().map(|text| (self.now, text)));
         (incident.priority, incident.attack.proposal) = (Some("P1".to_owned()), None);
         let attention = incident.attention.get_or_insert_default();
@@ -272,6 +294,10 @@ impl State {
             true => attention.call_again(),
             false => attention.call_with_news(),
         }
-        self.store_noted_by("watch".to_owned(), incident, "incident.update", text, ctx);
+        let facts = EntryFacts {
+            quotes_story: true,
+            ..EntryFacts::default()
+        };
+        self.store_noted_by("watch".to_owned(), incident, "incident.update", text, facts, ctx);
     }
 }

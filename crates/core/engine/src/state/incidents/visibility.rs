@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use triage::{GroupId, Inventory};
 
-use super::{Incident, TimelineEntry};
+use super::{EntryFacts, Incident, old_sentences};
 use crate::access::Scope;
 use crate::command::incidents::IncidentId;
 use crate::error::Refusal;
@@ -67,30 +67,12 @@ impl State {
             .as_ref()
             .is_some_and(|story| is_foreign(story.run))
         {
-            // Corrections and returns quote the story.
             incident.attack = super::Attack::default();
-            incident
-                .timeline
-                .retain(|entry| entry.by != "watch" && !entry.text.starts_with("step "));
+            incident.timeline.retain(|entry| !entry.facts().quotes_story);
         }
         incident.attack.proposal.take_if(|(run, _)| is_foreign(*run));
         let hidden = incident.runs.extract_if(.., |run| is_foreign(*run)).count();
-        for entry in &mut incident.timeline {
-            if is_foreign_author(&entry.by) {
-                let written =
-                    std::mem::replace(&mut entry.text, "a change by a run outside your scope".to_owned());
-                for task in incident
-                    .tasks
-                    .iter_mut()
-                    .filter(|task| written.contains(&task.text))
-                {
-                    task.text = "a task from a run outside your scope".to_owned();
-                }
-                if written.contains("new observables") {
-                    incident.observables.clear();
-                }
-            }
-        }
+        incident.hide_changes_by(is_foreign_author);
         incident
             .evidence
             .retain(|sha256| view.check_evidence(sha256).is_ok());
@@ -98,11 +80,9 @@ impl State {
             (incident.description, incident.finding) = (String::new(), None);
         }
         let text = format!("runs outside your scope, which are not shown: {hidden}");
-        incident.timeline.push(TimelineEntry {
-            at: self.now,
-            by: "triage".to_owned(),
-            text,
-        });
+        incident
+            .timeline
+            .push(self.new_entry("triage".to_owned(), text, EntryFacts::default()));
         self.incidents.put(incident);
     }
 
@@ -162,6 +142,41 @@ impl State {
                 })
                 .ok_or_else(|| view.deny(format!("incident {id}"), None).into()),
             _ => incident.ok_or_else(|| not_found("incident", &id.to_string())),
+        }
+    }
+}
+
+impl Incident {
+    /// Hides the entries, tasks and observables of some authors.
+    fn hide_changes_by(&mut self, is_foreign: impl Fn(&str) -> bool) {
+        let foreign = self.timeline.iter().filter(|entry| is_foreign(&entry.by));
+        // An observable has no author, so all of them go.
+        if foreign.clone().any(|entry| entry.facts().adds_observables) {
+            self.observables.clear();
+        }
+        let mut hidden_tasks = Vec::new();
+        for task in &mut self.tasks {
+            let is_hidden = match &task.added_by {
+                Some(by) => is_foreign(by),
+                None => foreign
+                    .clone()
+                    .any(|entry| old_sentences::may_have_added(&entry.text, &task.text)),
+            };
+            if is_hidden {
+                let text = "a task from a run outside your scope".to_owned();
+                hidden_tasks.push(std::mem::replace(&mut task.text, text));
+            }
+        }
+        for entry in &mut self.timeline {
+            let text = if is_foreign(&entry.by) {
+                "a change by a run outside your scope"
+            } else if entry.facts().quotes_tasks && hidden_tasks.iter().any(|task| entry.text.contains(task))
+            {
+                "a change of a task from a run outside your scope"
+            } else {
+                continue;
+            };
+            (entry.text, entry.facts) = (text.to_owned(), Some(EntryFacts::default()));
         }
     }
 }

@@ -83,6 +83,14 @@ impl World {
                 };
                 (Actor::Leader, IncidentCommand::Attack(id(1), traced))
             }
+            // incident-correct ID JSON
+            "incident-correct" => {
+                let correction = serde_json::from_str(plain[1]).expect("a correction");
+                (
+                    self.actor.clone(),
+                    IncidentCommand::Attack(id(0), AttackCommand::Correct(correction)),
+                )
+            }
             "archived" => {
                 let revision = self.state.run(&run()).expect("a run").revision;
                 (
@@ -154,6 +162,25 @@ impl World {
                 Ok(incident) => incident.timeline.iter().map(|entry| entry.text.clone()).collect(),
                 Err(why) => vec![why.to_string()],
             },
+            // incident-shown ID: the entries, tasks and observables that the person sees
+            "incident-shown" => {
+                let (id, mut state) = (words.plain[0].parse().expect("a number"), self.state.clone());
+                state.hide_foreign_runs(person, id);
+                let incident = state.incident_for(Some(person), id).expect("an incident");
+                let entries = incident.timeline.iter().map(|entry| &entry.text);
+                let tasks = incident.tasks.iter().map(|task| &task.text);
+                let observables = incident.observables.iter().map(|seen| &seen.value);
+                entries.chain(tasks).chain(observables).cloned().collect()
+            }
+            // incident-kinds ID: the stored kind of each entry
+            "incident-kinds" => {
+                let id = words.plain[0].parse().expect("a number");
+                let incident = self.state.incident_for(Some(person), id).expect("an incident");
+                let facts = incident.timeline.iter().map(|entry| entry.facts.as_ref());
+                facts
+                    .map(|facts| facts.map_or("none".to_owned(), |facts| format!("{:?}", facts.kind)))
+                    .collect()
+            }
             "incident-hosts" => {
                 let (id, mut state) = (words.plain[0].parse().expect("a number"), self.state.clone());
                 state.hide_foreign_runs(person, id);
