@@ -106,7 +106,7 @@ pub fn with_flag(line: &str, flag: &str, value: &str) -> String {
     format!("{flags} {}{rest}", shell([flag, value]))
 }
 
-fn utc(at_ms: u64) -> String {
+pub fn utc(at_ms: u64) -> String {
     let moment = i64::try_from(at_ms)
         .ok()
         .and_then(|ms| jiff::Timestamp::from_millisecond(ms).ok());

@@ -5,7 +5,7 @@ use engine::state::incidents::WayStatus;
 use maud::{Markup, PreEscaped, html};
 use report::{MeasureStatus, Overview};
 
-use super::parts::Part;
+use super::parts::{Part, Row};
 use crate::{
     error::Result,
     link,
@@ -70,7 +70,7 @@ pub(super) fn measures(incident: &Overview) -> Part {
                 tone,
                 way.status_in_words(),
                 way.text.clone(),
-                ui::hosts(&way.hosts),
+                Row::new(&[&way.hosts.join(" ")], ui::hosts(&way.hosts)),
             )
         });
     let others = incident.other_measures().map(|line| {
@@ -84,23 +84,25 @@ pub(super) fn measures(incident: &Overview) -> Part {
             tone,
             line.status.in_words(),
             format!("{} {}", line.kind.as_str(), line.subject),
-            place,
+            Row::new(&[&line.place], place),
         )
     });
     let mut all = Vec::from_iter(ways.chain(others));
     all.sort_by_key(|(tone, ..)| *tone != Tone::Bad);
     let rows = all.into_iter().map(|(tone, status, text, place)| {
-        html! { td.any { (ui::short(&text, 400)) div { (place) } } td { (ui::badge(tone, status)) } }
+        let cells = html! { td.any { (ui::short(&text, 400)) div { (place.cells) } } td { (ui::badge(tone, status)) } };
+        Row::new(&[&text, &place.text, status], cells)
     });
     Part::new("Measures", &["Measure", "State"], "None is in force.", rows)
 }
 
 pub(super) fn findings(incident: &Overview) -> Part {
     let rows = incident.findings.iter().map(|one| {
-        html! {
+        let cells = html! {
             td.any { (ui::status(one.severity.as_str())) " " (ui::short(&one.title, 200)) div.mono.muted { (ui::short(&one.place, 200)) } }
             td { (ui::host(&one.host)) div { a href=(link::run(&one.run.to_string())) { (ui::ago(one.checked_at_ms)) } } }
-        }
+        };
+        Row::new(&[one.severity.as_str(), &one.title, &one.place, &one.host], cells)
     });
     Part::new(
         "Findings",

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use client::{Client, ErrorKind, evidence::records, words::size};
+use engine::state::incidents::EntryKind;
 use maud::{Markup, html};
 use proto::v1::ListEvidenceRequest;
 use report::Overview;
@@ -18,12 +19,27 @@ use crate::{
 
 /// The newest runs whose files are listed with their hosts and paths. Those of older runs have only their hash.
 const RUNS_READ_MAX: usize = 50;
-const NOTE: &str = "note: ";
+
+/// A row of a list.
+pub(super) struct Row {
+    /// What a search looks in. Unlike the cells, it is not shortened.
+    pub text: String,
+    pub cells: Markup,
+}
+
+impl Row {
+    pub fn new(texts: &[&str], cells: Markup) -> Row {
+        Row {
+            text: texts.join(" "),
+            cells,
+        }
+    }
+}
 
 pub(super) struct Part {
     pub title: &'static str,
     columns: &'static [&'static str],
-    pub rows: Vec<Markup>,
+    pub rows: Vec<Row>,
     /// What to do while there are no rows.
     advice: &'static str,
     /// The rows that the cluster did not name.
@@ -35,7 +51,7 @@ impl Part {
         title: &'static str,
         columns: &'static [&'static str],
         advice: &'static str,
-        rows: impl Iterator<Item = Markup>,
+        rows: impl Iterator<Item = Row>,
     ) -> Part {
         Part {
             title,
@@ -48,42 +64,35 @@ impl Part {
 
     /// All its rows, page by page.
     pub fn whole(&self, path: &str, query: &Params) -> Result<Markup> {
-        let listing: ui::Listing<'_, (usize, &Markup)> = ui::Listing {
+        let listing: ui::Listing<'_, (usize, &Row)> = ui::Listing {
             path,
-            text: Some(("words", |(_, row)| visible_text(row))),
+            text: Some(("words", |(_, row)| row.text.clone())),
             usual: "Usual order",
             orders: &[("Reverse order", |a, b| b.0.cmp(&a.0))],
         };
         let list = listing.show(self.rows.iter().enumerate().collect(), query, |shown| {
-            self.table(&Vec::from_iter(shown.iter().map(|&(_, row)| row.clone())))
+            self.table(shown.iter().map(|&(_, row)| row))
         })?;
         Ok(ui::card(self.title, list))
     }
 
     /// Some of its rows.
-    pub fn table(&self, rows: &[Markup]) -> Markup {
+    pub fn table<'a>(&self, rows: impl IntoIterator<Item = &'a Row>) -> Markup {
         html! {
             @if self.rows.is_empty() { p.muted { (ui::prose(self.advice)) } }
-            @else { (ui::table(self.columns, html! { @for row in rows { tr { (row) } } })) }
+            @else { (ui::table(self.columns, html! { @for row in rows { tr { (row.cells) } } })) }
             @if self.unlisted > 0 { p.muted { "There are " (self.unlisted) " more than the cluster lists here." } }
         }
     }
 }
 
-/// Maud escapes these four characters everywhere else, so each `<` begins a tag.
-fn visible_text(row: &Markup) -> String {
-    let texts = Vec::from_iter(row.0.split(['<', '>']).step_by(2));
-    [("&lt;", "<"), ("&gt;", ">"), ("&quot;", "\""), ("&amp;", "&")]
-        .iter()
-        .fold(texts.join(" "), |text, (escaped, plain)| {
-            text.replace(escaped, plain)
-        })
-}
-
 pub(super) fn hosts(incident: &Overview) -> Part {
     let rows = incident.hosts.iter().map(|host| {
         let ask = link::with("ask", &[("hosts", host.as_str()), ("incident", &incident.id)]);
-        html! { td { (ui::host(host.as_str())) } td { a href=(ask) { "Ask this host" } } }
+        Row::new(
+            &[host.as_str()],
+            html! { td { (ui::host(host.as_str())) } td { a href=(ask) { "Ask this host" } } },
+        )
     });
     Part {
         unlisted: incident.hosts_total.saturating_sub(incident.hosts.len()),
@@ -98,10 +107,11 @@ pub(super) fn hosts(incident: &Overview) -> Part {
 
 pub(super) fn indicators(incident: &Overview) -> Part {
     let rows = incident.observables.iter().map(|seen| {
-        html! {
+        let cells = html! {
             td.nowrap { (seen.kind) }
             td.any { span.mono { (ui::short(&seen.value, 300)) } @if let Some(name) = &seen.name { br; span.muted { (ui::short(name, 200)) } } }
-        }
+        };
+        Row::new(&[&seen.kind, &seen.value, seen.name.as_deref().unwrap_or_default()], cells)
     });
     Part::new(
         "Indicators",
@@ -117,12 +127,16 @@ pub(super) fn tasks(incident: &Overview) -> Part {
     tasks.sort_by_key(|task| task.done_by.is_some());
     let path = link::incident(&incident.id);
     let rows = tasks.into_iter().map(|task| {
-        html! {
+        let cells = html! {
             td.any { (ui::prose(&ui::short(&task.text, 600))) }
             td {
                 @if let Some(by) = &task.done_by { (ui::badge(Tone::Good, "done")) " " span.muted { (person(by)) } }
                 @else { (form::button(&path, "", "Mark as done", &[("done", &task.number.to_string())])) }
             }
+        };
+        match &task.done_by {
+            Some(by) => Row::new(&[&task.text, "done", by], cells),
+            None => Row::new(&[&task.text], cells),
         }
     });
     Part::new(
@@ -136,12 +150,16 @@ pub(super) fn tasks(incident: &Overview) -> Part {
 /// The newest first.
 pub(super) fn notes(incident: &Overview) -> Part {
     let entries = incident.timeline.iter().rev();
-    let notes = entries.filter(|entry| entry.text.split("; ").any(|part| part.starts_with(NOTE)));
+    let notes = entries.filter(|entry| entry.note().is_some());
     let rows = notes.map(|entry| {
-        html! {
-            td.any.lines { (values::shorten(entry.text.strip_prefix(NOTE).unwrap_or(&entry.text), 1000)) }
+        // A note that came with other changes is shown with them.
+        let alone = entry.note().filter(|_| entry.facts().kind == EntryKind::Noted);
+        let text = alone.unwrap_or(&entry.text);
+        let cells = html! {
+            td.any.lines { (values::shorten(text, 1000)) }
             td { (person(&entry.by)) br; span.muted { (ui::ago(entry.at_ms)) } }
-        }
+        };
+        Row::new(&[text, &entry.by], cells)
     });
     Part::new(
         "Notes",
@@ -154,7 +172,14 @@ pub(super) fn notes(incident: &Overview) -> Part {
 /// The newest first.
 pub(super) fn runs(incident: &Overview) -> Part {
     let rows = incident.runs.iter().rev().map(|run| {
-        html! { td { (ui::run(&run.id.to_string())) } td { (run.playbook) } td { (ui::outcome(run.status.as_str(), run.verdict.as_deref().unwrap_or_default())) } }
+        let (id, status) = (run.id.to_string(), run.status.as_str());
+        let verdict = run.verdict.as_deref().unwrap_or_default();
+        let cells =
+            html! { td { (ui::run(&id)) } td { (run.playbook) } td { (ui::outcome(status, verdict)) } };
+        Row::new(
+            &[&id, &run.playbook, &ui::words(status), &ui::words(verdict)],
+            cells,
+        )
     });
     Part::new(
         "Runs",
@@ -184,13 +209,14 @@ pub(super) async fn evidence(client: &mut Client, incident: &Overview) -> Result
         .iter()
         .map(ToString::to_string)
         .filter(|sha256| !known.contains(sha256.as_str()));
-    let others = others.map(|sha256| html! { td { (link_to(&sha256)) } td {} td {} });
+    let others = others.map(|sha256| Row::new(&[&sha256], html! { td { (link_to(&sha256)) } td {} td {} }));
     let collected = files.iter().map(|file| {
-        html! {
+        let cells = html! {
             td.any { a.mono href=(link::evidence(&file.sha256)) { (ui::short(&file.path, 200)) } }
             td { @if !file.agent_id.is_empty() { (ui::host(&file.agent_id)) } }
             td.nowrap { (size(file.size_bytes)) }
-        }
+        };
+        Row::new(&[&file.path, &file.agent_id, &file.sha256], cells)
     });
     let advice = "None yet. Keep a file from a host's page, or run `linux-triage`.";
     let mut part = Part::new(
@@ -204,10 +230,7 @@ pub(super) async fn evidence(client: &mut Client, incident: &Overview) -> Result
 }
 
 /// What people and runs did, each with its time, and the number of entries that are missing. The report has the same.
-pub(super) async fn response(
-    client: &mut Client,
-    incident: &Overview,
-) -> Result<(Vec<(u64, Markup)>, usize)> {
+pub(super) async fn response(client: &mut Client, incident: &Overview) -> Result<(Vec<(u64, Row)>, usize)> {
     let text = super::report::fetch(client, &incident.id, "json", &["timeline"]).await?;
     let report: Value = serde_json::from_str(&text).map_err(|error| {
         Error::new(
@@ -231,7 +254,9 @@ pub(super) async fn response(
                 @if let Some(by) = entry["by"].as_str() { strong { (person(by)) } " " }
                 (ui::value(&entry["text"], 600))
             };
-            (entry["at_ms"].as_u64().unwrap_or(0), cell)
+            let [by, text] = ["by", "text"].map(|field| entry[field].as_str().unwrap_or_default());
+            let row = Row::new(&[run.map_or("", |run| &run.playbook), by, text], cell);
+            (entry["at_ms"].as_u64().unwrap_or(0), row)
         });
     Ok((
         rows.collect(),
@@ -243,5 +268,22 @@ fn person(actor: &str) -> Markup {
     match actor.strip_prefix("run/") {
         Some(run) => html! { "run " (ui::run(run)) },
         None => html! { (ui::short(actor.strip_prefix("operator/").unwrap_or(actor), 80)) },
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn search_of_tasks_has_their_whole_text_and_no_label_of_a_button() {
+        let text = "<a> & b ".repeat(100);
+        let mut incident = Overview::of(
+            &engine::State::default(),
+            &engine::state::incidents::Incident::default(),
+            None,
+        );
+        incident.tasks = serde_json::from_value(serde_json::json!([{"number": 1, "text": text}])).unwrap();
+        assert_eq!(tasks(&incident).rows[0].text, text);
     }
 }

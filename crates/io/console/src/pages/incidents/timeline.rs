@@ -11,7 +11,7 @@ use proto::v1::ChangeIncidentRequest;
 use report::Overview;
 use serde_json::{Map, json};
 
-use super::parts::{self, Part};
+use super::parts::{self, Part, Row};
 use crate::{
     error::{Error, Result},
     link,
@@ -26,20 +26,32 @@ pub(super) async fn show(client: &mut Client, incident: &Overview, query: &Param
     let path = link::incident(&incident.id);
     let (target, steps) = (format!("{path}/steps"), incident.attack.steps());
     let (response, unlisted) = parts::response(client, incident).await?;
-    let attack = steps
-        .iter()
-        .map(|(at_ms, step)| (*at_ms, html! { td.side.any { (describe(step, &target)) } td {} }));
+    let attack = steps.iter().map(|(at_ms, step)| {
+        let cells = html! { td.side.any { (describe(step, &target)) } td {} };
+        let (account, certainty) = (
+            step.account.as_deref().unwrap_or_default(),
+            step.certainty.as_str(),
+        );
+        let texts = [
+            &step.host,
+            account,
+            &step.text,
+            certainty,
+            &step.source,
+            &step.record,
+        ];
+        (*at_ms, Row::new(&texts, cells))
+    });
     let response = response.into_iter().map(|(at_ms, entry)| {
-        (
-            at_ms,
-            html! { @if !steps.is_empty() { td {} } td.side.any { (entry) } },
-        )
+        let cells = html! { @if !steps.is_empty() { td {} } td.side.any { (entry.cells) } };
+        (at_ms, Row { cells, ..entry })
     });
     let mut rows = Vec::from_iter(attack.chain(response));
     rows.sort_by_key(|(at_ms, _)| *at_ms);
-    let rows = rows
-        .into_iter()
-        .map(|(at_ms, cells)| html! { td.muted { (ui::time(at_ms)) } (cells) });
+    let rows = rows.into_iter().map(|(at_ms, row)| {
+        let cells = html! { td.muted { (ui::time(at_ms)) } (row.cells) };
+        Row::new(&[&ui::utc(at_ms), &row.text], cells)
+    });
     let columns: &[&str] = if steps.is_empty() {
         &["Time", "Response"]
     } else {
