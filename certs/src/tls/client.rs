@@ -6,7 +6,9 @@ use parking_lot::{Mutex, RwLock};
 use rustls::{ClientConfig, client::Resumption, version::TLS13};
 
 use super::{
-    ALPN_H2, CertificateCell, provider,
+    ALPN_H2, CertificateCell,
+    explain::CertificateFault,
+    provider,
     stream::Refusal,
     verify::{CertificateClock, ServerVerifier, Trust},
 };
@@ -127,9 +129,11 @@ impl ClientTls {
 
     /// Whether the reason was that our certificate has expired or is not valid yet, by the server's clock.
     pub fn is_certificate_out_of_date(&self) -> bool {
-        self.refusal
-            .lock()
-            .as_ref()
-            .is_some_and(|refusal| refusal.out_of_date)
+        self.certificate_fault() == Some(CertificateFault::OursOutOfDate)
+    }
+
+    /// The kind of that reason, if callers tell it apart.
+    pub fn certificate_fault(&self) -> Option<CertificateFault> {
+        self.refusal.lock().as_ref()?.fault
     }
 }

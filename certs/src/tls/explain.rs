@@ -17,12 +17,34 @@ pub fn explain(error: &(dyn Error + 'static)) -> Option<String> {
     tls_cause(error).map(in_words)
 }
 
-/// Whether the other side refused our certificate because of its dates.
-pub(super) fn is_certificate_out_of_date(error: &(dyn Error + 'static)) -> bool {
-    matches!(
-        tls_cause(error),
-        Some(rustls::Error::AlertReceived(AlertDescription::CertificateExpired))
-    )
+/// Why one side of a handshake refused a certificate.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum CertificateFault {
+    /// By the other side's clock, our certificate has expired or is not valid yet.
+    OursOutOfDate,
+    OursRevoked,
+    /// By our clock, the other side's certificate has expired or is not valid yet.
+    TheirsOutOfDate,
+    /// The other side's certificate is refused for another reason, such as an unknown CA.
+    TheirsUntrusted,
+}
+
+impl CertificateFault {
+    /// Searches an error's causes, as [`explain()`] does.
+    pub fn of(error: &(dyn Error + 'static)) -> Option<CertificateFault> {
+        Some(match tls_cause(error)? {
+            rustls::Error::AlertReceived(AlertDescription::CertificateExpired) => Self::OursOutOfDate,
+            rustls::Error::AlertReceived(AlertDescription::CertificateRevoked) => Self::OursRevoked,
+            rustls::Error::InvalidCertificate(
+                CertificateError::Expired
+                | CertificateError::ExpiredContext { .. }
+                | CertificateError::NotValidYet
+                | CertificateError::NotValidYetContext { .. },
+            ) => Self::TheirsOutOfDate,
+            rustls::Error::InvalidCertificate(_) => Self::TheirsUntrusted,
+            _ => return None,
+        })
+    }
 }
 
 fn tls_cause<'a>(error: &'a (dyn Error + 'static)) -> Option<&'a rustls::Error> {

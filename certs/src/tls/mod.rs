@@ -38,7 +38,7 @@ pub(crate) use self::verify::ClientVerifier;
 pub use self::{
     client::ClientTls,
     connect::{ConnectError, ConnectOptions, Handshakes, connect, dial},
-    explain::explain,
+    explain::{CertificateFault, explain},
     foreign::{CertificateFiles, certificates},
     incoming::{Incoming, Limits, Peer, TlsStream, incoming, incoming_with, listen},
     server::{DenialHook, ServerTls},

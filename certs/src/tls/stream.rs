@@ -14,14 +14,13 @@ use tokio::{
 };
 use tokio_rustls::client::TlsStream;
 
-use super::explain::{explain, is_certificate_out_of_date};
+use super::explain::{CertificateFault, explain};
 
 /// Why the server ended the connection.
 #[derive(Clone, Debug)]
 pub(super) struct Refusal {
     pub words: String,
-    /// By the server's clock, our certificate has expired or is not valid yet.
-    pub out_of_date: bool,
+    pub fault: Option<CertificateFault>,
 }
 
 /// A connection to a verified server.
@@ -42,7 +41,7 @@ impl ClientStream {
         {
             *self.refusal.lock() = Some(Refusal {
                 words,
-                out_of_date: is_certificate_out_of_date(error),
+                fault: CertificateFault::of(error),
             });
         }
         polled

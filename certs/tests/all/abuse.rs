@@ -459,6 +459,10 @@ async fn a_revoked_client_is_refused_by_name_and_told_so() {
         tokio::task::yield_now().await;
     }
     assert!(tls.refusal().unwrap().contains("revoked"));
+    assert_eq!(
+        tls.certificate_fault(),
+        Some(certs::tls::CertificateFault::OursRevoked)
+    );
 }
 
 #[tokio::test]

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use certs::tls::CertificateFault;
 use certs::{Leaf, Role};
 use client::{Client, ErrorKind, health, view};
 use program::{now_ms, unix_ms};
@@ -217,14 +218,14 @@ impl Checks {
 
     /// Returns the error's exit code.
     fn unreached(&mut self, error: client::Error) -> u8 {
-        let fix = match &error.message {
-            message if message.contains("clock") => {
+        let fix = match error.certificate_fault {
+            Some(CertificateFault::OursOutOfDate | CertificateFault::TheirsOutOfDate) => {
                 format!("this computer thinks that it is {}; if that is wrong, {SET_CLOCK}", moment(now_ms()))
             }
-            message if message.contains("certificate") => {
+            Some(CertificateFault::OursRevoked | CertificateFault::TheirsUntrusted) => {
                 "check that --context, and its `endpoints` and `roots`, belong to this cluster".to_owned()
             }
-            _ => "start the coordinator (`cordon up`, or `systemctl start cordon-coordinator`), open its port in the \
+            None => "start the coordinator (`cordon up`, or `systemctl start cordon-coordinator`), open its port in the \
                   firewall, or correct `endpoints` in the configuration"
                 .to_owned(),
         };

@@ -1,6 +1,6 @@
 //! Why a call failed.
 
-use certs::tls::{ClientTls, ConnectError};
+use certs::tls::{CertificateFault, ClientTls, ConnectError};
 use tonic::{Code, Status, metadata::MetadataMap};
 
 /// The coordinators' code for a revoked certificate.
@@ -22,6 +22,8 @@ pub struct Error {
     pub code: Option<String>,
     /// The approval that the requested change waits for.
     pub approval_id: Option<u64>,
+    /// Why the TLS handshake failed, if a certificate was the cause.
+    pub certificate_fault: Option<CertificateFault>,
 }
 
 /// The class of an [`Error`].
@@ -49,6 +51,7 @@ impl Error {
             hint: None,
             code: None,
             approval_id: None,
+            certificate_fault: None,
         }
     }
 
@@ -70,15 +73,16 @@ impl Error {
     /// Converts a failed call. The TLS layer knows whether a broken connection was a refusal of the certificate.
     pub(crate) fn of_call(tls: &ClientTls, status: Status) -> Error {
         match tls.refusal() {
-            Some(why) if is_transient(&status) => Error::certificate_refused(why),
+            Some(why) if is_transient(&status) => Error::certificate_refused(why, tls.certificate_fault()),
             _ => status.into(),
         }
     }
 
-    fn certificate_refused(why: impl Into<String>) -> Error {
+    fn certificate_refused(why: String, fault: Option<CertificateFault>) -> Error {
         let mut error = Error::new(ErrorKind::Denied, why);
+        error.certificate_fault = fault;
         // A TLS alert has no metadata. Programs get the same code as from a refused call.
-        if error.message.ends_with("this certificate has been revoked") {
+        if fault == Some(CertificateFault::OursRevoked) {
             error.code = Some(REVOKED.to_owned());
             return error.with_hint("ask an admin: `cordon auth revocations` shows who revoked it, and why");
         }
@@ -92,7 +96,7 @@ impl From<Status> for Error {
     fn from(status: Status) -> Error {
         // A certificate that the server refuses shows up here, on the first call of a connection.
         if let Some(explained) = certs::tls::explain(&status) {
-            return Error::certificate_refused(explained);
+            return Error::certificate_refused(explained, CertificateFault::of(&status));
         }
         // A status with a source error is local: the connection broke.
         let causes = std::iter::successors(std::error::Error::source(&status), |cause| cause.source());
@@ -140,6 +144,7 @@ impl From<Status> for Error {
                 .or_else(|| text("cordon-hint")),
             code: text("cordon-code"),
             approval_id: text("cordon-approval").and_then(|id| id.parse().ok()),
+            certificate_fault: None,
         }
     }
 }
@@ -150,7 +155,10 @@ impl From<ConnectError> for Error {
             ConnectError::Endpoint(_) => ErrorKind::Invalid,
             _ => ErrorKind::Unavailable,
         };
-        Error::new(kind, error.to_string())
+        Error {
+            certificate_fault: CertificateFault::of(&error),
+            ..Error::new(kind, error.to_string())
+        }
     }
 }
 

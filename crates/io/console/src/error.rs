@@ -27,6 +27,7 @@ impl Error {
             hint: Some(hint.into()),
             code: None,
             approval_id: None,
+            certificate_fault: None,
         })
     }
 

@@ -134,5 +134,6 @@ fn refusal(kind: ErrorKind, message: impl Into<String>) -> Error {
         hint: None,
         code: None,
         approval_id: None,
+        certificate_fault: None,
     }
 }
