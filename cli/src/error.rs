@@ -20,6 +20,8 @@ pub(crate) struct CliError {
     pub server_code: Option<String>,
     /// The approval that the requested change waits for, if any.
     pub approval_id: Option<u64>,
+    /// The command needs hosts, and was given none.
+    pub lacks_hosts: bool,
     pub exit_code: u8,
 }
 
@@ -35,6 +37,7 @@ impl CliError {
             hint: None,
             server_code: None,
             approval_id: None,
+            lacks_hosts: false,
             exit_code,
         }
     }
@@ -121,6 +124,7 @@ impl From<client::Error> for CliError {
             hint: error.hint,
             server_code: error.code,
             approval_id: error.approval_id,
+            lacks_hosts: false,
             exit_code: match error.kind {
                 ErrorKind::NotFound => exit_codes::NOT_FOUND,
                 ErrorKind::Unavailable => exit_codes::CONNECTION,

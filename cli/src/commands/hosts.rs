@@ -15,8 +15,6 @@ use crate::{
     output::{clean, plural, print_stderr},
 };
 
-/// The error of a command that needs hosts and was given none.
-pub(super) const NO_HOST: &str = "no host was chosen";
 const UNKNOWN_HOST: &str = "E0511";
 const EMPTY_TARGET_SET: &str = "E0512";
 
@@ -135,7 +133,10 @@ pub(super) async fn agents(
 pub(super) fn require(flags: &HostFlags) -> Result<Choice> {
     match flags.is_given() {
         true => Choice::read(flags),
-        false => Err(usage(NO_HOST).with_hint("name hosts, or give --select LABELS or --all")),
+        false => Err(CliError {
+            lacks_hosts: true,
+            ..usage("no host was chosen").with_hint("name hosts, or give --select LABELS or --all")
+        }),
     }
 }
 

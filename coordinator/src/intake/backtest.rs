@@ -68,6 +68,7 @@ impl Backtest {
             note: String::new(),
             reads_coverage: manifest.reads_coverage(),
             needs_level_4: manifest.needs_level_4(),
+            needs_level_5: manifest.needs_level_5(),
             triggers: manifest.triggers.clone(),
         };
         let envelope = Envelope {
@@ -104,9 +105,7 @@ impl Backtest {
         self.events += 1;
         let (matched, outcomes) = self.preview.send(event)?;
         for (trigger, outcome) in outcomes {
-            let prefix = format!("trigger {trigger}: ");
-            let mut problems = matched.problems.iter();
-            if let Some(problem) = problems.find_map(|problem| problem.strip_prefix(&prefix)) {
+            if let Some(problem) = matched.trigger_errors.get(&trigger) {
                 let (count, last) = self.errors.entry(trigger.clone()).or_default();
                 *count += 1;
                 problem.clone_into(last);

@@ -116,7 +116,11 @@ async fn with_child_runs(
     let mut pending = Vec::from_iter(plans.iter().flat_map(|(_, plan)| plan.undo.clone()));
     let mut all = Vec::new();
     while let Some(undo) = pending.pop() {
-        for task in undo.tasks.iter().filter(|_| undo.action == "run rollback") {
+        for task in undo
+            .tasks
+            .iter()
+            .filter(|_| undo.action == engine::planner::ROLLBACK)
+        {
             let children: ChildRuns = serde_json::from_str(&task.parameters_json).map_err(|error| {
                 CliError::new(
                     exit_codes::INTERNAL,

@@ -65,7 +65,7 @@ pub fn run(global: &Global, person: &str, words: &[String]) -> Result<u8> {
     let mut order = match line.whole() {
         Some(Command::OneLine(command)) => match Order::of(&command, &global) {
             // Like any other argument, the hosts may be missing.
-            Err(error) if error.what == hosts::NO_HOST => None,
+            Err(error) if error.lacks_hosts => None,
             order => Some(order?),
         },
         _ => None,

@@ -58,8 +58,41 @@ impl Schemas {
         findings
     }
 
+    /// The findings of the schema that `is_wanted` selects. None: the schema accepts the parameters.
+    pub(crate) fn select_findings(
+        &self,
+        parameters: &Value,
+        is_wanted: fn(&ValidationError<'_>) -> bool,
+    ) -> Option<Vec<String>> {
+        let mut errors = self.parameters_validator.iter_errors(parameters).peekable();
+        errors.peek()?;
+        let wanted = errors.filter(is_wanted).take(FINDINGS_MAX);
+        let mut findings: Vec<_> = wanted.map(|error| describe(&error)).collect();
+        findings.sort();
+        crate::typed::add_causes(&self.parameters, parameters, &mut findings);
+        Some(findings)
+    }
+
     pub(crate) fn check_output(&self, output: &Value) -> Vec<String> {
         findings(&self.output_validator, output)
+    }
+}
+
+/// Whether a value fits none of its alternatives.
+pub(crate) fn is_about_alternatives(error: &ValidationError<'_>) -> bool {
+    matches!(error.kind(), ValidationErrorKind::AnyOf { .. })
+}
+
+/// Whether a parameter is missing, or a field that one of several alternatives requires.
+pub(crate) fn is_about_missing(error: &ValidationError<'_>) -> bool {
+    let is_required =
+        |error: &ValidationError<'_>| matches!(error.kind(), ValidationErrorKind::Required { .. });
+    match error.kind() {
+        ValidationErrorKind::AnyOf { context } => context
+            .iter()
+            .flatten()
+            .any(|inner| is_required(inner) || is_about_missing(inner)),
+        _ => is_required(error) && error.instance_path().as_str().is_empty(),
     }
 }
 

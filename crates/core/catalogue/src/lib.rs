@@ -264,6 +264,21 @@ impl Action {
         findings
     }
 
+    /// Checks one parameter, and does not report that others are missing.
+    pub fn check_parameter(&self, name: &str, value: &Value) -> Vec<String> {
+        let parameters = serde_json::json!({ name: value });
+        self.schemas()
+            .select_findings(&parameters, |error| !check::is_about_missing(error))
+            .unwrap_or_else(|| self.check_parameters(&parameters))
+    }
+
+    /// Reports only where the parameters fit none of several alternatives.
+    pub fn check_alternatives(&self, parameters: &Value) -> Vec<String> {
+        self.schemas()
+            .select_findings(parameters, check::is_about_alternatives)
+            .unwrap_or_default()
+    }
+
     /// Checks parameters of which only parts are known yet. A null stands for a part that is not.
     ///
     /// The text about a parameter begins with its name in backticks. Its first text is the most useful one.

@@ -77,11 +77,18 @@ pub struct Matched {
     pub waits: u32,
     /// Evaluation errors of conditions and keys, each naming its listener.
     pub problems: Vec<String>,
+    /// The errors of triggers among these, without the name of the trigger.
+    pub trigger_errors: BTreeMap<TriggerId, String>,
     /// Other notes for the event's sender, such as that a value was refanged.
     pub remarks: Vec<String>,
 }
 
 impl Matched {
+    fn add_trigger_error(&mut self, id: &TriggerId, why: String) {
+        self.problems.push(format!("trigger {id}: {why}"));
+        self.trigger_errors.entry(id.clone()).or_insert(why);
+    }
+
     /// The notes for the event's sender.
     pub fn into_notes(self) -> Vec<String> {
         [self.problems, self.remarks].concat()
@@ -319,7 +326,7 @@ impl TriggerMatches {
         for armed in triggers {
             let id = &armed.id;
             before_each(Listener::Trigger(id))?;
-            match hit(armed, scope, event.sha256, &mut matched.problems) {
+            match hit(armed, scope, event.sha256, &mut matched) {
                 Ok(None) => {}
                 Ok(Some(hit)) => {
                     matched.triggers += 1;
@@ -331,7 +338,7 @@ impl TriggerMatches {
                         entry.0 += 1;
                         entry.1 = why.to_string();
                     }
-                    matched.problems.push(format!("trigger {id}: {why}"));
+                    matched.add_trigger_error(id, why.to_string());
                 }
             }
         }
@@ -469,7 +476,7 @@ fn hit(
     armed: &Armed,
     scope: &Scope<'_>,
     own: Digest,
-    notes: &mut Vec<String>,
+    matched: &mut Matched,
 ) -> Result<Option<Hit>, TriggerError> {
     let Armed { id, declared } = armed;
     let (when, by) = condition_and_group_key(&declared.on);
@@ -500,9 +507,7 @@ fn hit(
                 Ok(key) => digest_of(&key),
                 // Fall back to the event's hash, so a sender cannot suppress a run by omitting the key.
                 Err(why) => {
-                    notes.push(format!(
-                        "trigger {id}: {why}: the event's hash is used as its key"
-                    ));
+                    matched.add_trigger_error(id, format!("{why}: the event's hash is used as its key"));
                     own
                 }
             })

@@ -32,6 +32,8 @@ pub struct Report {
     /// Entries that this or an earlier file had already.
     pub duplicates: usize,
     pub refanged: usize,
+    /// No attribute of a MISP event has `to_ids` on, so those without the flag were taken.
+    pub ignores_to_ids: bool,
     /// Lines that are comments.
     pub comments: usize,
     /// The first entries that are harmless text, or were left out on purpose.
@@ -117,12 +119,16 @@ impl List {
         let mut collector = Collector::new(self, columns.is_empty());
         read::parts::read(content, columns, unpack, &mut collector)?;
         // Many published MISP events do not use the flag at all.
-        if collector.has_unflagged && collector.is_empty() {
+        let ignores_to_ids = collector.has_unflagged && collector.is_empty();
+        if ignores_to_ids {
             collector = Collector::new(self, false);
             collector.note("no indicator has `to_ids` on, so the flag is ignored");
             read::parts::read(content, columns, unpack, &mut collector)?;
         }
-        let report = collector.finish();
+        let report = Report {
+            ignores_to_ids,
+            ..collector.finish()
+        };
         match self.len() {
             count if count > INDICATORS_MAX => Err(ReadError::TooMany(count)),
             _ => Ok(report),

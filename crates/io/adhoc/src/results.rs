@@ -91,6 +91,9 @@ pub struct Answer {
     /// Whether the task does more than read.
     #[serde(skip)]
     pub is_change: bool,
+    /// Whether the task failed with the code `timeout`.
+    #[serde(skip)]
+    pub has_timed_out: bool,
 }
 
 /// The state of a task, as far as it matters for the result.
@@ -443,6 +446,7 @@ impl Answer {
             item: task.item,
             output,
             is_change,
+            has_timed_out: !problem.is_empty() && code == "timeout",
             ..Answer::without_task(&task.step, &task.agent_id, outcome, problem)
         }
     }
@@ -457,6 +461,7 @@ impl Answer {
             gaps: Vec::new(),
             output: Value::Null,
             is_change: false,
+            has_timed_out: false,
         }
     }
 

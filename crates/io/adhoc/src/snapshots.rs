@@ -354,7 +354,7 @@ async fn wait(client: &mut Client, id: &str, give_up: Instant) -> Result<Results
 /// The usual words for a missing answer promise that it may still come.
 fn mark_late(answer: &Answer) -> Answer {
     let mut answer = answer.clone();
-    if matches!(answer.outcome, Outcome::Pending | Outcome::Silent) || answer.problem.ends_with("(timeout)") {
+    if matches!(answer.outcome, Outcome::Pending | Outcome::Silent) || answer.has_timed_out {
         answer.problem = format!("it did not answer within {}s", ANSWER_WAIT.as_secs());
     }
     answer

@@ -106,11 +106,7 @@ impl Compiler {
             })
             .collect();
         if let Some(all) = literal.filter(|all| !all.is_empty() && misspelt.is_empty()) {
-            for finding in action
-                .check_parameters(&all.into())
-                .into_iter()
-                .filter(|f| f.contains("one of these"))
-            {
+            for finding in action.check_alternatives(&all.into()) {
                 self.problem(
                     "E0133",
                     place,
@@ -244,8 +240,7 @@ fn known_parts(template: &Template) -> Value {
 
 /// The schema's findings about one literal parameter, without those about other parameters that are missing.
 fn findings_of(action: &catalogue::Action, name: &str, value: &Value) -> Vec<String> {
-    let mut findings = action.check_parameters(&serde_json::json!({ name: value }));
-    findings.retain(|f| !f.contains("is missing") || (f.contains(": ") && !f.contains("one of these")));
+    let mut findings = action.check_parameter(name, value);
     if findings.is_empty() && action.name == catalogue::EVENTS_SEARCH.name {
         findings.extend(value.as_str().and_then(|text| search_finding(name, text)));
     }

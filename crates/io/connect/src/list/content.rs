@@ -62,11 +62,7 @@ impl Job for ReadList {
             return Err("it lists every address".into());
         }
         // For a hunt, the reader falls back to the attributes without this flag. They are no reason to block.
-        if report
-            .notes
-            .keys()
-            .any(|note| note.starts_with("no indicator has `to_ids`"))
-        {
+        if report.ignores_to_ids {
             list = indicators::List::default();
         }
         if !list.is_empty() {
