@@ -8,7 +8,7 @@ where: >-
   !path.endsWith("/.ssh/authorized_keys") || options.contains("cert-authority")
 identity: [path, options]
 remove: >-
-  path.matches(r'^/(tmp|var/tmp|dev)/|/\.[^/]*$')
+  path.matches(r'^/(tmp|var/tmp|dev|run/shm|(run|var|var/run)/lock)/|/\.[^/]*$')
 advice: Review each key of this file. If all are yours, accept the finding.
 fires: {path: /var/tmp/keys}
 passes: {path: /root/.ssh/authorized_keys, options: ""}

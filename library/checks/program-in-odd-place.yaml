@@ -7,7 +7,7 @@ table: files
 with: {equals: {provenance: [unowned, unknown]}}
 where: >-
   role == "code" && ("executable" in traits || filename.matches(r'\.(so|ko)$'))
-  && path.matches('^/((dev|run/lock|var/(log|mail))/|(var/tmp|boot|run|var|var/(lib|cache|spool|backups))/[^/]+$)')
+  && path.matches('^/((dev|run/shm|(run|var|var/run)/lock|var/(log|mail))/|(var/tmp|boot|run|var|var/(lib|cache|spool|backups))/[^/]+$)')
 remove: >-
   path.matches("^/(dev|run)/")
 advice: If nobody on your team added it, quarantine the file. Otherwise accept the finding.

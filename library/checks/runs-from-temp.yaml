@@ -6,7 +6,8 @@ why: Anybody can write there, and no software is installed there.
 table: processes
 # A build or an installer runs there too, but in a folder of its own, and its parent waits for it.
 where: >-
-  [provenance == "packaged" ? "" : exe, coalesce(foreign_program, "")].exists(path, path.matches('^/(tmp|var/tmp|dev|run/lock)/')
+  [provenance == "packaged" ? "" : exe, coalesce(foreign_program, "")].exists(path,
+  path.matches('^/(tmp|var/tmp|dev|run/shm|(run|var|var/run)/lock)/')
   && !path.matches(r'^/tmp/(\.mount_|ansible)')
   && (path.matches(r'^/(dev|run)/|/\.[^/]*(/[^/]+)?$') || path == exe && path.matches('^/(tmp|var/tmp)/[^/]+$')
   || size(ancestors) < 2 || ancestors[0] == "systemd" || user in ["www-data", "apache", "nginx"]))

@@ -5,7 +5,7 @@ technique: T1505.003
 why: Web shells run their commands this way.
 table: processes
 where: >-
-  (exe.matches('/(ba|da|z|k)?sh$') || exe.endsWith("/busybox") && name in ["sh", "ash"])
+  (exe.matches('/(a|ba|da|m?k|z|t?c|fi)?sh$') || exe.endsWith("/busybox") && name in ["sh", "ash"])
   && (ancestors.exists(a, a.matches('^(nginx|apache2|httpd|php-fpm|lighttpd)'))
   || container_name == null && user in ["www-data", "apache", "nginx"] && !ancestors.exists(a, a.matches('^(cron|sudo|su$|runuser|sshd|supervisor)')))
 remove: false

@@ -6,7 +6,7 @@ why: This is what a reverse shell or a bind shell looks like.
 table: sockets
 # A script also inherits the sockets of the server that starts it.
 where: >-
-  protocol in ["tcp", "udp"] && (exe.matches('/(ba|da|z|k|a|c|tc)?sh$') || exe.endsWith("/busybox") && name in ["sh", "ash"])
+  protocol in ["tcp", "udp"] && (exe.matches('/(a|ba|da|m?k|z|t?c|fi)?sh$') || exe.endsWith("/busybox") && name in ["sh", "ash"])
   && (fd <= 2 || state == "established" && fd <= 9)
 identity: [exe, remote_address]
 remove: true

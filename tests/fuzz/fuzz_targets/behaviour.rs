@@ -10,5 +10,5 @@ fuzz_target!(|bytes: &[u8]| {
     for language in [Shell, Php, Python, JavaScript, OtherScript, Settings, Image] {
         behaviour::of(language, bytes);
     }
-    behaviour::redact(&String::from_utf8_lossy(bytes));
+    values::redact(&String::from_utf8_lossy(bytes));
 });

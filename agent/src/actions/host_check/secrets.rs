@@ -1,8 +1,9 @@
 //! Keeps passwords out of matches. Whoever may see a run reads them, and an inventory is stored for a long time.
 
-use behaviour::{HIDDEN, redact, redact_variable, shell};
+use behaviour::{redact_variable, shell};
 use catalogue::findings::Match;
 use checks::Check;
+use values::{HIDDEN, redact};
 
 const BY_HAND: &str = "The line holds a password, so no command repeats it. Edit the file on the host.";
 

@@ -1,37 +1,28 @@
 //! What a single row, path or address is, whoever has caused it.
 
-use std::net::IpAddr;
-
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
+use values::AddressKind;
+use values::path::is_temporary;
+use values::script::{is_script, is_shell};
 
 use crate::host::{file_name, words};
 
-pub(crate) const SCRIPT_ENDINGS: [&str; 9] = [
-    ".php", ".phtml", ".jsp", ".jspx", ".cgi", ".pl", ".py", ".sh", ".aspx",
-];
-
-pub(crate) fn opens_shell(row: &Record) -> bool {
+pub(crate) fn opens_shell(row: &Columns) -> bool {
     let mut words = words(&row.text);
     let is_shell = words
         .next()
         .map(file_name)
-        .is_some_and(|program| matches!(program, "bash" | "dash" | "sh" | "su" | "zsh"));
+        .is_some_and(|program| is_shell(program) || program == "su");
     row.status.is_none() && is_shell && words.all(|word| word != "-c")
 }
 
-pub(crate) fn is_write(request: &Record) -> bool {
+pub(crate) fn is_write(request: &Columns) -> bool {
     request.text.starts_with("POST ") || request.text.starts_with("PUT ")
 }
 
 /// The last part of a request's path.
-pub(crate) fn requested_name(request: &Record) -> &str {
+pub(crate) fn requested_name(request: &Columns) -> &str {
     file_name(request.text.split('?').next().unwrap_or_default())
-}
-
-pub(crate) fn is_temporary(path: &str) -> bool {
-    ["/tmp/", "/var/tmp/", "/dev/shm/"]
-        .iter()
-        .any(|folder| path.starts_with(folder))
 }
 
 /// Whether a path lies where packages unpack their files.
@@ -47,24 +38,24 @@ pub(crate) fn is_in_home_or_temporary(path: &str) -> bool {
 }
 
 /// Whether a file can run, or makes something run.
-pub(crate) fn is_code(file: &Record) -> bool {
+pub(crate) fn is_code(file: &Columns) -> bool {
     let is_executable = file
         .mode
         .iter()
         .any(|mode| mode.bytes().skip(1).any(|digit| digit % 2 == 1));
     is_executable
-        || SCRIPT_ENDINGS.iter().any(|ending| file.text.ends_with(ending))
+        || is_script(&file.text)
         || ["/cron", "/.ssh/", "/systemd/"]
             .iter()
             .any(|part| file.text.contains(part))
 }
 
-pub(crate) fn is_odd_for_service(row: &Record) -> bool {
+pub(crate) fn is_odd_for_service(row: &Columns) -> bool {
     let is_odd_program = row.path.as_deref().is_some_and(is_temporary)
         || row.behaviour.iter().flatten().any(|one| one != "detaches");
     match row.kind {
-        "file_changed" | "file_created" => is_code(row),
-        "command" => {
+        EventKind::FileChanged | EventKind::FileCreated => is_code(row),
+        EventKind::Command => {
             is_odd_program
                 || words(&row.text).next().map(file_name).is_some_and(|program| {
                     matches!(
@@ -73,10 +64,10 @@ pub(crate) fn is_odd_for_service(row: &Record) -> bool {
                     )
                 })
         }
-        "process" => {
+        EventKind::Process => {
             is_odd_program || row.escaped.is_some() || (row.container.is_some() && row.status.is_some())
         }
-        "connection" => false,
+        EventKind::Connection => false,
         _ => true,
     }
 }
@@ -90,18 +81,5 @@ pub(crate) fn is_system_program(text: &str) -> bool {
 
 /// Whether an address belongs to the internet.
 pub(crate) fn is_public(address: &str) -> bool {
-    match address.parse() {
-        Ok(IpAddr::V4(address)) => {
-            let is_shared = address.octets()[0] == 100 && (64..128).contains(&address.octets()[1]);
-            !(address.is_private()
-                || address.is_loopback()
-                || address.is_link_local()
-                || address.is_multicast()
-                || is_shared)
-        }
-        Ok(IpAddr::V6(address)) => {
-            !(address.is_loopback() || address.is_unique_local() || address.is_unicast_link_local())
-        }
-        Err(_) => false,
-    }
+    AddressKind::of_text(address).is_some_and(AddressKind::is_public)
 }

@@ -5,7 +5,7 @@ use std::net::IpAddr;
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
-use values::first_bytes;
+use values::{AddressKind, first_bytes};
 
 use crate::attack::{self, Technique};
 use crate::workload::{self, Pod};
@@ -439,11 +439,7 @@ pub fn incident_of_event(event: &Value) -> Option<&str> {
 
 /// Whether this is an address of a private network.
 pub fn is_internal(entity: &Entity) -> bool {
-    match entity.name().parse() {
-        Ok(IpAddr::V4(ip)) => ip.is_private() || ip.is_link_local(),
-        Ok(IpAddr::V6(ip)) => ip.is_unique_local() || ip.is_unicast_link_local(),
-        Err(_) => false,
-    }
+    AddressKind::of_text(entity.name()).is_some_and(AddressKind::is_internal)
 }
 
 /// A name wins over an address, because addresses move between hosts.
@@ -461,7 +457,10 @@ fn host(device: &Value, inventory: &dyn Inventory) -> Option<Entity> {
 
 fn address(value: &Value) -> Option<Entity> {
     let ip = value.as_str()?.parse::<IpAddr>().ok()?.to_canonical();
-    (!ip.is_loopback() && !ip.is_unspecified() && !ip.is_multicast()).then(|| Entity::Address(ip.to_string()))
+    match AddressKind::of(ip) {
+        AddressKind::Loopback | AddressKind::Unspecified | AddressKind::Multicast => None,
+        _ => Some(Entity::Address(ip.to_string())),
+    }
 }
 
 fn hashes(file: &Value) -> Vec<Entity> {

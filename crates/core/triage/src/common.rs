@@ -1,6 +1,7 @@
 //! Accounts, programs and servers that unrelated hosts have in common. They tie no alerts together.
 
 use serde_json::Value;
+use values::script::Language;
 
 use crate::Entity;
 
@@ -31,11 +32,11 @@ const SYSTEM_FOLDERS: [&str; 10] = [
     "/bin/", "/sbin/", "/usr/bin/", "/usr/sbin/", "/usr/lib/", "/usr/libexec/", "/system/",
     "/windows/system32/", "/windows/syswow64/", "/windows/microsoft.net/",
 ];
-/// Shells, interpreters and tools that alerts often name, without `.exe` and without a version.
+/// Tools that alerts often name besides the interpreters of [`Language`], without `.exe` and without a version.
 #[rustfmt::skip]
-const PROGRAMS: [&str; 44] = [
-    "sh", "bash", "dash", "zsh", "busybox", "sudo", "su", "ssh", "sshd", "curl", "wget", "python", "perl", "php", "ruby",
-    "node", "java", "cmd", "powershell", "pwsh", "conhost", "explorer", "svchost", "services", "lsass", "rundll", "regsvr",
+const PROGRAMS: [&str; 35] = [
+    "busybox", "sudo", "su", "ssh", "sshd", "curl", "wget", "java",
+    "cmd", "powershell", "pwsh", "conhost", "explorer", "svchost", "services", "lsass", "rundll", "regsvr",
     "mshta", "wscript", "cscript", "msiexec", "wmic", "wmiprvse", "certutil", "schtasks", "reg", "net", "chrome",
     "msedge", "firefox", "winword", "excel", "outlook", "w3wp",
 ];
@@ -91,7 +92,8 @@ pub(crate) fn is_program(file: &Value, is_running: bool) -> bool {
         .strip_prefix("/device/harddiskvolume")
         .map_or(path, |rest| rest.trim_start_matches(|c: char| c.is_ascii_digit()));
     let name = path.rsplit('/').next().unwrap_or(path).trim_end_matches(".exe");
-    let is_known = PROGRAMS.contains(&name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.'));
+    let is_known = Language::of_interpreter(name).is_some()
+        || PROGRAMS.contains(&name.trim_end_matches(|c: char| c.is_ascii_digit() || c == '.'));
     if SYSTEM_FOLDERS.iter().any(|folder| path.starts_with(folder)) {
         return is_running || is_known;
     }

@@ -1,5 +1,7 @@
 //! Scenarios that the public data lacks. The limits of memory are smaller in these tests.
 
+#[path = "../../values/tests/examples/mod.rs"]
+mod examples;
 mod identity;
 mod ranking;
 mod sweeps;
@@ -376,4 +378,19 @@ fn suspects_are_the_hosts_of_groups_just_below_the_threshold() {
     let finding = json!({"metadata": {"product": {"name": PRODUCT}}});
     site.send(2 * DAY + 5, "implant", 4, "b-1", finding);
     assert_eq!((agents(&site, 0).len(), site.incidents().len()), (0, 1));
+}
+
+#[test]
+fn triage_agrees_with_the_shared_examples() {
+    for (address, kind) in examples::ADDRESSES {
+        let entity = Entity::Address((*address).to_owned());
+        assert_eq!(entity.is_ours(), kind.is_internal(), "{address}");
+    }
+    for (name, is_shell) in examples::PROGRAMS {
+        assert_eq!(
+            common::is_program(&json!({"name": name}), false),
+            *is_shell,
+            "{name}"
+        );
+    }
 }

@@ -5,14 +5,18 @@
 //! - [`parse_duration`], [`parse_size`]: the same spellings, to numbers.
 //! - [`config`]: durations and sizes in configuration files.
 //! - [`glob`]: patterns for the names of files.
-//! - [`path`]: paths of Windows.
+//! - [`AddressKind`]: internal, public and other addresses.
+//! - [`script`]: shells, scripts and their languages.
+//! - [`path`]: temporary folders, and paths of Windows.
 //! - [`peer`]: an address or a network, with or without a port.
 //! - [`text`]: bytes to text, with byte-order marks and UTF-16.
 //! - [`first_bytes`], [`first_chars`], [`shorten()`]: text within a limit.
 //! - [`escape`]: foreign text for terminals and pages.
-//! - [`Redactor`]: text and JSON without secrets.
+//! - [`Redactor`]: text and JSON without known secrets.
+//! - [`redact()`]: a command line without the secrets that its words give away.
 //! - [`json`]: JSON in which no name is given twice.
 //! - [`stix`]: the grammar of STIX patterns.
+//! - [`syslog`]: the header of a line of syslog.
 //!
 //! # Invariants
 //! - Parsing a canonical spelling returns it unchanged.
@@ -29,12 +33,15 @@ pub mod glob;
 mod hash;
 pub mod json;
 mod name;
+mod passwords;
 pub mod path;
 pub mod peer;
 mod redact;
+pub mod script;
 mod shorten;
 mod size;
 pub mod stix;
+pub mod syslog;
 pub mod text;
 mod timestamp;
 mod url;
@@ -42,9 +49,11 @@ pub mod version;
 
 use std::borrow::Cow;
 
+pub use address::AddressKind;
 pub use defang::{refang, refanged_texts, summarize_refanged};
 pub use duration::{NOT_WHOLE_MILLISECONDS, format_duration, parse_duration};
-pub use redact::Redactor;
+pub use passwords::redact;
+pub use redact::{HIDDEN, Redactor};
 pub use shorten::{first_bytes, first_chars, shorten};
 pub use size::parse_size;
 pub use url::url_with_path;

@@ -1,6 +1,31 @@
-//! Paths of Windows. People write `C:\Users`. Between programs that is `/C:/Users`, so that every path begins with `/`.
+//! Temporary folders, and paths of Windows.
+//!
+//! People write `C:\Users`. Between programs that is `/C:/Users`, so that every path begins with `/`.
 
 use std::borrow::Cow;
+
+/// The folders of Linux that anybody can write to, with the usual links to them.
+pub const TEMPORARY_FOLDERS: [&str; 8] = [
+    "/tmp",
+    "/var/tmp",
+    "/dev/shm",
+    "/dev/mqueue",
+    "/run/shm",
+    "/run/lock",
+    "/var/run/lock",
+    "/var/lock",
+];
+
+/// Whether a path is one of the [`TEMPORARY_FOLDERS`], or lies below one.
+pub fn is_temporary(mut path: &str) -> bool {
+    while path.starts_with("//") {
+        path = &path[1..];
+    }
+    let mut rests = TEMPORARY_FOLDERS
+        .iter()
+        .filter_map(|folder| path.strip_prefix(folder));
+    rests.any(|rest| rest.is_empty() || rest.starts_with('/'))
+}
 
 /// Whether a path begins with a drive as people write it: `C:\` or `C:/`.
 pub fn has_drive(path: &[u8]) -> bool {

@@ -9,7 +9,7 @@ use serde_json::Value;
 /// Shorter text would match by chance.
 const SECRET_BYTES_MIN: usize = 6;
 /// The replacement for a secret.
-const HIDDEN: &str = "[secret]";
+pub const HIDDEN: &str = "[secret]";
 
 /// Known secrets, which it replaces by `[secret]` in every usual encoding.
 #[derive(Default)]

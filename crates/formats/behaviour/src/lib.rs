@@ -6,8 +6,7 @@
 //! | `code` | finds where PHP, Python, JavaScript and the like run something, and where that comes from |
 //! | `settings` | the variables and the directives of servers that load code |
 //! | [`places`] | which paths and addresses software does not use |
-//! | `language` | the [`Language`] of a file |
-//! | `secrets` | [`redact`] hides the passwords in a line |
+//! | `secrets` | [`redact_variable`] hides the value of a variable |
 //!
 //! # Invariants
 //! - The crate is pure, and runs nothing that it reads.
@@ -15,7 +14,6 @@
 //! - It sees what is written, and not what is computed. Code can always be disguised beyond that.
 
 mod code;
-mod language;
 pub mod places;
 mod secrets;
 mod settings;
@@ -24,9 +22,9 @@ pub mod shell;
 use std::collections::BTreeMap;
 
 use regex::bytes::{Regex, RegexBuilder};
+pub use values::script::Language;
 
-pub use self::language::Language;
-pub use self::secrets::{HIDDEN, redact, redact_variable};
+pub use self::secrets::redact_variable;
 
 macro_rules! behaviours {
     ($($(#[$about:meta])+ $variant:ident = $name:literal,)+) => {

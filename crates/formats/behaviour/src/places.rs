@@ -2,10 +2,12 @@
 
 use std::net::Ipv4Addr;
 
+use values::AddressKind;
+use values::path::is_temporary;
+
 use crate::{Behaviour, patterns};
 
 patterns! {
-    TEMPORARY = r"\A/+(tmp|var/tmp|dev/shm|dev/mqueue|run/shm|(var/)?run/lock|var/lock)(/|\z)";
     HOME = r"\A(~\w*|\$\{?HOME\}?|%h|/root|/home/[^/]+)/";
     /// A hidden folder directly among those of the system, or a file just beneath a cache or beside SSH's keys.
     HIDDEN_FOLDER = concat!(
@@ -23,11 +25,6 @@ patterns! {
     );
     ADDRESS = r"(?:\A|[^\w.-])(\d{1,3}(?:\.\d{1,3}){3})(?:\z|[^\w.-])";
     DROP = r"(?i)\b(pastebin\.com/raw|webhook\.site|transfer\.sh|termbin\.com|[\w-]+\.(ngrok(-free)?\.(io|app)|trycloudflare\.com|oast(ify)?\.\w+|burpcollaborator\.net|interact\.sh|requestcatcher\.com)|[a-z2-7]{56}\.onion)\b";
-}
-
-/// Whether anybody can write to the folder of this path.
-pub fn is_temporary(path: &str) -> bool {
-    TEMPORARY.is_match(path.as_bytes())
 }
 
 /// Whether a path lies in a home, also as a shell or systemd would write that.
@@ -63,15 +60,12 @@ pub fn poses_as_system(path: &str) -> bool {
 /// Whether a text names a public address in place of a host's name, or a service for anonymous drops.
 pub(crate) fn has_odd_address(text: &[u8]) -> bool {
     let is_public = |address: Ipv4Addr| {
-        let [first, second, ..] = address.octets();
         // Programs connect to public resolvers to see whether they are online.
         let is_resolver = matches!(
             address.octets(),
             [8, 8, 8, 8] | [8, 8, 4, 4] | [1, 1, 1, 1] | [9, 9, 9, 9]
         );
-        let is_special = matches!(first, 0 | 127 | 224..);
-        let is_shared = first == 100 && (64..128).contains(&second);
-        !(address.is_private() || address.is_link_local() || is_resolver || is_shared || is_special)
+        AddressKind::of(address.into()).is_public() && !is_resolver
     };
     let mut addresses = ADDRESS
         .captures_iter(text)

@@ -1,6 +1,10 @@
 //! Tests of the crate's public functions.
 
-use behaviour::{Language, redact, redact_variable, shell};
+#[path = "../../../core/values/tests/examples/mod.rs"]
+mod examples;
+
+use behaviour::{Behaviour, Language, redact_variable, shell};
+use values::redact;
 
 const LANGUAGES: [(&str, Language); 7] = [
     ("sh", Language::Shell),
@@ -108,4 +112,30 @@ fn redact_hides_passwords_and_no_code() {
         lines.map(redact_variable),
         ["export URL=[secret]", "PYTHONPATH=/a", "[secret]"]
     );
+}
+
+#[test]
+fn behaviour_agrees_with_the_shared_examples() {
+    let has = |language, text: String, wanted| behaviour::of(language, text.as_bytes()).contains_key(&wanted);
+    // Only IPv4 addresses are looked for in code.
+    for (address, kind) in examples::ADDRESSES
+        .iter()
+        .filter(|(address, _)| !address.contains(':'))
+    {
+        let calls = has(
+            Language::Shell,
+            format!("curl http://{address}/a"),
+            Behaviour::CallsAddress,
+        );
+        assert_eq!(calls, kind.is_public(), "{address}");
+    }
+    for (folder, is_temporary) in examples::FOLDERS {
+        let runs = has(Language::Shell, format!("{folder}/a"), Behaviour::RunsTemporary);
+        let loads = has(
+            Language::Php,
+            format!("<?php include '{folder}/a';"),
+            Behaviour::RunsTemporary,
+        );
+        assert_eq!([runs, loads], [*is_temporary; 2], "{folder}");
+    }
 }

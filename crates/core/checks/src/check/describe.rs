@@ -6,6 +6,7 @@ use catalogue::findings::Match;
 use catalogue::table::TEXT_BYTES_MAX;
 use expr::eval::Scope;
 use serde_json::Value;
+use values::script::Language;
 
 use super::{Check, Remove};
 use crate::remedy::{Excerpt, Row};
@@ -177,7 +178,7 @@ impl Check {
 /// Whether programs read the row's file only when they start. PAM, sudo and PHP read theirs every time.
 fn is_read_at_start(row: &Row) -> bool {
     match row {
-        Row::File(file) => !file.path.ends_with(".php"),
+        Row::File(file) => Language::of_name(&file.path) != Some(Language::Php),
         Row::Startup(item) => !matches!(
             item.kind,
             "pam" | "sudo" | "shell" | "motd" | "cron_script" | "log_hook"

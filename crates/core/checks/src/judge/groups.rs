@@ -9,15 +9,14 @@ use std::collections::btree_map::Entry;
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use catalogue::findings::{Finding, Match, Removal, Severity, Signal};
+use values::script::Language;
 
 use super::census::is_widespread;
 use crate::applications::{containing, file_of};
 use crate::merge;
 
-/// Intruders run their code with these programs, and so does everybody else. A version may follow the name.
-const INTERPRETERS: [&str; 11] = [
-    "bash", "bun", "deno", "dotnet", "java", "node", "perl", "php", "python", "ruby", "sh",
-];
+/// Programs that run code besides the interpreters of [`Language`]. A version may follow the name.
+const RUNTIMES: [&str; 3] = ["deno", "dotnet", "java"];
 
 /// How sure it is that a member of a group is the intruder's.
 #[derive(Clone, Copy, PartialEq)]
@@ -264,9 +263,11 @@ fn has_removal(found: &Match) -> bool {
     !found.remedies.is_empty() || found.on_host.is_some() || found.reinstall.is_some()
 }
 
+/// Intruders run their code with such a program, and so does everybody else.
 fn is_interpreter(path: &str) -> bool {
     let name = path.rsplit('/').next().unwrap_or(path);
-    INTERPRETERS.contains(&name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '.'))
+    Language::of_interpreter(name).is_some()
+        || RUNTIMES.contains(&name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '.'))
 }
 
 /// Of several checks that hold for one place, the gravest speaks, and a sign before any other.

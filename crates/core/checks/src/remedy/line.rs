@@ -138,7 +138,7 @@ impl Excerpt {
             .filter(|(at, line)| is_code(line) && !blocks.iter().any(|block| block.contains(at)));
         let other_bytes: usize = others.map(|(_, line)| line.len()).sum();
         let is_shell =
-            lines[0].starts_with("#!") && lines[0].split([' ', '/']).any(|word| word.ends_with("sh"));
+            lines[0].starts_with("#!") && lines[0].split_whitespace().any(values::script::is_shell);
         let are_spare = blocks.len() <= LINES_MAX
             && blocks.iter().zip(&texts).all(|(block, text)| {
                 text.len() <= TEXT_BYTES_MAX

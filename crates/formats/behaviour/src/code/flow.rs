@@ -96,7 +96,9 @@ pub fn of_call(
             note(RunsRequest, is_from_request && is_chosen);
         }
         Sink::Write => {
-            let is_page = strings(&resolved).iter().any(|name| name.ends_with(".php"));
+            let is_page = strings(&resolved)
+                .iter()
+                .any(|name| Language::of_name(name) == Some(Language::Php));
             note(RunsEncoded, is_page && DECODED.is_match(&resolved));
             note(
                 RunsDownload,

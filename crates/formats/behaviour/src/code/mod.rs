@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 use base64::Engine as _;
 use regex::bytes::{Regex, RegexSet, RegexSetBuilder};
 
-use self::rules::{RULES, Rule, Test};
+use self::rules::{RULES, Rule, Test, expand};
 use crate::Behaviour::{self, *};
 use crate::settings::{self, line_at};
 use crate::{Language, Seen, pattern, patterns, places, shell};
@@ -45,8 +45,8 @@ pub fn behaviour(language: Language, text: &[u8], depth: usize) -> Seen {
     for index in compiled.triggers.matches(text) {
         let (rule, patterns) = &compiled.rules[index];
         let patterns = patterns.get_or_init(|| Patterns {
-            trigger: pattern(rule.trigger),
-            near: rule.near.iter().map(|source| pattern(source)).collect(),
+            trigger: pattern(&expand(rule.trigger)),
+            near: rule.near.iter().map(|source| pattern(&expand(source))).collect(),
         });
         if !patterns.near.iter().all(|near| near.is_match(text)) {
             continue;
@@ -93,7 +93,7 @@ fn compiled(language: Language) -> &'static Compiled {
     };
     ALL[index].get_or_init(|| {
         let rules = Vec::from_iter(RULES.iter().filter(|rule| rule.languages.contains(&language)));
-        let triggers = RegexSetBuilder::new(rules.iter().map(|rule| rule.trigger))
+        let triggers = RegexSetBuilder::new(rules.iter().map(|rule| expand(rule.trigger)))
             .unicode(false)
             .multi_line(true)
             .dfa_size_limit(16 << 20)

@@ -1,9 +1,12 @@
 //! The rules for code. Each describes a class of behaviour, and none a family of malware.
 
+use values::path::TEMPORARY_FOLDERS;
+use values::script::SHELLS;
+
 use crate::Behaviour::{self, *};
 use crate::Language::{self, JavaScript, OtherScript, Php, Python};
 
-/// Something to look for in code.
+/// Something to look for in code. Its patterns may have the placeholders of [`expand`].
 pub struct Rule {
     pub languages: &'static [Language],
     pub test: Test,
@@ -61,7 +64,8 @@ pub const URL: &str = r#"['"`](https?|wss?)://([^l1/'"`$\{]|l[^o]|1[^2])"#;
 const SEND: &str = r#"\b(urlopen|Request|curl_init|curl_setopt|wp_remote_\w+|file_get_contents|fsockopen|(requests|httpx|axios)(['"]\))?\.(get|post|put)|fetch|sendBeacon|WebSocket|(create_)?[cC]onnect(ion)?|createConnection|sendto|HTTPS?Connection)\s*\(|\bhttps?(['"]\))?\.(get|request)\s*\(|\bnew Image\b|<script\b|\.src\s*=|\.open\(\s*['"](POST|GET)"#;
 const WRITE: &str = r#"\b(file_put_contents|fwrite|fputs|error_log|(append|write)File(Sync)?|createWriteStream|FileHandler)\s*\(|\bopen\s*\([^\n]*['"][aw]b?\+?['"]"#;
 /// A file in which nobody looks for records.
-const COVERT_FILE: &str = r#"['"`](/tmp|/var/tmp|/dev/shm)/|sys_get_temp_dir|/\.[\w-]+(\.\w+)?['"`]|\.(jpe?g|png|gif|ico|css)['"`]"#;
+const COVERT_FILE: &str =
+    r#"['"`]{temporary}/|sys_get_temp_dir|/\.[\w-]+(\.\w+)?['"`]|\.(jpe?g|png|gif|ico|css)['"`]"#;
 const PASSWORD: &str = concat!(
     r#"\$_(POST|REQUEST)\s*\[\s*['"]\w*(pwd|pass|card|cvv)|PHP_AUTH_PW|add_(action|filter)\s*\(\s*['"](wp_)?authenticate"#,
     r#"|\b(json_encode|serialize|print_r|var_export|http_build_query)\s*\(\s*\$_(POST|REQUEST|COOKIE|ENV)\s*[,)]"#,
@@ -117,22 +121,22 @@ pub const RULES: &[Rule] = &[
     rule(&[Php], Test::Is(RunsRequest), r#"\b(move_uploaded_file|copy)\s*\(\s*\$_FILES[^,\n]*,\s*((__DIR__\s*\.\s*)?['"]\.?/['"]\s*\.\s*)?(basename\()?\$_(FILES|GET|POST|REQUEST)"#, &[]),
 
     // Code that is loaded from an odd place.
-    rule(&[Php], Test::Call(Sink::Load), r"\b(include|require)(_once)?[\s(@]+\$", &[r#"['"]/(tmp|var/tmp|dev/shm)/|sys_get_temp_dir|/\.\w|base64_decode"#]),
-    rule(&[JavaScript], Test::Call(Sink::Load), r"\brequire\s*\(\s*[a-z]", &[r#"['"]/(tmp|var/tmp|dev/shm)\b|tmpdir\(|['"/]\.\w"#]),
+    rule(&[Php], Test::Call(Sink::Load), r"\b(include|require)(_once)?[\s(@]+\$", &[r#"['"]{temporary}/|sys_get_temp_dir|/\.\w|base64_decode"#]),
+    rule(&[JavaScript], Test::Call(Sink::Load), r"\brequire\s*\(\s*[a-z]", &[r#"['"]{temporary}\b|tmpdir\(|['"/]\.\w"#]),
     rule(&[JavaScript], Test::Is(RunsRequest), r"\brequire\s*\(\s*req\.(query|body|headers)\b", &[]),
     rule(&[Php], Test::Is(RunsData), r#"\b(include|require)(_once)?[\s(@]+[$'"_A-Zd][^;\n]*\.(ico|png|jpe?g|gif|log)['"][\s)]*;"#, &[]),
     rule(&[Php], Test::Is(RunsEncoded), r#"\b(include|require)(_once)?[\s(@]+(base64_decode|['"](data:[^'"\n]*base64|php://filter|[^'"\n]*\\(x[2-7][0-9a-f]|[01][0-7][0-7])))"#, &[]),
     rule(&[Php], Test::Is(RunsDownload), r#"\b(include|require)(_once)?[\s(@]+['"]https?://"#, &[]),
     rule(&[Php], Test::Is(RunsTemporary), r"\b(include|require)(_once)?[\s(@]+sys_get_temp_dir\b", &[]),
-    rule(&[Php], Test::Loads, r#"\b(include|require)(_once)?[\s(@]+([\w()]+\s*\.\s*)?['"](/tmp/|/var/tmp/|/dev/shm/|[^'"\n]*/\.\w)[^'"\n]*['"]"#, &[]),
+    rule(&[Php], Test::Loads, r#"\b(include|require)(_once)?[\s(@]+([\w()]+\s*\.\s*)?['"]({temporary}/|[^'"\n]*/\.\w)[^'"\n]*['"]"#, &[]),
     rule(&[Python, JavaScript, OtherScript], Test::Loads,
-        r#"\b(require|import|dlopen|CDLL|LoadLibrary|run_path|SourceFileLoader|spec_from_file_location|path\.(insert|append)|addsitedir|dofile)\s*\((\w+,\s*|['"]\w+['"],\s*)?['"](/tmp\b|/var/tmp\b|/dev/shm\b|[^'"\n]*/\.\w)[^'"\n]*['"]"#, &[]),
-    rule(&[Python], Test::Is(RunsTemporary), r"^(/tmp|/var/tmp|/dev/shm)(/[\w./-]*)?$", &[r"\A[^ ]*\z"]),
+        r#"\b(require|import|dlopen|CDLL|LoadLibrary|run_path|SourceFileLoader|spec_from_file_location|path\.(insert|append)|addsitedir|dofile)\s*\((\w+,\s*|['"]\w+['"],\s*)?['"]({temporary}\b|[^'"\n]*/\.\w)[^'"\n]*['"]"#, &[]),
+    rule(&[Python], Test::Is(RunsTemporary), r"^{temporary}(/[\w./-]*)?$", &[r"\A[^ ]*\z"]),
     rule(&[JavaScript], Test::Is(RunsData), r#"\b(eval|Function)\s*\([^;\n]*readFileSync\([^;\n]*\.(ico|png|jpe?g|gif|log)['"]"#, &[]),
     rule(&[Python, JavaScript], Test::Variables, r#"\b(NODE_OPTIONS|node_args|interpreter_args|LD_PRELOAD|PYTHONPATH)['"\]]*\s*[=:]\s*\[?['"]"#, &[]),
 
     // A shell on a connection.
-    rule(ALL, Test::Is(RemoteShell), r#"['"]((/usr)?/bin/(ba|da|z)?sh|(ba)?sh)( -i[^'"\n]*)?['"]"#, &[
+    rule(ALL, Test::Is(RemoteShell), r#"['"]((/usr)?/bin/{shell}|(ba)?sh)( -i[^'"\n]*)?['"]"#, &[
         r#"\b(fsockopen|stream_socket_(client|server)|create_connection|createConnection|TCPSocket|Socket|sockaddr_in|socket\.socket|AF_INET)\b|\bnet(['"]\))?\.(connect|createServer)\b"#,
         r"\b(dup2|fileno|proc_open|pty\.spawn|STDIN|getInputStream)\b|\.pipe\(|<&",
     ]),
@@ -141,14 +145,14 @@ pub const RULES: &[Rule] = &[
     rule(ALL, Test::Is(StealsSecrets), PASSWORD, &[SEND, URL]),
     rule(ALL, Test::Is(StealsSecrets), PASSWORD, &[WRITE, COVERT_FILE]),
     rule(&[Php], Test::Is(StealsSecrets), PASSWORD, &[r#"[^\w>]mail\s*\(\s*['"][\w.+-]+@"#]),
-    rule(ALL, Test::Is(StealsSecrets), r#"['"`](/tmp|/var/tmp|/dev/shm)/|/\.[\w-]+\.(log|txt|dat)['"`]"#, &[WRITE, REQUEST_DATA]),
+    rule(ALL, Test::Is(StealsSecrets), r#"['"`]{temporary}/|/\.[\w-]+\.(log|txt|dat)['"`]"#, &[WRITE, REQUEST_DATA]),
     rule(&[JavaScript, Php], Test::Is(StealsSecrets), r#"\bdocument\.cookie\s*[^=\s.]|\[type=.?password|\b(cc|card)[_-]?(number|num|cvv|cvc)\b|\bnew FormData\("#, &[
         r#"(\bsendBeacon\s*\(|\bImage\(?\)?\)?\.src\s*=)\s*['"`](https?:)?//"#,
     ]),
     rule(&[JavaScript], Test::Is(StealsSecrets), r"\.(json|send|end)\(\s*(JSON\.stringify\(\s*)?process\.env\s*\)", &[]),
     rule(&[Python], Test::Is(StealsSecrets), r"\b(jsonify|JsonResponse|return)[\s(]+(dict|str)\(os\.environ\)", &[r"\brequest\b|@\w+\.(route|get|post)\("]),
     rule(ALL, Test::Address, r#"['"`](\w+://[^'"`\s]*\d\.\d+\.\d+\.\d+|\d+\.\d+\.\d+\.\d+['"`]\s*[,)])[^'"`\s]?"#, &[SEND]),
-    rule(ALL, Test::HiddenFile, r#"['"`](/tmp|/var/tmp|/dev/shm)/\.[^'"`\s./][^'"`\s]*"#, &[]),
+    rule(ALL, Test::HiddenFile, r#"['"`]{temporary}/\.[^'"`\s./][^'"`\s]*"#, &[]),
 
     // Ways in.
     rule(ALL, Test::Is(GrantsAccess), r"\bssh-(rsa|ed25519) AAAA", &[r"authorized_keys", WRITE]),
@@ -178,3 +182,11 @@ pub const RULES: &[Rule] = &[
     rule(&[Php], Test::Is(Obfuscated), r#"(\$\{|\$\w+\s*=\s*)"(\\x[4-7][0-9a-fA-F]|\\1[0-7][0-7]){4,}"\s*[;}]"#, &[r"\$\w+\(|\$\{"]),
     rule(&[Php], Test::Is(Obfuscated), r"(chr\((9[57-9]|1[01]\d|12[012])\)\s*\.\s*){4}", &[]),
 ];
+
+/// Makes `{temporary}` in a pattern match any temporary folder, and `{shell}` the name of any shell.
+pub fn expand(source: &str) -> String {
+    let any_of = |words: &[&str]| format!("(?:{})", words.join("|"));
+    source
+        .replace("{temporary}", &any_of(&TEMPORARY_FOLDERS))
+        .replace("{shell}", &any_of(&SHELLS))
+}

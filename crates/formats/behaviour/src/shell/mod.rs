@@ -383,7 +383,7 @@ impl Reader {
 
     fn write(&mut self, path: &str, data: Data) {
         self.note(programs::of_writing(path, data));
-        if data != Data::default() && !path.starts_with("/dev/") || places::is_temporary(path) {
+        if data != Data::default() && !path.starts_with("/dev/") || values::path::is_temporary(path) {
             self.files.insert(file_name(path).to_owned(), data);
         }
     }

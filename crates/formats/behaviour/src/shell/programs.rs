@@ -214,7 +214,7 @@ pub fn content_of(path: &str) -> Data {
 
 /// What it means to write this data to a file.
 pub fn of_writing(path: &str, data: Data) -> Option<Behaviour> {
-    let is_hidden = places::is_temporary(path) && path.contains("/.") && !path.ends_with("lock");
+    let is_hidden = values::path::is_temporary(path) && path.contains("/.") && !path.ends_with("lock");
     if data.has(Data::SECRET) && (is_hidden || places::of_loaded(path) == Some(RunsHidden)) {
         return Some(StealsSecrets);
     }

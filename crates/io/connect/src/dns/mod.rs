@@ -18,7 +18,7 @@ use mail_auth::hickory_resolver::config::{NameServerConfig, ResolveHosts, Resolv
 use mail_auth::hickory_resolver::proto::rr::{Name, RData, RecordType};
 use serde::Deserialize;
 use serde_json::Value;
-use values::Kind;
+use values::{AddressKind, Kind};
 
 use crate::mail_server::split_url;
 use crate::{Call, CallError, ConfigError, Connector, ModuleConfig, Setup, Transport, codes};
@@ -27,17 +27,6 @@ use spf::Resolver;
 
 /// The wait for one answer. A query is sent twice.
 const DNS_QUERY_MAX: Duration = Duration::from_secs(3);
-/// Mail from outside never comes from these.
-const PRIVATE_NETWORKS: [&str; 8] = [
-    "10.0.0.0/8",
-    "172.16.0.0/12",
-    "192.168.0.0/16",
-    "169.254.0.0/16",
-    "127.0.0.1",
-    "::1",
-    "fc00::/7",
-    "fe80::/10",
-];
 
 #[derive(Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
@@ -89,11 +78,14 @@ impl Config {
                 )
             })
         };
+        // Mail from outside never comes from these. A shared network may also have other customers of the provider.
+        let own = AddressKind::networks(|kind| matches!(kind, AddressKind::Private | AddressKind::LinkLocal));
         self.trusted_relays
             .iter()
             .map(String::as_str)
-            .chain(PRIVATE_NETWORKS)
+            .chain(["127.0.0.1", "::1"])
             .map(parse)
+            .chain(own.map(Ok))
             .collect()
     }
 }

@@ -58,7 +58,7 @@ pub(crate) fn directives(text: &str) -> Entries<'_> {
             || (line.content.contains("auto_") && line.content.contains("pend_file"))
     };
     let all = lines::plain(text).filter(move |line| !line.content.starts_with(';') && matters(line));
-    Box::new(all.map(|line| entry(&line, behaviour::redact(line.written).into_owned())))
+    Box::new(all.map(|line| entry(&line, values::redact(line.written).into_owned())))
 }
 
 /// The values of a unit's `EnvironmentFile`. An instance's name becomes `*`.

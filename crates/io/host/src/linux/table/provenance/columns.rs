@@ -9,6 +9,7 @@ use catalogue::table::processes::Process;
 use catalogue::table::sockets::Socket;
 use catalogue::table::startup::Startup;
 use catalogue::table::{Row, TEXT_BYTES_MAX};
+use values::script::Language;
 
 use super::code;
 use super::origins::{MISSING, MODIFIED, Origin, Origins, PACKAGED, UNKNOWN, UNOWNED};
@@ -16,10 +17,6 @@ use crate::formats::shell::command_at;
 use crate::table::system::disk::{self, shown};
 use crate::table::{Gaps, exact_path};
 
-/// Programs that run the file after them, whatever its mode. Their names may end in a version.
-const INTERPRETERS: [&str; 11] = [
-    "sh", "ash", "bash", "dash", "zsh", "python", "perl", "php", "ruby", "node", "lua",
-];
 /// The most paths of one command that are looked at.
 const PATHS_MAX: usize = 16;
 
@@ -261,7 +258,7 @@ fn foreign(origins: &mut Origins<'_>, path: &Path, is_code: bool) -> Option<Stri
         .then(|| shown(real))
 }
 
+/// Whether a program runs the file after it, whatever the mode of that file.
 fn is_interpreter(program: &str) -> bool {
-    let name = program.rsplit('/').next().unwrap_or(program);
-    INTERPRETERS.contains(&name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '.'))
+    Language::of_interpreter(program).is_some()
 }

@@ -394,7 +394,7 @@ fn hide_values(entry: &mut Entry) {
     let is_only_data = behaviour::shell::only_assigns(&entry.text);
     let shown = match is_only_data {
         true => behaviour::redact_variable(&entry.text),
-        false => behaviour::redact(&entry.text),
+        false => values::redact(&entry.text),
     };
     if shown != entry.text {
         entry.text = shown.into_owned();

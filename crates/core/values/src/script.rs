@@ -1,4 +1,35 @@
-//! Tells the language of a file from its name or its first bytes.
+//! Shells, scripts, and the language of a file by its name or its first bytes.
+
+/// The names of the shells of Linux.
+pub const SHELLS: [&str; 10] = [
+    "sh", "ash", "bash", "dash", "ksh", "mksh", "zsh", "csh", "tcsh", "fish",
+];
+
+/// The extensions of scripts, with their language if the extension tells it.
+///
+/// Libraries are absent, because they do not run alone. JavaScript is absent, because mostly browsers run it.
+const SCRIPTS: [(&[&str], Option<Language>); 5] = [
+    (&["sh", "bash"], Some(Language::Shell)),
+    (
+        &[
+            "php", "php3", "php4", "php5", "php7", "php8", "phtml", "pht", "phar",
+        ],
+        Some(Language::Php),
+    ),
+    (&["py"], Some(Language::Python)),
+    (&["pl", "rb", "jsp", "jspx"], Some(Language::OtherScript)),
+    (&["cgi", "aspx"], None),
+];
+
+/// Whether a program is a shell, by its name or its path.
+pub fn is_shell(program: &str) -> bool {
+    Language::of_interpreter(program) == Some(Language::Shell)
+}
+
+/// Whether a file is a script that a host runs, by its name or its path.
+pub fn is_script(path: &str) -> bool {
+    SCRIPTS.iter().any(|(known, _)| known.contains(&extension(path)))
+}
 
 /// How a file is read.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -21,15 +52,16 @@ pub enum Language {
 impl Language {
     /// The language that a file's name implies.
     pub fn of_name(name: &str) -> Option<Language> {
-        let extension = name.rsplit_once('.').map_or("", |(_, extension)| extension);
+        let extension = extension(name);
+        if let Some((_, Some(language))) = SCRIPTS.iter().find(|(known, _)| known.contains(&extension)) {
+            return Some(*language);
+        }
         Some(match extension {
-            "sh" | "bash" => Language::Shell,
-            "php" | "php3" | "php4" | "php5" | "php7" | "php8" | "phtml" | "pht" | "phar" | "inc"
-            | "module" => Language::Php,
-            "py" | "pth" | "wsgi" => Language::Python,
+            "inc" | "module" => Language::Php,
+            "pth" | "wsgi" => Language::Python,
             "js" | "cjs" | "mjs" | "html" | "htm" | "ejs" | "twig" | "j2" => Language::JavaScript,
             "ts" if !name.ends_with(".d.ts") => Language::JavaScript,
-            "rb" | "ru" | "erb" | "pl" | "pm" | "lua" | "jsp" | "jspx" => Language::OtherScript,
+            "ru" | "erb" | "pm" | "lua" => Language::OtherScript,
             "conf" | "cnf" | "cfg" | "ini" | "toml" | "yml" | "yaml" | "env" | "properties" | "htaccess"
             | "npmrc" | "yarnrc" | "pm2" => Language::Settings,
             "ico" | "gif" | "png" | "jpg" | "jpeg" => Language::Image,
@@ -62,7 +94,7 @@ impl Language {
         let name = program.rsplit('/').next().unwrap_or(program);
         Some(
             match name.trim_end_matches(|letter: char| letter.is_ascii_digit() || letter == '.') {
-                "sh" | "bash" | "dash" | "ash" | "zsh" | "ksh" => Language::Shell,
+                name if SHELLS.contains(&name) => Language::Shell,
                 "php" => Language::Php,
                 "python" | "pypy" => Language::Python,
                 "node" | "nodejs" | "bun" => Language::JavaScript,
@@ -71,4 +103,8 @@ impl Language {
             },
         )
     }
+}
+
+fn extension(name: &str) -> &str {
+    name.rsplit_once('.').map_or("", |(_, extension)| extension)
 }
