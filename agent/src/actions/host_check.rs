@@ -3,7 +3,6 @@
 #[cfg(target_os = "linux")]
 mod containers;
 mod content;
-mod own;
 mod secrets;
 mod tester;
 
@@ -21,9 +20,9 @@ use host::path::bytes_of;
 use host::table::{Query, SecretCheck};
 use host::threads::blocking;
 
-use self::own::Own;
 use self::tester::{Part, Tested};
 use super::output::Listing;
+use super::own::Own;
 use super::whole_list::LongList;
 use super::{parameters, rules};
 use crate::context::Context;
@@ -150,13 +149,11 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
     #[cfg(windows)]
     let disabled = Vec::<crate::status::Measure>::new();
     let disabled = disabled.into_iter().filter(|measure| measure.is_in_force);
-    // Without its path, the agent only reports itself.
-    let agent = std::env::current_exe().map(|program| Own::new(program, &context.environment.state_dir));
     let mut tested = test_with_containers(
         &checks,
         &query,
         &parameters.containers,
-        agent.unwrap_or_default(),
+        Own::find(&context.environment.state_dir),
         disabled.map(|measure| measure.subject).collect(),
     )?;
     for table in parameters
@@ -242,8 +239,8 @@ pub(crate) fn test_without_cluster(
     let mut checks = checks::library::all();
     checks.retain(|check| check.platform() == std::env::consts::OS && !unseen.contains(&check.table.name));
     // An agent that is installed here is another program, and is listed like any other.
-    let own = std::env::current_exe().map(|program| Own::new(program, "/".as_ref()));
-    let tested = test_with_containers(&checks, query, &[], own.unwrap_or_default(), Vec::new())?;
+    let own = Own::find("/".as_ref());
+    let tested = test_with_containers(&checks, query, &[], own, Vec::new())?;
     let unseen = unseen
         .iter()
         .map(|table| (format!("table {table}"), "not_on_a_disk"));

@@ -1,6 +1,7 @@
 //! `host.query`: the rows of one table of [`host::table`].
 
 use std::cell::LazyCell;
+use std::path::Path;
 
 use catalogue::Gap;
 use catalogue::query::{PACKED_ROWS, Rows, Since};
@@ -14,6 +15,7 @@ use serde::Serialize;
 use serde_json::Value;
 
 use super::output::{ERRORS_BYTES_MAX, LISTS_BYTES_MAX, Listing};
+use super::own::Own;
 use super::whole_list::LongList;
 use super::{missing, parameters};
 use crate::context::Context;
@@ -67,6 +69,8 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
     // Tables of the kernel open no file, and should not pay for the search.
     let secrets = LazyCell::new(|| Secrets::find(secret_paths, &fence));
     let check = |path: &[u8], opened: RegularFile| secrets.check(path, opened);
+    let own = LazyCell::new(|| Own::find(&context.environment.state_dir));
+    let is_own = |fence: &Fence, path: &Path, id| own.has_file(fence, path, id);
     let mut query = Query {
         fence: fence.clone(),
         include: parameters.include,
@@ -76,6 +80,7 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         changed_since_ms: parameters.changed_since.map(time_ms).transpose()?,
         changed_before_ms: parameters.changed_before.map(time_ms).transpose()?,
         repeats_max: parameters.repeats_max,
+        is_own: Some(&is_own),
         equals: parameters.equals,
         sought: parameters.sought,
         secrets: secret_paths.map(|_| &check as SecretCheck<'_>),

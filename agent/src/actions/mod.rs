@@ -35,6 +35,7 @@ mod mount_roots;
 #[cfg(target_os = "linux")]
 mod net;
 mod output;
+mod own;
 #[cfg(feature = "yara")]
 mod pace;
 mod parameters;

@@ -15,7 +15,9 @@ fn alerts_become_one_incident_and_an_isolation() {
 
 #[test]
 fn an_intrusion_is_ended_by_one_plan_and_its_return_pages() {
-    run_demo("intrusion");
+    let (_, narration) = run_demo("intrusion");
+    // The first process of each host is Cordon's own program, which `run_demo` has put in a temporary folder.
+    assert!(!narration.contains("Clean process"), "{narration}");
 }
 
 #[test]
@@ -62,7 +64,8 @@ fn an_interrupted_story_leaves_no_files_and_no_processes() -> anyhow::Result<()>
 fn run_demo(story: &str) -> (Value, String) {
     // The demo's folder is in memory, because a build on the same disk can stall an fsync for half a minute.
     let folder = tempfile::tempdir().unwrap();
-    let script = r#"mount -t tmpfs -o mode=755 tmpfs "$TMPDIR" && exec "$0" demo "$1" --json"#;
+    let script = r#"mount -t tmpfs -o mode=755 tmpfs "$TMPDIR" && touch "$TMPDIR/cordon" &&
+        mount --bind "$0" "$TMPDIR/cordon" && exec "$TMPDIR/cordon" demo "$1" --json"#;
     let output = Command::new("unshare")
         .args(["--mount", "sh", "-c", script])
         .arg(executable())

@@ -12,8 +12,8 @@ use host::table::{self, Query};
 use host::{ActionError, CONTAINERS};
 use serde_json::{Value, json};
 
-use super::own::Own;
 use super::tester::{self, Part, Tested};
+use crate::actions::own::Own;
 
 /// The tables that say nothing about one container.
 const OF_THE_HOST: [&str; 2] = ["kernel", "packages"];

@@ -11,8 +11,8 @@ use host::{ActionError, Refusal};
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::own::Own;
 use super::{content, secrets};
+use crate::actions::own::Own;
 
 /// The most matches of one check.
 const MATCHES_MAX: usize = 10_000;
@@ -217,7 +217,7 @@ impl Sink for Tester<'_> {
         {
             self.tested.inventory.applications.insert(folder.to_owned());
         }
-        if !self.own.has(&row) {
+        if !self.own.has_row(&self.query.fence, &row) {
             for at in 0..self.checks.len() {
                 let check = self.checks[at];
                 if let Err(code) = self.test(check, &mut row) {

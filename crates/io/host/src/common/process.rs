@@ -24,6 +24,9 @@ pub const CMDLINE_BYTES_MAX: usize = 4096;
 /// Arguments shown, at most.
 const ARGUMENTS_MAX: usize = 64;
 
+/// The device and the inode of a file. Unlike a path, no other file can have them.
+pub type FileId = (u64, u64);
+
 /// One process.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Process {
@@ -68,7 +71,7 @@ pub struct Executable {
 
 /// The hashes of programs. Many processes run one program, so each file is read once, whatever path it is known by.
 #[derive(Debug, Default)]
-pub struct ProgramHashes(HashMap<(u64, u64), Result<String, Refusal>>);
+pub struct ProgramHashes(HashMap<FileId, Result<String, Refusal>>);
 
 impl ProgramHashes {
     /// The SHA-256 of the file that a process was started from.

@@ -5,7 +5,7 @@ use std::fs::File;
 use std::os::unix::ffi::OsStrExt;
 use std::path::PathBuf;
 
-use rustix::fs::{FileType, fstat};
+use rustix::fs::{AtFlags, CWD, FileType, StatxFlags, fstat, makedev, statx};
 
 use super::confined::{RegularFile, code, code_of_io};
 use super::running::{GONE, Running};
@@ -123,17 +123,32 @@ pub fn executable(pid: i32) -> Option<Executable> {
     Running::open(pid).ok()?.executable().ok()
 }
 
+/// The file that a process was started from, whatever its path is. None: it has ended, or access is denied.
+pub fn program_id(pid: i32) -> Option<FileId> {
+    id_behind(&format!("/proc/{pid}/exe"))
+}
+
+/// The file that this process was started from.
+pub fn own_program_id() -> Option<FileId> {
+    id_behind("/proc/self/exe")
+}
+
+fn id_behind(link: &str) -> Option<FileId> {
+    // The kernel answers from its cache, so a share that does not respond blocks nothing.
+    let found = statx(CWD, link, AtFlags::STATX_DONT_SYNC, StatxFlags::INO).ok()?;
+    Some((makedev(found.stx_dev_major, found.stx_dev_minor), found.stx_ino))
+}
+
 /// The program of a process whose memory may be read.
 ///
 /// # Errors
 /// `protected` for init, kernel threads, and this program with its threads and the copies that it started. `denied`.
 pub fn readable_program(process: &Process) -> Result<Vec<u8>, Refusal> {
-    let program_of = |pid| executable(pid).map(|exe| exe.path).unwrap_or_default();
     let (pid, own) = (process.pid, rustix::process::getpid().as_raw_pid());
-    let program = program_of(pid);
+    let program = executable(pid).map(|exe| exe.path).unwrap_or_default();
     // procfs takes the id of a thread for that of its process.
     let is_thread_of = |group: i32| std::path::Path::new(&format!("/proc/{group}/task/{pid}")).exists();
-    let is_own_copy = process.ppid == own && program == program_of(own);
+    let is_own_copy = process.ppid == own && program_id(pid) == own_program_id();
     if is_thread_of(1) || process.kernel_thread || is_thread_of(own) || is_own_copy {
         Err("protected")
     } else if program.is_empty() && is_hidden(pid) {

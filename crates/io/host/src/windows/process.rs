@@ -82,13 +82,24 @@ pub fn is_hidden(pid: i32) -> bool {
     program(pid).is_err_and(|code| code != GONE) && read(pid).is_some_and(|process| !process.has_ended())
 }
 
+/// The file that a process was started from. None: it has ended, or access is denied.
+pub fn program_id(pid: i32) -> Option<FileId> {
+    let stat = open_executable(pid).ok()?.stat;
+    Some((stat.st_dev, stat.st_ino))
+}
+
+/// The file that this process was started from.
+pub fn own_program_id() -> Option<FileId> {
+    program_id(own_pid())
+}
+
 /// The program of a process whose memory may be read.
 ///
 /// # Errors
 /// `protected` for vital processes, and for this one with the copies that it started. `denied`.
 pub fn readable_program(process: &Process) -> Result<Vec<u8>, Refusal> {
     let is_own =
-        [process.pid, process.ppid].contains(&own_pid()) && program(process.pid) == program(own_pid());
+        [process.pid, process.ppid].contains(&own_pid()) && program_id(process.pid) == own_program_id();
     match is_own || process.kernel_thread || is_vital(process.pid) {
         true => Err("protected"),
         false => Ok(program(process.pid)?.path),

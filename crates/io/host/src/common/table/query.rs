@@ -10,6 +10,7 @@ use tokio_util::sync::CancellationToken;
 use crate::Refusal;
 use crate::confined::{Fence, RegularFile};
 use crate::path::bytes_of;
+use crate::process::FileId;
 
 /// Passes on a file that was opened by this path, or refuses it as `secret`.
 pub type SecretCheck<'a> = &'a dyn Fn(&[u8], RegularFile) -> Result<RegularFile, Refusal>;
@@ -36,6 +37,8 @@ pub struct Query<'a> {
     pub changed_before_ms: Option<i64>,
     /// For `timeline`: how many are kept of rows that differ only in their time.
     pub repeats_max: Option<usize>,
+    /// For `timeline`: the files and folders that it leaves out, because they are Cordon's own.
+    pub is_own: Option<OwnCheck<'a>>,
     /// The values that a row must have. [`super::Rows`] applies it.
     pub equals: BTreeMap<String, Vec<Value>>,
     /// For `files`: what the caller will look for in the paths.
@@ -45,6 +48,9 @@ pub struct Query<'a> {
     /// Fires when the task ends.
     pub cancel: CancellationToken,
 }
+
+/// Whether the entry with this path and this identity belongs to Cordon.
+type OwnCheck<'a> = &'a dyn Fn(&Fence, &Path, FileId) -> bool;
 
 impl Query<'_> {
     /// Asks for all rows, with the usual columns.
@@ -58,6 +64,7 @@ impl Query<'_> {
             changed_since_ms: None,
             changed_before_ms: None,
             repeats_max: None,
+            is_own: None,
             equals: BTreeMap::new(),
             sought: None,
             secrets: None,

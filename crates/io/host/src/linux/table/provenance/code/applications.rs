@@ -10,6 +10,7 @@ use catalogue::table::startup::Startup;
 
 use crate::formats::lines::setting;
 use crate::formats::settings;
+use crate::process::{own_program_id, program_id};
 use crate::table::system::disk::{Folder, path_of, shown};
 use crate::table::system::owners::Owners;
 use crate::table::{Query, Rows, each, exact_path, processes, startup};
@@ -224,7 +225,7 @@ impl Finder<'_> {
             return true;
         }
         // Cordon itself loads no code from its folder.
-        if std::env::current_exe().is_ok_and(|own| own == Path::new(&row.exe)) {
+        if program_id(row.pid).is_some_and(|program| Some(program) == own_program_id()) {
             return true;
         }
         let is_interpreter = Language::of_interpreter(&row.exe).is_some() || row.exe.ends_with("/java");
@@ -248,7 +249,7 @@ impl Finder<'_> {
             let Some(real) = self.foreign_file(&path) else {
                 continue;
             };
-            if is_service && !places::is_temporary(&shown(&real)) {
+            if is_service && !values::path::is_temporary(&shown(&real)) {
                 self.add_program(&real);
             } else {
                 // Editors and version managers keep whole projects in hidden folders.
@@ -382,5 +383,5 @@ fn may_be_application(folder: &Path) -> bool {
             | ["usr", _]
             | ["usr", "local", "bin" | "sbin" | "share" | "libexec" | "etc"]
     );
-    !is_shared && !places::is_temporary(&path)
+    !is_shared && !values::path::is_temporary(&path)
 }
