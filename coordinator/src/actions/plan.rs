@@ -13,8 +13,15 @@ use super::notify;
 
 /// Returns warnings about a plan's calls and messages. Values known only at run time are not checked.
 pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
-    let mut all = warnings_of(connections, &plan.manifest, &plan.inputs, &plan.config);
-    for step in &plan.steps {
+    let declared = plan.manifest.steps.iter().chain(&plan.manifest.finally);
+    let active = declared.zip(&plan.steps).filter(|(_, planned)| !planned.is_idle);
+    let mut all = warnings_of_steps(
+        connections,
+        active.clone().map(|(step, _)| step),
+        &plan.inputs,
+        &plan.config,
+    );
+    for (_, step) in active {
         let routes = step.routes.iter().filter_map(|one| one.call.as_ref().ok());
         let names = BTreeSet::from_iter(routes.map(|(route, _)| &route.connection));
         let named = named_connections(step)
@@ -53,6 +60,16 @@ pub(crate) fn warnings_of(
     inputs: &Value,
     config: &Value,
 ) -> Vec<String> {
+    let steps = manifest.steps.iter().chain(&manifest.finally);
+    warnings_of_steps(connections, steps, inputs, config)
+}
+
+fn warnings_of_steps<'a>(
+    connections: &Connections,
+    steps: impl Iterator<Item = &'a Step>,
+    inputs: &Value,
+    config: &Value,
+) -> Vec<String> {
     let mut scope = Scope::new();
     scope.bind("inputs", inputs);
     scope.bind("config", config);
@@ -71,7 +88,6 @@ pub(crate) fn warnings_of(
             .as_ref()
             .is_some_and(|when| scope.test(when) == Ok(false))
     };
-    let steps = manifest.steps.iter().chain(&manifest.finally);
     let mut all = Vec::new();
     for step in steps.filter(|step| !is_skipped(step)) {
         let helpers = calls(step)
@@ -178,7 +194,7 @@ mod tests {
         let yaml = r#"
 playbook: doomed
 version: 1
-inputs: {where: {type: string}}
+inputs: {where: {type: string}, users: {type: list<string>, default: []}}
 steps:
   tell: {notify: {to: ["log:soc", "webhook:none", "email:a@example.org"], text: x}}
   call:
@@ -188,6 +204,7 @@ steps:
     compensate: {do: http.call, with: {connection: undo, method: DELETE, path: /a}}
     on_failure: {notify: ["pagerduty:soc"]}
   revoke: {do: identity.revoke_sessions, with: {connection: plain, user: u}}
+  empty: {foreach: {in: inputs.users, as: user}, do: identity.revoke_sessions, with: {connection: plain, user: "${user}"}}
   read: {do: http.call, with: {connection: plain, method: GET, path: /a}}
   later: {needs: [read], when: inputs.where == "" && steps.read.output.status == 200, notify: {to: ["webhook:none"], text: x}}
   skipped: {when: inputs.where == "", notify: {to: ["webhook:${inputs.where}"], text: x}}

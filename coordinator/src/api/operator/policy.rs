@@ -173,7 +173,7 @@ impl Operators {
                 ..Default::default()
             };
             let drafted = self.make_plan(person.to_owned(), run, None).await?;
-            for step in drafted.plan.steps {
+            for step in drafted.plan.steps.into_iter().filter(|step| !step.is_idle) {
                 notes.extend(step.policy_below.then(|| {
                     format!(
                         "step {} starts a playbook whose steps may need approvers",

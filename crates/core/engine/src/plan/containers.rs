@@ -9,7 +9,7 @@ use playbook::manifest::{FanOut, Kind, Manifest};
 use serde_json::Value;
 
 use super::left_out::HostExclusions;
-use super::{ClusterView, PlannedStep, Sets, name_some};
+use super::{ClusterView, PlannedStep, Sets, active, name_some};
 use crate::plan_hash::set_of;
 
 /// For each step that changes single containers: their names, as far as they are known before the run.
@@ -68,10 +68,7 @@ pub(super) fn warnings(
     cluster_view: &ClusterView,
 ) -> Vec<String> {
     let mut warnings = Vec::new();
-    for (number, step) in (0..)
-        .zip(steps)
-        .filter(|(number, step)| step.is_grave() && !ways.is_ruled_out(*number))
-    {
+    for (number, step) in active(steps).filter(|(_, step)| step.is_grave()) {
         let hosts = targets
             .get(&step.set)
             .into_iter()

@@ -34,8 +34,6 @@ pub(super) struct Frozen {
     pub inputs_hash: Option<Digest>,
     pub left_out: Vec<String>,
     pub undecided: Sets,
-    /// Warnings about hosts that chose their ids.
-    pub unconfirmed: Vec<String>,
     /// The values that were dropped, each with the run that has locked it.
     pub held: BTreeMap<String, RunId>,
 }
@@ -84,10 +82,9 @@ impl HostPool {
         let named = NamedHosts::of(view).with_reported(reported);
         let (mut targets, mut left_out, undecided) =
             resolve(&manifest, &inputs, &config, view, candidates, &named)?;
-        let mut unconfirmed = Vec::new();
         match cluster_view.unattended {
             true => left_out.extend(named.without_unconfirmed(&manifest, &mut targets)?),
-            false => unconfirmed = named.unconfirmed(&manifest, &targets)?,
+            false => named.refuse_self_reported(&manifest, &targets)?,
         }
         if !held.is_empty() {
             for hosts in targets.values_mut() {
@@ -105,7 +102,6 @@ impl HostPool {
             inputs_hash,
             left_out,
             undecided,
-            unconfirmed,
             held,
         };
         Ok((frozen, view))

@@ -97,7 +97,7 @@ impl Tasks<'_> {
     }
 
     /// How many of them may have something to do; None: only the run can tell.
-    fn may_act(&self, over: &FanOut) -> Option<usize> {
+    pub fn may_act(&self, over: &FanOut) -> Option<usize> {
         match over {
             _ if self.is_ruled_out => Some(0),
             FanOut::Targets(_) => Some(self.may_act_on.len()),

@@ -206,7 +206,6 @@ fn make_plan(
         inputs_hash,
         left_out,
         undecided,
-        unconfirmed,
         held,
     } = frozen;
     let mut scope = Scope::new();
@@ -240,7 +239,10 @@ fn make_plan(
         .filter(|(number, _)| !ways.is_ruled_out(*number))
     {
         let hosts = || ways.may_act_on(number, hosts_of(number));
-        route_warnings.extend(routes.add_to_step(step, hosts, &inputs));
+        let warnings = routes.add_to_step(step, hosts, &inputs);
+        if !step.is_idle {
+            route_warnings.extend(warnings);
+        }
     }
     let named = containers::named(&manifest, &steps, &scope);
     policy::add_gates(&mut steps, &targets, &named, &ways, cluster_view, requester);
@@ -261,7 +263,12 @@ fn make_plan(
     let hash = frozen.hash(|id| cluster_view.labels(id), cluster_view.fleet);
     let hosts = hosts(&targets, &steps, cluster_view);
     let mut warnings = left_out.clone();
-    warnings.extend(unconfirmed);
+    warnings.extend(untrusted_targeting::warnings(
+        &manifest,
+        &steps,
+        &targets,
+        cluster_view,
+    ));
     warn(&hosts, &steps, &mut warnings);
     warnings.extend(route_warnings);
     warnings.extend(containers::warnings(
@@ -276,8 +283,9 @@ fn make_plan(
     let copied = |host: &PlannedHost| cluster_view.get(&host.id)?.copied.clone();
     let touched = hosts.iter().filter(|host| host.is_touched);
     warnings.extend(touched.filter_map(copied).take(NAMED_MAX));
-    warnings.extend(missing_constants(&manifest, &config, &scope));
-    warnings.extend(bad_parameters(&manifest, &scope));
+    let declared = Vec::from_iter(active(&steps).filter_map(|(number, _)| manifest.step(number)));
+    warnings.extend(missing_constants(&declared, &config));
+    warnings.extend(bad_parameters(&declared, &scope));
     warnings.extend(empty_sets(&manifest, &targets));
     for (value, run) in &held {
         warnings.push(format!("{value} is left out: run {run} has locked it"));
@@ -375,20 +383,16 @@ fn name_some(hosts: &[&str]) -> String {
     }
 }
 
-/// Whether the step's `when` is known to be false before the run.
-fn is_skipped(step: &Step, scope: &Scope<'_>) -> bool {
-    let when = step.when.as_ref().filter(|when| scope.knows(when));
-    when.is_some_and(|when| scope.test(when) == Ok(false))
+/// The steps that may have something to do, with their numbers. A plan warns only about these.
+fn active(steps: &[PlannedStep]) -> impl Iterator<Item = (u16, &PlannedStep)> {
+    (0..).zip(steps).filter(|(_, step)| !step.is_idle)
 }
 
-/// Warnings for constants that steps read and that are not set. Skipped steps read none.
-fn missing_constants(manifest: &Manifest, config: &Value, scope: &Scope<'_>) -> Vec<String> {
+/// Warnings for constants that steps read and that are not set.
+fn missing_constants(steps: &[&Step], config: &Value) -> Vec<String> {
     let mut all = Vec::new();
-    for step in manifest.steps.iter().chain(&manifest.finally) {
+    for step in steps {
         let missing = playbook::missing_constants(step, config);
-        if missing.is_empty() || is_skipped(step, scope) {
-            continue;
-        }
         all.extend(missing.into_iter().map(|path| {
             format!(
                 "step {} reads {path}, which is not set: an expression that reads it fails, and a gate that \
@@ -401,11 +405,11 @@ fn missing_constants(manifest: &Manifest, config: &Value, scope: &Scope<'_>) -> 
 }
 
 /// Steps that would fail for parameters that are known already, such as an address that was mistyped in an input.
-fn bad_parameters(manifest: &Manifest, scope: &Scope<'_>) -> Vec<String> {
+fn bad_parameters(steps: &[&Step], scope: &Scope<'_>) -> Vec<String> {
     let has_all = |step: &&Step| matches!(&step.kind, Kind::Do { with, .. } if with.values().all(|one| is_known(one, scope)));
-    let steps = manifest.steps.iter().chain(&manifest.finally);
     steps
-        .filter(|step| !is_skipped(step, scope))
+        .iter()
+        .copied()
         .filter(has_all)
         .filter_map(|step| bad_parameters_of(step, scope))
         .collect()
@@ -490,7 +494,7 @@ fn warn(hosts: &[PlannedHost], steps: &[PlannedStep], all: &mut Vec<String>) {
             named.join(", ")
         ));
     }
-    steps.iter().for_each(|step| step.warnings(all));
+    active(steps).for_each(|(_, step)| step.warnings(all));
 }
 
 #[cfg(test)]

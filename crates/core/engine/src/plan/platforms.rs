@@ -9,7 +9,7 @@ use catalogue::RunsOn;
 
 use super::cluster_view::ClusterView;
 use super::left_out::HostExclusions;
-use super::{PlannedStep, Sets, name_some};
+use super::{PlannedStep, Sets, active, name_some};
 use crate::state::fleet::agents::reported_os;
 
 /// One warning for each step and system.
@@ -20,10 +20,7 @@ pub(super) fn warnings(
     cluster_view: &ClusterView,
 ) -> Vec<String> {
     let (mut warnings, mut systems) = (Vec::new(), BTreeMap::new());
-    for (number, step) in (0..)
-        .zip(steps)
-        .filter(|(_, step)| step.runs_on == Some(RunsOn::Agent))
-    {
+    for (number, step) in active(steps).filter(|(_, step)| step.runs_on == Some(RunsOn::Agent)) {
         let Some((action, hosts)) = catalogue::find(&step.action).zip(targets.get(&step.set)) else {
             continue;
         };

@@ -205,7 +205,9 @@ pub(super) fn not_covered_by_glass(
             "step {name}: {host} is isolated already, and --break-glass only tightens, so a wider `allow` waits for approvers"
         ))
     };
-    steps.iter().filter_map(warning).collect()
+    super::active(steps)
+        .filter_map(|(_, step)| warning(step))
+        .collect()
 }
 
 /// The warning that too few people can approve, if so.

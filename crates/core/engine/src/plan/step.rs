@@ -42,6 +42,8 @@ pub struct PlannedStep {
     pub set: String,
     /// How many tasks there are at most; None: only the run can tell.
     pub tasks: Option<usize>,
+    /// Whether the step is known to have nothing to do: it is skipped, or has no item or no host. It gets no warning.
+    pub is_idle: bool,
     /// The items, for a `foreach` step.
     pub each: Option<PlannedItems>,
     /// The condition of the step or its tasks, as written.
@@ -242,6 +244,7 @@ pub(super) fn of(
         runs_on: None,
         set: set_of(declared).unwrap_or_default().to_owned(),
         tasks: None,
+        is_idle: tasks.may_act(&declared.over) == Some(0) || is_skipped(declared, scope),
         each: each(&declared.over, items.as_deref()),
         when: condition(declared),
         parameters,
@@ -308,6 +311,12 @@ pub(super) fn of(
         Kind::Decide { .. } | Kind::Score { .. } | Kind::WaitEvent { .. } => {}
     }
     step
+}
+
+/// Whether the step's `when` is known to be false before the run.
+fn is_skipped(step: &Step, scope: &Scope<'_>) -> bool {
+    let when = step.when.as_ref().filter(|when| scope.knows(when));
+    when.is_some_and(|when| scope.test(when) == Ok(false))
 }
 
 /// A step's condition as written, after the one that its narrowed target set amounts to.

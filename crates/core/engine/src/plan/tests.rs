@@ -476,3 +476,30 @@ steps:
     assert!(steps[1].parameters["text"].is_string());
     assert_eq!(steps[1].verbatim, ["text"]);
 }
+
+#[test]
+fn warnings_are_only_about_steps_that_have_something_to_do() {
+    let text = r#"
+playbook: p
+version: 1
+inputs: {hosts: {type: list<host>}, items: {type: list<string>}}
+targets: {all: {hosts: "${inputs.hosts}"}}
+let: {names: "inputs.items.filter(i, i != '')"}
+steps:
+  each: {targets: all, foreach: {in: names, as: name, host: name}, do: host.isolate, with: {mode: network, ttl: "${config.ttl}"}}
+  maybe: {when: size(inputs.items) > 0, playbook: {name: absent}}
+  some: {targets: all, when: target.id in inputs.items, do: host.isolate, with: {mode: network, ttl: "${config.ttl}"}}
+"#;
+    let mut view = with_windows(&[], None);
+    view.fleet = 2;
+    view.agents[0].unconfirmed = true;
+    let warnings = |items: &[&str]| {
+        let inputs = json!({"hosts": ["h1", "h2"], "items": items});
+        planned(text, &inputs, &view).unwrap().warnings.join("\n")
+    };
+    assert_eq!(warnings(&[]), "");
+    let all = warnings(&["h1"]);
+    for part in ["step each", "step maybe", "step some", "chose their ids"] {
+        assert!(all.contains(part), "{part}: {all}");
+    }
+}

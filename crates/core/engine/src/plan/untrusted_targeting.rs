@@ -15,7 +15,7 @@ use playbook::manifest::{Expression, Manifest, TargetSource};
 use serde_json::Value;
 
 use super::containers::changes_hosts;
-use super::{ClusterView, NAMED_MAX, PlanError, Sets};
+use super::{ClusterView, NAMED_MAX, PlanError, PlannedStep, Sets, active};
 use crate::id::AgentId;
 use crate::names::{Names, NoHost, is_of_container};
 
@@ -118,27 +118,15 @@ impl<'a> NamedHosts<'a> {
         }
     }
 
-    /// Warnings about unconfirmed hosts that a step above `collect` acts on.
+    /// Checks how the hosts of the steps above `collect` were identified.
     ///
     /// # Errors
     /// A host was identified only by self-reported data.
-    pub fn unconfirmed(&self, manifest: &Manifest, targets: &Sets) -> Result<Vec<String>, PlanError> {
-        let mut warnings = Vec::new();
+    pub fn refuse_self_reported(&self, manifest: &Manifest, targets: &Sets) -> Result<(), PlanError> {
         for (set, hosts) in targets {
-            let Some((step, action, impact)) = self.disruptive_step(manifest, set, hosts)? else {
-                continue;
-            };
-            let hosts: Vec<_> = hosts.iter().filter(|host| self.is_unconfirmed(host)).collect();
-            if !hosts.is_empty() {
-                warnings.push(format!(
-                    "step {step} ({action}, {impact}) acts on hosts that chose their ids themselves when they \
-                     enrolled: {}. Check that they are the hosts you mean, then confirm them with `{}`",
-                    list_first_hosts(&hosts),
-                    confirm(&hosts),
-                ));
-            }
+            self.disruptive_step(manifest, set, hosts)?;
         }
-        Ok(warnings)
+        Ok(())
     }
 
     /// Removes unconfirmed hosts from an unattended plan's sets above `collect`. Returns a note for each changed set.
@@ -217,6 +205,33 @@ impl<'a> NamedHosts<'a> {
     fn is_unconfirmed(&self, host: &AgentId) -> bool {
         self.cluster_view.get(host).is_some_and(|known| known.unconfirmed)
     }
+}
+
+/// Warnings about unconfirmed hosts that a step above `collect` acts on.
+pub(super) fn warnings(
+    manifest: &Manifest,
+    steps: &[PlannedStep],
+    targets: &Sets,
+    cluster_view: &ClusterView,
+) -> Vec<String> {
+    let is_unconfirmed = |host: &&AgentId| cluster_view.get(host).is_some_and(|known| known.unconfirmed);
+    let warning = |(set, hosts): (&String, &Vec<AgentId>)| {
+        let (_, step) = active(steps).find(|(_, step)| {
+            step.set == *set && step.starts.is_none() && step.impact > Some(Impact::Collect)
+        })?;
+        let (name, action, impact) = (&step.name, &step.action, step.impact?.as_str());
+        let hosts: Vec<_> = hosts.iter().filter(is_unconfirmed).collect();
+        (!hosts.is_empty()).then(|| {
+            format!(
+                "step {name} ({action}, {impact}) acts on hosts that chose their ids themselves when they \
+                 enrolled: {}. Check that they are the hosts you mean, then confirm them with `{}`",
+                list_first_hosts(&hosts),
+                confirm(&hosts),
+            )
+        })
+    };
+    let named = targets.iter().filter(|(set, _)| names_hosts(manifest, set));
+    named.filter_map(warning).collect()
 }
 
 /// Lists the first few hosts, and counts the rest.
