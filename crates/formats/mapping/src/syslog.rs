@@ -1,33 +1,14 @@
-//! Reads the header of a log line: RFC 3164, the same with an RFC 3339 time, RFC 5424, and `journalctl -o json`.
+//! Reads a line of syslog, or of `journalctl -o json`, as the record of a mapping.
 
 use std::sync::LazyLock;
 
 use jiff::Timestamp;
-use jiff::civil::DateTime;
-use jiff::tz::Offset;
+use jiff::tz::{Offset, TimeZone};
 use regex::Regex;
 use serde::{Deserialize, Serialize};
+use values::syslog::{self, Line, Time};
 
 use crate::{MapError, Received};
-
-/// How far a host's clock may be ahead before a time without a year is taken for last year's.
-const AHEAD_MS_MAX: i64 = 2 * 86_400_000;
-
-static HEADERS: LazyLock<[Regex; 2]> = LazyLock::new(|| {
-    [
-        r"(?x) ^ (?: <[0-9]{1,3}> )?
-          (?<time> [0-9]{4}- (?: [0-9]{2}-[0-9]{2} \ [0-9]{2}: )? [!-~]+ | [A-Z][a-z]{2} \ +[0-9]{1,2} \ [0-9:.]{8,} ) \x20
-          (?: (?<host> [^\ ]* [^\ :] ) \x20 )?
-          # BusyBox writes the facility and the level.
-          (?: [a-z0-9]+ \. (?: emerg | alert | crit | err | warn | notice | info | debug ) \x20 )?
-          (?: (?<program> [^\ \[:]+ ) (?: \[ (?<pid> [0-9]+ ) \] )? : \ * )?
-          # Solaris writes a message id.
-          (?: \[ID \ [0-9]+ \ [a-z0-9]+ \. [a-z]+ \] \x20 )?",
-        r#"(?x) ^ <[0-9]{1,3}>1 \ (?<time> [!-~]+ ) \ (?<host> [!-~]+ ) \ (?<program> [!-~]+ ) \ (?<pid> [!-~]+ ) \ [!-~]+ \x20
-          (?: - | (?: \[ (?: [^\]"] | " (?: [^"\\] | \\. )* " )* \] )+ ) \ * \u{feff}?"#,
-    ]
-    .map(|pattern| Regex::new(pattern).expect("the pattern is valid"))
-});
 
 /// The colour codes of a terminal, also as rsyslog escapes them.
 static COLOURS: LazyLock<Regex> =
@@ -75,24 +56,17 @@ pub(crate) fn parse(line: &str, received: Received) -> Option<Entry> {
     if line.starts_with('{') {
         return from_journal(serde_json::from_str(line).ok()?, received);
     }
-    let header = HEADERS.iter().find_map(|pattern| pattern.captures(line))?;
-    let field = |name| {
-        header
-            .name(name)
-            .map(|found| found.as_str())
-            .filter(|text| *text != "-")
-    };
+    let line = Line::parse(line)?;
     Some(Entry {
-        time: field("time").map_or(Some(received.at_ms), |time| parse_time(time, received))?,
-        host: field("host").map(str::to_owned),
-        program: field("program").unwrap_or_default().to_owned(),
-        pid: field("pid").and_then(|pid| pid.parse().ok()),
+        time: line
+            .time
+            .map_or(Some(received.at_ms), |time| resolve(time, received))?,
+        host: line.host.filter(|host| *host != "-").map(str::to_owned),
+        program: line.program.unwrap_or_default().to_owned(),
+        pid: line.pid,
         uid: None,
         // rsyslog writes a carriage return as `#015`.
-        message: line[header[0].len()..]
-            .trim_end()
-            .trim_end_matches("#015")
-            .to_owned(),
+        message: line.message.trim_end().trim_end_matches("#015").to_owned(),
     })
 }
 
@@ -131,39 +105,24 @@ fn from_journal(entry: JournalEntry, received: Received) -> Option<Entry> {
 }
 
 pub(crate) fn parse_time(text: &str, received: Received) -> Option<i64> {
-    if let Ok(time) = text.parse::<Timestamp>() {
-        return Some(time.as_millisecond());
-    }
-    let offset = Offset::from_seconds(received.utc_offset_seconds).ok()?;
-    let in_ms = |local| Some(offset.to_timestamp(local).ok()?.as_millisecond());
-    if let Ok(local) = text.parse() {
-        return in_ms(local);
-    }
-    // The latest year that fits. For 29 February that can be four years ago.
-    let year = offset
-        .to_datetime(Timestamp::from_millisecond(received.at_ms).ok()?)
-        .year();
-    (year - 4..=year + 1)
-        .rev()
-        .filter_map(|year| in_ms(DateTime::strptime("%Y %b %e %H:%M:%S%.f", format!("{year} {text}")).ok()?))
-        .find(|time| *time <= received.at_ms + AHEAD_MS_MAX)
+    resolve(Time::parse(text)?, received)
+}
+
+fn resolve(time: Time, received: Received) -> Option<i64> {
+    let zone = TimeZone::fixed(Offset::from_seconds(received.utc_offset_seconds).ok()?);
+    let seen = Timestamp::from_millisecond(received.at_ms)
+        .ok()?
+        .to_zoned_datetime(zone);
+    Some(time.resolve(&seen)?.as_millisecond())
 }
 
 impl Entry {
     /// Replaces rsyslog's `message repeated N times: [ TEXT]` by TEXT, and returns how often the message occurred.
     pub(crate) fn unfold(&mut self) -> usize {
-        let folded = || {
-            let (count, text) = self
-                .message
-                .strip_prefix("message repeated ")?
-                .split_once(" times: [")?;
-            Some((
-                count.parse().ok()?,
-                text.strip_suffix(']')?.trim_start().to_owned(),
-            ))
+        let Some((count, text)) = syslog::repeated(&self.message) else {
+            return 1;
         };
-        let Some((count, text)) = folded() else { return 1 };
-        self.message = text;
+        self.message = text.to_owned();
         count
     }
 }
