@@ -18,6 +18,8 @@ pub(crate) mod settings;
 pub(crate) mod shell;
 pub mod sqlite;
 #[cfg(target_os = "linux")]
+pub(crate) mod sshd;
+#[cfg(target_os = "linux")]
 pub(crate) mod startup;
 
 use std::fs::File;

@@ -142,3 +142,53 @@ fn logins_miss_their_history_unless_nothing_lets_people_in() {
     system.write("/etc/pam.d/login", "");
     assert_eq!(ask(read, &system.query()).1, ["/var/log/wtmp not_found"]);
 }
+
+#[test]
+fn logins_have_a_refused_key_and_count_each_attempt_once() {
+    let messages = [
+        (
+            1,
+            "Connection closed by authenticating user key 192.0.2.1 port 5 [preauth]",
+        ),
+        (2, "Invalid user unknown from 192.0.2.1 port 5"),
+        (
+            2,
+            "Connection closed by invalid user unknown 192.0.2.1 port 5 [preauth]",
+        ),
+        (3, "Failed password for twice from 192.0.2.1 port 5 ssh2"),
+        (3, "Failed password for twice from 192.0.2.1 port 5 ssh2"),
+        (
+            3,
+            "Disconnected from authenticating user twice 192.0.2.1 port 5 [preauth]",
+        ),
+        (4, "Invalid user guess from 192.0.2.1 port 5"),
+        (
+            4,
+            "Failed password for invalid user guess from 192.0.2.1 port 5 ssh2",
+        ),
+        (
+            5,
+            "Failed publickey for verbose from 192.0.2.1 port 5 ssh2: RSA SHA256:a",
+        ),
+        (
+            5,
+            "Connection reset by authenticating user verbose 192.0.2.1 port 5 [preauth]",
+        ),
+    ];
+    let system = System::new();
+    let check = || {
+        let mut rows = cells(&system.rows(read), "user kind");
+        rows.sort();
+        let users = ["guess", "key", "twice", "twice", "unknown", "verbose"];
+        assert_eq!(rows, users.map(|user| format!("{user}|failed")));
+    };
+    let lines = messages.map(|(pid, message)| format!("1970-01-01T00:00:09Z web sshd[{pid}]: {message}\n"));
+    system.write("/var/log/wtmp", "");
+    system.write("/var/log/auth.log.1", lines[..5].concat());
+    system.write("/var/log/auth.log", lines[5..].concat());
+    check();
+    let entries = messages.map(|(pid, message)| (9, 0, pid, message));
+    system.write("/var/log/journal/a/system.journal", journal(&entries));
+    system.write("/var/log/btmp", session("twice", 9).repeat(2));
+    check();
+}

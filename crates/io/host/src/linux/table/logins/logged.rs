@@ -4,12 +4,14 @@ use std::collections::BTreeMap;
 use std::path::Path;
 
 use catalogue::table::logins::Login;
+use catalogue::table::timeline::Failure;
 use rulesets::logs::Line;
 
 use super::histories;
 use crate::Refusal;
 use crate::confined::RegularFile;
 use crate::formats::journal::{self, Selection};
+use crate::formats::sshd;
 use crate::table::system::disk::{is_recent, present, required, shown};
 use crate::table::system::text_log;
 use crate::table::{Gaps, Query, journal_files, text};
@@ -44,9 +46,22 @@ struct Candidate {
     twin_path: Option<String>,
 }
 
-/// The messages of one source, by their kind.
+/// The messages of one source.
 #[derive(Default)]
-struct Messages(BTreeMap<&'static str, Vec<Login>>);
+struct Messages {
+    by_kind: BTreeMap<&'static str, Vec<Login>>,
+    /// The connections that failed. Each counts once, with the row here, unless `by_kind` has its wrong passwords.
+    connections: BTreeMap<Connection, Option<Login>>,
+}
+
+/// The process of sshd, and the client's address and port.
+type Connection = (Option<i32>, String, Option<u16>);
+
+/// What the message of a failed login says besides its row.
+struct Attempt {
+    port: Option<u16>,
+    failure: Failure,
+}
 
 impl Logged {
     /// None: the system has no such log.
@@ -196,21 +211,40 @@ impl Messages {
             "failed" => query.wants("kind", "failed") && is_recent(query, login.time.saturating_mul(1000)),
             _ => query.wants("kind", "login"),
         };
-        if let Some(login) = parse(line).filter(|login| is_wanted(login) && query.wants("user", &*login.user))
-        {
-            match self.0.entry(login.kind).or_default() {
-                logins if logins.len() < MESSAGES_MAX => logins.push(Login {
-                    path: shown(path),
-                    ..login
-                }),
-                _ => gaps.add(path, "too_many"),
+        let Some((mut login, attempt)) =
+            parse(line).filter(|(login, _)| is_wanted(login) && query.wants("user", &*login.user))
+        else {
+            return;
+        };
+        let of_kind = self.by_kind.entry(login.kind).or_default();
+        if of_kind.len() >= MESSAGES_MAX || (attempt.is_some() && self.connections.len() >= MESSAGES_MAX) {
+            return gaps.add(path, "too_many");
+        }
+        login.path = shown(path);
+        let Some(Attempt { port, failure }) = attempt else {
+            return of_kind.push(login);
+        };
+        // Newer files are read first, so the messages of a connection come in any order.
+        let connection = (login.pid, login.remote_host.clone(), port);
+        match failure {
+            Failure::Rejected(_) => {
+                self.connections.insert(connection, None);
+                of_kind.push(login);
+            }
+            Failure::UnknownAccount | Failure::GaveUp => {
+                let time = login.time;
+                if let Some(known) = self.connections.entry(connection).or_insert(Some(login)) {
+                    // btmp has the time of the first message.
+                    known.time = known.time.min(time);
+                }
             }
         }
     }
 
     /// A session ends with the next logout of its process.
     fn into_logins(self) -> Vec<Login> {
-        let mut logins = Vec::from_iter(self.0.into_values().flatten());
+        let mut logins = Vec::from_iter(self.by_kind.into_values().flatten());
+        logins.extend(self.connections.into_values().flatten());
         logins.sort_by_key(|login| (std::cmp::Reverse(login.time), login.kind != LOGOUT));
         let mut logouts = BTreeMap::new();
         for login in &mut logins {
@@ -235,51 +269,46 @@ fn check_cancel(query: &Query<'_>) -> Result<(), Refusal> {
     }
 }
 
-fn parse(line: &Line<'_>) -> Option<Login> {
-    let (kind, service, user, origin) = match line.message.strip_prefix("pam_unix(") {
-        Some(rest) => {
-            let (service, rest) = rest.split_once(":session): session ")?;
-            let (verb, rest) = rest.split_once(" for user ")?;
-            let is_login =
-                SERVICES.iter().any(|known| service.starts_with(known)) && !service.ends_with("greeter");
-            let kind = match verb {
-                "opened" if is_login => "login",
-                "closed" if is_login || service == "sshd" => LOGOUT,
-                _ => return None,
-            };
-            (
-                kind,
-                service,
-                rest.split(" by ").next()?.split("(uid=").next()?,
-                "",
-            )
-        }
-        None if line.program?.starts_with("sshd") => {
-            let (kind, (user, rest)) = match line.message.split_once(' ')? {
-                // A certificate's id follows the address, and may contain anything.
-                ("Accepted", rest) => ("login", rest.split_once(" for ")?.1.split_once(" from ")?),
-                // Here it is the name that may contain anything.
-                ("Failed", rest) => ("failed", rest.split_once(" for ")?.1.rsplit_once(" from ")?),
-                ("Invalid", rest) => ("failed", rest.strip_prefix("user ")?.rsplit_once(" from ")?),
-                _ => return None,
-            };
-            (
-                kind,
-                "sshd",
-                user.strip_prefix("invalid user ").unwrap_or(user),
-                rest.split(' ').next()?,
-            )
-        }
-        None => return None,
-    };
+fn parse(line: &Line<'_>) -> Option<(Login, Option<Attempt>)> {
+    let time = i64::try_from(line.at_ms? / 1000).ok()?;
     let cell = |text| values::first_bytes(text, 256).to_owned();
-    Some(Login {
+    let row = |kind, service, user, origin| Login {
         kind,
         user: cell(user),
         remote_host: cell(origin),
         pid: line.pid,
         service: Some(cell(service)),
-        time: i64::try_from(line.at_ms? / 1000).ok()?,
+        time,
         ..Login::default()
+    };
+    if !line.program.is_some_and(sshd::is_program) {
+        let (kind, service, user) = parse_pam(line.message)?;
+        return Some((row(kind, service, user, ""), None));
+    }
+    Some(match sshd::parse(line.message)? {
+        sshd::Message::Accepted { client, .. } => (row("login", "sshd", client.user, client.address), None),
+        sshd::Message::Failed { client, failure, .. } => {
+            let attempt = Attempt {
+                port: client.port,
+                failure,
+            };
+            (row("failed", "sshd", client.user, client.address), Some(attempt))
+        }
+        sshd::Message::Logout { user } => (row(LOGOUT, "sshd", user, ""), None),
     })
+}
+
+/// The kind, the service and the account of a message that opens or closes a session of one of the [`SERVICES`].
+fn parse_pam(message: &str) -> Option<(&'static str, &str, &str)> {
+    let (service, rest) = message
+        .strip_prefix("pam_unix(")?
+        .split_once(":session): session ")?;
+    let (kind, rest) = match rest.split_once(" for user ")? {
+        ("opened", rest) => ("login", rest),
+        ("closed", rest) => (LOGOUT, rest),
+        _ => return None,
+    };
+    let user = rest.split(" by ").next()?.split("(uid=").next()?;
+    let is_login = SERVICES.iter().any(|known| service.starts_with(known)) && !service.ends_with("greeter");
+    is_login.then_some((kind, service, user))
 }
