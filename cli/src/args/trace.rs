@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use catalogue::table::timeline::EVENT_KINDS;
+use catalogue::table::timeline::EventKind;
 use clap::Args;
 
 use super::HostFlags;
@@ -61,7 +61,7 @@ pub(crate) struct Timeline {
     #[arg(long, value_name = "TIME", value_parser = super::time::moment_ms)]
     pub until: Option<u64>,
     /// Only these kinds of rows [default: all but file_read]
-    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = EVENT_KINDS)]
+    #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = EventKind::activities().map(EventKind::as_str).collect::<Vec<_>>())]
     pub kind: Vec<String>,
     /// Only rows that name this address.
     #[arg(long, value_name = "ADDRESS")]

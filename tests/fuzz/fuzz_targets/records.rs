@@ -8,7 +8,7 @@ use libfuzzer_sys::fuzz_target;
 fuzz_target!(|text: &str| {
     for program in messages::PROGRAMS {
         if let Some(messages::Message::Row(row)) = messages::parse(program, text) {
-            let (_, words) = messages::WORDS.iter().find(|(kind, _)| *kind == row.kind).unwrap();
+            let (_, words) = messages::WORDS.iter().find(|(kind, _)| *kind == row.kind()).unwrap();
             assert!(words.iter().any(|word| text.contains(word)), "the prefilter would lose this row");
         }
     }

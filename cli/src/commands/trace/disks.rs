@@ -6,7 +6,7 @@ use std::path::PathBuf;
 
 use catalogue::query::{READ_DISK, Rows};
 use catalogue::table::Row;
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{EventKind, Record};
 use catalogue::trace::Question;
 use serde_json::json;
 
@@ -65,7 +65,7 @@ impl Disk {
         equals
             .entry("kind".to_owned())
             .or_default()
-            .retain(|kind| kind != "process" && kind != "clock");
+            .retain(|kind| !matches!(kind.parse(), Ok(EventKind::Process | EventKind::Clock)));
         let parameters = json!({
             "table": Record::TABLE.name, "changed_since": question.changed_since,
             "changed_before": question.changed_before, "equals": equals, "repeats_max": repeats_max,

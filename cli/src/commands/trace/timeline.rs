@@ -7,7 +7,7 @@ use adhoc::job::{Job, WAIT_MS_DEFAULT};
 use adhoc::results::Results;
 use adhoc::view::View;
 use catalogue::table::Row;
-use catalogue::table::timeline::{EVENT_KINDS, Record};
+use catalogue::table::timeline::{Event, EventKind, Record};
 use catalogue::trace::Question;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -50,7 +50,7 @@ pub(in crate::commands) fn run(out: Output, global: &Global, args: &Timeline) ->
     let (sources, mut lines): (Vec<_>, Vec<_>) = rows
         .into_iter()
         .map(line)
-        .partition(|line| line.row.kind == "source");
+        .partition(|line| line.row.event == Event::Source);
     let text = args.text.as_deref().unwrap_or_default().to_lowercase();
     lines.retain(|line| line.row.text.to_lowercase().contains(&text));
     lines.sort_by_key(|line| line.row.time_ms);
@@ -62,16 +62,17 @@ pub(in crate::commands) fn run(out: Output, global: &Global, args: &Timeline) ->
         let cell = |cell: &Option<String>| cell.clone().unwrap_or_default();
         let time = format!(
             "{}{}",
-            if line.row.untimed.is_some() { "before " } else { "" },
+            if is_untimed(&line.row) { "before " } else { "" },
             second(&line.time)
         );
         [
             time,
             line.row
-                .container_name
-                .clone()
-                .unwrap_or_else(|| line.host.clone()),
-            line.row.kind.to_owned(),
+                .container
+                .as_ref()
+                .map_or(&line.host, |container| &container.name)
+                .clone(),
+            line.row.kind_name().to_owned(),
             cell(&line.row.user),
             cell(&line.row.session),
             words(&line.row),
@@ -98,12 +99,10 @@ pub(in crate::commands) fn run(out: Output, global: &Global, args: &Timeline) ->
 }
 
 fn question(args: &Timeline) -> Question {
-    let usual = EVENT_KINDS
-        .iter()
-        .filter(|kind| **kind != "file_read" && args.kind.is_empty());
+    let usual = EventKind::activities().filter(|kind| *kind != EventKind::FileRead && args.kind.is_empty());
     let kinds = usual
-        .chain(&["source"])
-        .map(|kind| (*kind).to_owned())
+        .chain([EventKind::Source])
+        .map(|kind| kind.to_string())
         .chain(args.kind.iter().cloned());
     let filters = [
         (
@@ -153,7 +152,7 @@ fn of_hosts(out: Output, global: &Global, args: &Timeline, question: &Question) 
                 .as_array_mut()
                 .filter(|_| args.kind.is_empty())
             {
-                kinds.push("process".into());
+                kinds.push(EventKind::Process.as_str().into());
             }
         }
         job.set_hosts(targets.hosts);
@@ -189,15 +188,27 @@ fn of_disks(args: &Timeline, question: &Question) -> Result<Read> {
     Ok((all, exit_code))
 }
 
+fn is_untimed(row: &Record) -> bool {
+    matches!(row.event, Event::History { is_untimed: true })
+}
+
 /// What a row says, besides its kind and its account.
 fn words(row: &Record) -> String {
-    let cell = |cell: &Option<String>| cell.clone().unwrap_or_default();
-    let (address, text) = (cell(&row.remote_address), &row.text);
-    let words = match row.kind {
-        "login" | "failed_login" => format!("{address} {text} {} {}", cell(&row.fingerprint), cell(&row.tty)),
-        "request" => format!("{address} {text} {}", cell(&row.status)),
-        "connection" => format!("{text} to {address}, port {}", row.remote_port.unwrap_or(0)),
-        "sudo" => format!("{} as {}: {text}", cell(&row.status), cell(&row.target)),
+    let (event, text) = (&row.event, &row.text);
+    let words = match event {
+        Event::Login(_) | Event::FailedLogin { .. } => {
+            let from = event.peer().map(|peer| peer.to_string()).unwrap_or_default();
+            let [key, tty] = [event.fingerprint(), event.tty()].map(Option::unwrap_or_default);
+            format!("{from} {text} {key} {tty}")
+        }
+        Event::Request { client, status } => format!("{client} {text} {status}"),
+        Event::Connection { to, port, .. } => format!("{text} to {to}, port {}", port.unwrap_or(0)),
+        Event::Sudo {
+            target, is_refused, ..
+        } => {
+            let refused = if *is_refused { "refused" } else { "" };
+            format!("{refused} as {}: {text}", target.as_deref().unwrap_or_default())
+        }
         _ => text.clone(),
     };
     words.trim().to_owned()
@@ -206,20 +217,20 @@ fn words(row: &Record) -> String {
 fn write_for_timesketch(file: &Path, lines: &[Line]) -> Result<()> {
     let event = |line: &Line| {
         let mut event = json!(line);
-        event["message"] = format!("{} {}: {}", line.host, line.row.kind, words(&line.row)).into();
+        event["message"] = format!("{} {}: {}", line.host, line.row.kind_name(), words(&line.row)).into();
         // Timesketch sorts by this field, so it needs the milliseconds.
         let exact = jiff::Timestamp::from_millisecond(line.row.time_ms);
         event["datetime"] = exact
             .map_or_else(|_| line.time.clone(), |time| format!("{time:.3}"))
             .into();
         event["timestamp"] = line.row.time_ms.saturating_mul(1_000).into();
-        event["timestamp_desc"] = if line.row.untimed.is_some() {
+        event["timestamp_desc"] = if is_untimed(&line.row) {
             "Latest Possible Time"
         } else {
             "Event Time"
         }
         .into();
-        event["data_type"] = format!("cordon:{}", line.row.kind).into();
+        event["data_type"] = format!("cordon:{}", line.row.kind_name()).into();
         format!("{event}\n")
     };
     std::fs::write(file, String::from_iter(lines.iter().map(event)))

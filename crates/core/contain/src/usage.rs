@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use catalogue::contain::KeyHabits;
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, EventKind, Peer, Record};
 use catalogue::trace::IndicatorKind;
 
 use crate::draft::Draft;
@@ -44,15 +44,15 @@ impl Draft<'_> {
     /// The wanted logins that are not a part of the story.
     pub(crate) fn team_logins(&self, table: &Rows<Record>, is_wanted: impl Fn(&Record) -> bool) -> Usage {
         let mut usage = Usage::default();
-        for (host, row) in rows(table).filter(|(_, row)| row.kind == "login" && is_wanted(row)) {
+        for (host, row) in rows(table).filter(|(_, row)| row.kind() == EventKind::Login && is_wanted(row)) {
+            let address = address_of(row);
             let is_in_story = self.story.visits.iter().any(|visit| {
-                (visit.host.as_str(), &visit.account, &visit.address)
-                    == (host, &row.user, &row.remote_address)
+                (visit.host.as_str(), &visit.account, &visit.address) == (host, &row.user, &address)
                     && (time_ms(&visit.began) - 2_000..=time_ms(&visit.ended)).contains(&row.time_ms)
             });
             if !is_in_story {
                 usage.count += count(row);
-                usage.addresses.extend(row.remote_address.clone());
+                usage.addresses.extend(address);
             }
         }
         usage
@@ -60,7 +60,8 @@ impl Draft<'_> {
 
     /// What a block would break. None: only the intruder is known to use the address.
     pub(crate) fn other_users_of_address(&self, address: &str) -> Option<String> {
-        let is_from_there = |row: &Record| row.remote_address.as_deref() == Some(address);
+        let peer = Some(Peer::from(address));
+        let is_from_there = |row: &Record| row.event.peer() == peer;
         // A host's clock may be off, so only logins from well before the intrusion are surely those of others.
         let began_ms = self
             .story
@@ -72,14 +73,9 @@ impl Draft<'_> {
         let logins = self.team_logins(&self.survey.uses, |row| {
             is_from_there(row) && row.time_ms < began_ms - DAY_MS.cast_signed()
         });
-        let served = rows(&self.survey.uses).map(|(_, row)| row).filter(|row| {
-            row.kind == "request"
-                && is_from_there(row)
-                && row
-                    .status
-                    .as_deref()
-                    .is_some_and(|status| status.starts_with('2'))
-        });
+        let served = rows(&self.survey.uses)
+            .map(|(_, row)| row)
+            .filter(|row| matches!(row.event, Event::Request { status: 200..300, .. }) && is_from_there(row));
         let requests: u64 = served.clone().map(count).sum();
         let earlier = served.filter(|row| row.time_ms < began_ms || row.text == "GET /");
         let days = BTreeSet::from_iter(earlier.map(|row| row.time_ms / DAY_MS.cast_signed())).len();
@@ -95,7 +91,7 @@ impl Draft<'_> {
             BTreeSet::from_iter(of_kinds(self.story, &[IndicatorKind::Address]).map(|one| &one.value));
         let mut usual = self
             .team_logins(&self.survey.uses, |row| {
-                row.fingerprint.as_deref() == Some(fingerprint)
+                row.event.fingerprint() == Some(fingerprint)
             })
             .addresses;
         usual.extend(
@@ -126,9 +122,9 @@ impl Draft<'_> {
         };
         for (host, key) in places.take(HABITS_MAX) {
             let refused = (rows_on(&self.survey.logins, host).iter())
-                .filter(|row| row.kind == "failed_login" && row.user == key.user);
-            let mut sources = refused.filter_map(|row| row.remote_address.as_ref());
-            if sources.all(|address| habits.usual.contains(address) || hostile.contains(address)) {
+                .filter(|row| row.kind() == EventKind::FailedLogin && row.user == key.user);
+            let mut sources = refused.filter_map(address_of);
+            if sources.all(|address| habits.usual.contains(&address) || hostile.contains(&address)) {
                 habits
                     .quiet
                     .entry(host.to_owned())
@@ -138,6 +134,11 @@ impl Draft<'_> {
         }
         habits
     }
+}
+
+/// Where a login came from, as stories and watches spell it.
+pub(crate) fn address_of(row: &Record) -> Option<String> {
+    row.event.peer().map(|peer| peer.to_string())
 }
 
 /// A row stands for the equal ones that its host has left out.

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
 use crate::classify::{
-    SCRIPT_ENDINGS, is_in_home_or_temporary, is_odd_for_service, is_packaged, is_write, opens_shell,
-    requested_name,
+    is_in_home_or_temporary, is_odd_for_service, is_packaged, is_write, opens_shell, requested_name,
 };
 use crate::erased::is_erased;
 use crate::fleet::{Fleet, HostId, Topic};
@@ -15,12 +14,26 @@ use crate::host::{Host, RowId, file_name, names_file, program, words};
 use crate::{HOUR, MINUTE, SECOND, containers};
 
 /// The kinds of rows that have a command line and a time.
-pub(crate) const COMMANDS: [&str; 5] = ["command", "history", "job", "su", "sudo"];
+pub(crate) const COMMANDS: [EventKind; 5] = [
+    EventKind::Command,
+    EventKind::History,
+    EventKind::Job,
+    EventKind::Su,
+    EventKind::Sudo,
+];
 /// The kinds of rows that an actor can cause.
-#[rustfmt::skip]
-const DEEDS: [&str; 11] = [
-    "account", "command", "connection", "file_changed", "file_created", "history", "log_cleared", "package", "process",
-    "su", "sudo",
+const DEEDS: [EventKind; 11] = [
+    EventKind::Account,
+    EventKind::Command,
+    EventKind::Connection,
+    EventKind::FileChanged,
+    EventKind::FileCreated,
+    EventKind::History,
+    EventKind::LogCleared,
+    EventKind::Package,
+    EventKind::Process,
+    EventKind::Su,
+    EventKind::Sudo,
 ];
 /// How long after a command or a request its effects are expected.
 const EFFECT_MS: i64 = 3 * SECOND;
@@ -82,14 +95,16 @@ impl Fleet {
         let row = &self.hosts[host].rows[id];
         let find = || match row.kind {
             _ if row.container_name.is_some() => tie(containers::who(row)?, Recorded),
-            "login" => tie(Who::Session(id), Recorded),
-            "job" => tie(job_of(&self.hosts[host], row), Recorded),
-            "service" => tie(Who::Job(id), Recorded),
-            "request" => tie(Who::Client(row.remote_address.clone()?), Recorded),
-            "history" if row.untimed.is_some() => {
+            EventKind::Login => tie(Who::Session(id), Recorded),
+            EventKind::Job => tie(job_of(&self.hosts[host], row), Recorded),
+            EventKind::Service => tie(Who::Job(id), Recorded),
+            EventKind::Request => tie(Who::Client(row.remote_address.clone()?), Recorded),
+            EventKind::History if row.untimed.is_some() => {
                 tie(Who::Session(self.typed(host).get(&id)?.session), Inferred)
             }
-            "file_changed" | "file_created" | "log_cleared" => self.author_of_file(host, row),
+            EventKind::FileChanged | EventKind::FileCreated | EventKind::LogCleared => {
+                self.author_of_file(host, row)
+            }
             _ => self.author_of_command(host, row),
         };
         self.hosts[host].authors[id].get_or_init(find).as_ref()
@@ -100,14 +115,14 @@ impl Fleet {
         Some((Actor { host, who }, certainty))
     }
 
-    fn author_of_command(&self, id: HostId, row: &Record) -> Option<Tie> {
+    fn author_of_command(&self, id: HostId, row: &Columns) -> Option<Tie> {
         let (host, time_ms) = (&self.hosts[id], row.time_ms);
         // A number is used once in each boot, and a process keeps it after the logout.
         let boot_ms = host
-            .between("boot", i64::MIN, time_ms)
+            .between(EventKind::Boot, i64::MIN, time_ms)
             .next_back()
             .map_or(i64::MIN, |(_, boot)| boot.time_ms);
-        let mut earlier = host.between("login", boot_ms, time_ms + SECOND).rev();
+        let mut earlier = host.between(EventKind::Login, boot_ms, time_ms + SECOND).rev();
         if let Some((login, _)) =
             earlier.find(|(_, login)| row.session.is_some() && login.session == row.session)
         {
@@ -122,13 +137,13 @@ impl Fleet {
         {
             return tie(Who::Session(login), Recorded);
         }
-        if matches!(row.kind, "account" | "package") {
-            let within_ms = if row.kind == "package" {
+        if matches!(row.kind, EventKind::Account | EventKind::Package) {
+            let within_ms = if row.kind == EventKind::Package {
                 10 * MINUTE
             } else {
                 10 * SECOND
             };
-            let commands = host.timed(&["sudo"], time_ms - within_ms, time_ms + SECOND);
+            let commands = host.timed(&[EventKind::Sudo], time_ms - within_ms, time_ms + SECOND);
             return match commands.last().and_then(|(command, _)| self.author(id, *command)) {
                 Some(found) => tie(found.who.clone(), Inferred),
                 None => tie(Who::Session(self.only_session_as(id, "root", time_ms)?), Inferred),
@@ -136,9 +151,11 @@ impl Fleet {
         }
         let user = row.user.as_deref()?;
         // A command without a terminal comes from a job, or from a login that was made for it.
-        let jobs = host.between("job", time_ms - 2 * MINUTE, time_ms + SECOND).rev();
-        let mut jobs =
-            jobs.filter(|(_, job)| job.user == row.user && row.tty.is_none() && row.kind != "history");
+        let jobs = host
+            .between(EventKind::Job, time_ms - 2 * MINUTE, time_ms + SECOND)
+            .rev();
+        let mut jobs = jobs
+            .filter(|(_, job)| job.user == row.user && row.tty.is_none() && row.kind != EventKind::History);
         let program = program(&row.text);
         let job = jobs
             .clone()
@@ -146,7 +163,7 @@ impl Fleet {
         let mut own = open.filter(|(_, login)| login.user == row.user && row.service.is_none());
         let for_command = own
             .clone()
-            .find(|(_, login)| row.tty.is_none() && login.tty.is_none() && row.kind != "history");
+            .find(|(_, login)| row.tty.is_none() && login.tty.is_none() && row.kind != EventKind::History);
         if let Some((login, _)) = for_command.or(own.next().filter(|_| job.is_none() && own.next().is_none()))
         {
             return tie(Who::Session(login), Inferred);
@@ -164,14 +181,14 @@ impl Fleet {
         }
         let is_of_service = host.is_service_account(user)
             || row.service.is_some()
-            || (row.kind == "command" && row.session.is_none());
+            || (row.kind == EventKind::Command && row.session.is_none());
         is_of_service
             .then(|| self.service_at(id, user, time_ms))
             .flatten()
     }
 
     /// Files keep only times and an owner, so their author is always inferred.
-    fn author_of_file(&self, id: HostId, row: &Record) -> Option<Tie> {
+    fn author_of_file(&self, id: HostId, row: &Columns) -> Option<Tie> {
         let (host, time_ms) = (&self.hosts[id], row.time_ms);
         let (path, owner) = (
             row.path.as_deref().unwrap_or_default(),
@@ -181,16 +198,18 @@ impl Fleet {
             Some(Tie {
                 who: self.author(id, command)?.who.clone(),
                 certainty: Inferred,
-                is_effect: row.kind != "log_cleared",
+                is_effect: row.kind != EventKind::LogCleared,
             })
         };
-        let mut requests = host.between("request", time_ms - EFFECT_MS, time_ms + EFFECT_MS);
+        let mut requests = host.between(EventKind::Request, time_ms - EFFECT_MS, time_ms + EFFECT_MS);
         if let Some((request, _)) =
             requests.find(|(_, request)| is_write(request) && requested_name(request) == file_name(path))
         {
             return effect_of(request);
         }
-        if let Some((change, _)) = host.between("account", time_ms - SECOND, time_ms + SECOND).next()
+        if let Some((change, _)) = host
+            .between(EventKind::Account, time_ms - SECOND, time_ms + SECOND)
+            .next()
             && ACCOUNT_FILES.contains(&path.trim_end_matches('-'))
         {
             return effect_of(change);
@@ -212,11 +231,11 @@ impl Fleet {
         // Unpacking takes its time, but elsewhere a package only writes when it is configured.
         let within_ms = if is_packaged(path) { MINUTE } else { EFFECT_MS };
         if host
-            .between("package", time_ms - within_ms, time_ms + within_ms)
+            .between(EventKind::Package, time_ms - within_ms, time_ms + within_ms)
             .next()
             .is_some()
             && !is_in_home_or_temporary(path)
-            && row.kind != "log_cleared"
+            && row.kind != EventKind::LogCleared
         {
             return None;
         }
@@ -226,16 +245,16 @@ impl Fleet {
             return tie(Who::Session(login), Inferred);
         }
         // Jobs and commands of root run all the time, and say nothing about the file of another account.
-        let is_cause = |command: &Record| {
+        let is_cause = |command: &Columns| {
             let runs_as = command.target.as_deref().or(command.user.as_deref());
             (command.time_ms - time_ms) < LOGGING_MS
                 && time_ms - command.time_ms < EFFECT_MS
                 && (runs_as == Some(owner)
-                    || (command.kind == "sudo" && words(&command.text).any(|word| word == owner)))
+                    || (command.kind == EventKind::Sudo && words(&command.text).any(|word| word == owner)))
         };
         if let Some((command, _)) = commands
             .iter()
-            .rfind(|(_, command)| is_cause(command) && row.kind != "log_cleared")
+            .rfind(|(_, command)| is_cause(command) && row.kind != EventKind::LogCleared)
         {
             return effect_of(*command);
         }
@@ -257,11 +276,13 @@ impl Fleet {
     /// The one session that could act as this account: it has logged in to it, or has opened a shell of it.
     fn only_session_as(&self, id: HostId, account: &str, time_ms: i64) -> Option<RowId> {
         let host = &self.hosts[id];
-        let has_shell = |session: RowId, login: &Record| {
+        let has_shell = |session: RowId, login: &Columns| {
             if is_erased(login) {
                 return account == "root";
             }
-            let switches = host.timed(&["su", "sudo"], login.time_ms, time_ms).into_iter();
+            let switches = host
+                .timed(&[EventKind::Su, EventKind::Sudo], login.time_ms, time_ms)
+                .into_iter();
             switches
                 .filter(|(_, row)| row.target.as_deref() == Some(account) && opens_shell(row))
                 .any(|(_, row)| {
@@ -308,7 +329,11 @@ impl Fleet {
         let host = &self.hosts[id];
         let mut best = BTreeMap::<_, i32>::new();
         // A server logs a request when it ends, in whole seconds.
-        for (_, request) in host.between("request", time_ms - EFFECT_MS - SECOND, time_ms + 2 * EFFECT_MS) {
+        for (_, request) in host.between(
+            EventKind::Request,
+            time_ms - EFFECT_MS - SECOND,
+            time_ms + 2 * EFFECT_MS,
+        ) {
             let address = request.remote_address.as_ref()?;
             let weight = self.oddness(id, request) + 2 * i32::from(self.suspects.contains(address));
             best.entry(address)
@@ -324,11 +349,12 @@ impl Fleet {
     }
 
     /// How unlike the requests of ordinary visitors one is.
-    pub(crate) fn oddness(&self, id: HostId, request: &Record) -> i32 {
+    pub(crate) fn oddness(&self, id: HostId, request: &Columns) -> i32 {
         let (name, text) = (requested_name(request), request.text.to_ascii_lowercase());
-        let is_script = SCRIPT_ENDINGS.iter().any(|ending| name.ends_with(ending));
+        let is_script = values::script::is_script(name);
         let is_new = || {
-            let mut created = self.hosts[id].between("file_created", i64::MIN, request.time_ms + EFFECT_MS);
+            let mut created =
+                self.hosts[id].between(EventKind::FileCreated, i64::MIN, request.time_ms + EFFECT_MS);
             created.any(|(_, file)| {
                 file_name(&file.text) == name
                     && file
@@ -364,7 +390,7 @@ impl Fleet {
                 );
             }
             Who::Job(first) => Vec::from_iter(own(host.rows[*first].kind).map(|(_, row)| row.time_ms)),
-            Who::Client(_) => own("request").map(|(_, row)| row.time_ms).collect(),
+            Who::Client(_) => own(EventKind::Request).map(|(_, row)| row.time_ms).collect(),
             Who::Service(_) => self
                 .deeds(actor)
                 .into_iter()
@@ -383,7 +409,9 @@ impl Fleet {
         match &actor.who {
             Who::Session(id) => {
                 self.need(actor.host, Topic::Files, from_ms, to_ms);
-                let has_audit = host.all("source").any(|(_, source)| source.text == "audit log");
+                let has_audit = host
+                    .all(EventKind::Source)
+                    .any(|(_, source)| source.text == "audit log");
                 if let Some(number) = host.rows[*id].session.clone().filter(|_| has_audit) {
                     self.need(actor.host, Topic::Session(number), from_ms, to_ms + HOUR);
                 }
@@ -391,7 +419,7 @@ impl Fleet {
             Who::Client(address) => {
                 self.search(address);
                 let requests = host
-                    .all("request")
+                    .all(EventKind::Request)
                     .filter(|(_, row)| row.remote_address.as_ref() == Some(address));
                 let bursts = BTreeSet::from_iter(requests.map(|(_, row)| row.time_ms / (10 * MINUTE)));
                 for burst in bursts
@@ -423,7 +451,7 @@ impl Fleet {
             _ => (self.span(actor).0 - 2 * EFFECT_MS, i64::MAX),
         };
         let is_of_service = matches!(actor.who, Who::Service(_));
-        let rows = DEEDS.iter().flat_map(|kind| host.between(kind, from_ms, to_ms));
+        let rows = DEEDS.iter().flat_map(|kind| host.between(*kind, from_ms, to_ms));
         let rows = rows.filter(|(id, row)| {
             !host.innocent.contains(id)
                 && (!is_of_service || is_odd_for_service(row))
@@ -435,6 +463,6 @@ impl Fleet {
     }
 }
 
-fn job_of(host: &Host, run: &Record) -> Who {
+fn job_of(host: &Host, run: &Columns) -> Who {
     Who::Job(host.runs_like(run).next().map_or(0, |(id, _)| id))
 }

@@ -1,6 +1,6 @@
 //! What runs in a container is one actor. Its accounts are not the host's, and no login of the host explains it.
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 
 use crate::actors::{Actor, Who};
 use crate::fleet::{Fleet, HostId, Topic};
@@ -10,7 +10,7 @@ use crate::{MINUTE, SECOND};
 const PREFIX: &str = "container ";
 
 /// The actor of a row that happened in a container.
-pub(crate) fn who(row: &Record) -> Option<Who> {
+pub(crate) fn who(row: &Columns) -> Option<Who> {
     row.container_name
         .as_ref()
         .map(|name| Who::Service(format!("{PREFIX}{name}")))
@@ -22,7 +22,7 @@ pub(crate) fn name_in(account: &str) -> Option<&str> {
 }
 
 /// Whether a row happened in the container or the pod with this name.
-pub(crate) fn is_in(row: &Record, name: &str) -> bool {
+pub(crate) fn is_in(row: &Columns, name: &str) -> bool {
     let rest = row.container_name.as_ref().and_then(|own| own.strip_prefix(name));
     rest.is_some_and(|rest| rest.is_empty() || rest.starts_with('/'))
 }
@@ -40,13 +40,14 @@ impl Actor {
 impl Fleet {
     /// The container from which a process came onto the host at about this time.
     pub(crate) fn escaped_at(&self, host: HostId, time_ms: i64) -> Option<Who> {
-        let mut started = self.hosts[host].between("process", time_ms - MINUTE, time_ms + 2 * SECOND);
+        let mut started =
+            self.hosts[host].between(EventKind::Process, time_ms - MINUTE, time_ms + 2 * SECOND);
         who(started.rfind(|(_, row)| row.escaped.is_some())?.1)
     }
 
     /// When processes of an actor that is a container came onto its host.
     pub(crate) fn escapes(&self, actor: &Actor) -> impl Iterator<Item = i64> {
-        let processes = self.hosts[actor.host].all("process").map(|(_, row)| row);
+        let processes = self.hosts[actor.host].all(EventKind::Process).map(|(_, row)| row);
         processes
             .filter(|row| row.escaped.is_some() && row.container_name.as_deref() == actor.container())
             .map(|row| row.time_ms)

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Credential, Exposure, LISTED_MAX};
 
@@ -83,7 +83,7 @@ impl Fleet {
         // su asks everybody but root for the password of the other account.
         let switches = deeds.iter().map(|id| &host.rows[*id]);
         let switches = switches.filter(|row| {
-            row.kind == "su" && row.user.as_deref() != Some("root") && !self.follows_sudo(actor, row)
+            row.kind == EventKind::Su && row.user.as_deref() != Some("root") && !self.follows_sudo(actor, row)
         });
         let targets = switches.filter_map(|row| row.target.as_ref());
         let mut all = Vec::from_iter(
@@ -91,12 +91,12 @@ impl Fleet {
         );
         let read = self.secrets_read(actor);
         for (id, secret) in host
-            .all("secret_file")
+            .all(EventKind::SecretFile)
             .filter(|(_, secret)| self.may_read(actor, &accounts, secret))
         {
             let naming = deeds.iter().filter(|deed| {
                 let deed = &host.rows[**deed];
-                !deed.kind.starts_with("file_") && reads(&deed.text, &secret.text)
+                !deed.kind.is_file_activity() && reads(&deed.text, &secret.text)
             });
             let named = naming
                 .map(|deed| certain_if(self.is_recorded(actor, *deed)))
@@ -118,9 +118,9 @@ impl Fleet {
     }
 
     /// What a login was made with. If its method is not recorded, that is the password or any key of the account.
-    fn brought_to(&self, host: HostId, login: &Record) -> Vec<Credential> {
+    fn brought_to(&self, host: HostId, login: &Columns) -> Vec<Credential> {
         let user = login.user.as_deref().unwrap_or_default();
-        let keys = self.hosts[host].all("authorized_key").map(|(_, key)| key);
+        let keys = self.hosts[host].all(EventKind::AuthorizedKey).map(|(_, key)| key);
         let keys = keys.filter(|key| key.user == login.user);
         let key = |fingerprint: &String| {
             let named = (keys.clone())
@@ -176,14 +176,14 @@ impl Fleet {
         self.search(fingerprint);
         let with_key =
             |kind| (self.everywhere(kind)).filter(|(.., row)| row.fingerprint.as_ref() == Some(fingerprint));
-        let opens = with_key("authorized_key").map(|(host, _, row)| {
+        let opens = with_key(EventKind::AuthorizedKey).map(|(host, _, row)| {
             sentence(&format!(
                 "{}@{}",
                 row.user.as_deref().unwrap_or("*"),
                 self.hosts[host].id
             ))
         });
-        let uses = with_key("login").filter(|(.., login)| login.time_ms >= since_ms);
+        let uses = with_key(EventKind::Login).filter(|(.., login)| login.time_ms >= since_ms);
         key.opens = BTreeSet::from_iter(opens).into_iter().take(OPENED_MAX).collect();
         key.logins_since = Some(
             uses.map(|(.., login)| 1 + u64::from(login.count.unwrap_or(0)))
@@ -198,7 +198,7 @@ impl Fleet {
         let is_of_others = |time_ms: i64| {
             // A login reads the password file, and a job may read its key.
             let near = host.timed(
-                &[&COMMANDS[..], &["login"]].concat(),
+                &[&COMMANDS[..], &[EventKind::Login]].concat(),
                 time_ms - 2 * SECOND,
                 time_ms + SECOND,
             );
@@ -208,7 +208,7 @@ impl Fleet {
             })
         };
         let read = host
-            .between("secret_file", from_ms, to_ms + 5 * SECOND)
+            .between(EventKind::SecretFile, from_ms, to_ms + 5 * SECOND)
             .filter(|(_, secret)| {
                 secret.untimed.is_none()
                     && secret.text != "/etc/shadow"
@@ -222,7 +222,7 @@ impl Fleet {
     }
 
     /// A container has its own secrets. It gets at those of its host only once it has left.
-    fn may_read(&self, actor: &Actor, accounts: &BTreeSet<&str>, secret: &Record) -> bool {
+    fn may_read(&self, actor: &Actor, accounts: &BTreeSet<&str>, secret: &Columns) -> bool {
         match actor.container() {
             Some(name) if secret.container_name.as_deref() == Some(name) => true,
             Some(_) if self.escapes(actor).next().is_none() => false,
@@ -231,12 +231,12 @@ impl Fleet {
     }
 
     /// Whether the actor has used sudo before. su then logs the name of the login, although root may have run it.
-    fn follows_sudo(&self, actor: &Actor, row: &Record) -> bool {
+    fn follows_sudo(&self, actor: &Actor, row: &Columns) -> bool {
         let mut deeds = self
             .deeds(actor)
             .into_iter()
             .map(|id| &self.hosts[actor.host].rows[id]);
-        deeds.any(|deed| deed.kind == "sudo" && deed.status.is_none() && deed.time_ms <= row.time_ms)
+        deeds.any(|deed| deed.kind == EventKind::Sudo && deed.status.is_none() && deed.time_ms <= row.time_ms)
     }
 
     /// The accounts as which an actor has acted.
@@ -248,9 +248,9 @@ impl Fleet {
         };
         let deeds = self.deeds(actor).into_iter().map(|id| &rows[id]);
         let gained = deeds.filter_map(|deed| match deed.kind {
-            "su" | "sudo" => deed.target.as_deref().filter(|_| deed.status.is_none()),
+            EventKind::Su | EventKind::Sudo => deed.target.as_deref().filter(|_| deed.status.is_none()),
             // Its records of sudo may be gone.
-            "history" if deed.text.starts_with("sudo ") => Some("root"),
+            EventKind::History if deed.text.starts_with("sudo ") => Some("root"),
             _ => deed.user.as_deref().filter(|_| own.is_none()),
         });
         own.into_iter().chain(gained).collect()
@@ -275,26 +275,26 @@ pub(crate) fn add_credential(all: &mut Vec<Credential>, new: Credential) {
 }
 
 /// sshd reads these at each login, and they open no account.
-fn is_host_key(secret: &Record) -> bool {
+fn is_host_key(secret: &Columns) -> bool {
     file_name(&secret.text).starts_with("ssh_host_")
 }
 
 /// A host may have written anything here.
-fn access_keys_of(secret: &Record) -> Option<Vec<String>> {
+fn access_keys_of(secret: &Columns) -> Option<Vec<String>> {
     let is_id =
         |word: &&str| word.len() == 20 && word.chars().all(|c| c.is_ascii_uppercase() || c.is_ascii_digit());
     let ids = Vec::from_iter(mentions(secret).filter(is_id).take(OPENED_MAX).map(str::to_owned));
     (!ids.is_empty()).then_some(ids)
 }
 
-fn place_of(secret: &Record) -> String {
+fn place_of(secret: &Columns) -> String {
     match &secret.target {
         Some(account) => format!("the token of the service account {account} ({})", secret.text),
         None => secret.text.clone(),
     }
 }
 
-fn has_permission(accounts: &BTreeSet<&str>, secret: &Record) -> bool {
+fn has_permission(accounts: &BTreeSet<&str>, secret: &Columns) -> bool {
     let is_owner = secret
         .user
         .as_deref()

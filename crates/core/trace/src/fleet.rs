@@ -6,7 +6,7 @@
 use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind, Record};
 use catalogue::trace::Question;
 use jiff::Timestamp;
 
@@ -123,21 +123,26 @@ impl Fleet {
             host.asked.push(answer.question);
         }
         host.gaps.extend(answer.gaps);
-        let mut rows = answer.rows.unwrap_or_else(|code| {
+        let rows = answer.rows.unwrap_or_else(|code| {
             host.failure.get_or_insert(code);
             Vec::new()
         });
+        let mut rows: Vec<_> = rows.into_iter().map(Columns::from).collect();
         // A host chooses these numbers, and no sum of them may overflow.
         let is_sane = |time_ms: &i64| (0..100 * self.now_ms).contains(time_ms);
         rows.retain(|row| is_sane(&row.time_ms) && row.ended_ms.iter().all(is_sane));
-        if let Some((clock, period_ms)) = rows.iter().find(|row| row.kind == "clock").zip(answer.period_ms) {
+        if let Some((clock, period_ms)) = rows
+            .iter()
+            .find(|row| row.kind == EventKind::Clock)
+            .zip(answer.period_ms)
+        {
             host.set_clock(clock, period_ms);
         }
         // The lines of a history only make sense together, so those of one answer count.
-        if !is_search && rows.iter().any(|row| row.kind == "history") {
-            host.rows.retain(|row| row.kind != "history");
+        if !is_search && rows.iter().any(|row| row.kind == EventKind::History) {
+            host.rows.retain(|row| row.kind != EventKind::History);
         } else if !host.asked.is_empty() {
-            rows.retain(|row| row.kind != "history");
+            rows.retain(|row| row.kind != EventKind::History);
         }
         host.rows.extend(rows);
     }
@@ -153,8 +158,8 @@ impl Fleet {
             .filter(|id| !self.hosts[*id].rows.is_empty())
             .collect();
         // A disk does not say which addresses its host had, but the files `/etc/hosts` may.
-        let listed =
-            (self.answering.iter().flat_map(|id| &self.hosts[*id].rows)).filter(|row| row.kind == "address");
+        let listed = (self.answering.iter().flat_map(|id| &self.hosts[*id].rows))
+            .filter(|row| row.kind == EventKind::Address);
         let listed = BTreeSet::from_iter(
             listed.filter_map(|row| Some((row.text.clone(), row.remote_address.clone()?))),
         );
@@ -194,21 +199,24 @@ impl Fleet {
 
     /// Whether a word in a command on `seen_by` means the host `meant`.
     pub(crate) fn means(&self, word: &str, meant: HostId, seen_by: HostId) -> bool {
-        let is_alias = |row: &Record| {
+        let is_alias = |row: &Columns| {
             row.text == word
                 && row
                     .remote_address
                     .iter()
                     .any(|one| self.hosts[meant].is_named(one))
         };
-        self.hosts[meant].is_named(word) || self.hosts[seen_by].all("address").any(|(_, row)| is_alias(row))
+        self.hosts[meant].is_named(word)
+            || self.hosts[seen_by]
+                .all(EventKind::Address)
+                .any(|(_, row)| is_alias(row))
     }
 
     /// The rows of one kind on all hosts.
     pub(crate) fn everywhere(
         &self,
-        kind: &'static str,
-    ) -> impl Iterator<Item = (HostId, usize, &Record)> + Clone {
+        kind: EventKind,
+    ) -> impl Iterator<Item = (HostId, usize, &Columns)> + Clone {
         (self.answering.iter())
             .flat_map(move |host| self.hosts[*host].all(kind).map(|(id, row)| (*host, id, row)))
     }
@@ -285,15 +293,15 @@ impl Fleet {
         }
         let search = (questions.is_empty() && !terms.is_empty() && !self.hosts.is_empty()).then(|| {
             let kinds = [
-                "authorized_key",
-                "connection",
-                "failed_login",
-                "history",
-                "job",
-                "login",
-                "process",
-                "request",
-                "sudo",
+                EventKind::AuthorizedKey,
+                EventKind::Connection,
+                EventKind::FailedLogin,
+                EventKind::History,
+                EventKind::Job,
+                EventKind::Login,
+                EventKind::Process,
+                EventKind::Request,
+                EventKind::Sudo,
             ];
             Question {
                 host: None,
@@ -310,18 +318,67 @@ impl Fleet {
     }
 
     fn question(&self, id: HostId, topic: &Topic, from_ms: i64, to_ms: i64) -> Question {
-        #[rustfmt::skip]
-        let (kinds, more): (&[&str], _) = match topic {
+        let (kinds, more): (&[EventKind], _) = match topic {
             Topic::Past => (
-                &["account", "address", "authorized_key", "boot", "clock", "history", "job", "log_cleared", "login",
-                  "package", "process", "service", "source", "su", "sudo"],
+                &[
+                    EventKind::Account,
+                    EventKind::Address,
+                    EventKind::AuthorizedKey,
+                    EventKind::Boot,
+                    EventKind::Clock,
+                    EventKind::History,
+                    EventKind::Job,
+                    EventKind::LogCleared,
+                    EventKind::Login,
+                    EventKind::Package,
+                    EventKind::Process,
+                    EventKind::Service,
+                    EventKind::Source,
+                    EventKind::Su,
+                    EventKind::Sudo,
+                ],
                 None,
             ),
-            Topic::Files => (&["file_changed", "file_created", "job", "login", "secret_file", "service", "sudo"], None),
-            Topic::Details => (&["command", "connection", "failed_login", "job", "login", "request", "sudo"], None),
-            Topic::Session(number) => (&["command", "connection"], Some(("session", number))),
-            Topic::Path(path) => (&["command", "file_changed", "file_created"], Some(("path", path))),
-            Topic::Container(name) => (&["file_changed", "file_created", "secret_file"], Some(("container_name", name))),
+            Topic::Files => (
+                &[
+                    EventKind::FileChanged,
+                    EventKind::FileCreated,
+                    EventKind::Job,
+                    EventKind::Login,
+                    EventKind::SecretFile,
+                    EventKind::Service,
+                    EventKind::Sudo,
+                ],
+                None,
+            ),
+            Topic::Details => (
+                &[
+                    EventKind::Command,
+                    EventKind::Connection,
+                    EventKind::FailedLogin,
+                    EventKind::Job,
+                    EventKind::Login,
+                    EventKind::Request,
+                    EventKind::Sudo,
+                ],
+                None,
+            ),
+            Topic::Session(number) => (
+                &[EventKind::Command, EventKind::Connection],
+                Some(("session", number)),
+            ),
+            Topic::Path(path) => (
+                &[EventKind::Command, EventKind::FileChanged, EventKind::FileCreated],
+                Some(("path", path)),
+            ),
+            Topic::Container(name) => (
+                &[
+                    EventKind::FileChanged,
+                    EventKind::FileCreated,
+                    EventKind::SecretFile,
+                ],
+                Some(("container_name", name)),
+            ),
         };
         let more = more.map(|(column, value)| (column.to_owned(), vec![value.clone()]));
         let host = &self.hosts[id];
@@ -347,8 +404,8 @@ fn time(text: &str) -> Option<Timestamp> {
     text.parse().ok()
 }
 
-fn texts(all: &[&str]) -> Vec<String> {
-    all.iter().map(|text| (*text).to_owned()).collect()
+fn texts(kinds: &[EventKind]) -> Vec<String> {
+    kinds.iter().map(ToString::to_string).collect()
 }
 
 /// In RFC 3339. All such texts have the same length, so they sort as their times do.

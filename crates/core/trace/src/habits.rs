@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 
 use crate::actors::Who;
 use crate::classify::is_public;
@@ -35,12 +35,12 @@ impl Fleet {
             return true;
         };
         (login.fingerprint.iter().chain([address])).for_each(|term| self.search(term));
-        let has_other_key = |other: &Record| {
+        let has_other_key = |other: &Columns| {
             other.fingerprint.is_some()
                 && login.fingerprint.is_some()
                 && other.fingerprint != login.fingerprint
         };
-        let of_account = (self.everywhere("login").map(|(.., other)| other))
+        let of_account = (self.everywhere(EventKind::Login).map(|(.., other)| other))
             .filter(|other| other.user == login.user && !has_other_key(other));
         let alike = of_account
             .clone()
@@ -56,7 +56,8 @@ impl Fleet {
             return true;
         }
         // Where the logs show days without such a login, one of the same day is no precedent.
-        let is_young = (self.everywhere("login")).all(|(.., other)| other.time_ms > self.alerted_ms - DAY);
+        let is_young =
+            (self.everywhere(EventKind::Login)).all(|(.., other)| other.time_ms > self.alerted_ms - DAY);
         let before_ms = if is_young {
             login.time_ms
         } else {
@@ -74,13 +75,17 @@ impl Fleet {
     /// Whether the account of a program, such as that of a deployment, has run a program that it never ran before.
     pub(crate) fn breaks_routine(&self, id: HostId, login: RowId) -> bool {
         let (host, row) = (&self.hosts[id], &self.hosts[id].rows[login]);
-        let earlier = host.between("sudo", i64::MIN, row.time_ms.min(self.alerted_ms) - DAY);
+        let earlier = host.between(EventKind::Sudo, i64::MIN, row.time_ms.min(self.alerted_ms) - DAY);
         let earlier = earlier
             .map(|(_, command)| command)
             .filter(|command| command.user == row.user);
         let is_of_program = earlier.clone().count() >= ROUTINE_COMMANDS
             && earlier.clone().all(|command| command.tty.is_none());
-        let mut commands = host.between("sudo", row.time_ms, row.ended_ms.unwrap_or(self.now_ms) + SECOND);
+        let mut commands = host.between(
+            EventKind::Sudo,
+            row.time_ms,
+            row.ended_ms.unwrap_or(self.now_ms) + SECOND,
+        );
         is_of_program
             && commands.any(|(command_id, command)| {
                 earlier
@@ -91,7 +96,7 @@ impl Fleet {
     }
 
     /// Whether the logs show a time in which the job did not run yet.
-    pub(crate) fn is_new_job(&self, id: HostId, run: &Record) -> bool {
+    pub(crate) fn is_new_job(&self, id: HostId, run: &Columns) -> bool {
         let host = &self.hosts[id];
         let runs = Vec::from_iter(host.runs_like(run).map(|(_, job)| job));
         let (first, last) = (runs.first().unwrap_or(&run), runs.last().unwrap_or(&run));
@@ -102,7 +107,7 @@ impl Fleet {
             DAY
         };
         let logs = host
-            .all("source")
+            .all(EventKind::Source)
             .filter(|(_, source)| matches!(source.text.as_str(), "journal" | "cron log" | "syslog"));
         let oldest_ms = logs
             .map(|(_, source)| source.time_ms)
@@ -116,7 +121,7 @@ impl Fleet {
     /// The starts of services that start again and again, as those of timers do.
     pub(crate) fn timer_runs(&self, id: HostId, from_ms: i64, to_ms: i64) -> Vec<RowId> {
         let host = &self.hosts[id];
-        let starts = host.between("service", from_ms, to_ms);
+        let starts = host.between(EventKind::Service, from_ms, to_ms);
         let starts = starts.filter(|(_, start)| host.runs_like(start).count() >= TIMER_RUNS);
         starts.map(|(start, _)| start).collect()
     }

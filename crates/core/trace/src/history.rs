@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 
 use crate::SECOND;
 use crate::actors::Who;
@@ -55,7 +55,10 @@ impl Fleet {
         let host = &self.hosts[id];
         host.typed.get_or_init(|| {
             let mut files = BTreeMap::<_, Vec<_>>::new();
-            for (line, row) in host.all("history").filter(|(_, row)| row.untimed.is_some()) {
+            for (line, row) in host
+                .all(EventKind::History)
+                .filter(|(_, row)| row.untimed.is_some())
+            {
                 files.entry(&row.source).or_default().push(line);
             }
             let divided = files
@@ -147,16 +150,20 @@ impl Fleet {
     }
 
     /// The sessions that may have written to the file of this line, in the order of their ends.
-    fn writers(&self, id: HostId, line: &Record) -> Vec<Writer> {
+    fn writers(&self, id: HostId, line: &Columns) -> Vec<Writer> {
         let host = &self.hosts[id];
         let mut writers = Vec::new();
         for (login, row) in host
-            .between("login", i64::MIN, line.time_ms)
+            .between(EventKind::Login, i64::MIN, line.time_ms)
             .filter(|(_, row)| row.tty.is_some())
         {
             let ended_ms = row.ended_ms.unwrap_or(self.now_ms);
             let switches = host
-                .timed(&["su", "sudo"], row.time_ms - SECOND, ended_ms + SECOND)
+                .timed(
+                    &[EventKind::Su, EventKind::Sudo],
+                    row.time_ms - SECOND,
+                    ended_ms + SECOND,
+                )
                 .into_iter()
                 .map(|(id, _)| id);
             let switches = switches.filter(|switch| {
@@ -184,25 +191,25 @@ impl Fleet {
     }
 
     /// The times at which something happened that the line names.
-    fn effects(&self, id: HostId, line: &Record) -> Vec<i64> {
+    fn effects(&self, id: HostId, line: &Columns) -> Vec<i64> {
         let host = &self.hosts[id];
-        let files = ["file_changed", "file_created"]
+        let files = [EventKind::FileChanged, EventKind::FileCreated]
             .into_iter()
             .flat_map(|kind| host.all(kind));
         let may_fit =
-            |file: &Record| line.text.contains(file_name(&file.text)) || line.text.contains("crontab");
+            |file: &Columns| line.text.contains(file_name(&file.text)) || line.text.contains("crontab");
         let files = files.filter(|(_, file)| may_fit(file) && names_file(&line.text, &file.text));
-        let accounts = (host.all("account"))
+        let accounts = (host.all(EventKind::Account))
             .filter(|(_, change)| words(&line.text).any(|word| change.target.as_deref() == Some(word)));
         let is_wipe = line.behaviour.iter().flatten().any(|one| one == "covers_tracks");
-        let wipes = host.all("log_cleared").filter(|_| is_wipe);
+        let wipes = host.all(EventKind::LogCleared).filter(|_| is_wipe);
         let mut times = Vec::from_iter(files.chain(accounts).chain(wipes).map(|(_, row)| row.time_ms));
         for other in self
             .answering
             .iter()
             .filter(|other| mentions(line).any(|word| self.means(word, **other, id)))
         {
-            let logins = self.hosts[*other].all("login");
+            let logins = self.hosts[*other].all(EventKind::Login);
             let from_here = logins.filter(|(_, login)| {
                 login
                     .remote_address
@@ -214,7 +221,7 @@ impl Fleet {
         times
     }
 
-    fn fit(&self, id: HostId, line: &Record, session: &Writer, effects: &[i64]) -> Fit {
+    fn fit(&self, id: HostId, line: &Columns, session: &Writer, effects: &[i64]) -> Fit {
         let host = &self.hosts[id];
         if let Some(logged) = session
             .sudo

@@ -3,7 +3,7 @@
 use std::cell::OnceCell;
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Question;
 use sha2::{Digest as _, Sha256};
 
@@ -22,7 +22,7 @@ pub(crate) struct Host {
     pub id: String,
     pub addresses: BTreeSet<String>,
     /// The oldest first, by the cluster's clock once the host is [prepared](Host::prepare).
-    pub rows: Vec<Record>,
+    pub rows: Vec<Columns>,
     /// Also those that it has failed to answer.
     pub asked: Vec<Question>,
     /// The code of its first failure to answer.
@@ -34,14 +34,14 @@ pub(crate) struct Host {
     pub clock_error_ms: i64,
     /// The rows that people have marked as innocent, with their effects.
     pub innocent: BTreeSet<RowId>,
-    by_kind: BTreeMap<&'static str, Vec<RowId>>,
+    by_kind: BTreeMap<EventKind, Vec<RowId>>,
     pub authors: Vec<OnceCell<Option<Tie>>>,
     pub typed: OnceCell<BTreeMap<RowId, Typed>>,
 }
 
 impl Host {
     /// Compares a row of the kind `clock` with the time in which the cluster waited for it.
-    pub fn set_clock(&mut self, clock: &Record, (asked_ms, answered_ms): (i64, i64)) {
+    pub fn set_clock(&mut self, clock: &Columns, (asked_ms, answered_ms): (i64, i64)) {
         let least = clock.ended_ms.unwrap_or(clock.time_ms) - answered_ms;
         let most = clock.time_ms - asked_ms;
         if least > CLOCK_TOLERANCE_MS || most < -CLOCK_TOLERANCE_MS {
@@ -51,9 +51,10 @@ impl Host {
 
     /// Drops the rows that several answers have, and corrects the times.
     pub fn prepare(&mut self) {
-        fn identity(row: &Record) -> impl Ord + use<'_> {
+        fn identity(row: &Columns) -> impl Ord + use<'_> {
             // A secret file and an authorised key get a new time whenever their file is read or changed.
-            let time_ms = (!matches!(row.kind, "secret_file" | "authorized_key")).then_some(row.time_ms);
+            let time_ms = (!matches!(row.kind, EventKind::SecretFile | EventKind::AuthorizedKey))
+                .then_some(row.time_ms);
             let about = (
                 row.pid,
                 &row.user,
@@ -92,53 +93,56 @@ impl Host {
     }
 
     /// The rows of one kind, the oldest first.
-    pub fn all(&self, kind: &str) -> impl DoubleEndedIterator<Item = (RowId, &Record)> + Clone + use<'_> {
+    pub fn all(
+        &self,
+        kind: EventKind,
+    ) -> impl DoubleEndedIterator<Item = (RowId, &Columns)> + Clone + use<'_> {
         self.between(kind, i64::MIN, i64::MAX)
     }
 
     pub fn between(
         &self,
-        kind: &str,
+        kind: EventKind,
         from_ms: i64,
         to_ms: i64,
-    ) -> impl DoubleEndedIterator<Item = (RowId, &Record)> + Clone + use<'_> {
-        let ids = self.by_kind.get(kind).map_or(&[][..], Vec::as_slice);
+    ) -> impl DoubleEndedIterator<Item = (RowId, &Columns)> + Clone + use<'_> {
+        let ids = self.by_kind.get(&kind).map_or(&[][..], Vec::as_slice);
         let ids = &ids[..ids.partition_point(|id| self.rows[*id].time_ms <= to_ms)];
         let ids = &ids[ids.partition_point(|id| self.rows[*id].time_ms < from_ms)..];
         ids.iter().map(|id| (*id, &self.rows[*id]))
     }
 
     /// The rows of several kinds, the oldest first. Lines of a history that have no time are left out.
-    pub fn timed(&self, kinds: &[&str], from_ms: i64, to_ms: i64) -> Vec<(RowId, &Record)> {
-        let rows = kinds.iter().flat_map(|kind| self.between(kind, from_ms, to_ms));
+    pub fn timed(&self, kinds: &[EventKind], from_ms: i64, to_ms: i64) -> Vec<(RowId, &Columns)> {
+        let rows = kinds.iter().flat_map(|kind| self.between(*kind, from_ms, to_ms));
         let mut rows = Vec::from_iter(rows.filter(|(_, row)| row.untimed.is_none()));
         rows.sort_by_key(|(id, _)| *id);
         rows
     }
 
     /// The logins that lasted at this time, the latest first.
-    pub fn sessions_at(&self, time_ms: i64) -> impl Iterator<Item = (RowId, &Record)> + Clone {
-        let begun = self.between("login", i64::MIN, time_ms + SECOND).rev();
+    pub fn sessions_at(&self, time_ms: i64) -> impl Iterator<Item = (RowId, &Columns)> + Clone {
+        let begun = self.between(EventKind::Login, i64::MIN, time_ms + SECOND).rev();
         begun.filter(move |(_, login)| login.ended_ms.is_none_or(|ended_ms| time_ms <= ended_ms + SECOND))
     }
 
     /// Whether an account only runs services: nobody has logged in to it, or could.
     pub fn is_service_account(&self, account: &str) -> bool {
-        let mut rows = ["authorized_key", "login"]
+        let mut rows = [EventKind::AuthorizedKey, EventKind::Login]
             .into_iter()
             .flat_map(|kind| self.all(kind));
         account != "root" && rows.all(|(_, row)| row.user.as_deref() != Some(account))
     }
 
     /// All runs of the same job or service.
-    pub fn runs_like<'a>(&'a self, run: &'a Record) -> impl Iterator<Item = (RowId, &'a Record)> {
+    pub fn runs_like<'a>(&'a self, run: &'a Columns) -> impl Iterator<Item = (RowId, &'a Columns)> {
         self.all(run.kind)
             .filter(|(_, other)| (&other.user, &other.text) == (&run.user, &run.text))
     }
 
     /// The first of the failures from the same address in the hour before a login, and their number.
-    pub fn failures_before(&self, login: &Record) -> Option<(RowId, u64)> {
-        let failures = self.between("failed_login", login.time_ms - HOUR, login.time_ms);
+    pub fn failures_before(&self, login: &Columns) -> Option<(RowId, u64)> {
+        let failures = self.between(EventKind::FailedLogin, login.time_ms - HOUR, login.time_ms);
         // sshd notes the end of a failed connection besides each wrong password.
         let mut failures = failures.filter(|(_, failure)| {
             failure.remote_address == login.remote_address && failure.status.as_deref() != Some("gave up")
@@ -157,7 +161,7 @@ impl Host {
         let second = second.unwrap_or(0).to_string();
         let [user, address] =
             [&row.user, &row.remote_address].map(|cell| cell.as_deref().unwrap_or_default());
-        step_id(&[&self.id, row.kind, &second, user, address, &row.text])
+        step_id(&[&self.id, row.kind.as_str(), &second, user, address, &row.text])
     }
 
     /// Whether a word is its name, with or without a domain, or one of its addresses.
@@ -178,7 +182,7 @@ pub(crate) fn step_id(parts: &[&str]) -> String {
 }
 
 /// What a row names.
-pub(crate) fn mentions(row: &Record) -> impl Iterator<Item = &str> + Clone {
+pub(crate) fn mentions(row: &Columns) -> impl Iterator<Item = &str> + Clone {
     row.mentions.iter().flatten().map(String::as_str)
 }
 

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::{Indicator, IndicatorKind};
 
@@ -70,14 +70,13 @@ impl Fleet {
     /// Nothing says which key of a changed file is the new one, but that one was never used before.
     pub(crate) fn planted_keys(&self, actor: &Actor) -> Vec<Indicator> {
         let mut found = Vec::new();
-        for (_, file) in self
-            .rows_of(actor)
-            .filter(|(_, row)| row.kind.starts_with("file_"))
-        {
-            let keys = self.hosts[actor.host].all("authorized_key").map(|(_, key)| key);
+        for (_, file) in self.rows_of(actor).filter(|(_, row)| row.kind.is_file_activity()) {
+            let keys = self.hosts[actor.host]
+                .all(EventKind::AuthorizedKey)
+                .map(|(_, key)| key);
             for key in keys.filter(|key| key.path == file.path) {
-                let mut uses =
-                    (self.everywhere("login")).filter(|(.., login)| login.fingerprint == key.fingerprint);
+                let mut uses = (self.everywhere(EventKind::Login))
+                    .filter(|(.., login)| login.fingerprint == key.fingerprint);
                 let is_new = uses.all(|(.., login)| login.time_ms >= file.time_ms);
                 let Some(fingerprint) = key.fingerprint.as_deref().filter(|_| is_new) else {
                     continue;
@@ -96,8 +95,10 @@ impl Fleet {
 
     fn touched_accounts(&self, actor: &Actor) -> Vec<Indicator> {
         let added = self.added_accounts(actor);
-        let changes = self.rows_of(actor).filter(|(_, row)| row.kind == "account");
-        let of_change = |(_, change): (RowId, &Record)| {
+        let changes = self
+            .rows_of(actor)
+            .filter(|(_, row)| row.kind == EventKind::Account);
+        let of_change = |(_, change): (RowId, &Columns)| {
             let name = change.target.as_deref()?;
             let kind = if added.contains(name) {
                 IndicatorKind::Account
@@ -118,18 +119,16 @@ impl Fleet {
                 .iter()
                 .map(|name| format!("/home/{name}/")),
         );
-        let is_way_back = |(id, file): &(RowId, &Record)| {
+        let is_way_back = |(id, file): &(RowId, &Columns)| {
             let is_setting = SETTINGS.iter().any(|part| file.text.contains(part))
                 && !new_homes.iter().any(|home| file.text.starts_with(home));
             is_setting
                 || (!file.text.contains("/.ssh/")
                     && (is_code(file) || !self.signs_of_row(actor, *id).is_empty()))
         };
-        let files = self
-            .rows_of(actor)
-            .filter(|(_, row)| row.kind.starts_with("file_"));
-        let of_file = |(_, file): (RowId, &Record)| {
-            let kind = if file.kind == "file_created" {
+        let files = self.rows_of(actor).filter(|(_, row)| row.kind.is_file_activity());
+        let of_file = |(_, file): (RowId, &Columns)| {
+            let kind = if file.kind == EventKind::FileCreated {
                 IndicatorKind::File
             } else {
                 IndicatorKind::ChangedFile
@@ -146,7 +145,8 @@ impl Fleet {
             _ => None,
         };
         let started = self.rows_of(actor).filter(|(_, row)| {
-            row.kind == "process" && (is_odd_for_service(row) || (login.is_some() && row.service.is_none()))
+            row.kind == EventKind::Process
+                && (is_odd_for_service(row) || (login.is_some() && row.service.is_none()))
         });
         let started = started.map(|(id, row)| (row, certain_if(self.is_recorded(actor, id))));
         // Without logind, only its id ties the process of sshd to an open login.
@@ -154,11 +154,15 @@ impl Fleet {
             .filter(|login| login.ended_ms.is_none())
             .into_iter()
             .flat_map(|login| {
-                let near = host.between("process", login.time_ms - 2 * MINUTE, login.time_ms + 2 * SECOND);
+                let near = host.between(
+                    EventKind::Process,
+                    login.time_ms - 2 * MINUTE,
+                    login.time_ms + 2 * SECOND,
+                );
                 near.filter(|(_, row)| row.pid == login.pid)
                     .map(|(_, row)| (row, Recorded))
             });
-        let of_process = |(row, certainty): (&Record, Certainty)| {
+        let of_process = |(row, certainty): (&Columns, Certainty)| {
             Some(Indicator {
                 start_time: u64::try_from((row.time_ms + host.clock_offset_ms) / SECOND).ok(),
                 ..self.indicator(actor, IndicatorKind::Process, &row.pid?.to_string(), certainty)
@@ -168,7 +172,7 @@ impl Fleet {
     }
 
     /// Whether a record shows that the actor has made all of a file.
-    fn has_created(&self, actor: &Actor, file: &Record) -> bool {
+    fn has_created(&self, actor: &Actor, file: &Columns) -> bool {
         let has =
             |command: &str, programs: &[&str]| words(command).any(|word| programs.contains(&file_name(word)));
         let creates = |command: &str| {
@@ -179,7 +183,7 @@ impl Fleet {
         // Only whoever has uploaded a page knows its name. Visitors reach an index page without naming it.
         let is_uploaded = || {
             let name = file_name(&file.text);
-            let requests = self.hosts[actor.host].all("request");
+            let requests = self.hosts[actor.host].all(EventKind::Request);
             let mut requests = requests
                 .filter(|(_, request)| requested_name(request) == name)
                 .peekable();
@@ -189,7 +193,7 @@ impl Fleet {
                     self.is_recorded(actor, id) && request.time_ms >= file.time_ms - CREATION_MS
                 })
         };
-        file.kind == "file_created"
+        file.kind == EventKind::FileCreated
             && (self.recorded_commands(actor, file.time_ms).any(creates) || is_uploaded())
     }
 
@@ -209,11 +213,11 @@ impl Fleet {
 
     fn added_accounts(&self, actor: &Actor) -> BTreeSet<&str> {
         let added = (self.rows_of(actor))
-            .filter(|(_, row)| row.kind == "account" && row.text.starts_with("new user"));
+            .filter(|(_, row)| row.kind == EventKind::Account && row.text.starts_with("new user"));
         added.filter_map(|(_, row)| row.target.as_deref()).collect()
     }
 
-    fn rows_of(&self, actor: &Actor) -> impl Iterator<Item = (RowId, &Record)> + use<'_> {
+    fn rows_of(&self, actor: &Actor) -> impl Iterator<Item = (RowId, &Columns)> + use<'_> {
         let rows = &self.hosts[actor.host].rows;
         self.deeds(actor).into_iter().map(|id| (id, &rows[id]))
     }

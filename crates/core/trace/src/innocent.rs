@@ -2,6 +2,8 @@
 
 use std::collections::BTreeSet;
 
+use catalogue::table::timeline::EventKind;
+
 use crate::MINUTE;
 use crate::actors::{Actor, COMMANDS, Who};
 use crate::fleet::Fleet;
@@ -18,20 +20,20 @@ impl Fleet {
             let commands = marked
                 .iter()
                 .map(|id| &host.rows[*id])
-                .filter(|row| COMMANDS.contains(&row.kind) || row.kind == "request");
+                .filter(|row| COMMANDS.contains(&row.kind) || row.kind == EventKind::Request);
             let effects = (0..host.rows.len()).filter(|id| {
                 let row = &host.rows[*id];
                 commands.clone().any(|command| {
                     let is_near =
                         command.untimed.is_some() || (row.time_ms - command.time_ms).abs() <= 10 * MINUTE;
                     match row.kind {
-                        "file_changed" | "file_created" => {
+                        EventKind::FileChanged | EventKind::FileCreated => {
                             is_near && names_file(&command.text.replace(" /", " "), &row.text)
                         }
-                        "account" => {
+                        EventKind::Account => {
                             is_near && words(&command.text).any(|word| row.target.as_deref() == Some(word))
                         }
-                        "history" => is_same_command(&row.text, &command.text),
+                        EventKind::History => is_same_command(&row.text, &command.text),
                         _ => false,
                     }
                 })
@@ -46,7 +48,7 @@ impl Fleet {
         let arrival = || match &actor.who {
             Who::Session(id) | Who::Job(id) => Some(*id),
             Who::Client(address) => host
-                .all("request")
+                .all(EventKind::Request)
                 .find(|(_, row)| row.remote_address.as_ref() == Some(address))
                 .map(|(id, _)| id),
             Who::Service(_) => None,

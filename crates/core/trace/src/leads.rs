@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::IpAddr;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::Follow;
 
@@ -18,15 +18,15 @@ const CANDIDATES_MAX: usize = 12;
 /// How long before an alert its cause may have ended.
 pub(crate) const DELAY_MS: i64 = 10 * MINUTE;
 /// The kinds of rows that can name an address.
-const NAMING: [&str; 8] = [
-    "command",
-    "connection",
-    "history",
-    "job",
-    "login",
-    "process",
-    "request",
-    "sudo",
+const NAMING: [EventKind; 8] = [
+    EventKind::Command,
+    EventKind::Connection,
+    EventKind::History,
+    EventKind::Job,
+    EventKind::Login,
+    EventKind::Process,
+    EventKind::Request,
+    EventKind::Sudo,
 ];
 
 /// Where a trace starts: an alert, or what a person has seen.
@@ -97,7 +97,7 @@ impl Fleet {
         let host = lead.host.as_deref().and_then(|id| self.with_id(id));
         // The work of the node's admins must not explain an alert about a pod, also if that pod is gone.
         if let Some(host) = host.filter(|_| !lead.containers.is_empty()) {
-            let processes = self.examine(host).all("process").map(|(_, row)| row);
+            let processes = self.examine(host).all(EventKind::Process).map(|(_, row)| row);
             let own = processes.filter(|row| lead.containers.iter().any(|name| containers::is_in(row, name)));
             let candidate = |who| Candidate {
                 actor: Actor { host, who },
@@ -129,7 +129,7 @@ impl Fleet {
             .filter(|address| host.is_none() || is_public(address))
         {
             self.search(address);
-            let from_there = ["login", "request"]
+            let from_there = [EventKind::Login, EventKind::Request]
                 .into_iter()
                 .flat_map(|kind| self.everywhere(kind));
             rows.extend(
@@ -137,9 +137,14 @@ impl Fleet {
                     .filter(|(.., row)| row.remote_address.as_ref() == Some(address))
                     .map(|(host, id, _)| (host, id)),
             );
-            let commands = ["connection", "job", "process", "sudo"]
-                .into_iter()
-                .flat_map(|kind| self.everywhere(kind));
+            let commands = [
+                EventKind::Connection,
+                EventKind::Job,
+                EventKind::Process,
+                EventKind::Sudo,
+            ]
+            .into_iter()
+            .flat_map(|kind| self.everywhere(kind));
             let commands =
                 commands.filter(|(.., row)| host.is_none() && mentions(row).any(|word| word == address));
             rows.extend(commands.map(|(host, id, _)| (host, id)));
@@ -179,7 +184,7 @@ impl Fleet {
     /// The time of a row. For a line of a history, the one that its session suggests.
     pub(crate) fn time_of(&self, host: HostId, id: RowId) -> i64 {
         let row = &self.hosts[host].rows[id];
-        let typed = (row.kind == "history")
+        let typed = (row.kind == EventKind::History)
             .then(|| self.typed(host).get(&id))
             .flatten();
         typed.map_or(row.time_ms, |typed| typed.time_ms)
@@ -190,16 +195,16 @@ impl Fleet {
         let host = &self.hosts[id];
         // An alert may have its time from the host's clock.
         let early_ms = 3 * SECOND + host.clock_offset_ms.abs();
-        let is_near = |(row_id, row): &(RowId, &Record)| {
+        let is_near = |(row_id, row): &(RowId, &Columns)| {
             let session = self
                 .author(id, *row_id)
-                .filter(|_| matches!(row.kind, "history" | "login"));
+                .filter(|_| matches!(row.kind, EventKind::History | EventKind::Login));
             let (from_ms, to_ms) = match session.map(|tie| &tie.who) {
                 Some(who @ Who::Session(_)) => self.span(&Actor {
                     host: id,
                     who: who.clone(),
                 }),
-                _ if row.kind == "process" => (row.time_ms, self.now_ms),
+                _ if row.kind == EventKind::Process => (row.time_ms, self.now_ms),
                 _ => (row.time_ms, row.time_ms),
             };
             lead.time_ms
@@ -216,7 +221,7 @@ impl Fleet {
         for path in &paths {
             self.need(id, Topic::Path((*path).to_owned()), self.since_ms, self.now_ms);
         }
-        let is_named = |row: &Record| {
+        let is_named = |row: &Columns| {
             let is_of_account = |name: &Option<String>| {
                 name.as_ref().is_some_and(|name| {
                     (name != "root" || lead.title.is_none()) && lead.accounts.contains(name)
@@ -224,21 +229,23 @@ impl Fleet {
             };
             let is_of_path = |path: &&str| row.path.as_deref() == Some(path) || names_file(&row.text, path);
             mentions(row).any(|word| addresses.iter().any(|address| *address == word))
-                || (lead.pid.is_some() && row.pid == lead.pid && matches!(row.kind, "command" | "process"))
+                || (lead.pid.is_some()
+                    && row.pid == lead.pid
+                    && matches!(row.kind, EventKind::Command | EventKind::Process))
                 || paths.iter().any(is_of_path)
-                || (row.kind == "account" && is_of_account(&row.target))
-                || (row.kind == "login" && is_of_account(&row.user) && addresses.is_empty())
+                || (row.kind == EventKind::Account && is_of_account(&row.target))
+                || (row.kind == EventKind::Login && is_of_account(&row.user) && addresses.is_empty())
         };
         let all = NAMING
             .iter()
-            .chain(&["account", "file_changed", "file_created"])
-            .flat_map(|kind| host.all(kind));
+            .chain(&[EventKind::Account, EventKind::FileChanged, EventKind::FileCreated])
+            .flat_map(|kind| host.all(*kind));
         let named = Vec::from_iter(all.filter(|(_, row)| is_named(row)).filter(is_near));
         // Without a time, the rows say when to look.
         for (_, row) in named
             .iter()
             .rev()
-            .filter(|(_, row)| lead.time_ms.is_none() && row.kind != "login")
+            .filter(|(_, row)| lead.time_ms.is_none() && row.kind != EventKind::Login)
             .take(3)
         {
             self.need(id, Topic::Files, row.time_ms - MINUTE, row.time_ms);
@@ -250,7 +257,7 @@ impl Fleet {
     /// What strangers have done to the unit or the program of the lead's process. That an admin has once written the
     /// unit says nothing about what runs in it now, so their changes are left out.
     fn files_behind_process(&self, id: HostId, lead: &Lead) -> Vec<RowId> {
-        let mut processes = self.hosts[id].all("process").map(|(_, row)| row);
+        let mut processes = self.hosts[id].all(EventKind::Process).map(|(_, row)| row);
         let Some(process) = processes.find(|row| lead.pid.is_some() && row.pid == lead.pid) else {
             return Vec::new();
         };
@@ -272,7 +279,7 @@ impl Fleet {
             )
         };
         let is_by_stranger = |row: &RowId| {
-            self.hosts[id].rows[*row].kind.starts_with("file_")
+            self.hosts[id].rows[*row].kind.is_file_activity()
                 && (self.actor_of(id, *row))
                     .is_some_and(|(actor, certainty)| !self.is_ordinary(&self.chain(actor, certainty)))
         };
@@ -286,20 +293,27 @@ impl Fleet {
     fn present_at(&self, id: HostId, time_ms: i64) -> Vec<Actor> {
         let host = &self.hosts[id];
         let open = host.sessions_at(time_ms).map(|(login, _)| login);
-        let kinds = ["command", "file_changed", "file_created", "sudo"];
+        let kinds = [
+            EventKind::Command,
+            EventKind::FileChanged,
+            EventKind::FileCreated,
+            EventKind::Sudo,
+        ];
         let odd = host
             .timed(&kinds, time_ms - DELAY_MS, time_ms + 5 * SECOND)
             .into_iter()
             .rev();
-        let odd = odd.chain(host.between("process", time_ms - HOUR, time_ms + 5 * SECOND));
+        let odd = odd.chain(host.between(EventKind::Process, time_ms - HOUR, time_ms + 5 * SECOND));
         let odd = odd.filter(|(_, row)| is_odd_for_service(row)).map(|(row, _)| row);
-        let ended = host.between("login", i64::MIN, time_ms).rev();
+        let ended = host.between(EventKind::Login, i64::MIN, time_ms).rev();
         let ended = ended.filter(|(_, login)| {
             login
                 .ended_ms
                 .is_some_and(|ended_ms| ended_ms >= time_ms - DELAY_MS)
         });
-        let jobs = host.between("job", time_ms - 2 * MINUTE, time_ms + SECOND).rev();
+        let jobs = host
+            .between(EventKind::Job, time_ms - 2 * MINUTE, time_ms + SECOND)
+            .rev();
         let mut actors = Vec::new();
         let timers = self.timer_runs(id, time_ms - 2 * MINUTE, time_ms + MINUTE);
         for row in open

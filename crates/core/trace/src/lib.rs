@@ -24,6 +24,8 @@
 //! | `steps`, `credentials`, `story` | How is that told? |
 //! | `merge` | What remains of an earlier story? |
 //!
+//! Answers are typed rows. The modules compare cells across kinds, so they keep each row as its flat columns.
+//!
 //! # Invariants
 //! - The crate is pure. The same answers give the same story.
 //! - It follows causes, and knows no sequence of an attack.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
 use crate::actors::{Actor, Who};
@@ -82,7 +82,12 @@ impl Fleet {
                 self.need(actor.host, Topic::Files, began_ms - DAY, began_ms);
                 let earlier = host
                     .timed(
-                        &["command", "file_created", "process", "sudo"],
+                        &[
+                            EventKind::Command,
+                            EventKind::FileCreated,
+                            EventKind::Process,
+                            EventKind::Sudo,
+                        ],
                         began_ms - DAY,
                         began_ms,
                     )
@@ -108,7 +113,7 @@ impl Fleet {
             // Behind NAT, only the command shows where a login came from.
             let is_translated = |other: &HostId| {
                 let mut known = self.hosts[target]
-                    .all("login")
+                    .all(EventKind::Login)
                     .filter_map(|(_, row)| row.remote_address.as_ref());
                 *other != target && !known.any(|address| self.hosts[*other].addresses.contains(address))
             };
@@ -143,7 +148,7 @@ impl Fleet {
         let sessions = host
             .sessions_at(time_ms)
             .filter(|(other, _)| (source, *other) != (target, id));
-        let is_jump = |open: &Record| {
+        let is_jump = |open: &Columns| {
             let is_same_key = open.fingerprint.is_some() && open.fingerprint == login.fingerprint;
             let is_just_before = time_ms - open.time_ms < 3 * SECOND && self.deeds_are_unknown(source, open);
             open.tty.is_none() && (is_same_key || is_just_before)
@@ -152,7 +157,9 @@ impl Fleet {
             return Some(Who::Session(jump));
         }
         // A script of cron that makes this login regularly.
-        if let Some((run, job)) = host.between("job", time_ms - 10 * SECOND, time_ms).next_back()
+        if let Some((run, job)) = host
+            .between(EventKind::Job, time_ms - 10 * SECOND, time_ms)
+            .next_back()
             && !is_system_program(&job.text)
             && login.tty.is_none()
             && self.is_usual(target, id)
@@ -165,7 +172,12 @@ impl Fleet {
         }
         // A service that has lately done what services do not.
         let rows = host.timed(
-            &["command", "file_created", "process", "sudo"],
+            &[
+                EventKind::Command,
+                EventKind::FileCreated,
+                EventKind::Process,
+                EventKind::Sudo,
+            ],
             time_ms - HOUR,
             time_ms,
         );
@@ -183,33 +195,40 @@ impl Fleet {
     }
 
     /// Whether sudo has recorded nothing in a session, as in one that only forwards a connection.
-    fn deeds_are_unknown(&self, host: HostId, login: &Record) -> bool {
+    fn deeds_are_unknown(&self, host: HostId, login: &Columns) -> bool {
         let mut commands =
-            self.hosts[host].between("sudo", login.time_ms, login.ended_ms.unwrap_or(i64::MAX));
+            self.hosts[host].between(EventKind::Sudo, login.time_ms, login.ended_ms.unwrap_or(i64::MAX));
         commands.all(|(_, command)| command.user != login.user)
     }
 
     /// The actor on `source` whose command names the host of a login, at the time of that login.
-    fn command_behind(&self, source: HostId, target: HostId, login: &Record) -> Option<(Actor, Certainty)> {
+    fn command_behind(&self, source: HostId, target: HostId, login: &Columns) -> Option<(Actor, Certainty)> {
         let (host, time_ms) = (&self.hosts[source], login.time_ms);
         let slack_ms = 2 * SECOND + host.clock_error_ms + self.hosts[target].clock_error_ms;
-        let names_target = |row: &Record| mentions(row).any(|word| self.means(word, target, source));
+        let names_target = |row: &Columns| mentions(row).any(|word| self.means(word, target, source));
         // A command makes one login, and a job has no terminal.
         let earlier = self.hosts[target]
-            .between("login", time_ms - CONNECT_MS, time_ms - 1)
+            .between(EventKind::Login, time_ms - CONNECT_MS, time_ms - 1)
             .rev();
         let mut earlier = earlier.filter(|(_, other)| other.remote_address == login.remote_address);
         let from_ms = earlier.next().map_or(time_ms - CONNECT_MS, |(_, other)| {
             other.time_ms.min(time_ms - slack_ms)
         });
         let commands = host.timed(
-            &["command", "connection", "history", "job", "process", "sudo"],
+            &[
+                EventKind::Command,
+                EventKind::Connection,
+                EventKind::History,
+                EventKind::Job,
+                EventKind::Process,
+                EventKind::Sudo,
+            ],
             from_ms,
             time_ms + slack_ms,
         );
         let commands = commands
             .into_iter()
-            .filter(|(_, row)| names_target(row) && (row.kind != "job" || login.tty.is_none()));
+            .filter(|(_, row)| names_target(row) && (row.kind != EventKind::Job || login.tty.is_none()));
         let nearest = commands.min_by_key(|(_, row)| row.time_ms.abs_diff(time_ms));
         let recorded = nearest.and_then(|(id, _)| self.actor_of(source, id));
         let is_open = |session: RowId| host.sessions_at(time_ms).any(|(open, _)| open == session);
@@ -232,11 +251,11 @@ impl Fleet {
             return None;
         }
         let created = host
-            .between("account", self.since_ms, login.time_ms)
+            .between(EventKind::Account, self.since_ms, login.time_ms)
             .filter(|(_, row)| row.target == login.user);
         let mut changes = Vec::from_iter(created.map(|(id, _)| id));
-        for (_, key) in host.between("authorized_key", self.since_ms, login.time_ms) {
-            let mut uses = host.between("login", i64::MIN, key.time_ms);
+        for (_, key) in host.between(EventKind::AuthorizedKey, self.since_ms, login.time_ms) {
+            let mut uses = host.between(EventKind::Login, i64::MIN, key.time_ms);
             if key.fingerprint == login.fingerprint
                 && key.user == login.user
                 && !uses.any(|(_, other)| other.fingerprint == key.fingerprint)
@@ -244,7 +263,7 @@ impl Fleet {
                 self.need(id, Topic::Files, key.time_ms, key.time_ms);
                 self.need(id, Topic::Details, key.time_ms, key.time_ms);
                 let files = host.timed(
-                    &["file_changed", "file_created"],
+                    &[EventKind::FileChanged, EventKind::FileCreated],
                     key.time_ms - SECOND,
                     key.time_ms,
                 );
@@ -261,14 +280,14 @@ impl Fleet {
             .filter_map(|change| Some(self.actor_of(id, change)?.0));
         authors.find(|author| {
             // What a timer runs may come from elsewhere, and change from one run to the next.
-            let is_timer = matches!(author.who, Who::Job(run) if host.rows[run].kind == "service");
+            let is_timer = matches!(author.who, Who::Job(run) if host.rows[run].kind == EventKind::Service);
             self.span(author).0 < login.time_ms
                 && (is_timer || !self.is_ordinary(&self.chain(author.clone(), Recorded)))
         })
     }
 
     /// Whoever has last changed the program of a job, or has written a table of cron just before its first run.
-    fn origin_of_job(&self, id: HostId, first: &Record) -> Origin {
+    fn origin_of_job(&self, id: HostId, first: &Columns) -> Origin {
         let host = &self.hosts[id];
         for path in crate::host::words(&first.text)
             .filter(|word| word.starts_with('/') && !word.starts_with("/dev/"))
@@ -281,7 +300,11 @@ impl Fleet {
             self.need(id, Topic::Files, first.time_ms - DAY, first.time_ms);
         }
         let files = host
-            .timed(&["file_changed", "file_created"], self.since_ms, self.now_ms)
+            .timed(
+                &[EventKind::FileChanged, EventKind::FileCreated],
+                self.since_ms,
+                self.now_ms,
+            )
             .into_iter()
             .rev();
         let mut files = files.filter(|(_, file)| {
@@ -309,12 +332,14 @@ impl Fleet {
     fn author_of_page(&self, client: &Actor) -> Option<Actor> {
         self.look_closer(client);
         let host = &self.hosts[client.host];
-        let own = host.all("request").filter(|(id, _)| {
+        let own = host.all(EventKind::Request).filter(|(id, _)| {
             self.author(client.host, *id)
                 .is_some_and(|tie| tie.who == client.who)
         });
         let names = BTreeSet::from_iter(own.map(|(_, request)| requested_name(request)));
-        let earlier = host.between("file_created", i64::MIN, self.span(client).0).rev();
+        let earlier = host
+            .between(EventKind::FileCreated, i64::MIN, self.span(client).0)
+            .rev();
         let mut scripts =
             earlier.filter(|(_, file)| is_code(file) && names.contains(crate::host::file_name(&file.text)));
         let (id, script) =
@@ -344,7 +369,7 @@ impl Fleet {
     }
 
     /// Whether a login has come from another host of the fleet.
-    pub(crate) fn is_of_fleet(&self, login: &Record) -> bool {
+    pub(crate) fn is_of_fleet(&self, login: &Columns) -> bool {
         login
             .remote_address
             .iter()

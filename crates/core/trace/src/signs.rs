@@ -2,18 +2,17 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
+use values::path::is_temporary;
 
 use crate::actors::{Actor, Who};
-use crate::classify::{is_code, is_odd_for_service, is_public, is_temporary};
+use crate::classify::{is_code, is_odd_for_service, is_public};
 use crate::fleet::Fleet;
 use crate::host::{RowId, file_name, mentions, words};
 
 /// So many failures before a login mean that its password was guessed.
 const GUESSES: u64 = 8;
 
-/// A responder often installs the agent during an incident, and from wherever they are.
-const AGENT_UNIT: &str = "cordon-agent.service";
 const DUMPERS: [&str; 7] = [
     ".dump",
     "mariadb-dump",
@@ -70,7 +69,7 @@ impl Sign {
     /// Its name in the output.
     pub fn code(self) -> &'static str {
         match self {
-            Sign::ClearsLogs => "clears_logs",
+            Sign::ClearsLogs => catalogue::trace::CLEARS_LOGS,
             Sign::RunsImplant => "runs_implant",
             Sign::GuessesPassword => "guesses_password",
             Sign::ControlsService => "controls_service",
@@ -79,7 +78,7 @@ impl Sign {
             Sign::AddsAccess => "adds_access",
             Sign::AddsStartup => "adds_startup",
             Sign::ReadsSecrets => "reads_secrets",
-            Sign::CollectsData => "collects_data",
+            Sign::CollectsData => catalogue::trace::COLLECTS_DATA,
             Sign::CallsOutside => "calls_outside",
             Sign::MisusesAccount => "misuses_account",
             Sign::UsesSeveralAccounts => "uses_several_accounts",
@@ -123,7 +122,7 @@ impl Fleet {
                         .is_some_and(|(_, count)| count >= GUESSES);
                 signs.extend(is_guessed.then_some(Sign::GuessesPassword));
                 let (from_ms, to_ms) = self.span(actor);
-                let mut others = self.everywhere("login").filter(|(.., other)| {
+                let mut others = self.everywhere(EventKind::Login).filter(|(.., other)| {
                     (other.user == login.user
                         && other.remote_address != login.remote_address
                         && other.tty.is_some())
@@ -154,15 +153,13 @@ impl Fleet {
         let row = &self.hosts[actor.host].rows[id];
         let mut signs =
             BTreeSet::from_iter(row.behaviour.iter().flatten().filter_map(|one| of_behaviour(one)));
-        let is_file = row.kind.starts_with("file_");
+        let is_file = row.kind.is_file_activity();
         // A command that only looks at such a file gets no sign for it, but the change of the file does.
-        let changes = |parts: &[&str]| {
-            is_file && file_name(&row.text) != AGENT_UNIT && parts.iter().any(|part| row.text.contains(part))
-        };
+        let changes = |parts: &[&str]| is_file && parts.iter().any(|part| row.text.contains(part));
         let is_implant = row.path.as_deref().is_some_and(is_temporary)
             && (row.status.is_some() || (is_file && is_hidden_program(row)));
         let tests = [
-            (Sign::ClearsLogs, row.kind == "log_cleared"),
+            (Sign::ClearsLogs, row.kind == EventKind::LogCleared),
             (Sign::RunsImplant, is_implant),
             (Sign::LeavesContainer, row.escaped.is_some()),
             (
@@ -171,7 +168,8 @@ impl Fleet {
             ),
             (
                 Sign::AddsAccess,
-                row.kind == "account" || changes(&["/authorized_keys", "/etc/sudoers", "/etc/pam.d/"]),
+                row.kind == EventKind::Account
+                    || changes(&["/authorized_keys", "/etc/sudoers", "/etc/pam.d/"]),
             ),
             (
                 Sign::AddsStartup,
@@ -198,8 +196,8 @@ impl Fleet {
         signs
     }
 
-    fn names_secret(&self, actor: &Actor, row: &Record) -> bool {
-        let mut secrets = self.hosts[actor.host].all("secret_file");
+    fn names_secret(&self, actor: &Actor, row: &Columns) -> bool {
+        let mut secrets = self.hosts[actor.host].all(EventKind::SecretFile);
         words(&row.text)
             .any(|word| word.ends_with("/etc/shadow") || word.starts_with("id_") || word == "PRIVATE")
             || secrets.any(|(_, secret)| crate::credentials::reads(&row.text, &secret.text))
@@ -233,6 +231,6 @@ pub(crate) fn are_convincing(signs: &BTreeSet<Sign>) -> bool {
     signs.len() >= 2 || signs.iter().any(|sign| sign.is_strong())
 }
 
-fn is_hidden_program(file: &Record) -> bool {
+fn is_hidden_program(file: &Columns) -> bool {
     file.text.contains("/.") && is_code(file)
 }

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::Exposure;
 
@@ -123,7 +123,7 @@ impl Fleet {
                 }
                 Who::Client(address) => {
                     let mut known = host
-                        .all("request")
+                        .all(EventKind::Request)
                         .filter_map(|(_, row)| row.remote_address.as_deref());
                     marks.add_addresses(known.find(|one| one == address && is_public(one)), *certainty);
                 }
@@ -138,7 +138,7 @@ impl Fleet {
                 );
                 marks
                     .accounts
-                    .extend(row.target.as_deref().filter(|_| row.kind == "account"));
+                    .extend(row.target.as_deref().filter(|_| row.kind == EventKind::Account));
             }
             marks
                 .keys
@@ -165,11 +165,11 @@ impl Fleet {
 
     /// The other visits from outside: from the same address, or from a new one with what the intruder has.
     fn returns(&self, marks: &Marks<'_>) -> Vec<(Actor, Certainty)> {
-        let certainty_of = |row: &Record| marks.addresses.get(row.remote_address.as_deref()?).copied();
-        let is_from_there = |row: &Record| certainty_of(row).is_some();
+        let certainty_of = |row: &Columns| marks.addresses.get(row.remote_address.as_deref()?).copied();
+        let is_from_there = |row: &Columns| certainty_of(row).is_some();
         let mut found = Vec::new();
         for (host, id, login) in self
-            .everywhere("login")
+            .everywhere(EventKind::Login)
             .filter(|(.., login)| !self.is_of_fleet(login))
         {
             let has_key = login
@@ -197,7 +197,7 @@ impl Fleet {
                 found.push((actor, certainty));
                 continue;
             }
-            let is_of_team = self.everywhere("login").any(|(host, id, other)| {
+            let is_of_team = self.everywhere(EventKind::Login).any(|(host, id, other)| {
                 other.remote_address == login.remote_address
                     && other.user != login.user
                     && self.is_habit(host, id)
@@ -209,10 +209,12 @@ impl Fleet {
                 found.push((actor, Inferred));
             }
         }
-        let clients = self.everywhere("request").filter_map(|(host, id, request)| {
-            let certainty = certainty_of(request)?;
-            Some((self.actor_of(host, id)?.0, certainty))
-        });
+        let clients = self
+            .everywhere(EventKind::Request)
+            .filter_map(|(host, id, request)| {
+                let certainty = certainty_of(request)?;
+                Some((self.actor_of(host, id)?.0, certainty))
+            });
         found.extend(BTreeMap::from_iter(clients));
         found
     }
@@ -236,7 +238,7 @@ impl Fleet {
             self.examine(*other);
         }
         let mut found = Vec::new();
-        for (target, id, login) in self.everywhere("login") {
+        for (target, id, login) in self.everywhere(EventKind::Login) {
             let source = login
                 .remote_address
                 .as_deref()
@@ -268,10 +270,12 @@ impl Fleet {
         let (host, began_ms) = (&self.hosts[actor.host], self.span(actor).0);
         let deeds = Vec::from_iter(self.deeds(actor).into_iter().map(|id| &host.rows[id]));
         let mut found = BTreeMap::new();
-        for (id, job) in host.between("job", began_ms, i64::MAX) {
+        for (id, job) in host.between(EventKind::Job, began_ms, i64::MAX) {
             let is_planted = mentions(job).any(|word| marks.addresses.contains_key(word))
                 || deeds.iter().any(|deed| match deed.kind {
-                    "file_changed" | "file_created" => is_code(deed) && names_file(&job.text, &deed.text),
+                    EventKind::FileChanged | EventKind::FileCreated => {
+                        is_code(deed) && names_file(&job.text, &deed.text)
+                    }
                     _ => job.text.len() > 8 && deed.text.contains(&job.text) && deed.text.contains("cron"),
                 });
             let runs = self

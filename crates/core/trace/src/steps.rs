@@ -2,12 +2,13 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Columns, EventKind};
 use catalogue::trace::Certainty::{self, Inferred};
-use catalogue::trace::Step;
+use catalogue::trace::{Step, becomes_root};
+use values::path::is_temporary;
 
 use crate::actors::{Actor, Who};
-use crate::classify::{is_code, is_odd_for_service, is_temporary, is_write};
+use crate::classify::{is_code, is_odd_for_service, is_write};
 use crate::erased::is_erased;
 use crate::fleet::{Fleet, HostId, moment};
 use crate::history::is_same_command;
@@ -53,12 +54,12 @@ impl Fleet {
                     .chain(failures)
                     .collect()
             }
-            Who::Job(id) if host.rows[*id].kind == "service" => {
+            Who::Job(id) if host.rows[*id].kind == EventKind::Service => {
                 let text = format!("systemd ran {}", quoted(&host.rows[*id].text));
                 vec![self.step(actor.host, *id, text, certainty)]
             }
             Who::Job(id) => {
-                let runs = host.all("job").filter(|(id, _)| {
+                let runs = host.all(EventKind::Job).filter(|(id, _)| {
                     self.author(actor.host, *id)
                         .is_some_and(|tie| tie.who == actor.who)
                 });
@@ -81,7 +82,7 @@ impl Fleet {
         let deeds = self.deeds(actor);
         let (files, commands): (Vec<_>, Vec<_>) = (deeds.iter().copied())
             .filter(|id| self.is_worth_telling(actor, *id, &deeds))
-            .partition(|id| host.rows[*id].kind.starts_with("file_"));
+            .partition(|id| host.rows[*id].kind.is_file_activity());
         for (mut ids, count_max) in [(commands, COMMANDS_MAX), (files, FILES_MAX)] {
             if ids.len() > count_max {
                 self.reach_limit(format!(
@@ -159,17 +160,23 @@ impl Fleet {
                 row.text
             )),
             signs: Vec::new(),
+            kind: Some(row.kind),
+            root: becomes_root(&row.clone().into()),
             time: moment(self.time_of(host, id)),
             host: self.hosts[host].id.clone(),
             account: None,
             text: sentence(&text),
             certainty,
             source: sentence(&format!("{}{line}", row.source)),
-            address: (row.remote_address.as_deref().filter(|_| row.kind != "connection")).map(sentence),
+            address: (row
+                .remote_address
+                .as_deref()
+                .filter(|_| row.kind != EventKind::Connection))
+            .map(sentence),
         }
     }
 
-    fn arrival(&self, host: HostId, login: &Record) -> String {
+    fn arrival(&self, host: HostId, login: &Columns) -> String {
         let from = match &login.remote_address {
             Some(address) => match self.with_address(address, host) {
                 Some(source) => format!("from {} ({address})", self.hosts[source].id),
@@ -177,7 +184,7 @@ impl Fleet {
             },
             None => format!("at the terminal {}", login.tty.as_deref().unwrap_or_default()),
         };
-        let mut keys = self.hosts[host].all("authorized_key").map(|(_, key)| key);
+        let mut keys = self.hosts[host].all(EventKind::AuthorizedKey).map(|(_, key)| key);
         let comment = keys.find(|key| key.fingerprint == login.fingerprint && !key.text.is_empty());
         let with = match (&login.fingerprint, comment, login.status.as_deref()) {
             (Some(_), Some(key), _) => format!(" with the key {}", quoted(&key.text)),
@@ -194,11 +201,11 @@ impl Fleet {
     /// A step for each request that changed or started something. The others of one burst share a step.
     fn requests(&self, actor: &Actor, certainty: Certainty) -> Vec<Step> {
         let host = &self.hosts[actor.host];
-        let own = host.all("request").filter(|(id, _)| {
+        let own = host.all(EventKind::Request).filter(|(id, _)| {
             self.author(actor.host, *id)
                 .is_some_and(|tie| tie.who == actor.who)
         });
-        let (mut bursts, mut singles) = (Vec::<(bool, Vec<(RowId, &Record)>)>::new(), 0);
+        let (mut bursts, mut singles) = (Vec::<(bool, Vec<(RowId, &Columns)>)>::new(), 0);
         for (id, request) in own {
             let succeeded = request
                 .status
@@ -208,7 +215,7 @@ impl Fleet {
                 && (is_write(request) || self.oddness(actor.host, request) >= 3)
                 && singles < REQUESTS_MAX;
             singles += usize::from(is_single);
-            let is_soon = |burst: &[(RowId, &Record)]| {
+            let is_soon = |burst: &[(RowId, &Columns)]| {
                 burst
                     .last()
                     .is_some_and(|(_, last)| request.time_ms - last.time_ms < 10 * MINUTE)
@@ -218,7 +225,7 @@ impl Fleet {
                 _ => bursts.push((is_single, vec![(id, request)])),
             }
         }
-        let words = |burst: &[(RowId, &Record)]| {
+        let words = |burst: &[(RowId, &Columns)]| {
             let (first, mut seen) = (burst[0].1, BTreeSet::new());
             let from = first.remote_address.as_deref().unwrap_or_default();
             let count: u64 = burst
@@ -257,13 +264,13 @@ impl Fleet {
             .iter()
             .map(|other| &rows[*other])
             .filter(|other| other.time_ms.abs_diff(row.time_ms) <= 2 * SECOND.unsigned_abs());
-        let mut commands = near.clone().filter(|other| other.kind == "sudo");
+        let mut commands = near.clone().filter(|other| other.kind == EventKind::Sudo);
         let is_trivial = words(&row.text)
             .next()
             .is_some_and(|program| TRIVIAL.contains(&file_name(program)))
             && !row.text.contains([';', '|', '>', '&']);
         match row.kind {
-            "history" => {
+            EventKind::History => {
                 let typed = self.typed(actor.host).get(&id);
                 let is_logged = typed.map_or_else(
                     || commands.any(|sudo| is_same_command(&row.text, &sudo.text)),
@@ -273,10 +280,12 @@ impl Fleet {
                 !is_logged && !is_trivial && (typed.is_none_or(|typed| typed.is_sure) || is_notable)
             }
             // auditd also records sudo itself, the shell of a login, and all that their scripts start.
-            "command" => {
+            EventKind::Command => {
                 // A process can run several programs in turn: `bash -c sh` becomes `sh`, which reads its commands.
                 let parent = (near.clone())
-                    .filter(|other| other.kind == "command" && other.pid.is_some() && other.pid == row.parent)
+                    .filter(|other| {
+                        other.kind == EventKind::Command && other.pid.is_some() && other.pid == row.parent
+                    })
                     .filter(|other| other.time_ms <= row.time_ms)
                     .max_by_key(|other| (other.time_ms, other.line));
                 let is_child = parent
@@ -287,15 +296,16 @@ impl Fleet {
                 is_notable && commands.next().is_none()
                     || !(is_trivial || is_child || is_of_login || commands.next().is_some())
             }
-            "account" | "package" => {
-                commands.next().is_none() || row.kind == "account" && row.text.starts_with("new user")
+            EventKind::Account | EventKind::Package => {
+                commands.next().is_none()
+                    || row.kind == EventKind::Account && row.text.starts_with("new user")
             }
-            "connection" => !near.clone().any(|other| {
-                other.kind != "connection"
+            EventKind::Connection => !near.clone().any(|other| {
+                other.kind != EventKind::Connection
                     && mentions(other).any(|word| row.remote_address.as_deref() == Some(word))
             }),
-            "process" => is_odd_for_service(row) || row.status.is_some(),
-            "file_changed" | "file_created" => {
+            EventKind::Process => is_odd_for_service(row) || row.status.is_some(),
+            EventKind::FileChanged | EventKind::FileCreated => {
                 let is_effect = self.author(actor.host, id).is_some_and(|tie| tie.is_effect);
                 let is_by_shell = [
                     ".bash_history",
@@ -318,8 +328,8 @@ impl Fleet {
         let row = &self.hosts[host].rows[id];
         let (text, target) = (quoted(&row.text), row.target.as_deref().unwrap_or("root"));
         match row.kind {
-            "sudo" if row.status.is_some() => format!("was refused {text} by sudo"),
-            "sudo" => {
+            EventKind::Sudo if row.status.is_some() => format!("was refused {text} by sudo"),
+            EventKind::Sudo => {
                 // The line that was typed also has the pipes and redirections.
                 let line = self
                     .typed(host)
@@ -330,28 +340,28 @@ impl Fleet {
                     None => format!("ran {text} as {target}"),
                 }
             }
-            "su" => format!("switched to the account {target}"),
-            "history" => format!("typed {text}"),
-            "account" => format!("changed the account {target}: {text}"),
-            "package" => format!("changed a package: {text}"),
-            "connection" => {
+            EventKind::Su => format!("switched to the account {target}"),
+            EventKind::History => format!("typed {text}"),
+            EventKind::Account => format!("changed the account {target}: {text}"),
+            EventKind::Package => format!("changed a package: {text}"),
+            EventKind::Connection => {
                 let address = row.remote_address.as_deref().unwrap_or_default();
                 format!(
                     "connected to {address}, port {}, with {text}",
                     row.remote_port.unwrap_or(0)
                 )
             }
-            "process" if row.escaped.is_some() => format!(
+            EventKind::Process if row.escaped.is_some() => format!(
                 "left the container, and started {text} on its host, where it still runs as process {}",
                 row.pid.unwrap_or(0)
             ),
-            "process" => format!(
+            EventKind::Process => format!(
                 "started {text}, which still runs as process {}",
                 row.pid.unwrap_or(0)
             ),
-            "log_cleared" => format!("cleared a log: {}", row.text),
-            "file_changed" | "file_created" => {
-                let verb = if row.kind == "file_created" {
+            EventKind::LogCleared => format!("cleared a log: {}", row.text),
+            EventKind::FileChanged | EventKind::FileCreated => {
+                let verb = if row.kind == EventKind::FileCreated {
                     "created"
                 } else {
                     "changed"
@@ -383,7 +393,7 @@ fn quoted(text: &str) -> String {
 }
 
 /// Whether a command is a part of logging in: the profile of a shell, or what PAM runs as root, such as the message of the day.
-fn sets_up(login: &Record, command: &Record) -> bool {
+fn sets_up(login: &Columns, command: &Columns) -> bool {
     let is_of_pam = login.pid.is_some() && command.parent == login.pid && command.user != login.user;
     is_of_pam || (login.tty.is_some() && command.time_ms - login.time_ms < SECOND)
 }

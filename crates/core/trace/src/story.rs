@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::table::timeline::EventKind;
 use catalogue::trace::{
     Certainty, LISTED_MAX, Question, Source, Step, TEXT_CHARS_MAX, Traced, TrailEnd, Verdict,
 };
@@ -153,7 +154,7 @@ pub(crate) fn tell(fleet: &Fleet, leads: &[Lead], judgement: &Judgement) -> Trac
         verdict => verdict,
     };
     let sources = concerned.iter().map(|id| &fleet.hosts[*id]).flat_map(|host| {
-        host.all("source").map(|(_, source)| Source {
+        host.all(EventKind::Source).map(|(_, source)| Source {
             host: host.id.clone(),
             name: values::first_chars(&source.text, 40).to_owned(),
             since: moment(source.time_ms),
@@ -240,6 +241,8 @@ fn alert(fleet: &Fleet, lead: &Lead) -> Option<Step> {
         id: crate::host::step_id(&[&host.id, &time, title]),
         record: sentence(title),
         signs: Vec::new(),
+        kind: None,
+        root: None,
         time,
         host: host.id.clone(),
         account: None,
@@ -287,7 +290,10 @@ impl Fleet {
             }
             let (code, why) = match &host.failure {
                 Some(code) => (code.as_str(), "which has not answered"),
-                None if host.all("source").all(|(_, source)| source.time_ms > time_ms) => {
+                None if host
+                    .all(EventKind::Source)
+                    .all(|(_, source)| source.time_ms > time_ms) =>
+                {
                     ("logs_too_short", "whose logs do not reach back so far")
                 }
                 None => (
@@ -323,7 +329,7 @@ impl Fleet {
                         ),
                     )
                 }),
-                Who::Job(run) if host.rows[*run].kind == "service" => Some((
+                Who::Job(run) if host.rows[*run].kind == EventKind::Service => Some((
                     "no_origin",
                     "Nothing shows why the service did this. Look at what it runs and fetches.".to_owned(),
                 )),

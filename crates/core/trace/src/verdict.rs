@@ -5,6 +5,7 @@
 
 use std::collections::BTreeSet;
 
+use catalogue::table::timeline::EventKind;
 use catalogue::trace::Verdict;
 
 use crate::actors::{Actor, Who};
@@ -177,7 +178,7 @@ impl Fleet {
     /// The logs that were cleared while a session lasted, and that no other actor is known to have cleared.
     pub(crate) fn cleared_during(&self, actor: &Actor) -> Vec<usize> {
         let (from_ms, to_ms) = self.span(actor);
-        let cleared = self.hosts[actor.host].between("log_cleared", from_ms, to_ms + 5 * SECOND);
+        let cleared = self.hosts[actor.host].between(EventKind::LogCleared, from_ms, to_ms + 5 * SECOND);
         let cleared =
             cleared.filter(|(id, row)| row.user.is_none() && self.author(actor.host, *id).is_none());
         cleared
@@ -204,7 +205,7 @@ impl Fleet {
         }
         let title = lead.title.as_deref().unwrap_or_default().to_ascii_lowercase();
         let runs = host
-            .between("job", time_ms - 2 * MINUTE, time_ms + SECOND)
+            .between(EventKind::Job, time_ms - 2 * MINUTE, time_ms + SECOND)
             .map(|(id, _)| id);
         let runs = runs.chain(self.timer_runs(actor.host, time_ms - 2 * MINUTE, time_ms + MINUTE));
         let runs = runs.filter(|id| {
@@ -218,7 +219,10 @@ impl Fleet {
             let is_in_title =
                 |word: &str| word.len() >= 4 && words(&title).map(file_name).any(|own| own == word);
             is_near
-                && (words(&row.text).map(file_name).chain([row.kind]).any(is_in_title)
+                && (words(&row.text)
+                    .map(file_name)
+                    .chain([row.kind.as_str()])
+                    .any(is_in_title)
                     || self
                         .signs_of_row(actor, id)
                         .iter()

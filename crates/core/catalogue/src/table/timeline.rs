@@ -1,75 +1,84 @@
 //! The table `timeline`.
+//!
+//! A row is a [`Record`]: what all kinds of rows share, and an [`Event`] with the fields of its kind. In JSON a row is
+//! flat, and has the [`Columns`].
+//!
+//! # Invariants
+//! - Reading a row never fails. A row of an unknown kind, or without a cell that its kind needs, is [`Event::Unknown`].
+//! - A row that is read and written again has the same cells in all columns, whichever version of the agent sent it.
 
-/// The kinds of rows that say what happened.
-#[rustfmt::skip]
-pub const EVENT_KINDS: [&str; 17] = [
-    "account", "boot", "command", "connection", "failed_login", "file_changed", "file_created", "file_read", "history",
-    "job", "log_cleared", "login", "package", "request", "service", "su", "sudo",
-];
+mod columns;
+mod convert;
+mod event;
+mod kind;
+mod login;
 
-/// The kinds of rows that say how the host is now. A query gets them only if `equals` names their kind.
-pub const STATE_KINDS: [&str; 5] = ["address", "authorized_key", "clock", "process", "secret_file"];
+pub use self::columns::Columns;
+pub use self::event::{Event, EventKind, Execution, File, ProgramState};
+pub use self::login::{Failure, Login, Method, Peer};
 
-super::table! {
-    /// What happened on the host, from its logs, shell histories and the times of its files. The oldest row is first.
-    pub struct Record in "timeline" takes ["changed_since", "changed_before", "repeats_max", "container"] {
-        /// When it happened, by the host's clock. For a `source`, how far back that log reaches.
-        time_ms: i64 = shown,
-        /// What happened, such as `login`, `sudo`, `request` or `file_created`.
-        kind: &'static str = shown => [
-            "account", "address", "authorized_key", "boot", "clock", "command", "connection", "failed_login",
-            "file_changed", "file_created", "file_read", "history", "job", "log_cleared", "login", "package", "process",
-            "request", "secret_file", "service", "source", "su", "sudo",
-        ],
-        /// The account that logged in or acted. Of a file, its owner.
-        user: Option<String> = shown,
-        /// The number of the login session, as logind and auditd know it.
-        session: Option<String> = shown,
-        /// The address that a login or a request came from, or that a connection went to.
-        remote_address: Option<String> = shown,
-        /// The command, the request or the message, without the passwords that can be recognised.
-        text: String = shown,
-        /// The port of `remote_address`.
-        remote_port: Option<u16>,
-        /// Of an SSH key, as `ssh-keygen -l` prints it.
-        fingerprint: Option<String>,
-        /// The file that the row is about. Of a process, its program.
-        path: Option<String>,
-        /// The account that `sudo` or `su` switched to, or that was changed.
-        target: Option<String>,
-        /// The terminal.
-        tty: Option<String>,
-        /// The process.
-        pid: Option<i32>,
-        /// The parent of `pid`.
-        parent: Option<i32>,
-        /// The unit of systemd.
-        service: Option<String>,
-        /// A login's method, a request's status, `refused` for sudo, `deleted` or `not_in_image` for a program, or `anybody` for a secret that all can read.
-        status: Option<String>,
-        /// A file's permissions in octal.
-        mode: Option<String>,
-        /// When a file's content last changed, in seconds since 1970. Its owner can set this to any time.
-        mtime: Option<i64>,
-        /// When a login ended, if that is recorded.
-        ended_ms: Option<i64>,
-        /// True for a line of a shell history that has no time: it was typed before `time_ms`. Of a secret file: it was not read since its last change.
-        untimed: Option<bool>,
-        /// With `repeats_max`: how many later rows like this one were left out.
-        count: Option<u32>,
-        /// The addresses, key fingerprints and destinations of SSH that the row names. Of a secret file, the ids of its cloud access keys.
-        mentions: Option<Vec<String>>,
-        /// What a command does, such as `covers_tracks`.
-        behaviour: Option<Vec<String>> => super::BEHAVIOURS,
-        /// The first 12 characters of the id of the container in which it happened.
-        container: Option<String>,
-        /// The name of that container, in Kubernetes as `NAMESPACE/POD/CONTAINER`.
-        container_name: Option<String>,
-        /// Of a process: true if it has left that container.
-        escaped: Option<bool>,
-        /// The file that has the record.
-        source: String,
-        /// The number of its line, from 1.
-        line: Option<u32>,
+/// One thing that a host has recorded.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct Record {
+    /// By the host's clock.
+    pub time_ms: i64,
+    pub event: Event,
+    /// The account that logged in or acted. Of a file, its owner.
+    pub user: Option<String>,
+    /// The id of the login session, as logind and auditd know it.
+    pub session: Option<String>,
+    /// The process that acted, or that logged the event.
+    pub pid: Option<i32>,
+    /// The command, the request or the message. An intruder may have written it.
+    pub text: String,
+    /// How many later rows like this one were left out.
+    pub count: Option<u32>,
+    /// The addresses, keys and host names by which a search finds the row.
+    pub mentions: Vec<String>,
+    /// What a command does, such as `covers_tracks`.
+    pub behaviour: Vec<String>,
+    pub container: Option<Container>,
+    /// The file that has the record.
+    pub source: String,
+    /// The number of its line, from 1.
+    pub line: Option<u32>,
+    pub foreign: ForeignCells,
+}
+
+/// The container in which something happened.
+#[derive(Clone, Debug, PartialEq, Eq, Hash)]
+pub struct Container {
+    /// The first 12 characters.
+    pub id: String,
+    /// In Kubernetes, `NAMESPACE/POD/CONTAINER`.
+    pub name: String,
+}
+
+/// Cells from another version of the agent that the typed fields cannot express. They are only written back.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct ForeignCells(Option<Box<Columns>>);
+
+impl Record {
+    /// A row whose other fields are empty.
+    pub fn new(time_ms: i64, event: Event) -> Record {
+        Record {
+            time_ms,
+            event,
+            user: None,
+            session: None,
+            pid: None,
+            text: String::new(),
+            count: None,
+            mentions: Vec::new(),
+            behaviour: Vec::new(),
+            container: None,
+            source: String::new(),
+            line: None,
+            foreign: ForeignCells::default(),
+        }
+    }
+
+    pub fn kind(&self) -> EventKind {
+        EventKind::from(&self.event)
     }
 }

@@ -101,10 +101,7 @@ fn timeline_finds_a_job_by_the_address_in_its_script() {
         "/var/log/cron",
         line(1, "CROND[1]: (root) CMD (cd / && sh /opt/copy)"),
     );
-    assert_eq!(
-        rows(&query(&system, &["job"]))[0].mentions,
-        Some(vec!["203.0.113.5".to_owned()])
-    );
+    assert_eq!(rows(&query(&system, &["job"]))[0].mentions, ["203.0.113.5"]);
 }
 
 #[test]
@@ -179,7 +176,9 @@ fn timeline_names_a_private_key_by_its_fingerprint_and_leaves_its_time_of_access
         &query(&system, &["authorized_key", "secret_file"]),
     );
     assert_eq!(rows.len(), 2);
-    assert!(rows[0].fingerprint.is_some() && rows[0].fingerprint == rows[1].fingerprint);
+    assert!(
+        rows[0].event.fingerprint().is_some() && rows[0].event.fingerprint() == rows[1].event.fingerprint()
+    );
     assert_eq!(accessed(), before);
 }
 
@@ -446,4 +445,22 @@ fn timeline_lets_no_name_of_a_folder_hide_a_sudo_to_root() {
     let forged = "sudo: ann : PWD=/a ; USER=nobody ; COMMAND=/bin/true ; USER=root ; COMMAND=/bin/sh";
     system.write("/var/log/auth.log", line(1, forged));
     assert_eq!(cells(&rows(&query(&system, &["sudo"])), "target"), ["root"]);
+}
+
+#[test]
+fn timeline_leaves_out_own_files_and_enters_no_own_folder() {
+    let system = System::new();
+    system.write("/srv/state/journal", "");
+    system.write("/srv/cordon-agent", "");
+    let all = query(&system, &["file_created", "file_changed"]);
+    let state = all.fence.stat("/srv/state".as_ref()).unwrap();
+    let query = Query {
+        is_own: Some(&|_, _, id| id == (state.st_dev, state.st_ino)),
+        ..all
+    };
+    let paths = cells(&rows(&query), "path").join(" ");
+    assert!(
+        paths.contains("/srv/cordon-agent") && !paths.contains("/srv/state"),
+        "{paths}"
+    );
 }

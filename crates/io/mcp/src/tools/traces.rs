@@ -6,7 +6,7 @@ use adhoc::columns::AGENT;
 use adhoc::results::{Results, Verdict};
 use adhoc::view::View;
 use catalogue::table::Row as _;
-use catalogue::table::timeline::{EVENT_KINDS, Record};
+use catalogue::table::timeline::{EventKind, Record};
 use client::{Api, Result, view};
 use proto::v1;
 use schemars::JsonSchema;
@@ -79,12 +79,13 @@ impl Tool for GetTimeline {
         // The rounds of a trace read some rows again.
         let (mut events, mut sources) = (BTreeMap::new(), BTreeMap::new());
         for row in steps.iter().flat_map(|step| &step.rows).map(|row| json!(row)) {
+            let kind = Record::from_json(&row).kind();
             let key = (row["time_ms"].as_i64(), row["line"].as_u64(), row.to_string());
             if self.host.as_ref().is_some_and(|host| row[AGENT] != **host) {
                 continue;
-            } else if row["kind"] == "source" {
+            } else if kind == EventKind::Source {
                 sources.insert(key, row);
-            } else if EVENT_KINDS.iter().any(|kind| row["kind"] == *kind) && key.2.contains(&self.text) {
+            } else if !kind.is_state() && key.2.contains(&self.text) {
                 events.insert(key, row);
             }
         }

@@ -9,11 +9,6 @@ use crate::formats::authorized_keys;
 pub const MENTIONS_MAX: usize = 16;
 const SSH_CLIENTS: [&str; 6] = ["ssh", "scp", "sftp", "rsync", "autossh", "ssh-copy-id"];
 
-/// An address in its usual spelling. Any other text stays.
-pub fn canonical(text: &str) -> String {
-    (text.parse::<IpAddr>()).map_or_else(|_| text.to_owned(), |address| address.to_canonical().to_string())
-}
-
 /// Words of which a line has one, however a server spells this address in it. Any other text stays.
 pub fn spellings(text: &str) -> Vec<String> {
     let Ok(IpAddr::V6(address)) = text.parse() else {

@@ -1,6 +1,9 @@
 //! The messages of sshd, logind, sudo, su, cron, the tools for accounts, and systemd.
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, EventKind, Failure, Login, Record};
+use values::syslog::repeated;
+
+use crate::formats::sshd::{self, LOGOUT};
 
 /// The programs whose messages are read.
 #[rustfmt::skip]
@@ -9,19 +12,16 @@ pub const PROGRAMS: [&str; 20] = [
     "userdel", "groupadd", "groupmod", "gpasswd", "passwd", "chpasswd", "chsh", "systemd",
 ];
 
-/// The start of the message that ends a login.
-pub const LOGOUT: &str = "pam_unix(sshd:session): session closed";
-
 /// For each kind of row, words of which each of its messages has one. Other lines are never parsed.
 #[rustfmt::skip]
-pub const WORDS: [(&str, &[&str]); 7] = [
-    ("account", &["new user: ", "password changed", " user '", "add '", " added by "]),
-    ("failed_login", &["Failed ", "Invalid user ", "authenticating user "]),
-    ("job", &["CMD ("]),
-    ("login", &["Accepted ", "New session ", LOGOUT]),
-    ("service", &["Started ", "Finished "]),
-    ("su", &["(to "]),
-    ("sudo", &["COMMAND=", "(command continued)"]),
+pub const WORDS: [(EventKind, &[&str]); 7] = [
+    (EventKind::Account, &["new user: ", "password changed", " user '", "add '", " added by "]),
+    (EventKind::FailedLogin, &["Failed ", "Invalid user ", "authenticating user "]),
+    (EventKind::Job, &["CMD ("]),
+    (EventKind::Login, &["Accepted ", "New session ", LOGOUT]),
+    (EventKind::Service, &["Started ", "Finished "]),
+    (EventKind::Su, &["(to "]),
+    (EventKind::Sudo, &["COMMAND=", "(command continued)"]),
 ];
 
 /// The beginnings of the names and descriptions of the units that each login starts.
@@ -49,16 +49,7 @@ pub enum Message {
 /// None: the message says nothing that the table has.
 pub fn parse(program: &str, message: &str) -> Option<Message> {
     let row = match program {
-        "sshd" | "sshd-session" if message.starts_with(LOGOUT) => {
-            return Some(Message::Logout);
-        }
-        "sshd" | "sshd-session" => match repeated(message) {
-            Some((times, message)) => Record {
-                count: times.checked_sub(1),
-                ..of_sshd(message)?
-            },
-            None => of_sshd(message)?,
-        },
+        _ if sshd::is_program(program) => return of_sshd(message),
         "systemd-logind" => {
             let (number, user) = message.strip_prefix("New session ")?.split_once(" of user ")?;
             let plain = |text: &str| text.trim_end_matches('.').trim_matches('\'').to_owned();
@@ -77,18 +68,20 @@ pub fn parse(program: &str, message: &str) -> Option<Message> {
         "su" => {
             let (target, rest) = message.strip_prefix("(to ")?.split_once(") ")?;
             let (user, tty) = rest.split_once(" on ")?;
+            let event = Event::Su {
+                target: target.to_owned(),
+                tty: terminal(tty),
+            };
             Record {
                 user: Some(user.to_owned()),
-                target: Some(target.to_owned()),
-                tty: terminal(tty),
-                ..row("su", format!("su {target}"))
+                ..row(event, format!("su {target}"))
             }
         }
         "CRON" | "CROND" | "cron" | "crond" => {
             let (user, command) = message.strip_prefix('(')?.split_once(") CMD (")?;
             Record {
                 user: Some(user.to_owned()),
-                ..row("job", command.strip_suffix(')').unwrap_or(command).trim())
+                ..row(Event::Job, command.strip_suffix(')').unwrap_or(command).trim())
             }
         }
         "systemd" => {
@@ -102,21 +95,18 @@ pub fn parse(program: &str, message: &str) -> Option<Message> {
             if unit.is_some_and(|unit| !unit.ends_with(".service")) || is_of_session {
                 return None;
             }
-            Record {
-                service: unit.map(str::to_owned),
-                ..row("service", started.trim_end_matches('.'))
-            }
+            let unit = unit.map(str::to_owned);
+            row(Event::Service { unit }, started.trim_end_matches('.'))
         }
         _ => of_accounts(message).filter(|_| PROGRAMS.contains(&program))?,
     };
     Some(Message::Row(Box::new(row)))
 }
 
-fn row(kind: &'static str, text: impl Into<String>) -> Record {
+fn row(event: Event, text: impl Into<String>) -> Record {
     Record {
-        kind,
         text: text.into(),
-        ..Record::default()
+        ..Record::new(0, event)
     }
 }
 
@@ -125,62 +115,51 @@ fn terminal(name: &str) -> Option<String> {
         .filter(|name| !matches!(name.as_str(), "none" | "unknown"))
 }
 
-/// Ubuntu's rsyslog writes `message repeated 5 times: [ MESSAGE]` in place of the repeats.
-pub fn repeated(message: &str) -> Option<(u32, &str)> {
-    let (times, message) = message
-        .strip_prefix("message repeated ")?
-        .split_once(" times: [ ")?;
-    Some((times.parse().ok()?, message.strip_suffix(']')?))
-}
-
-fn of_sshd(message: &str) -> Option<Record> {
-    let (verb, rest) = message.split_once(' ')?;
-    let (kind, method, (user, rest)) = match verb {
-        // A certificate's id follows the address, and may contain anything.
-        "Accepted" => {
-            let (method, rest) = rest.split_once(" for ")?;
-            ("login", method, rest.split_once(" from ")?)
+fn of_sshd(message: &str) -> Option<Message> {
+    let (times, message) = repeated(message).unwrap_or((0, message));
+    let (client, text, event, authority) = match sshd::parse(message)? {
+        sshd::Message::Logout { .. } => return Some(Message::Logout),
+        sshd::Message::Accepted {
+            client,
+            method,
+            fingerprint,
+            authority,
+        } => {
+            let text = method.to_string();
+            let login = Login {
+                from: Some(client.address.into()),
+                port: client.port,
+                method: Some(method),
+                fingerprint: fingerprint.map(str::to_owned),
+                ..Login::default()
+            };
+            (client, text, Event::Login(login), authority)
         }
-        // In the others it is the name that may contain anything.
-        "Failed" => {
-            let (method, rest) = rest.split_once(" for ")?;
-            // An unknown account has a message of its own.
-            if rest.starts_with("invalid user ") || method == "none" || method == "publickey" {
+        sshd::Message::Failed {
+            client,
+            failure,
+            account_exists,
+        } => {
+            // The first message about an unknown account stands for its whole connection.
+            if !account_exists && failure != Failure::UnknownAccount {
                 return None;
             }
-            ("failed_login", method, rest.rsplit_once(" from ")?)
+            let text = failure.to_string();
+            let event = Event::FailedLogin {
+                from: client.address.into(),
+                port: client.port,
+                failure: Some(failure),
+                fingerprint: None,
+            };
+            (client, text, event, None)
         }
-        "Invalid" => (
-            "failed_login",
-            "unknown account",
-            rest.strip_prefix("user ")?.rsplit_once(" from ")?,
-        ),
-        "Connection" | "Disconnected" => {
-            let rest = (rest.strip_prefix("closed by authenticating user "))
-                .or(rest.strip_prefix("from authenticating user "))?;
-            let (start, _) = rest.rsplit_once(" port ")?;
-            let (user, _) = start.rsplit_once(' ')?;
-            ("failed_login", "gave up", (user, &rest[user.len() + 1..]))
-        }
-        _ => return None,
     };
-    let words = Vec::from_iter(rest.split(' ').take(6));
-    let fingerprint = words
-        .get(5)
-        .filter(|word| kind == "login" && word.starts_with("SHA256:"));
-    // `ED25519-CERT SHA256:key ID ann (serial 1) CA ED25519 SHA256:authority`
-    let authority = fingerprint
-        .filter(|_| words[4].ends_with("-CERT"))
-        .and_then(|_| rest.rsplit_once(") CA ")?.1.split([' ', ',']).nth(1));
-    Some(Record {
-        mentions: authority.map(|authority| vec![authority.to_owned()]),
-        user: Some(user.to_owned()),
-        remote_address: Some(super::mentions::canonical(words.first()?)),
-        remote_port: words.get(2).and_then(|port| port.parse().ok()),
-        fingerprint: fingerprint.map(|word| (*word).to_owned()),
-        status: Some(method.to_owned()),
-        ..row(kind, method)
-    })
+    Some(Message::Row(Box::new(Record {
+        user: Some(client.user.to_owned()),
+        count: u32::try_from(times).ok()?.checked_sub(1),
+        mentions: authority.into_iter().map(str::to_owned).collect(),
+        ..row(event, text)
+    })))
 }
 
 /// `TTY=pts/0 ; PWD=/ ; USER=root ; COMMAND=/bin/sh`. The reason for a refusal stands before it.
@@ -189,8 +168,7 @@ fn of_sudo(user: &str, rest: &str) -> Option<Record> {
     let (pairs, command) = rest.split_once(" ; COMMAND=")?;
     let pairs = Vec::from_iter(pairs.split(" ; "));
     let before_folder = pairs.iter().take_while(|pair| !pair.starts_with("PWD="));
-    Some(Record {
-        user: Some(user.to_owned()),
+    let event = Event::Sudo {
         tty: before_folder
             .clone()
             .find_map(|pair| terminal(pair.strip_prefix("TTY=")?)),
@@ -199,11 +177,11 @@ fn of_sudo(user: &str, rest: &str) -> Option<Record> {
             true => Some("root".to_owned()),
             false => (pairs.iter().rev()).find_map(|pair| Some(pair.strip_prefix("USER=")?.to_owned())),
         },
-        status: before_folder
-            .clone()
-            .any(|pair| !pair.contains('='))
-            .then(|| "refused".to_owned()),
-        ..row("sudo", command)
+        is_refused: before_folder.clone().any(|pair| !pair.contains('=')),
+    };
+    Some(Record {
+        user: Some(user.to_owned()),
+        ..row(event, command)
     })
 }
 
@@ -219,10 +197,8 @@ fn of_accounts(message: &str) -> Option<Record> {
         .or(after("changed user '", &['\'']))
         .or(after("add '", &['\'']).filter(|_| !message.contains("shadow group")))
         .or(after("user ", &[' ']).filter(|_| message.contains(" added by ")))?;
-    Some(Record {
-        target: Some(target.to_owned()),
-        ..row("account", message)
-    })
+    let target = target.to_owned();
+    Some(row(Event::Account { target }, message))
 }
 
 #[cfg(test)]
@@ -234,6 +210,7 @@ mod tests {
         let Some(Message::Row(row)) = parse(program, message) else {
             return assert_eq!("", expected);
         };
+        let row = catalogue::table::timeline::Columns::from(*row);
         let (_, words) = WORDS.iter().find(|(kind, _)| *kind == row.kind).unwrap();
         assert!(words.iter().any(|word| message.contains(word)));
         let cells = [

@@ -2,10 +2,11 @@
 
 use std::net::IpAddr;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, Record};
 use jiff::Timestamp;
 use serde::Deserialize;
 use serde_json::Value;
+use values::AddressKind;
 
 /// The most bytes of a request that are kept.
 const REQUEST_BYTES_MAX: usize = 1_000;
@@ -40,7 +41,7 @@ impl Parser {
         let status = fields.next()?.split_whitespace().next()?.parse().ok()?;
         // A proxy of the same network adds the client to `X-Forwarded-For`, which some formats have after the browser.
         let forwarded = || fields.nth(4)?.rsplit(", ").next()?.parse().ok();
-        let is_proxy = peer.is_loopback() || matches!(peer, IpAddr::V4(peer) if peer.is_private());
+        let is_proxy = AddressKind::of(peer).is_internal();
         if self.last.0 != time {
             let parsed = jiff::fmt::strtime::parse("%d/%b/%Y:%H:%M:%S %z", time).ok()?;
             self.last = (time.to_owned(), parsed.to_timestamp().ok()?.as_millisecond());
@@ -60,13 +61,13 @@ impl Request<'_> {
             .request
             .rsplit_once(" HTTP/")
             .map_or(&*self.request, |(start, _)| start);
+        let event = Event::Request {
+            client: self.client,
+            status: self.status,
+        };
         Record {
-            kind: "request",
-            time_ms: self.time_ms,
-            remote_address: Some(self.client.to_string()),
             text: values::first_bytes(request, REQUEST_BYTES_MAX).to_owned(),
-            status: Some(self.status.to_string()),
-            ..Record::default()
+            ..Record::new(self.time_ms, event)
         }
     }
 }
@@ -156,19 +157,20 @@ mod tests {
             format!(
                 r#"10.0.0.2 - - {TIME} "PUT /a HTTP/1.1" 201 0 "-" "a\" \"1.1.1.1" "10.9.9.9, 203.0.113.5""#
             ),
+            format!(r#"100.64.0.2 - - {TIME} "PUT /a HTTP/1.1" 201 0 "-" "a" "203.0.113.5""#),
+            format!(r#"fd00::2 - - {TIME} "PUT /a HTTP/1.1" 201 0 "-" "a" "203.0.113.5""#),
+            format!(r#"203.0.113.5 - - {TIME} "PUT /a HTTP/1.1" 201 0 "-" "a" "192.0.2.1""#),
             r#"{"ts":86400.0,"request":{"remote_ip":"203.0.113.5","method":"PUT","uri":"/a"},"status":201}"#
                 .to_owned(),
         ] {
             let row = Parser::default().parse(&line).unwrap().into_row();
-            let seen = (
-                row.time_ms,
-                row.remote_address.unwrap(),
-                row.text,
-                row.status.unwrap(),
-            );
+            let event = Event::Request {
+                client: [203, 0, 113, 5].into(),
+                status: 201,
+            };
             assert_eq!(
-                seen,
-                (86_400_000, "203.0.113.5".into(), "PUT /a".into(), "201".into()),
+                (row.time_ms, row.event, row.text),
+                (86_400_000, event, "PUT /a".into()),
                 "{line}"
             );
         }

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use catalogue::table::timeline::Record;
-use rulesets::sigma::Event;
+use catalogue::table::timeline::{Event, EventKind, Execution, Record};
+use rulesets::sigma;
 
 use super::Selection;
 use super::logs::{self, Source};
@@ -108,11 +108,14 @@ fn header(line: &str) -> Option<(&str, &str, i64)> {
 
 /// What the records of a wanted call contain. auditd writes addresses in hex, and so names with unusual letters.
 fn prefilter(selection: &Selection<'_>) -> Prefilter {
-    let kinds = [("command", "type=EXECVE"), ("connection", "type=SOCKADDR")];
+    let kinds = [
+        (EventKind::Command, "type=EXECVE"),
+        (EventKind::Connection, "type=SOCKADDR"),
+    ];
     let kinds = Vec::from_iter(
         kinds
             .iter()
-            .filter(|(kind, _)| selection.wants(kind))
+            .filter(|(kind, _)| selection.wants(*kind))
             .map(|(_, word)| word),
     );
     if kinds.is_empty() {
@@ -131,7 +134,7 @@ fn prefilter(selection: &Selection<'_>) -> Prefilter {
         )
     } else if let Some(terms) = selection
         .sought("mentions")
-        .filter(|_| !selection.wants("command"))
+        .filter(|_| !selection.wants(EventKind::Command))
     {
         Prefilter::any_of(terms.iter().filter_map(|term| match term.parse().ok()? {
             IpAddr::V4(address) => Some(hex::encode_upper(address.octets())),
@@ -142,30 +145,35 @@ fn prefilter(selection: &Selection<'_>) -> Prefilter {
     }
 }
 
-fn row_of(event: &Event) -> Option<Record> {
+fn row_of(event: &sigma::Event) -> Option<Record> {
     let cell = |name: &str| event.get(name).map(str::to_owned);
-    let (kind, text) = match cell("DestinationIp") {
-        Some(_) => ("connection", cell("Image")?),
-        None => ("command", cell("CommandLine")?),
+    let execution = Execution {
+        program: script(event).or_else(|| cell("Image")),
+        parent: cell("ParentProcessId").and_then(|pid| pid.parse().ok()),
+    };
+    let (call, text) = match event.get("DestinationIp") {
+        Some(address) => {
+            let connection = Event::Connection {
+                by: execution,
+                to: address.parse().ok()?,
+                port: cell("DestinationPort").and_then(|port| port.parse().ok()),
+            };
+            (connection, cell("Image")?)
+        }
+        None => (Event::Command(execution), cell("CommandLine")?),
     };
     Some(Record {
-        kind,
-        time_ms: event.at_ms?.cast_signed(),
         text,
         user: cell("User"),
         session: cell("TerminalSessionId").filter(|number| number != NO_SESSION),
-        path: script(event).or_else(|| cell("Image")),
         pid: cell("ProcessId").and_then(|pid| pid.parse().ok()),
-        parent: cell("ParentProcessId").and_then(|pid| pid.parse().ok()),
-        remote_address: cell("DestinationIp"),
-        remote_port: cell("DestinationPort").and_then(|port| port.parse().ok()),
-        ..Record::default()
+        ..Record::new(event.at_ms?.cast_signed(), call)
     })
 }
 
 /// The script that was started by its own name. The kernel names the interpreter as the program, and puts the script
 /// after it and its one option.
-fn script(event: &Event) -> Option<String> {
+fn script(event: &sigma::Event) -> Option<String> {
     let called = event.alias("Image").filter(|path| path.starts_with('/'))?;
     let mut words = event.get("CommandLine")?.split(' ').take(3);
     (words.position(|word| file_name(word) == file_name(called))? > 0).then(|| called.to_owned())

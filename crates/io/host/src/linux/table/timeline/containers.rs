@@ -4,7 +4,7 @@ use std::path::Path;
 
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Container, Event, EventKind, File, Record};
 use rustix::fs::FileType;
 use serde_json::Value;
 
@@ -23,8 +23,11 @@ pub(super) fn are_named(query: &Query<'_>) -> bool {
 
 pub(super) fn read(selection: &mut Selection<'_>) {
     let query = selection.query;
-    let wants_files = selection.wants_any(&["file_changed", "file_created", "secret_file"])
-        && !query.equals.contains_key("mentions");
+    let wants_files = selection.wants_any(&[
+        EventKind::FileChanged,
+        EventKind::FileCreated,
+        EventKind::SecretFile,
+    ]) && !query.equals.contains_key("mentions");
     if !query.fence.is_of_host() || !(wants_files || are_named(query)) {
         return;
     }
@@ -48,8 +51,10 @@ pub(super) fn read(selection: &mut Selection<'_>) {
                 within.equals.retain(|column, _| column == "kind");
                 for row in rows(&within, known, are_named(query), &mut gaps) {
                     selection.add(Record {
-                        container: Some(known.summary.id.clone()),
-                        container_name: Some(known.name()),
+                        container: Some(Container {
+                            id: known.summary.id.clone(),
+                            name: known.name(),
+                        }),
                         source: shown(known.path_of(row.source.as_ref())),
                         ..row
                     });
@@ -69,16 +74,10 @@ pub(super) fn read(selection: &mut Selection<'_>) {
 
 /// `with_logs` also reads the logs and shell histories in the container's own files.
 fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> Vec<Record> {
-    let row = |kind, time_ms, file: &Path| {
-        let path = shown(known.path_of(file));
-        Record {
-            kind,
-            time_ms,
-            text: path.clone(),
-            path: Some(path),
-            source: shown(file),
-            ..Record::default()
-        }
+    let row = |event, time_ms, file: &Path| Record {
+        text: shown(known.path_of(file)),
+        source: shown(file),
+        ..Record::new(time_ms, event)
     };
     let mut all = Vec::new();
     if let Some(layers) = query.fence.layers() {
@@ -89,16 +88,18 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
                 || (kind.is_symlink() && !file.starts_with("/dev"))
                 || Layers::is_deletion(&stat)
             {
-                let happened = if layers.changes(&file, &stat).is_some() {
-                    "file_changed"
-                } else {
-                    "file_created"
+                let written = File {
+                    path: shown(known.path_of(&file)),
+                    mode: kind.is_file().then_some(stat.st_mode & 0o7777),
+                    mtime: Some(stat.st_mtime),
+                };
+                let event = match layers.changes(&file, &stat) {
+                    Some(_) => Event::FileChanged(written),
+                    None => Event::FileCreated(written),
                 };
                 all.push(Record {
                     user: Some(stat.st_uid.to_string()),
-                    mode: kind.is_file().then(|| format!("{:04o}", stat.st_mode & 0o7777)),
-                    mtime: Some(stat.st_mtime),
-                    ..row(happened, changed_ms(&stat), &file)
+                    ..row(event, changed_ms(&stat), &file)
                 });
             }
         }
@@ -114,11 +115,18 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
             let token = volume.point.join("token");
             let account = service_account(query, &token);
             let file = if account.is_some() { &token } else { &volume.point };
-            all.push(Record {
-                target: account,
-                untimed: Some(true),
-                ..row("secret_file", 0, file)
-            });
+            let event = Event::SecretFile {
+                file: File {
+                    path: shown(known.path_of(file)),
+                    mode: None,
+                    mtime: None,
+                },
+                fingerprint: None,
+                service_account: account,
+                is_world_readable: false,
+                was_read: false,
+            };
+            all.push(row(event, 0, file));
         }
     }
     if with_logs {

@@ -6,7 +6,7 @@ use std::os::fd::AsFd;
 use std::path::Path;
 
 use approval::secrets::is_secret;
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, EventKind, File, Record};
 use rustix::fs::{AtFlags, FileType, StatxFlags, statx};
 
 use super::Selection;
@@ -53,10 +53,14 @@ pub(super) fn read(
 ) -> Result<(), Stop> {
     let query = selection.query;
     // No file mentions anything, so a search for an address needs no walk.
-    if !selection.wants_any(&["file_changed", "file_created", "file_read", "secret_file"])
-        || ["mentions", "remote_address", "session"]
-            .iter()
-            .any(|column| query.equals.contains_key(*column))
+    if !selection.wants_any(&[
+        EventKind::FileChanged,
+        EventKind::FileCreated,
+        EventKind::FileRead,
+        EventKind::SecretFile,
+    ]) || ["mentions", "remote_address", "session"]
+        .iter()
+        .any(|column| query.equals.contains_key(*column))
     {
         return Ok(());
     }
@@ -109,6 +113,13 @@ fn add(selection: &mut Selection<'_>, names: &BTreeMap<u32, String>, folder: &Fo
     let Some(stat) = present(folder.stat(query, name), &whole, &mut selection.gaps) else {
         return false;
     };
+    // A responder often installs the agent during an incident, and must not look like an intruder for it.
+    if query
+        .is_own
+        .is_some_and(|is_own| is_own(&query.fence, &whole, (stat.st_dev, stat.st_ino)))
+    {
+        return false;
+    }
     let kind = FileType::from_raw_mode(stat.st_mode);
     if !matches!(kind, FileType::RegularFile | FileType::Symlink) {
         return !NOT_ENTERED.contains(&shown(&whole).as_str());
@@ -162,9 +173,12 @@ fn add_rows(
     is_public: impl Fn() -> bool,
 ) {
     let (path, changed_ms, read_ms) = (shown(whole), inode.changed_ms, inode.read_ms);
-    let row = |kind, time_ms| Record {
-        kind,
-        time_ms,
+    let file = || File {
+        path: path.clone(),
+        mode: inode.permissions,
+        mtime: Some(inode.mtime),
+    };
+    let row = |event, time_ms| Record {
         user: Some(
             names
                 .get(&inode.uid)
@@ -172,40 +186,39 @@ fn add_rows(
                 .unwrap_or_else(|| inode.uid.to_string()),
         ),
         text: path.clone(),
-        path: Some(path.clone()),
-        mode: inode.permissions.map(|bits| format!("{bits:04o}")),
-        mtime: Some(inode.mtime),
         source: path.clone(),
-        ..Record::default()
+        ..Record::new(time_ms, event)
     };
     if changed_ms >= selection.since_ms() {
         if let Some(born_ms) = inode.born_ms {
-            selection.add(row("file_created", born_ms));
+            selection.add(row(Event::FileCreated(file()), born_ms));
         }
         if inode
             .born_ms
             .is_none_or(|born_ms| changed_ms > born_ms.saturating_add(CREATION_MS))
         {
-            selection.add(row("file_changed", changed_ms));
+            selection.add(row(Event::FileChanged(file()), changed_ms));
         }
     }
     if inode.permissions.is_some() && !OF_SOFTWARE.iter().any(|part| path.contains(part)) {
         let was_read = read_ms > changed_ms.saturating_add(CREATION_MS);
         if was_read && selection.has_time(read_ms) {
-            selection.add(row("file_read", read_ms));
+            selection.add(row(Event::FileRead(file()), read_ms));
         }
-        if selection.wants("secret_file")
+        if selection.wants(EventKind::SecretFile)
             && let Some(fingerprint) = secret(selection.query, whole, inode.size_bytes)
         {
-            selection.add(Record {
-                mentions: fingerprint
-                    .is_none()
-                    .then(|| access_keys(selection.query, whole))
-                    .flatten(),
+            let access_keys = fingerprint.is_none().then(|| access_keys(selection.query, whole));
+            let event = Event::SecretFile {
+                file: file(),
                 fingerprint,
-                status: is_public().then(|| "anybody".to_owned()),
-                untimed: (!was_read).then_some(true),
-                ..row("secret_file", read_ms.max(changed_ms))
+                service_account: None,
+                is_world_readable: is_public(),
+                was_read,
+            };
+            selection.add(Record {
+                mentions: access_keys.flatten().unwrap_or_default(),
+                ..row(event, read_ms.max(changed_ms))
             });
         }
     }
@@ -222,10 +235,7 @@ fn access_keys(query: &Query<'_>, path: &Path) -> Option<Vec<String>> {
         .split(|byte| !byte.is_ascii_alphanumeric())
         .filter(is_id)
         .take(IDS_MAX);
-    Some(Vec::from_iter(
-        ids.map(|id| String::from_utf8_lossy(id).into_owned()),
-    ))
-    .filter(|ids| !ids.is_empty())
+    Some(ids.map(|id| String::from_utf8_lossy(id).into_owned()).collect())
 }
 
 /// None: the file holds no credential. Otherwise the fingerprint, if it is a key that has one.

@@ -3,7 +3,7 @@
 use std::collections::VecDeque;
 use std::path::Path;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, EventKind, Record};
 
 use super::Selection;
 use super::logs::{Source, emptied};
@@ -18,7 +18,7 @@ const HISTORIES: [&str; 4] = [".bash_history", ".zsh_history", ".ash_history", "
 const HISTORY_LINES_MAX: usize = 1_000;
 
 pub(super) fn read(selection: &mut Selection<'_>) {
-    if !selection.wants_any(&["history", "log_cleared"]) {
+    if !selection.wants_any(&[EventKind::History, EventKind::LogCleared]) {
         return;
     }
     let query = selection.query;
@@ -46,7 +46,7 @@ pub(super) fn read(selection: &mut Selection<'_>) {
                 .saturating_mul(1000)
                 .saturating_add(999)
                 .min(written_ms);
-            let is_wanted = selection.wants("history")
+            let is_wanted = selection.wants(EventKind::History)
                 && query.wants("user", &*home.user)
                 && written_ms >= selection.since_ms();
             let opened = is_wanted.then(|| node.open(query, Some(home.uid)));
@@ -70,13 +70,11 @@ pub(super) fn read(selection: &mut Selection<'_>) {
             });
             present(read, &path, &mut selection.gaps);
             for (time_ms, text, number) in last {
+                let is_untimed = time_ms.is_none();
                 selection.add(Source(&path, number).of(Record {
-                    kind: "history",
-                    time_ms: time_ms.unwrap_or(written_ms),
-                    untimed: time_ms.is_none().then_some(true),
                     user: user.clone(),
                     text,
-                    ..Record::default()
+                    ..Record::new(time_ms.unwrap_or(written_ms), Event::History { is_untimed })
                 }));
             }
         }

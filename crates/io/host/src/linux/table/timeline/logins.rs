@@ -4,10 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use catalogue::table::logins::Login;
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{self, Event, EventKind, Record};
 
 use super::{Selection, wtmp};
-use crate::formats::records::mentions;
 use crate::table::system::disk::shown;
 use crate::table::{Gaps, Query, Rows, Stop, each, logins};
 
@@ -90,7 +89,7 @@ impl Logged {
                     break;
                 }
             }
-            login.ended_ms = end_of(login, &self.logouts);
+            end_no_later_than(end_of(login, &self.logouts), login);
         }
     }
 
@@ -104,8 +103,8 @@ impl Logged {
         // wtmp has a name in place of the address if sshd looks names up.
         let is_same = |login: &&mut Record| {
             login.user == recorded.user
-                && (login.pid == recorded.pid || login.remote_address == recorded.remote_address)
-                && (login.tty.is_none() || login.tty == recorded.tty)
+                && (login.pid == recorded.pid || login.event.peer() == recorded.event.peer())
+                && (login.event.tty().is_none() || login.event.tty() == recorded.event.tty())
         };
         let twin = near.filter(is_same);
         let Some(twin) = twin.min_by_key(|login| {
@@ -116,8 +115,10 @@ impl Logged {
         }) else {
             return false;
         };
-        twin.tty.clone_from(&recorded.tty);
-        twin.ended_ms = twin.ended_ms.or(recorded.ended_ms);
+        if let (Event::Login(twin), Event::Login(recorded)) = (&mut twin.event, &recorded.event) {
+            twin.tty.clone_from(&recorded.tty);
+            twin.ended_ms = twin.ended_ms.or(recorded.ended_ms);
+        }
         true
     }
 }
@@ -130,8 +131,19 @@ fn end_of(login: &Record, logouts: &BTreeSet<(i32, i64)>) -> Option<i64> {
     Some(*ended_ms)
 }
 
+fn end_no_later_than(time_ms: Option<i64>, row: &mut Record) {
+    if let Event::Login(login) = &mut row.event {
+        login.ended_ms = login.ended_ms.into_iter().chain(time_ms).min();
+    }
+}
+
 pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<(), Stop> {
-    if !selection.wants_any(&["boot", "log_cleared", "login", "source"]) {
+    if !selection.wants_any(&[
+        EventKind::Boot,
+        EventKind::LogCleared,
+        EventKind::Login,
+        EventKind::Source,
+    ]) {
         return Ok(());
     }
     logged.complete();
@@ -148,7 +160,7 @@ pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<
         recorded.add(&login);
         let row = row_of(login);
         logged.note_oldest("wtmp", row.source.as_ref(), row.time_ms);
-        if row.kind == "boot" {
+        if row.event == Event::Boot {
             boots.insert(row.time_ms);
             selection.add(row);
         } else if !logged.merge(&row) {
@@ -164,7 +176,7 @@ pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<
         .query
         .open_unshown(Path::new("/etc/ssh/sshd_config"))
         .is_ok();
-    let has_no_log = logged.oldest.is_empty() && selection.wants("login");
+    let has_no_log = logged.oldest.is_empty() && selection.wants(EventKind::Login);
     if (has_sshd || has_no_log)
         && !["journal", "auth log"]
             .iter()
@@ -175,35 +187,37 @@ pub(super) fn read(selection: &mut Selection<'_>, mut logged: Logged) -> Result<
     for row in cleared_logs(&logged, &only_recorded, &boots) {
         selection.add(row);
     }
-    if selection.wants("log_cleared") {
+    if selection.wants(EventKind::LogCleared) {
         recorded.check(selection, &logged.logins);
     }
     for mut login in logged.logins.into_iter().chain(only_recorded) {
         // No session outlasts its boot.
         let next_boot = boots.range(login.time_ms + 1..).next().copied();
-        login.ended_ms = login.ended_ms.into_iter().chain(next_boot).min();
+        end_no_later_than(next_boot, &mut login);
         selection.add(login);
     }
     Ok(())
 }
 
 fn row_of(login: Login) -> Record {
-    let is_boot = login.kind == "boot";
-    let filled = |text: String| Some(text).filter(|text| !text.is_empty() && !is_boot);
+    let filled = |text: String| Some(text).filter(|text| !text.is_empty());
+    let (user, event) = if login.kind == "boot" {
+        (None, Event::Boot)
+    } else {
+        let session = timeline::Login {
+            from: filled(login.remote_host).as_deref().map(Into::into),
+            tty: filled(login.tty),
+            // wtmp cuts off the fraction of a second.
+            ended_ms: login.ended_ms.map(|ended_ms| ended_ms.saturating_add(999)),
+            ..timeline::Login::default()
+        };
+        (filled(login.user), Event::Login(session))
+    };
     Record {
-        kind: if is_boot { "boot" } else { "login" },
-        time_ms: login.time.saturating_mul(1000),
-        // wtmp cuts off the fraction of a second.
-        ended_ms: login
-            .ended_ms
-            .filter(|_| !is_boot)
-            .map(|ended_ms| ended_ms.saturating_add(999)),
-        user: filled(login.user),
-        tty: filled(login.tty),
-        remote_address: filled(mentions::canonical(&login.remote_host)),
+        user,
         pid: login.pid,
         source: login.path,
-        ..Record::default()
+        ..Record::new(login.time.saturating_mul(1000), event)
     }
 }
 
@@ -218,9 +232,10 @@ fn cleared_logs(logged: &Logged, only_recorded: &[Record], boots: &BTreeSet<i64>
         let is_cut = |login: &Record| {
             let lasted = login.time_ms + 1_000
                 ..login
-                    .ended_ms
+                    .event
+                    .ended_ms()
                     .map_or(i64::MAX, |ended_ms| ended_ms + APART_MS_MAX);
-            login.remote_address.is_some() && lasted.contains(oldest_ms)
+            login.event.peer().is_some() && lasted.contains(oldest_ms)
         };
         let began_with_stop =
             *name == "journal" && logged.journal_stopped_ms.is_some_and(|at| at - oldest_ms < 1_000);
@@ -230,11 +245,9 @@ fn cleared_logs(logged: &Logged, only_recorded: &[Record], boots: &BTreeSet<i64>
             .is_some();
         if began_with_stop || (only_recorded.iter().any(is_cut) && !is_boot) {
             rows.push(Record {
-                kind: "log_cleared",
-                time_ms: *oldest_ms,
                 text: format!("the {name} begins here, and its earlier records are missing"),
                 source: path.clone(),
-                ..Record::default()
+                ..Record::new(*oldest_ms, Event::LogCleared { path: None })
             });
         }
     }

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::path::{Path, PathBuf};
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, EventKind, Record};
 
 use super::{Selection, files};
 use crate::Refusal;
@@ -49,7 +49,7 @@ impl Log {
                 && !selection.is_copy
                 && !files::born_ms(&opened.file, "".as_ref()).is_none_or(is_near)
             {
-                if !selection.wants("log_cleared") && time_ms >= since_ms {
+                if !selection.wants(EventKind::LogCleared) && time_ms >= since_ms {
                     selection.gaps.add(path, "emptied");
                 }
                 selection.add(emptied(path, time_ms, None));
@@ -116,7 +116,9 @@ pub(super) fn read(
     filter: &Prefilter,
     mut take: impl FnMut(&mut Selection<'_>, &str, Source<'_>) -> Option<i64>,
 ) {
-    if matches!(filter, Prefilter::Nothing) && !selection.wants_any(&["log_cleared", "source"]) {
+    if matches!(filter, Prefilter::Nothing)
+        && !selection.wants_any(&[EventKind::LogCleared, EventKind::Source])
+    {
         return;
     }
     let mut starts = Vec::new();
@@ -147,13 +149,13 @@ impl Source<'_> {
 }
 
 pub(super) fn emptied(path: &Path, time_ms: i64, user: Option<String>) -> Record {
+    let event = Event::LogCleared {
+        path: Some(shown(path)),
+    };
     Record {
-        kind: "log_cleared",
-        time_ms,
         user,
         text: format!("{} was emptied", shown(path)),
-        path: Some(shown(path)),
         source: shown(path),
-        ..Record::default()
+        ..Record::new(time_ms, event)
     }
 }

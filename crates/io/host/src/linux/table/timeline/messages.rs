@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{EventKind, Record};
 use rulesets::logs::Line;
 
 use super::Selection;
@@ -12,22 +12,23 @@ use super::logins::Logged;
 use super::logs::{Log, begins_later};
 use crate::formats::journal;
 use crate::formats::records::mentions;
-use crate::formats::records::messages::{self, LOGOUT, Message, PROGRAMS, WORDS};
+use crate::formats::records::messages::{self, Message, PROGRAMS, WORDS};
+use crate::formats::sshd::LOGOUT;
 use crate::table::system::disk::{present, shown};
 use crate::table::system::text_log::{self, Prefilter};
 use crate::table::system::users;
 use crate::table::{Gaps, journal_files, text};
 
-const KINDS: [&str; 9] = [
-    "account",
-    "failed_login",
-    "job",
-    "log_cleared",
-    "login",
-    "service",
-    "source",
-    "su",
-    "sudo",
+const KINDS: [EventKind; 9] = [
+    EventKind::Account,
+    EventKind::FailedLogin,
+    EventKind::Job,
+    EventKind::LogCleared,
+    EventKind::Login,
+    EventKind::Service,
+    EventKind::Source,
+    EventKind::Su,
+    EventKind::Sudo,
 ];
 /// A login that began this long before the wanted time, and still lasted then, has its details.
 const LOGIN_MS_MAX: i64 = 86_400_000;
@@ -87,11 +88,14 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Logged {
 /// Passes the messages of the wanted kinds. A search narrows only the failed logins, which come in floods: a job also
 /// mentions what its script names, and logins are matched with sessions in their order.
 fn prefilter(selection: &Selection<'_>) -> Prefilter {
-    let seeks_cleared = selection.wants("log_cleared");
+    let seeks_cleared = selection.wants(EventKind::LogCleared);
     let mut all = Vec::from_iter(seeks_cleared.then(|| JOURNAL_STOPPED.to_owned()));
     for (kind, words) in WORDS {
-        if selection.wants(kind) || (kind == "login" && seeks_cleared) {
-            match selection.sought("mentions").filter(|_| kind == "failed_login") {
+        if selection.wants(kind) || (kind == EventKind::Login && seeks_cleared) {
+            match selection
+                .sought("mentions")
+                .filter(|_| kind == EventKind::FailedLogin)
+            {
                 Some(terms) => all.extend(terms.into_iter().flat_map(mentions::spellings)),
                 None => all.extend(words.iter().map(|word| (*word).to_owned())),
             }
@@ -250,7 +254,8 @@ impl Reader<'_, '_> {
         // Any account can log under any name. Only sudo and cron log as the account that they are about.
         let is_genuine = logging.sender.is_none_or(|sender| match &message {
             Message::Row(row) => {
-                matches!(row.kind, "sudo" | "su" | "job") && row.user.as_deref() == Some(sender)
+                matches!(row.kind(), EventKind::Sudo | EventKind::Su | EventKind::Job)
+                    && row.user.as_deref() == Some(sender)
             }
             Message::Continued(_) => true,
             Message::Logout | Message::Session { .. } => false,
@@ -277,14 +282,16 @@ impl Reader<'_, '_> {
                     time_ms: logging.time_ms,
                     pid: logging.pid,
                     // sshd may have inherited the session of the admin who started it.
-                    session: logging.session.filter(|_| !row.kind.ends_with("login")),
+                    session: logging
+                        .session
+                        .filter(|_| !matches!(row.kind(), EventKind::Login | EventKind::FailedLogin)),
                     source: shown(logging.path),
                     line: logging.line,
                     ..*row
                 };
-                match row.kind {
-                    "login" => self.logged.add(row, &mut self.selection.gaps),
-                    "sudo" => {
+                match row.kind() {
+                    EventKind::Login => self.logged.add(row, &mut self.selection.gaps),
+                    EventKind::Sudo => {
                         self.end_sudo();
                         self.sudo = Some(row);
                     }
@@ -299,7 +306,8 @@ impl Reader<'_, '_> {
         let second = logging.time_ms / 1000;
         // sudo names its process only to the journal.
         let pid = logging.pid.filter(|_| !logging.program.starts_with("su"));
-        let message = messages::repeated(logging.message).map_or(logging.message, |(_, message)| message);
+        let message =
+            values::syslog::repeated(logging.message).map_or(logging.message, |(_, message)| message);
         // Only the journal may have the name of a unit before its description.
         let message = match logging.program {
             "systemd" => message

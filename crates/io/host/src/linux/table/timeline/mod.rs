@@ -25,7 +25,7 @@ mod selection;
 mod state;
 mod wtmp;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, Record};
 
 use self::selection::Selection;
 use super::{Query, Rows, Stop};
@@ -63,11 +63,7 @@ pub fn read_disk(
     audit::read(&mut selection);
     histories::read(&mut selection);
     files::read(&mut selection, rows, collection)?;
-    selection.add(Record {
-        kind: "clock",
-        time_ms: began_ms,
-        ended_ms: Some(jiff::Timestamp::now().as_millisecond()),
-        ..Record::default()
-    });
+    let ended_ms = jiff::Timestamp::now().as_millisecond();
+    selection.add(Record::new(began_ms, Event::Clock { ended_ms }));
     selection.finish(rows)
 }

@@ -1,6 +1,6 @@
 //! Reads the logs of dpkg and dnf.
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Event, EventKind, Record};
 
 use super::{Selection, logs};
 use crate::formats::records::packages;
@@ -9,7 +9,7 @@ use crate::table::system::text_log::Prefilter;
 const LOGS: [&str; 2] = ["var/log/dpkg.log*", "var/log/dnf.rpm.log*"];
 
 pub(super) fn read(selection: &mut Selection<'_>) {
-    let filter = if selection.wants("package") {
+    let filter = if selection.wants(EventKind::Package) {
         Prefilter::All
     } else {
         Prefilter::Nothing
@@ -23,10 +23,8 @@ pub(super) fn read(selection: &mut Selection<'_>) {
             let (time_ms, change) = packages::parse(line, &selection.zone)?;
             if let Some(change) = change {
                 selection.add(source.of(Record {
-                    kind: "package",
-                    time_ms,
                     text: change.to_owned(),
-                    ..Record::default()
+                    ..Record::new(time_ms, Event::Package)
                 }));
             }
             Some(time_ms)

@@ -4,6 +4,8 @@ use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
+use catalogue::table::timeline::EventKind;
+
 use super::{Selection, logs};
 use crate::formats::records::server_config::{Directive, Parser};
 use crate::formats::records::{mentions, requests};
@@ -33,7 +35,7 @@ const SERVERS: [(&str, &[&str], &str); 8] = [
 const NAMED_MAX: usize = 5_000;
 
 pub(super) fn read(selection: &mut Selection<'_>) {
-    if !selection.wants_any(&["log_cleared", "request", "source"]) {
+    if !selection.wants_any(&[EventKind::LogCleared, EventKind::Request, EventKind::Source]) {
         return;
     }
     let (mut patterns, mut gaps) = (BTreeSet::from(USUAL_LOGS.map(str::to_owned)), Gaps::default());
@@ -50,7 +52,7 @@ pub(super) fn read(selection: &mut Selection<'_>) {
             patterns.extend(files);
         }
     }
-    let is_wanted = selection.wants("request");
+    let is_wanted = selection.wants(EventKind::Request);
     if is_wanted {
         selection.gaps.all.append(&mut gaps.all);
     }

@@ -4,7 +4,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher, RandomState};
 
 use catalogue::schema::LISTING_LENGTH_MAX;
-use catalogue::table::timeline::{EVENT_KINDS, Record, STATE_KINDS};
+use catalogue::table::timeline::{Event, EventKind, Record};
 use catalogue::table::{Row, TEXT_BYTES_MAX};
 use jiff::tz::TimeZone;
 use rustix::fs::Stat;
@@ -21,9 +21,6 @@ const SCRIPT_BYTES_MAX: u64 = 64 << 10;
 /// How much older than the first records of its file a record may be. Apache logs a request when it ends, with the time
 /// of its start, and clocks are set back.
 const DISORDER_MS_MAX: i64 = 86_400_000;
-const SHELLS: [&str; 3] = ["bash", "dash", "sh"];
-/// The kinds whose text is a command line.
-const COMMANDS: [&str; 5] = ["command", "history", "job", "process", "sudo"];
 
 /// A row's time, and then the order of its arrival.
 type Place = (i64, u64);
@@ -35,7 +32,7 @@ pub(super) struct Selection<'a> {
     /// The files were unpacked from an archive, which keeps only their mtime.
     pub is_copy: bool,
     /// By kind, so that a flood of one kind pushes out only its own oldest rows.
-    kept: BTreeMap<&'static str, BTreeMap<Place, Record>>,
+    kept: BTreeMap<EventKind, BTreeMap<Place, Record>>,
     arrived: u64,
     /// By a hash of what the rows have in common.
     repeats: HashMap<u64, Repeats>,
@@ -46,7 +43,7 @@ pub(super) struct Selection<'a> {
 
 #[derive(Default)]
 struct Repeats {
-    kind: &'static str,
+    kind: EventKind,
     places: BTreeSet<Place>,
     left_out: u32,
 }
@@ -66,13 +63,13 @@ impl<'a> Selection<'a> {
         }
     }
 
-    pub fn wants(&self, kind: &str) -> bool {
-        self.query.wants("kind", kind)
-            && (self.query.equals.contains_key("kind") || !STATE_KINDS.contains(&kind))
+    pub fn wants(&self, kind: EventKind) -> bool {
+        self.query.wants("kind", kind.as_str())
+            && (self.query.equals.contains_key("kind") || !kind.is_state())
     }
 
-    pub fn wants_any(&self, kinds: &[&str]) -> bool {
-        kinds.iter().any(|kind| self.wants(kind))
+    pub fn wants_any(&self, kinds: &[EventKind]) -> bool {
+        kinds.iter().any(|kind| self.wants(*kind))
     }
 
     pub fn since_ms(&self) -> i64 {
@@ -105,39 +102,38 @@ impl<'a> Selection<'a> {
     /// Says how far back a log reaches.
     pub fn add_source(&mut self, name: &str, path: &str, oldest_ms: i64) {
         self.add(Record {
-            kind: "source",
-            time_ms: oldest_ms,
             text: name.to_owned(),
             source: path.to_owned(),
-            ..Record::default()
+            ..Record::new(oldest_ms, Event::Source)
         });
     }
 
     pub fn add(&mut self, mut row: Record) {
-        if !self.wants(row.kind) || !self.is_in_time(&row) {
+        if !self.wants(row.kind()) || !self.is_in_time(&row) {
             return;
         }
         row.text
             .truncate(row.text.floor_char_boundary(TEXT_BYTES_MAX / 2));
-        let mut named = BTreeSet::from_iter(row.remote_address.iter().chain(&row.fingerprint).cloned());
-        named.extend(row.mentions.take().into_iter().flatten());
-        if COMMANDS.contains(&row.kind) {
+        let mut named: BTreeSet<_> = row.mentions.drain(..).collect();
+        named.extend(row.event.peer().map(|peer| peer.to_string()));
+        named.extend(row.event.fingerprint().map(str::to_owned));
+        if row.kind().has_command_line() {
             named.extend(mentions::of_command(&row.text));
         }
-        if row.kind == "job" {
+        if row.kind() == EventKind::Job {
             named.extend(self.mentions_of_scripts(&row.text));
         }
-        row.mentions = (!named.is_empty()).then(|| named.into_iter().collect());
+        row.mentions = named.into_iter().collect();
         // The last two are only final after `finish`, and `Rows` tests them then.
         let mut tests =
             (self.query.equals.iter()).filter(|(column, _)| !matches!(column.as_str(), "text" | "behaviour"));
-        if row.kind != "source"
+        if row.kind() != EventKind::Source
             && !tests.all(|(column, values)| values.iter().any(|value| row.has(column, value)))
         {
             return;
         }
         self.arrived += 1;
-        let (kind, place) = (row.kind, (row.time_ms, self.arrived));
+        let (kind, place) = (row.kind(), (row.time_ms, self.arrived));
         let superseded = self.note_repeat(&row, place);
         let of_kind = self.kept.entry(kind).or_default();
         of_kind.insert(place, row);
@@ -161,21 +157,21 @@ impl<'a> Selection<'a> {
     /// Passes the rows on, the oldest first.
     pub fn finish(mut self, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
         for repeats in self.repeats.values().filter(|repeats| repeats.left_out > 0) {
-            let first = self.kept.get_mut(repeats.kind).zip(repeats.places.first());
+            let first = self.kept.get_mut(&repeats.kind).zip(repeats.places.first());
             if let Some(row) = first.and_then(|(of_kind, place)| of_kind.get_mut(place)) {
                 row.count = Some(repeats.left_out.saturating_add(row.count.unwrap_or(0)));
             }
         }
         rows.gaps().all.append(&mut self.gaps.all);
         for mut row in BTreeMap::from_iter(self.kept.into_values().flatten()).into_values() {
-            if COMMANDS.contains(&row.kind) {
+            if row.kind().has_command_line() {
                 let seen = behaviour::shell::behaviour(&row.text).into_keys();
-                row.behaviour = crate::table::provenance::behaviour_cell(seen).filter(|all| !all.is_empty());
+                row.behaviour = crate::table::provenance::behaviour_cell(seen).unwrap_or_default();
             }
-            row.text = behaviour::redact(&row.text).into_owned();
-            match row.kind {
+            row.text = values::redact(&row.text).into_owned();
+            match row.kind() {
                 // Whatever is sought, the answer says how far back it was sought.
-                "source" => rows.push_unfiltered(row)?,
+                EventKind::Source => rows.push_unfiltered(row)?,
                 _ => rows.push(row)?,
             }
         }
@@ -187,7 +183,7 @@ impl<'a> Selection<'a> {
         let mut named = BTreeSet::new();
         let programs = command.split([';', '&', '|']).filter_map(|part| {
             let mut words = part.split_whitespace();
-            words.find(|word| !SHELLS.contains(&word.rsplit('/').next().unwrap_or(word)))
+            words.find(|word| !values::script::is_shell(word))
         });
         for path in programs.filter(|program| program.starts_with('/')) {
             if self.scripts.len() < SCRIPTS_MAX && !self.scripts.contains_key(path) {
@@ -211,27 +207,30 @@ impl<'a> Selection<'a> {
             .query
             .changed_before_ms
             .is_none_or(|before_ms| row.time_ms < before_ms);
-        match row.kind {
-            "login" => is_begun && row.ended_ms.is_none_or(|ended_ms| ended_ms >= self.since_ms()),
-            "history" if row.untimed.is_some() => row.time_ms >= self.since_ms(),
-            kind => !EVENT_KINDS.contains(&kind) || self.has_time(row.time_ms),
+        match &row.event {
+            Event::Login(login) => {
+                is_begun && login.ended_ms.is_none_or(|ended_ms| ended_ms >= self.since_ms())
+            }
+            Event::History { is_untimed: true } => row.time_ms >= self.since_ms(),
+            _ => !row.kind().is_activity() || self.has_time(row.time_ms),
         }
     }
 
     /// Returns the row that this one makes superfluous. The first of many equal rows stays, and so do the latest.
     fn note_repeat(&mut self, row: &Record, place: Place) -> Option<Place> {
         // Each interactive login has a history of its own, and its lines only make sense in their order.
-        let is_foldable = row.kind != "history" && !(row.kind == "login" && row.tty.is_some());
+        let is_foldable = row.kind() != EventKind::History
+            && !(row.kind() == EventKind::Login && row.event.tty().is_some());
         let kept_max = self.query.repeats_max.filter(|_| is_foldable)?;
-        let common = match row.kind {
-            "failed_login" => self.hasher.hash_one((row.kind, &row.remote_address)),
+        let common = match &row.event {
+            Event::FailedLogin { from, .. } => self.hasher.hash_one((row.kind(), from)),
             _ => self.hasher.hash_one((
-                row.kind,
+                row.kind(),
                 &row.user,
                 &row.mentions,
                 &row.text,
-                &row.path,
-                &row.tty,
+                row.event.path(),
+                row.event.tty(),
                 &row.container,
             )),
         };
@@ -239,7 +238,7 @@ impl<'a> Selection<'a> {
             return None;
         }
         let repeats = self.repeats.entry(common).or_default();
-        repeats.kind = row.kind;
+        repeats.kind = row.kind();
         repeats.places.insert(place);
         let second = *repeats
             .places

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::net::IpAddr;
 use std::path::Path;
 
-use catalogue::table::timeline::Record;
+use catalogue::table::timeline::{Container, Event, EventKind, Execution, ProgramState, Record};
 
 use super::Selection;
 use super::containers::runs_new_program;
@@ -20,7 +20,7 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
         changed_since_ms: None,
         ..selection.query.clone()
     };
-    if selection.wants("process") {
+    if selection.wants(EventKind::Process) {
         let mut gaps = each(processes::read, &all, |process| {
             let groups = || process.cgroup_path.rsplit('/');
             let session = groups().find_map(|name| name.strip_prefix("session-")?.strip_suffix(".scope"));
@@ -30,32 +30,33 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
                 .fence
                 .container_with_id(&process.container)
                 .is_some_and(|known| known.is_own || known.about.is_sandbox());
-            let row = Record {
-                kind: "process",
-                time_ms: process.start_time.cast_signed().saturating_mul(1000),
-                session: session.map(str::to_owned),
-                service: groups()
+            let event = Event::Process {
+                unit: groups()
                     .find(|name| name.ends_with(".service"))
                     .map(str::to_owned),
-                status: match process.on_disk {
-                    Some(false) => Some("deleted".to_owned()),
+                program_state: match process.on_disk {
+                    Some(false) => Some(ProgramState::Deleted),
                     _ => runs_new_program(&all, &process.container, &process.exe)
-                        .then(|| "not_in_image".to_owned()),
+                        .then_some(ProgramState::NotInImage),
                 },
-                container: process
-                    .container_name
-                    .as_ref()
-                    .filter(|_| !is_of_host)
-                    .map(|_| process.container.clone()),
-                container_name: process.container_name.clone().filter(|_| !is_of_host),
-                escaped: process.escaped,
+                has_escaped: process.escaped == Some(true),
+                execution: Execution {
+                    program: Some(process.exe),
+                    parent: Some(process.parent),
+                },
+            };
+            let container_name = process.container_name.filter(|_| !is_of_host);
+            let row = Record {
+                session: session.map(str::to_owned),
+                container: container_name.map(|name| Container {
+                    id: process.container,
+                    name,
+                }),
                 pid: Some(process.pid),
-                parent: Some(process.parent),
                 source: format!("/proc/{}", process.pid),
                 user: Some(process.user),
                 text: process.cmdline,
-                path: Some(process.exe),
-                ..Record::default()
+                ..Record::new(process.start_time.cast_signed().saturating_mul(1000), event)
             };
             if !process.kernel_thread {
                 selection.add(row);
@@ -64,24 +65,24 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
         })?;
         selection.gaps.all.append(&mut gaps.all);
     }
-    if selection.wants("authorized_key") {
+    if selection.wants(EventKind::AuthorizedKey) {
         let mut gaps = each(ssh_keys::read, &all, |key| {
-            selection.add(Record {
-                kind: "authorized_key",
-                time_ms: key.changed_ms,
-                user: key.user,
-                fingerprint: Some(key.fingerprint),
-                text: key.comment,
+            let event = Event::AuthorizedKey {
+                fingerprint: key.fingerprint,
                 path: Some(key.path.clone()),
+            };
+            selection.add(Record {
+                user: key.user,
+                text: key.comment,
                 source: key.path,
                 line: Some(key.line),
-                ..Record::default()
+                ..Record::new(key.changed_ms, event)
             });
             true
         })?;
         selection.gaps.all.append(&mut gaps.all);
     }
-    if selection.wants("address") {
+    if selection.wants(EventKind::Address) {
         const PATH: &str = "/etc/hosts";
         let content = present(
             disk::read_text(&all, Path::new(PATH), TEXT_BYTES_MAX),
@@ -99,11 +100,9 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
             });
         for (address, name) in pairs.take(NAMES_MAX) {
             selection.add(Record {
-                kind: "address",
-                remote_address: Some(address.to_string()),
                 text: name.to_ascii_lowercase(),
                 source: PATH.to_owned(),
-                ..Record::default()
+                ..Record::new(0, Event::Address(address))
             });
         }
     }

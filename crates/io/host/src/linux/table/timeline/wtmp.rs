@@ -45,10 +45,11 @@ impl Recorded {
             .unwrap_or(i64::MAX)..=first_s;
         let is_near = |one_s: i64, other_s: i64| one_s.abs_diff(other_s) <= APART_S_MAX;
         let ends_there = |login: &Record| {
-            login.tty.is_none()
+            login.event.tty().is_none()
                 && covered.contains(&(login.time_ms / 1000))
                 && login
-                    .ended_ms
+                    .event
+                    .ended_ms()
                     .is_some_and(|ended_ms| is_near(ended_ms / 1000, first_s))
         };
         if is_logout && !self.ends.contains(&first_s) && logged.iter().any(ends_there) {
