@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 
 use catalogue::Json;
 use catalogue::table::timeline::Record;
-use catalogue::trace::{Follow, Question, Traced};
+use catalogue::trace::{Follow, Question, TYPED_STEPS_LEVEL, Traced};
 use connect::{CallError, codes};
 use engine::State;
 use engine::state::Run;
@@ -28,7 +28,13 @@ struct Facts {
 pub(super) async fn follow(context: &Context, task: &Task<'_>) -> Result<Traced, CallError> {
     let parameters: Follow = task.parse()?;
     let (fleet, leads) = gather(context, task, &parameters).await?;
-    Ok(block_in_place(|| trace::follow(fleet, &leads, parameters.finish)))
+    let mut traced = block_in_place(|| trace::follow(fleet, &leads, parameters.finish));
+    if context.control.local(State::feature_level) < TYPED_STEPS_LEVEL {
+        for step in traced.steps.iter_mut().chain(&mut traced.entry) {
+            (step.kind, step.root) = (None, None);
+        }
+    }
+    Ok(traced)
 }
 
 /// The hosts with their answers in this run, and where the trace starts.

@@ -1,6 +1,8 @@
 //! `trace.follow` reads what hosts have recorded, and says what to ask them next or how an intrusion went.
 //! `trace.keep` gives that story to an incident.
 
+mod released;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
@@ -13,6 +15,7 @@ use crate::schema::{
     boolean, code, duration, filled_text, host, list, map, or_empty, pid, sha256, some, text, timestamp,
     truncated, whole_list,
 };
+use crate::table::timeline::{Event, EventKind, Record};
 
 /// The action of the coordinators.
 pub const FOLLOW: &str = "trace.follow";
@@ -20,6 +23,14 @@ pub const FOLLOW: &str = "trace.follow";
 pub const TEXT_CHARS_MAX: usize = 400;
 /// The most entries of each list besides the steps.
 pub const LISTED_MAX: usize = 50;
+/// From this feature level on, a step has `kind` and `root`. Earlier coordinators refuse a list with these fields.
+pub const TYPED_STEPS_LEVEL: u32 = 5;
+/// The sign of a step that erases a log or a shell history.
+pub const CLEARS_LOGS: &str = "clears_logs";
+/// The sign of a step that packs files or dumps a database.
+pub const COLLECTS_DATA: &str = "collects_data";
+
+const ROOT: &str = "root";
 
 pub static TRACE_FOLLOW: Action = Action {
     name: FOLLOW,
@@ -234,6 +245,10 @@ outputs! {
         address: Option<String> => sentence(),
         /// What speaks for an intruder in it, such as `reads_secrets`, `collects_data` or `calls_outside`.
         signs: Vec<String> => list(code(), 16),
+        /// The `kind` of its row of `timeline`. Missing for an alert, and in stories of earlier versions.
+        kind: Option<EventKind>,
+        /// Set if the step became root with sudo or su. It is `inferred` if only a shell history says so.
+        root: Option<Certainty>,
     }
 
     /// A key, a password or a file of secrets that the intruder has had within reach.
@@ -274,43 +289,78 @@ outputs! {
 }
 
 impl Traced {
-    /// The hosts on which the intruder logged in as root, or ran a command as root with sudo. It is only inferred where a
-    /// shell's history alone has the command, because sudo may have refused it.
+    /// The hosts on which the intruder was root, and for which the best evidence of that has this certainty.
     pub fn hosts_with_root(&self, certainty: Certainty) -> BTreeSet<&String> {
-        let recorded = self.hosts_with_recorded_root();
-        if certainty == Certainty::Recorded {
-            return recorded;
-        }
-        let is_typed = |record: &str| {
-            let command = record
-                .strip_prefix("history ")
-                .and_then(|rest| rest.split_once(": ")?.1.strip_prefix("sudo "));
-            command.is_some_and(|rest| !rest.starts_with('-') || ["-i", "-s"].contains(&rest))
+        let by_steps = |certainty| {
+            let steps = self
+                .steps
+                .iter()
+                .filter(move |step| step.as_root() == Some(certainty));
+            steps.map(|step| &step.host)
         };
-        let typed = self.steps.iter().filter(|step| is_typed(&step.record));
-        typed
-            .map(|step| &step.host)
-            .filter(|host| !recorded.contains(host))
-            .collect()
-    }
-
-    fn hosts_with_recorded_root(&self) -> BTreeSet<&String> {
-        let by_sudo = |record: &str| {
-            record.starts_with("sudo ")
-                && record
-                    .split(':')
-                    .next()
-                    .is_some_and(|cells| cells.contains(" as=root") && !cells.contains("status="))
-        };
-        let commands = self.steps.iter().filter(|step| by_sudo(&step.record));
         let logins = self
             .visits
             .iter()
-            .filter(|visit| visit.account.as_deref() == Some("root"));
-        commands
-            .map(|step| &step.host)
+            .filter(|visit| visit.account.as_deref() == Some(ROOT));
+        let recorded: BTreeSet<_> = by_steps(Certainty::Recorded)
             .chain(logins.map(|visit| &visit.host))
-            .collect()
+            .collect();
+        match certainty {
+            Certainty::Recorded => recorded,
+            Certainty::Inferred => by_steps(certainty)
+                .filter(|host| !recorded.contains(host))
+                .collect(),
+        }
+    }
+}
+
+impl Step {
+    /// The field `kind`, also for a story of an earlier version.
+    pub fn row_kind(&self) -> Option<EventKind> {
+        self.kind.or_else(|| Some(released::row_of(self)?.kind))
+    }
+
+    /// The field `root`, also for a story of an earlier version.
+    pub fn as_root(&self) -> Option<Certainty> {
+        match self.kind {
+            Some(_) => self.root,
+            None => becomes_root(&released::row_of(self)?.into()),
+        }
+    }
+
+    /// Whether the step erases a log or a shell history.
+    pub fn clears_logs(&self) -> bool {
+        self.signs.iter().any(|sign| sign == CLEARS_LOGS)
+    }
+
+    /// Whether the step packs files or dumps a database.
+    pub fn collects_data(&self) -> bool {
+        self.signs.iter().any(|sign| sign == COLLECTS_DATA)
+    }
+}
+
+/// How certain it is that a row's account became root. None: the row does not suggest it.
+pub fn becomes_root(row: &Record) -> Option<Certainty> {
+    match &row.event {
+        Event::Su { target, .. }
+        | Event::Sudo {
+            target: Some(target),
+            is_refused: false,
+            ..
+        } => (target == ROOT).then_some(Certainty::Recorded),
+        // A history does not say whether sudo or su refused the command.
+        Event::History { .. } => {
+            let asks_for_root = match row.text.split_whitespace().collect::<Vec<_>>()[..] {
+                ["sudo", "-i" | "-s"] => true,
+                ["sudo", program, ..] => !program.starts_with('-'),
+                ["su", ref rest @ ..] => rest
+                    .iter()
+                    .all(|word| ["-", "-l", "--login", ROOT].contains(word)),
+                _ => false,
+            };
+            asks_for_root.then_some(Certainty::Inferred)
+        }
+        _ => None,
     }
 }
 

@@ -4,6 +4,7 @@ mod declarations;
 mod outputs;
 mod reference;
 mod released;
+mod timeline;
 
 use catalogue::{Impact, RunsOn, all, find, format_duration, parse_duration, parse_size};
 use serde_json::{Value, json};
