@@ -4,10 +4,12 @@
 //! ones with `#[serde(default)]`. An unknown variant is an error: a node that finds one in the log halts, because it
 //! cannot know how the other nodes applied it.
 
-use rmp_serde::decode::Error;
+mod erased;
+
 use serde::de::{DeserializeOwned, Error as _};
 use serde::{Deserialize, Serialize};
 
+use self::erased::Error;
 use crate::command::{Entry, Envelope};
 use crate::effect::Reply;
 use crate::state::history::archive::Item;
@@ -62,10 +64,10 @@ pub(crate) fn read<T: DeserializeOwned>(bytes: &[u8]) -> Result<T, Error> {
     let mut reader = rmp_serde::Deserializer::from_read_ref(bytes);
     // The library refuses the level that reaches its limit.
     reader.set_max_depth(DEPTH_MAX + 1);
-    let value = T::deserialize(&mut reader)?;
+    let value = erased::read(&mut reader)?;
     // This reader does not show its position. Only at the end of the input does it fail to read a marker.
     match bool::deserialize(&mut reader) {
-        Err(Error::InvalidMarkerRead(_)) => Ok(value),
+        Err(rmp_serde::decode::Error::InvalidMarkerRead(_)) => Ok(value),
         _ => Err(Error::custom("trailing bytes after the value")),
     }
 }
@@ -103,14 +105,43 @@ mod tests {
     }
 
     #[test]
+    fn read_returns_each_shape_that_is_written() {
+        #[derive(Debug, PartialEq, Serialize, Deserialize)]
+        struct Unit;
+        #[derive(Debug, PartialEq, Serialize, Deserialize)]
+        enum Shape {
+            Empty,
+            Newtype(Unit),
+            Tuple(i64, f64, char),
+            Struct {
+                address: Option<std::net::IpAddr>,
+                json: serde_json::Value,
+            },
+        }
+        let json = serde_json::json!({"a": [null, true, -1, u64::MAX, 0.5, "b", {}]});
+        let shapes = vec![
+            Shape::Empty,
+            Shape::Newtype(Unit),
+            Shape::Tuple(i64::MIN, 0.1, 'é'),
+            Shape::Struct {
+                address: Some([192, 0, 2, 1].into()),
+                json,
+            },
+        ];
+        assert_eq!(read(&to_bytes(&shapes)), Ok(shapes));
+        assert!(read::<Shape>(&to_bytes(&"Newer")).is_err());
+        assert!(read::<(u8, u8)>(&to_bytes(&(1, 2, 3))).is_err());
+    }
+
+    #[test]
     fn read_bounds_nesting() {
         let check = || {
             let lists = |depth| read::<IgnoredAny>(&[vec![0x91; depth], vec![0xc0]].concat());
             assert!(lists(DEPTH_MAX).is_ok());
-            assert!(matches!(lists(DEPTH_MAX + 1), Err(Error::DepthLimitExceeded)));
-            // The library does not count variants as levels, so a recursive type must pass through a list or a map.
+            let too_deep = Error::custom(rmp_serde::decode::Error::DepthLimitExceeded);
+            assert_eq!(lists(DEPTH_MAX + 1), Err(too_deep.clone()));
             let templates = read::<Template>(&b"\x81\xa4list\x91".repeat(100_000));
-            assert!(matches!(templates, Err(Error::DepthLimitExceeded)));
+            assert_eq!(templates, Err(too_deep));
         };
         // Without optimisation, so many frames need 4 MiB.
         let thread = std::thread::Builder::new().stack_size(8 << 20).spawn(check);
@@ -123,7 +154,7 @@ mod tests {
         assert!(read::<String>(&longest(0xdb)).is_err());
         assert!(read::<crate::command::EventBlock>(&longest(0xc6)).is_err());
         // Room for this list would be 2 TiB.
-        assert!(read::<Vec<[u128; 32]>>(&longest(0xdd)).is_err());
+        assert!(read::<Vec<[(u64, u64); 32]>>(&longest(0xdd)).is_err());
         assert!(read::<serde_json::Value>(&longest(0xdf)).is_err());
     }
 }

@@ -234,12 +234,8 @@ impl State {
     /// A hash over the whole state: equal on every node at an equal index. Costs one encoding of everything
     /// but the audit's records and the manifests, which their hashes stand for: some ten milliseconds with 10,000 agents.
     pub fn hash(&self) -> Digest {
-        let mut hash = Hasher(sha2::Sha256::new());
-        let mut serializer = rmp_serde::Serializer::new(&mut hash).with_struct_map();
-        self.body(None)
-            .serialize(&mut serializer)
-            .expect("every type of ours can be encoded, and a hash can be written to");
-        Digest(hash.0.finalize().into())
+        // Writing straight into the hash would compile the encoder of every type a second time.
+        Digest(sha2::Sha256::digest(crate::codec::to_bytes(&self.body(None))).into())
     }
 
     /// Roughly what [`State::hash`] costs, as a number of agents.
@@ -456,19 +452,6 @@ impl State {
         if !run.status.is_end() {
             (0..run.steps.len() as u16).for_each(|step| run.update_free_hosts(step));
         }
-        Ok(())
-    }
-}
-
-struct Hasher(sha2::Sha256);
-
-impl std::io::Write for Hasher {
-    fn write(&mut self, bytes: &[u8]) -> std::io::Result<usize> {
-        self.0.update(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> std::io::Result<()> {
         Ok(())
     }
 }
