@@ -5,9 +5,10 @@
 
 use clap::{Arg, Command};
 
-const RELEASES: [&str; 2] = [
+const RELEASES: [&str; 3] = [
     include_str!("../released/39196341.txt"),
     include_str!("../released/b814e615.txt"),
+    include_str!("../released/c055666d.txt"),
 ];
 
 #[test]

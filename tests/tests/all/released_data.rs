@@ -143,19 +143,38 @@ fn released_b814e615_opens_whole() {
         }
 
         // Its backup becomes a cluster with the same history.
-        let [backup, from, to] = ["plain.backup", "cluster", "restored"].map(|name| release.path(name));
-        release
-            .ask(&["cluster", "restore", &backup, "--from", &from, "--to", &to])
-            .await?;
-        for member in ["c1", "c2", "c3"] {
-            release.machine.kill(member).await?;
-        }
-        std::fs::rename(&from, release.path("before"))?;
-        std::fs::rename(&to, &from)?;
-        release.start().await?;
+        release.restore_backup().await?;
         let kinds = [
             "alerts", "check", "events", "incident", "mutes", "playbook", "ruleset", "runs", "settings",
         ];
+        release
+            .check_answers(|name| kinds.iter().any(|kind| name.starts_with(kind)))
+            .await?;
+        release.fetch_evidence().await
+    });
+}
+
+#[test]
+fn released_c055666d_opens_whole() {
+    const QUESTIONS: Questions = &[
+        ("action", "action describe badge.suspend"),
+        // A poll brought this alert.
+        ("alerts", "alert list --since 2026-01-01"),
+        ("audit", "audit list --limit 1000"),
+        ("incident", "incident show INC-1"),
+        // With the plan that was carried out, and its watch.
+        ("story", "incident story INC-1"),
+    ];
+    crate::support::in_world(async |mut world| {
+        let archive = include_bytes!("../data/released-c055666d.tar.zst");
+        let release = Release::open(&mut world, archive, QUESTIONS).await?;
+
+        let plan = std::fs::read_to_string(release.path("plan-run"))?;
+        let replay = release.ask(&["run", "replay", plan.trim()]).await?;
+        assert_eq!(replay["same"], true, "{replay}");
+
+        release.restore_backup().await?;
+        let kinds = ["action", "alerts", "incident", "playbook", "run", "story"];
         release
             .check_answers(|name| kinds.iter().any(|kind| name.starts_with(kind)))
             .await?;
@@ -205,6 +224,19 @@ impl Release {
         Ok(release)
     }
 
+    /// Replaces the cluster by one that is restored from the recorded backup.
+    async fn restore_backup(&self) -> anyhow::Result<()> {
+        let [backup, from, to] = ["plain.backup", "cluster", "restored"].map(|name| self.path(name));
+        self.ask(&["cluster", "restore", &backup, "--from", &from, "--to", &to])
+            .await?;
+        for member in ["c1", "c2", "c3"] {
+            self.machine.kill(member).await?;
+        }
+        std::fs::rename(&from, self.path("before"))?;
+        std::fs::rename(&to, &from)?;
+        self.start().await
+    }
+
     /// Asks the wanted ones of the recorded questions.
     async fn check_answers(&self, is_wanted: impl Fn(&str) -> bool) -> anyhow::Result<()> {
         for (name, arguments) in self.questions()?.iter().filter(|(name, _)| is_wanted(name)) {
@@ -217,8 +249,12 @@ impl Release {
                 ("audit-head", _) => shown = shown[0].take(),
                 ("alerts", Value::Array(all)) => all.reverse(),
                 ("incidents", Value::Array(all)) => all.sort_by_key(|incident| incident["id"].to_string()),
-                // A schedule may have started newer runs since.
-                ("runs", Value::Array(all)) => all.retain(|run| run["playbook"] != "regular-check"),
+                // A schedule or a watch may have started newer runs since.
+                ("runs", Value::Array(all)) => {
+                    all.retain(|run| {
+                        run["playbook"] != "regular-check" && run["playbook"] != "contain-watch"
+                    });
+                }
                 _ if expected.get("rows").is_some() => shown["rows"] = shown["story"]["rows"].take(),
                 _ => {}
             }
