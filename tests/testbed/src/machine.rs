@@ -20,6 +20,8 @@ use crate::protocol::{Answer, Exit, Greeting, Launch, Operation, Reply, Request}
 
 /// How long a probe waits for an answer: everything is on one machine, so a second is ample.
 const PROBE_TIMEOUT: Duration = Duration::from_millis(1_500);
+/// How long a connection that must succeed may take on a busy machine.
+const CONNECT_MAX: Duration = Duration::from_secs(30);
 /// How long a keeper may take to end after it was told to.
 const KEEPER_END_MAX: Duration = Duration::from_secs(10);
 
@@ -251,7 +253,7 @@ impl Machine {
 
     /// Opens a connection to an echo and keeps it, to see later whether it still lives.
     pub async fn hold(&self, name: &str, to: SocketAddr) -> Result<(), WorldError> {
-        let timeout_ms = millis(PROBE_TIMEOUT);
+        let timeout_ms = millis(CONNECT_MAX);
         self.ask(Operation::Hold {
             name: name.to_owned(),
             to,

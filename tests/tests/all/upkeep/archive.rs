@@ -328,17 +328,25 @@ fn a_lost_archive_is_a_problem_and_no_export_or_deletion_hides_it() {
             })
             .await?;
         }
-        // A restart would make the batch again from the log, so the damage comes while they run. It is repeated,
-        // because a member that has not noticed it yet can still repair another from its memory.
-        level("`status` names the loss", RUN_MAX, async || {
+        // A restart would make the batch again from the log, so the damage comes while they run. A member that has not
+        // noticed it yet would repair the others from its cache. So a folder is in the way of each rebuild until all have.
+        let rebuilt_file = |node: &testbed::Node| node.home().join("data/raft/archive.new");
+        for node in &cluster.nodes {
+            fs::create_dir(rebuilt_file(node))?;
+        }
+        level("all members notice the damage", RUN_MAX, async || {
             cluster.nodes.iter().try_for_each(damage_paths).unwrap();
-            let text = String::from_utf8_lossy(&admin.run("status").stdout).into_owned();
-            Ok(text
-                .contains("damaged or missing on every coordinator")
-                .then_some(())
-                .ok_or(text))
+            let unaware = cluster.nodes.iter().find(|node| {
+                let log = fs::read_to_string(node.machine.log_path(node.name())).unwrap();
+                !log.contains("the archive is damaged")
+            });
+            Ok(unaware.map_or(Ok(()), |node| Err(node.name().to_owned())))
         })
         .await?;
+        for node in &cluster.nodes {
+            fs::remove_dir(rebuilt_file(node))?;
+        }
+        until_says(&admin, "status", "damaged or missing on every coordinator").await?;
         admin.check("evidence export --incident INC-1", 1, "INCOMPLETE");
         for line in [
             "retention show",
