@@ -14,6 +14,7 @@ use engine::{Envelope, Reply, State};
 use tokio::sync::broadcast;
 use tokio::time::Instant;
 
+use crate::opaque::OpaqueArc;
 use crate::peers::{ForwardError, PeerClients};
 use crate::raft::{
     DiskProblem, ENTRY_BYTES_MAX, Problem, ProposeError, RaftHandle, ReadError, explain_held_level,
@@ -29,7 +30,7 @@ const RETRY_PAUSE: Duration = Duration::from_millis(RETRY_PAUSE_MS);
 /// A handle for proposing commands and reading replicated state. Cheap to clone.
 #[derive(Clone)]
 pub struct Control {
-    inner: Arc<Inner>,
+    inner: OpaqueArc<Inner>,
 }
 
 struct Inner {
@@ -88,7 +89,7 @@ impl Control {
     /// Creates the handle.
     pub fn new(node: NodeId, raft: RaftHandle, peers: PeerClients) -> Control {
         Control {
-            inner: Arc::new(Inner {
+            inner: OpaqueArc::new(Inner {
                 node,
                 raft,
                 peers,

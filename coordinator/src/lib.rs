@@ -43,11 +43,16 @@ mod leader;
 mod membership_change;
 mod metrics;
 mod monitor;
+mod opaque;
 mod peers;
 mod protocol;
 pub mod raft;
 mod sources;
 pub mod storage;
+
+#[cfg(test)]
+#[path = "../../library/embed/mod.rs"]
+mod embedded_library;
 
 pub use clock::WALL_CLOCK_AHEAD_MS;
 

@@ -26,6 +26,7 @@ use super::status::RaftStatus;
 use super::time::{ClockReading, is_off};
 use super::transport::RaftService;
 use crate::clock;
+use crate::opaque::OpaqueArc;
 use crate::storage::{Checkpoint, CheckpointStore, Owner, StorageError, Wal, WalConfig};
 
 /// With this many writes in flight, new proposals wait for one to finish.
@@ -70,10 +71,10 @@ pub async fn start(
 
     let (events, incoming) = sync_channel(EVENTS_MAX);
     let shared = Arc::new(Shared {
-        events,
-        state: Arc::clone(replica.state()),
+        events: OpaqueArc::new(events),
+        state: Arc::clone(replica.state()).into(),
         event_store: Arc::new(event_store),
-        archive: Arc::new(archive),
+        archive: OpaqueArc::new(Arc::new(archive)),
         role: watch::Sender::new(replica.role()),
         applied: watch::Sender::new(replica.applied_index()),
         effects: broadcast::Sender::new(EFFECTS_MAX),
@@ -121,7 +122,12 @@ pub async fn start(
             driver.run(&incoming)
         }
     })?;
-    Ok((RaftHandle { shared }, service))
+    Ok((
+        RaftHandle {
+            shared: shared.into(),
+        },
+        service,
+    ))
 }
 
 /// Starts the thread that hashes states. It ends when the sender is dropped.

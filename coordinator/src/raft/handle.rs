@@ -20,6 +20,7 @@ use super::status::RaftStatus;
 use super::time::ahead_ms;
 use crate::clock::ClusterClock;
 use crate::metrics::METRICS;
+use crate::opaque::OpaqueArc;
 use crate::storage::{CheckpointMeta, CheckpointStore, DiskLimits, StorageError};
 
 /// Proposals of this node that wait for their outcome. More are refused as busy.
@@ -250,10 +251,10 @@ pub(super) enum Event {
 
 /// What the driver and its handles share.
 pub(super) struct Shared {
-    pub(super) events: SyncSender<Event>,
-    pub(super) state: Arc<RwLock<State>>,
+    pub(super) events: OpaqueArc<SyncSender<Event>>,
+    pub(super) state: OpaqueArc<RwLock<State>>,
     pub(super) event_store: Arc<eventstore::Store>,
-    pub(super) archive: Arc<archive::Store>,
+    pub(super) archive: OpaqueArc<Arc<archive::Store>>,
     pub(super) role: watch::Sender<Role>,
     pub(super) applied: watch::Sender<u64>,
     pub(super) effects: broadcast::Sender<Arc<Vec<Effect>>>,
@@ -303,7 +304,7 @@ impl Shared {
 /// A node's replication. Cheap to clone.
 #[derive(Clone)]
 pub struct RaftHandle {
-    pub(super) shared: Arc<Shared>,
+    pub(super) shared: OpaqueArc<Shared>,
 }
 
 impl fmt::Debug for RaftHandle {

@@ -1,7 +1,5 @@
 //! The list of the operators' calls. Each row names the fields of its request that must be within the caller's scope.
 
-use std::borrow::Borrow;
-
 use engine::command::Follower;
 use futures::future::BoxFuture;
 use futures::stream::BoxStream;
@@ -13,19 +11,19 @@ use super::Operators;
 use super::scope::Object;
 use crate::api::sizes::checked_answer;
 use crate::api::{auth, roots};
+use crate::opaque::OpaqueArc;
 
 type Stream<T> = BoxStream<'static, Result<T, Status>>;
 type Answer<'a, T> = BoxFuture<'a, Result<Response<T>, Status>>;
 
 /// [`Operators`] as a gRPC service.
 ///
-/// Within each method of an `async_trait`, the compiler proves anew that all it reaches is `Send` and `Sync`, down to
-/// the last type of the state. That took most of this crate's type check. So the methods see only trait objects.
-pub(crate) struct Service(Box<dyn Borrow<Operators> + Send + Sync>);
+/// Its methods hand over to plain functions, for the reason that [`OpaqueArc`] gives.
+pub(crate) struct Service(OpaqueArc<Operators>);
 
 impl Operators {
     pub(crate) fn into_service(self) -> Service {
-        Service(Box::new(self))
+        Service(OpaqueArc::new(self))
     }
 }
 
@@ -68,7 +66,7 @@ macro_rules! service {
 
             $(async fn $rpc(&self, request: Request<$asked>) -> Result<Response<$reply>, Status> {
                 fn answer(service: &Service, $request: Request<$asked>) -> Answer<'_, $reply> {
-                    let $api: &Operators = (*service.0).borrow();
+                    let $api: &Operators = &service.0;
                     marked($api, Box::pin(async move { Ok(Response::new($body)) }))
                 }
                 answer(self, request).await
