@@ -17,6 +17,7 @@ pub(super) fn carried(root: &Map<String, Value>) -> Result<Option<Mapped>, Viola
     let path = path.name(EXTENSION);
     let refuse = |code, path: &Path<'_>, message: String, hint: &str| Violation {
         code,
+        missing: None,
         path: path.to_string(),
         message,
         hint: hint.to_owned(),

@@ -20,6 +20,7 @@ pub(super) fn read(text: &str) -> Result<Value, Box<Violation>> {
     if text.len() > DOCUMENT_BYTES_MAX {
         return Err(Box::new(Violation {
             code: "C0002",
+            missing: None,
             path: "$".to_owned(),
             message: format!(
                 "the document has {} bytes; the limit is {DOCUMENT_BYTES_MAX}",
@@ -60,6 +61,7 @@ fn violation(Refusal { cause, path, error }: Refusal) -> Violation {
     let rest = if path.len() > SHOWN_MAX { "…" } else { "" };
     Violation {
         code,
+        missing: None,
         path: format!("${}{rest}", shown.collect::<String>()),
         message,
         hint: hint.to_owned(),

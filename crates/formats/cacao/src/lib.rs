@@ -27,6 +27,10 @@ mod violation;
 mod vocabulary;
 mod yaml;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use flow::Layout;
 
 pub use codes::ALL as CODES;
@@ -79,6 +83,7 @@ impl Imported {
         if let Some(until) = self.valid_until.filter(|until| *until <= now) {
             self.warnings.push(Violation {
                 code: "C0905",
+                missing: None,
                 path: "$.valid_until".to_owned(),
                 message: format!("this playbook was valid until {until}"),
                 hint: "ask the author what replaces it".to_owned(),

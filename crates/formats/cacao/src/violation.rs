@@ -9,6 +9,8 @@ use expr::clean;
 pub struct Violation {
     /// Stable: `C0xxx`; [`crate::CODES`] says what it means.
     pub code: &'static str,
+    /// The required property that the object lacks, if that is the violation.
+    pub missing: Option<&'static str>,
     /// Where: `$.workflow['start--…'].on_completion`.
     pub path: String,
     /// The violation and its reason.

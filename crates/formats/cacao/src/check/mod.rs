@@ -31,6 +31,7 @@ pub(super) fn too_many_steps(document: &Value) -> Option<Violation> {
         .map_or(0, Map::len);
     (steps > STEPS_MAX).then(|| Violation {
         code: "C0801",
+        missing: None,
         path: "$.workflow".to_owned(),
         message: format!("the workflow has {steps} steps; the limit is {STEPS_MAX}"),
         hint: "split it into playbooks that use each other".to_owned(),
@@ -44,6 +45,7 @@ pub(super) fn check(document: &Value, layout: Layout) -> Vec<Violation> {
         let hint = "name the file with the playbook itself, not a bundle or a list of them";
         return vec![Violation {
             code: "C0101",
+            missing: None,
             path: "$".to_owned(),
             message,
             hint: hint.to_owned(),
@@ -52,6 +54,7 @@ pub(super) fn check(document: &Value, layout: Layout) -> Vec<Violation> {
     if root.get("type").is_some_and(|kind| kind != "playbook") {
         return vec![Violation {
             code: "C0101",
+            missing: None,
             path: "$.type".to_owned(),
             message: format!("`type` must be \"playbook\", found {}", root["type"]),
             hint: "extract the playbook from the object that wraps it".to_owned(),
@@ -63,6 +66,7 @@ pub(super) fn check(document: &Value, layout: Layout) -> Vec<Violation> {
     {
         return vec![Violation {
             code: "C0102",
+            missing: None,
             path: "$.spec_version".to_owned(),
             message: format!("`spec_version` must be \"cacao-2.0\", found {}", root["spec_version"]),
             hint: "ask its author to convert it to 2.0: earlier versions give the same properties other meanings"
@@ -97,6 +101,7 @@ impl<'a> Checker<'a> {
     ) {
         self.found.push(Violation {
             code,
+            missing: None,
             path: path.to_string(),
             message: message.into(),
             hint: hint.into(),

@@ -485,6 +485,7 @@ impl<'a> Checker<'a> {
             };
             self.found.push(super::Violation {
                 code,
+                missing: None,
                 path,
                 message: message.to_owned(),
                 hint: hint.to_owned(),

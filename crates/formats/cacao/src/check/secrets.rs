@@ -142,6 +142,7 @@ impl<'a> Checker<'a> {
         for (path, instead) in finder.found {
             self.found.push(super::Violation {
                 code: "C0606",
+                missing: None,
                 path,
                 message: "there is a secret in clear text here".to_owned(),
                 hint: format!(

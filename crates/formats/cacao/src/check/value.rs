@@ -47,12 +47,13 @@ impl Checker<'_> {
         }
         for Property { name, .. } in known().filter(|property| property.required) {
             if !object.contains_key(*name) {
-                self.violation(
-                    "C0103",
-                    path,
-                    format!("`{name}` is missing"),
-                    format!("add `{name}`"),
-                );
+                self.found.push(super::Violation {
+                    code: "C0103",
+                    missing: Some(name),
+                    path: path.to_string(),
+                    message: format!("`{name}` is missing"),
+                    hint: format!("add `{name}`"),
+                });
             }
         }
     }

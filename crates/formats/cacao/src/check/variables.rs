@@ -126,6 +126,7 @@ impl<'a> Checker<'a> {
         for (path, name) in used {
             self.found.push(super::Violation {
                 code: "C0403",
+                missing: None,
                 path,
                 message: format!("`{name}` is used here but not declared"),
                 hint: "declare it in `playbook_variables`, or in the step that uses it".to_owned(),

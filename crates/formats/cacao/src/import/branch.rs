@@ -188,6 +188,7 @@ impl<'a> Mapper<'a> {
             let (root, message) = (Path::Root, "a loop within a loop cannot be imported");
             return Err(Violation {
                 code: "C0803",
+                missing: None,
                 path: root.name("workflow").name(id).to_string(),
                 message: message.to_owned(),
                 hint: "make the inner one a playbook of its own, and start it with a `playbook-action`"

@@ -132,6 +132,7 @@ pub(super) fn map(root: &Map<String, Value>, layout: Layout) -> Result<Mapped, V
     if text.len() > playbook::TEXT_BYTES_MAX {
         return Err(Violation {
             code: "C0801",
+            missing: None,
             path: "$.workflow".to_owned(),
             message: format!(
                 "the playbook becomes longer than {} bytes",
@@ -147,6 +148,7 @@ pub(super) fn map(root: &Map<String, Value>, layout: Layout) -> Result<Mapped, V
         let first = refused.next().map_or(String::new(), ToString::to_string);
         return Err(Violation {
             code: "C0804",
+            missing: None,
             path: "$.workflow".to_owned(),
             message: format!("the imported playbook does not compile\n{first}"),
             hint: "split it into playbooks that use each other".to_owned(),

@@ -101,6 +101,7 @@ impl<'a> Mapper<'a> {
         if steps.is_empty() {
             return Err(Violation {
                 code: "C0802",
+                missing: None,
                 path: "$.workflow".to_owned(),
                 message: "no action is reachable from the start".to_owned(),
                 hint: "link the start step to an action".to_owned(),
@@ -142,6 +143,7 @@ impl<'a> Mapper<'a> {
             let root = Path::Root;
             return Err(Violation {
                 code: "C0801",
+                missing: None,
                 path: root.name("workflow").name(region.entry).to_string(),
                 message: format!("branches are nested more than {DEPTH_MAX} levels deep"),
                 hint: "make the inner ones playbooks of their own".to_owned(),

@@ -62,12 +62,12 @@ pub(super) fn is_login_secret(violation: &Violation) -> bool {
 fn repair_for(violation: &Violation) -> Option<&'static str> {
     const IGNORED: &str = "ignored, because no step depends on it";
     let Violation {
-        code, path, message, ..
+        code, path, missing, ..
     } = violation;
     let is_of_system = path.starts_with("$.agent_definitions[") || path.starts_with("$.target_definitions[");
     match *code {
         // Inputs and connections say where systems are.
-        "C0103" if is_of_system && message.starts_with("`address`") => Some(IGNORED),
+        "C0103" if is_of_system && *missing == Some("address") => Some(IGNORED),
         "C0105" if is_of_system && path.ends_with("].port") => Some(IGNORED),
         "C0109" if path == "$.modified" => Some(IGNORED),
         "C0501" | "C0502" => Some("a person decides"),
