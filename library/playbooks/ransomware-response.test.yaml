@@ -40,7 +40,7 @@ cases:
         block_upstream: {tasks: 0}
         collect: {hosts: {a1: succeeded}}
         spread: succeeded
-        choose_restore: {status: succeeded, output: {point: "2026-01-04T00:00:00Z", hosts: []}}
+        choose_restore: {status: succeeded, output: {point: "2026-01-04T00:00:00Z", hosts: null}}
         restore: succeeded
         report: succeeded
       approvals: {isolate: {times: 0}, choose_restore: answered}
@@ -138,6 +138,10 @@ cases:
   only the hosts that people name are restored:
     people: {choose_restore: {by: bea, fill: {point: "2026-01-04T00:00:00Z", hosts: [a1, a2]}, reason: a3 is sound}}
     expect: {run: succeeded, asked: [{step: restore, with: {hosts: [a1, a2]}, times: 1}]}
+
+  an empty list of hosts restores none:
+    people: {choose_restore: {by: bea, fill: {point: "2026-01-04T00:00:00Z", hosts: []}, reason: all are sound}}
+    expect: {run: succeeded, steps: {restore: skipped}}
 
   an answer that names only the hosts of other runs restores none of this one:
     people: {choose_restore: {by: bea, fill: {point: "2026-01-04T00:00:00Z", hosts: [crown]}, reason: the others are sound}}

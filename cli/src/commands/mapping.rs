@@ -115,7 +115,7 @@ fn is_offline(global: &Global) -> bool {
 
 fn list(out: Output, published: &[Document]) -> Result<u8> {
     let mut all = BTreeMap::new();
-    for (name, text) in library::ALL {
+    for (name, text) in library::all() {
         all.insert(*name, (None, compile(text)?.summary));
     }
     for document in published {

@@ -10,7 +10,7 @@ use client::{Client, view};
 use playbook::{Loops, YaraRules};
 
 use super::inputs::Inputs;
-use super::playbook::{Checked, check_for};
+use super::playbook::check_for;
 use super::watch::left_out_text;
 use crate::{
     args::PlanArgs,
@@ -96,7 +96,7 @@ impl Request {
     pub(super) async fn new(
         client: &mut Client,
         yaml: String,
-        checked: Checked,
+        checked: playbook::Compiled,
         mut inputs: Inputs,
     ) -> Result<Request> {
         for name in YaraRules::inputs(&checked.manifest) {

@@ -265,23 +265,16 @@ pub fn read(name: &str) -> Result<String> {
     CliError::read("read the playbook", Path::new(name))
 }
 
-/// A playbook that compiles, before it is sent.
-pub struct Checked {
-    pub manifest: Manifest,
-    /// The loops as written. The cluster knows only their unrolled rounds.
-    pub loops: Loops,
-}
-
 /// Compiles a playbook here, so that its problems show before anything is asked of the cluster.
 ///
 /// # Errors
 /// All of its problems.
-pub fn check(name: &str, yaml: &str) -> Result<Checked> {
+pub fn check(name: &str, yaml: &str) -> Result<Compiled> {
     check_with(name, yaml, &CustomActions::default())
 }
 
 /// As [`check`], for a playbook that may use the actions of the cluster's integrations.
-pub async fn check_for(client: &mut client::Client, name: &str, yaml: &str) -> Result<Checked> {
+pub async fn check_for(client: &mut client::Client, name: &str, yaml: &str) -> Result<Compiled> {
     check_with(name, yaml, &actions_for(client, name, yaml).await?)
 }
 
@@ -296,13 +289,8 @@ async fn actions_for(client: &mut client::Client, name: &str, yaml: &str) -> Res
 }
 
 /// As [`check`], for a playbook that may use these actions.
-pub fn check_with(name: &str, yaml: &str, actions: &CustomActions) -> Result<Checked> {
-    compile(yaml, actions)?
-        .map(|compiled| Checked {
-            manifest: compiled.manifest,
-            loops: compiled.loops,
-        })
-        .map_err(|problems| invalid(name, &problems))
+pub fn check_with(name: &str, yaml: &str, actions: &CustomActions) -> Result<Compiled> {
+    compile(yaml, actions)?.map_err(|problems| invalid(name, &problems))
 }
 
 /// Compiles a playbook, and the YARA rules that are written out in it.

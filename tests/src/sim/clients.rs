@@ -462,6 +462,7 @@ pub(super) fn setup_client(rng: &mut Rng, options: &Options) -> Client {
             note: String::new(),
             reads_coverage: manifest.reads_coverage(),
             needs_level_4: manifest.needs_level_4(),
+            needs_level_5: manifest.needs_level_5(),
             triggers: manifest.triggers,
         })));
     }

@@ -4,19 +4,17 @@ use std::path::Path;
 
 use adhoc::snapshots;
 use client::{Api, request_id, view::PlannedRestore};
+use playbook::settings::Kind;
 use proto::v1;
 use serde_json::{Map, Value, json};
 
-use super::{Arming, needs};
+use super::Arming;
 use crate::error::Result;
 
-/// Answers the question of `ransomware-response` for the last good backup.
-const BACKUP_ADMIN: &str = "backup-admin";
-
 impl Arming<'_> {
-    /// What the hosts would restore now, and how many hosts there are. None: backups are not used or not tested.
+    /// What the hosts would restore now, and how many hosts there are. None: backups are not tested.
     async fn backups(&mut self, paths: Option<Value>) -> Result<Option<(PlannedRestore, usize)>> {
-        if self.args.no_test || self.config[needs::BACKUP_SERVER].is_null() {
+        if self.args.no_test {
             return Ok(None);
         }
         let mut agents = self.agents().await?;
@@ -33,7 +31,14 @@ impl Arming<'_> {
     }
 
     /// The folders to suggest, by the first host with a backup. A folder that its backup lacks would fail a restore.
-    pub(super) async fn restorable(&mut self, usual: &str) -> Result<String> {
+    pub(super) async fn restorable(&mut self, paths_setting: &str, usual: &[String]) -> Result<String> {
+        let has_server = self.settings.iter().any(|setting| {
+            matches!(&setting.kind, Kind::BackupServer { paths, .. } if paths == paths_setting)
+                && !self.config[&setting.name].is_null()
+        });
+        if !has_server {
+            return Ok(usual.join(", "));
+        }
         let hosts = self
             .backups(None)
             .await?
@@ -48,8 +53,8 @@ impl Arming<'_> {
     }
 
     /// Few teams back up every host, so the story is ready once one host can be restored. The others are named.
-    pub(super) async fn test_backups(&mut self) -> Result<()> {
-        let Some((found, hosts)) = self.backups(Some(self.config["data_paths"].clone())).await? else {
+    pub(super) async fn test_backups(&mut self, paths_setting: &str) -> Result<()> {
+        let Some((found, hosts)) = self.backups(Some(self.config[paths_setting].clone())).await? else {
             return Ok(());
         };
         let mut problems = snapshots::problems(&found);
@@ -60,7 +65,7 @@ impl Arming<'_> {
             .filter(|host| !host.snapshots.is_empty())
             .count();
         if ready == 0 {
-            self.report.lacks.push("no host has shown a backup to restore. The script of `cordon agent installer --backup` gives a host its repository, and `--set data_paths=PATH,PATH` changes the folders".to_owned());
+            self.report.lacks.push(format!("no host has shown a backup to restore. The script of `cordon agent installer --backup` gives a host its repository, and `--set {paths_setting}=PATH,PATH` changes the folders"));
             self.report.lacks.extend(problems);
             return Ok(());
         }
@@ -71,7 +76,8 @@ impl Arming<'_> {
     }
 
     /// Only in a team of one may a person take a role. Elsewhere, publishing names the role that nobody holds.
-    pub(super) async fn appoint_backup_admin(&mut self) -> Result<()> {
+    pub(super) async fn appoint_backup_admin(&mut self, role: Option<&str>) -> Result<()> {
+        let Some(role) = role else { return Ok(()) };
         let policy = self
             .client
             .call(Api::get_policy, &v1::GetPolicyRequest {})
@@ -82,26 +88,25 @@ impl Arming<'_> {
             .call(Api::list_roles, &v1::ListRolesRequest {})
             .await?
             .bindings;
-        if self.config[needs::BACKUP_SERVER].is_null()
-            || policy.and_then(|policy| policy.approvers) != Some(0)
-            || roles.iter().any(|binding| binding.role == BACKUP_ADMIN)
+        if policy.and_then(|policy| policy.approvers) != Some(0)
+            || roles.iter().any(|binding| binding.role == role)
         {
             return Ok(());
         }
         let request = v1::GrantRoleRequest {
             operator_id: self.client.identity().spiffe().id().to_owned(),
-            role: BACKUP_ADMIN.to_owned(),
+            role: role.to_owned(),
             request_id: request_id(),
         };
         self.client.call(Api::grant_role, &request).await?;
         self.say(format!(
-            "You hold the role {BACKUP_ADMIN} now, so you choose the backup to restore."
+            "You hold the role {role} now, so you choose the backup to restore."
         ))
     }
 }
 
 /// What is saved of the usual folders, or else all that is saved.
-fn suggest(usual: &str, saved: &[&str]) -> String {
+fn suggest(usual: &[String], saved: &[&str]) -> String {
     // A host names these, and the suggestion is shown and then split at commas.
     let saved = Vec::from_iter(
         saved
@@ -110,7 +115,7 @@ fn suggest(usual: &str, saved: &[&str]) -> String {
             .filter(|path| !path.contains(|c: char| c == ',' || c.is_control())),
     );
     let mut both = Vec::new();
-    for folder in usual.split(", ") {
+    for folder in usual.iter().map(String::as_str) {
         match saved.is_empty() || saved.iter().any(|path| Path::new(folder).starts_with(path)) {
             true => both.push(folder),
             false => both.extend(saved.iter().filter(|path| Path::new(path).starts_with(folder))),
@@ -123,7 +128,7 @@ fn suggest(usual: &str, saved: &[&str]) -> String {
 mod tests {
     #[test]
     fn suggested_folders_are_in_the_backup() {
-        let suggest = |saved| super::suggest("/home, /srv", saved);
+        let suggest = |saved| super::suggest(&["/home", "/srv"].map(str::to_owned), saved);
         assert_eq!(suggest(&[]), "/home, /srv");
         assert_eq!(suggest(&["/"]), "/home, /srv");
         assert_eq!(suggest(&["/etc", "/srv/www"]), "/srv/www");

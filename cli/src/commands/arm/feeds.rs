@@ -6,6 +6,7 @@ use std::{
 };
 
 use client::{Api, request_id, words::named};
+use playbook::settings::{Kind, Setting};
 use proto::v1::{CreateHookRequest, ListHooksRequest};
 use serde::Serialize;
 use serde_json::json;
@@ -13,7 +14,6 @@ use tokio::time::sleep;
 
 use super::{
     Arming,
-    needs::{Kind, Need, SSH_SERVERS},
     settings::{entries, selects},
 };
 use crate::{
@@ -41,12 +41,12 @@ pub fn is_log(answer: &str) -> bool {
 }
 
 impl Arming<'_> {
-    /// Sets up what a need's constant names. The log source has the playbook's name, and follows the settings.
-    pub(super) async fn feed(&mut self, need: Need<'_>) -> Result<()> {
-        let feed = self.config[need.name].as_str().unwrap_or_default().to_owned();
-        match need.kind {
-            Kind::Logins if is_log(&feed) => return self.follow(&feed).await,
-            Kind::Logins if self.config.get(need.name).is_some() => self.stop_following().await?,
+    /// Sets up what a setting's constant names. The log source has the playbook's name, and follows the settings.
+    pub(super) async fn feed(&mut self, setting: &Setting) -> Result<()> {
+        let feed = self.config[&setting.name].as_str().unwrap_or_default().to_owned();
+        match &setting.kind {
+            Kind::Logins { hosts } if is_log(&feed) => return self.follow(&feed, hosts).await,
+            Kind::Logins { .. } if self.config.get(&setting.name).is_some() => self.stop_following().await?,
             Kind::Alerts => {}
             _ => return Ok(()),
         }
@@ -57,9 +57,9 @@ impl Arming<'_> {
         }
     }
 
-    async fn follow(&mut self, log: &str) -> Result<()> {
+    async fn follow(&mut self, log: &str, hosts_setting: &str) -> Result<()> {
         let (name, agents) = (self.report.playbook.clone(), self.agents().await?);
-        let servers = entries(&self.config[SSH_SERVERS]);
+        let servers = entries(&self.config[hosts_setting]);
         // A second source would count each failure twice.
         let mut covered = BTreeSet::new();
         for other in source::fetch(self.client, "").await? {

@@ -15,12 +15,13 @@ use client::{
     view::{Json, RunStatus},
 };
 use expr::eval::Scope;
+use playbook::Compiled;
 use playbook::manifest::{Kind as StepKind, Manifest};
+use playbook::settings::{Kind, Setting};
 use proto::v1;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use self::needs::{Kind, Need};
 use super::{
     confirm::can_ask, constant, documents, hosts::usage, key_values, local::Local, published, ruleset, watch,
 };
@@ -36,6 +37,7 @@ struct Arming<'a> {
     global: &'a Global,
     client: &'a mut Client,
     args: &'a Arm,
+    settings: &'a [Setting],
     can_ask: bool,
     /// The cluster's constants with the answers so far: an object.
     config: Value,
@@ -58,10 +60,9 @@ struct Report {
 
 pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) -> Result<u8> {
     let yaml = published::text_to_send(client, &args.playbook).await?;
-    let manifest = super::playbook::check_for(client, &args.playbook, &yaml)
-        .await?
-        .manifest;
-    refuse_other_text(client, &manifest, &yaml).await?;
+    let compiled = super::playbook::check_for(client, &args.playbook, &yaml).await?;
+    let (manifest, settings) = (&compiled.manifest, needs::settings(&compiled)?);
+    refuse_other_text(client, manifest, &yaml).await?;
     let constants = client
         .call(Api::list_constants, &v1::ListConstantsRequest {})
         .await?
@@ -71,6 +72,7 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
         global,
         client,
         args,
+        settings: &settings,
         can_ask: can_ask() && !args.defaults,
         config: constants
             .into_iter()
@@ -83,9 +85,9 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
         },
     };
     let before = arming.config.clone();
-    let changes = arming.choose_all(&manifest, &yaml).await?;
-    let earlier_recipients = recipients(&manifest, &before);
-    let recipients = recipients(&manifest, &arming.config);
+    let changes = arming.choose_all(&compiled).await?;
+    let earlier_recipients = recipients(manifest, &before);
+    let recipients = recipients(manifest, &arming.config);
     // The playbook may be armed already, so a new recipient is tested before it is put in force.
     if !args.no_test && !recipients.is_empty() {
         arming.send_test(&recipients).await?;
@@ -96,31 +98,23 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
             arming.name_other_readers(&name).await?;
         }
     }
-    // The playbooks of the library that it starts need their rules too.
-    let mut rule_sets = words_after("ruleset://", &yaml);
-    for name in words_after("library:", &yaml) {
-        rule_sets.extend(words_after(
-            "ruleset://",
-            playbook::library::find(name).unwrap_or_default(),
-        ));
-    }
-    for name in rule_sets {
-        let outcome = arming.publish_rules(name).await;
+    for name in needs::rule_sets(manifest, &arming.config)? {
+        let outcome = arming.publish_rules(&name).await;
         arming.allow_waiting(outcome)?;
     }
-    let story = needs::of_story(&manifest.playbook);
-    if let Some(first) = recipients.first().filter(|_| !story.is_empty()) {
+    if let Some(first) = recipients.first().filter(|_| !settings.is_empty()) {
         arming
             .announce_approvals(first, earlier_recipients.first())
             .await?;
     }
-    for need in story {
-        let outcome = match need.name {
-            needs::BACKUP_SERVER => {
-                arming.test_backups().await?;
-                arming.appoint_backup_admin().await
+    for setting in &settings {
+        let outcome = match &setting.kind {
+            Kind::BackupServer { .. } if arming.config[&setting.name].is_null() => Ok(()),
+            Kind::BackupServer { paths, role } => {
+                arming.test_backups(paths).await?;
+                arming.appoint_backup_admin(role.as_deref()).await
             }
-            _ => arming.feed(*need).await,
+            _ => arming.feed(setting).await,
         };
         arming.allow_waiting(outcome)?;
     }
@@ -129,48 +123,47 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
 
 impl Arming<'_> {
     /// Finds and shows all settings. Returns the constants to change.
-    async fn choose_all(&mut self, manifest: &Manifest, yaml: &str) -> Result<Vec<(String, Value)>> {
+    async fn choose_all(&mut self, playbook: &Compiled) -> Result<Vec<(String, Value)>> {
+        let manifest = &playbook.manifest;
         let (given, required) = (key_values(&self.args.set)?, needs::required_constants(manifest));
-        let mut needs: Vec<Need<'_>> = needs::of_story(&manifest.playbook).to_vec();
-        let mut known = words_after("config.", yaml);
-        known.extend(
-            needs
-                .iter()
-                .map(|need| need.name)
-                .chain(required.iter().map(String::as_str)),
-        );
+        let mut settings = self.settings.to_vec();
+        let declared = self.settings.iter().map(|setting| &setting.name);
+        let known: BTreeSet<&str> = declared
+            .chain(&playbook.constants)
+            .chain(&required)
+            .map(String::as_str)
+            .collect();
         for name in BTreeSet::from_iter(required.iter().chain(given.keys())) {
             if !known.contains(name.as_str()) {
                 return Err(usage(format!("{} has no setting `{name}`", manifest.playbook))
                     .with_hint(expr::nearest::hint(name, known.iter().copied())));
             }
-            if needs.iter().all(|need| need.name != name) {
-                needs.push(Need {
-                    name,
-                    about: "a constant that the playbook reads, as JSON or text",
-                    kind: Kind::Any,
-                    without: (!required.contains(name)).then_some("the playbook's default applies"),
+            if settings.iter().all(|setting| setting.name != *name) {
+                settings.push(Setting {
+                    name: name.clone(),
+                    description: "a constant that the playbook reads, as JSON or text".to_owned(),
+                    kind: Kind::Json,
+                    without: (!required.contains(name)).then(|| "the playbook's default applies".to_owned()),
                 });
             }
         }
         let (mut changes, mut shown) = (Vec::new(), Vec::new());
-        for need in needs {
-            if let Some(value) = self
-                .choose(need, given.get(need.name).map(String::as_str))
-                .await?
-                && self.config.get(need.name) != Some(&value)
+        for setting in &settings {
+            let name = setting.name.as_str();
+            if let Some(value) = self.choose(setting, given.get(name).map(String::as_str)).await?
+                && self.config.get(name) != Some(&value)
             {
-                self.config[need.name] = value.clone();
-                changes.push((need.name.to_owned(), value));
+                self.config[name] = value.clone();
+                changes.push((name.to_owned(), value));
             }
-            let value = &self.config[need.name];
-            match need.without.filter(|_| settings::is_left_out(value)) {
+            let value = &self.config[name];
+            match setting.without.as_ref().filter(|_| settings::is_left_out(value)) {
                 Some(without) => {
-                    self.report.left_out.push(need.name.to_owned());
-                    shown.push((need.name, format!("none: {without}")));
+                    self.report.left_out.push(name.to_owned());
+                    shown.push((name, format!("none: {without}")));
                 }
                 None => shown.push((
-                    need.name,
+                    name,
                     value.as_str().map_or_else(|| value.to_string(), str::to_owned),
                 )),
             }
@@ -238,9 +231,17 @@ impl Arming<'_> {
             .call(Api::list_playbooks, &v1::ListPlaybooksRequest::default())
             .await?;
         for name in all.playbooks.into_iter().map(|other| other.name) {
+            if name == self.report.playbook {
+                continue;
+            }
             let yaml = published::get(self.client, &name).await?.playbook_yaml;
-            if name != self.report.playbook && words_after("config.", &yaml).contains(constant) {
-                self.say(format!("The new `{constant}` also applies to {name}."))?;
+            let actions = adhoc::custom_actions::for_playbook(self.client, &yaml).await?;
+            match playbook::compile_with(&yaml, &actions) {
+                Ok(other) if !other.constants.contains(constant) => {}
+                Ok(_) => self.say(format!("The new `{constant}` also applies to {name}."))?,
+                Err(_) => self.say(format!(
+                    "The new `{constant}` may also apply to {name}, which this version of `cordon` cannot compile."
+                ))?,
             }
         }
         Ok(())
@@ -374,13 +375,4 @@ fn recipients(manifest: &Manifest, config: &Value) -> Vec<String> {
         }
     }
     all
-}
-
-/// The names that follow a prefix anywhere in a playbook's text.
-fn words_after<'a>(prefix: &str, yaml: &'a str) -> BTreeSet<&'a str> {
-    let ends_name = |c: char| !c.is_ascii_alphanumeric() && c != '_' && c != '-';
-    yaml.split(prefix)
-        .skip(1)
-        .filter_map(|rest| rest.split(ends_name).next())
-        .collect()
 }

@@ -1,206 +1,23 @@
-//! What a playbook needs before it is armed. Each need is a constant of the cluster.
+//! What a playbook needs before it is armed: settings, other constants and rule sets.
 
-use playbook::manifest::Manifest;
-use serde_json::json;
+use std::collections::BTreeSet;
+
+use expr::eval::Scope;
+use playbook::Compiled;
+use playbook::manifest::{Kind, Manifest};
+use playbook::settings::Setting;
+use serde_json::{Value, json};
 
 use crate::error::{CliError, Result};
 
-#[derive(Clone, Copy)]
-pub struct Need<'a> {
-    pub name: &'a str,
-    pub about: &'static str,
-    pub kind: Kind,
-    /// What happens without it. None: it is required.
-    pub without: Option<&'static str>,
-}
-
-#[derive(Clone, Copy)]
-pub enum Kind {
-    /// A connection's name.
-    Connection(System),
-    /// A list of such names.
-    Connections(System),
-    /// True if there is such a connection. Its action finds the connection by itself.
-    Switch(System),
-    /// Ids, labels or `*`. The default is this label if a host has it, else the SSH servers, else all hosts.
-    Hosts(&'static str),
-    /// Absolute paths, with the usual ones. The default is what the backups have of these.
-    Paths(&'static str),
-    /// `ADDRESS:PORT`.
-    Endpoint,
-    /// Addresses and networks.
-    Networks,
-    /// Where sshd logs, for a log source. Or else as [`Kind::Alerts`].
-    Logins,
-    /// The mapping of a product, for a hook.
-    Alerts,
-    /// JSON or text.
-    Any,
-}
-
-/// The connections that can meet a need.
-#[derive(Clone, Copy)]
-pub struct System {
-    /// Empty: only the kind counts.
-    pub action: &'static str,
-    /// The usual kinds, the preferred one first.
-    pub kinds: &'static [&'static str],
-}
-
-pub const SSH_SERVERS: &str = "ssh_servers";
-pub const BACKUP_SERVER: &str = "backup_server";
-
-const fn system(action: &'static str, kinds: &'static [&'static str]) -> System {
-    System { action, kinds }
-}
-
-const fn required(name: &'static str, kind: Kind, about: &'static str) -> Need<'static> {
-    Need {
-        name,
-        about,
-        kind,
-        without: None,
-    }
-}
-
-const fn optional(
-    name: &'static str,
-    kind: Kind,
-    about: &'static str,
-    without: &'static str,
-) -> Need<'static> {
-    Need {
-        name,
-        about,
-        kind,
-        without: Some(without),
-    }
-}
-
-const PAGER: Need<'_> = required(
-    "pager",
-    Kind::Connection(system(
-        "notify",
-        &["pagerduty", "alertmanager", "slack", "teams", "smtp"],
-    )),
-    "what wakes somebody up",
-);
-const CHAT: Need<'_> = required(
-    "chat",
-    Kind::Connection(system(
-        "notify",
-        &["slack", "teams", "smtp", "alertmanager", "pagerduty"],
-    )),
-    "where the team is told",
-);
-const INTEL: Need<'_> = optional(
-    "intel_providers",
-    Kind::Connections(system(
-        "intel.lookup",
-        &["list", "misp", "abuseipdb", "urlhaus", "virustotal", "taxii"],
-    )),
-    "who is asked about addresses, links and hashes",
-    "no reputation is looked up",
-);
-
-const LOGINS: &[Need<'_>] = &[
-    PAGER,
-    required(
-        SSH_SERVERS,
-        Kind::Hosts("role=ssh-server"),
-        "whose logins are watched",
-    ),
-    required(
-        "gateways",
-        Kind::Hosts("role=gateway"),
-        "where addresses are blocked",
-    ),
-    optional(
-        "logins",
-        Kind::Logins,
-        "where sshd logs: journal, a file's path, or a product such as wazuh",
-        "only your own log sources and hooks feed it",
-    ),
-    INTEL,
-    optional(
-        "partner_addresses",
-        Kind::Networks,
-        "addresses and networks that are blocked only after an approval",
-        "no address is a partner's",
-    ),
-];
-
-const PHISHING: &[Need<'_>] = &[
-    CHAT,
-    optional(
-        "mailboxes",
-        Kind::Connection(system("mail.purge", &["imap", "microsoft-365", "dovecot"])),
-        "what purges mail; imap also reads the report mailbox",
-        "people must remove the copies of a mail",
-    ),
-    optional(
-        "check_sender",
-        Kind::Switch(system("", &["dns"])),
-        "the resolver for SPF, DKIM and DMARC",
-        "no sender is checked, and no mail is called benign",
-    ),
-    optional(
-        "answer_reporter",
-        Kind::Switch(system("", &["smtp"])),
-        "what sends the verdict to the reporter",
-        "reporters get no answer",
-    ),
-    INTEL,
-    optional(
-        "antivirus",
-        Kind::Connection(system("", &["clamd"])),
-        "what scans attachments",
-        "only YARA rules scan attachments",
-    ),
-    optional(
-        "web_proxy",
-        Kind::Connection(system("http.call", &["http"])),
-        "a proxy that takes PUT /blocklist/SHA256",
-        "links are not blocked",
-    ),
-];
-
-const RANSOMWARE: &[Need<'_>] = &[
-    PAGER,
-    CHAT,
-    optional(
-        "alerts",
-        Kind::Alerts,
-        "the product that detects ransomware: wazuh, defender, elastic, ocsf or another mapping",
-        "only your own log sources and hooks feed it",
-    ),
-    optional(
-        BACKUP_SERVER,
-        Kind::Endpoint,
-        "the server of the hosts' restic backups, as ADDRESS:PORT",
-        "nothing is restored",
-    ),
-    required(
-        "data_paths",
-        Kind::Paths("/home, /srv"),
-        "the folders to scan, collect from and restore",
-    ),
-    optional(
-        "switch",
-        Kind::Connection(system("http.call", &["http"])),
-        "a switch that takes PUT /v1/quarantine/HOST",
-        "a host whose agent is down is not cut off",
-    ),
-];
-
-/// The needs of a story. A changed copy of it has them too, as long as it keeps the name.
-pub fn of_story(playbook: &str) -> &'static [Need<'static>] {
-    match playbook {
-        "login-response" => LOGINS,
-        "phishing-response" => PHISHING,
-        "ransomware-response" => RANSOMWARE,
-        _ => &[],
-    }
+/// The settings that a playbook declares. Without that section it gets those of the library's playbook with its name,
+/// because the stories of earlier releases, and people's copies of them, declare none.
+pub fn settings(playbook: &Compiled) -> Result<Vec<Setting>> {
+    let declared = match &playbook.settings {
+        Some(own) => Some(own.clone()),
+        None => of_library(&playbook.manifest.playbook)?.and_then(|original| original.settings),
+    };
+    Ok(declared.unwrap_or_default())
 }
 
 /// The constants that a playbook reads without a default.
@@ -216,21 +33,95 @@ pub fn required_constants(manifest: &Manifest) -> Vec<String> {
         .collect()
 }
 
+/// The names of the rule sets that a playbook uses, itself or through the library's playbooks that it starts.
+pub fn rule_sets(manifest: &Manifest, config: &Value) -> Result<BTreeSet<String>> {
+    let (mut names, mut children) = (BTreeSet::new(), BTreeSet::new());
+    let mut unread = vec![manifest.clone()];
+    while let Some(manifest) = unread.pop() {
+        let inputs = manifest.inputs.iter();
+        let defaults: Value = inputs
+            .filter_map(|(name, input)| Some((name.clone(), input.default.clone()?)))
+            .collect();
+        let mut scope = Scope::new();
+        scope.bind("config", config);
+        scope.bind("inputs", &defaults);
+        for step in manifest.steps.iter().chain(&manifest.finally) {
+            if let Kind::Do { with, .. } | Kind::Playbook { with, .. } = &step.kind {
+                let parameters = with
+                    .values()
+                    .chain(step.probe.iter().flat_map(|probe| probe.with.values()));
+                names.extend(parameters.filter_map(|parameter| rule_set_name(&scope.preview(parameter))));
+            }
+            if let Kind::Playbook { name, .. } = &step.kind
+                && let Some(child) = name.strip_prefix(playbook::library::PREFIX)
+                && children.insert(child.to_owned())
+            {
+                unread.extend(of_library(child)?.map(|child| child.manifest));
+            }
+        }
+    }
+    Ok(names)
+}
+
+/// The NAME of `ruleset://NAME` or `ruleset://NAME@sha256:HEX`.
+fn rule_set_name(parameter: &Value) -> Option<String> {
+    let reference = parameter.as_str()?.strip_prefix("ruleset://")?;
+    reference.split('@').next().map(str::to_owned)
+}
+
 /// The rule sets that come with Cordon, by name.
 pub fn rules(name: &str) -> Result<Option<String>> {
     Ok(match name {
-        "maldoc" => Some(include_str!("../../../../library/rulesets/maldoc.yar").to_owned()),
         // Both playbooks about ransomware know a note by the same rule.
-        "ransomware" => {
-            let text = playbook::library::find("ransomware-contain").unwrap_or_default();
-            let compiled =
-                playbook::compile(text).map_err(|problems| CliError::invalid(problems.to_string()))?;
-            compiled
-                .manifest
-                .inputs
-                .get("rules")
-                .and_then(|rules| Some(rules.default.as_ref()?.as_str()?.to_owned()))
-        }
-        _ => None,
+        "ransomware" => of_library("ransomware-contain")?.and_then(|compiled| {
+            Some(
+                compiled
+                    .manifest
+                    .inputs
+                    .get("rules")?
+                    .default
+                    .as_ref()?
+                    .as_str()?
+                    .to_owned(),
+            )
+        }),
+        _ => embedded::Collection::Rulesets.text(name).map(str::to_owned),
     })
+}
+
+fn of_library(name: &str) -> Result<Option<Compiled>> {
+    let compiled = playbook::library::find(name).map(playbook::compile).transpose();
+    compiled.map_err(|problems| CliError::invalid(problems.to_string()))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn settings_of_a_story_survive_a_new_name_and_an_older_text() {
+        let of_text = |text: &str| settings(&playbook::compile(text).unwrap()).unwrap();
+        let today = playbook::library::find("login-response").unwrap();
+        assert_eq!(of_text(today)[0].name, "pager");
+        assert_eq!(of_text(&today.replace("login-response", "ours")), of_text(today));
+        assert_eq!(
+            of_text(playbook::library::for_level(today, 4).unwrap()),
+            of_text(today)
+        );
+    }
+
+    #[test]
+    fn rule_sets_include_those_of_children() {
+        for (story, expected) in [
+            ("ransomware-response", "ransomware"),
+            ("phishing-response", "maldoc"),
+        ] {
+            let manifest = of_library(story).unwrap().unwrap().manifest;
+            assert_eq!(
+                rule_sets(&manifest, &json!({})).unwrap(),
+                [expected.to_owned()].into()
+            );
+            assert!(rules(expected).unwrap().is_some());
+        }
+    }
 }

@@ -41,6 +41,7 @@ impl Operators {
             note: asked.note.clone(),
             reads_coverage: manifest.reads_coverage(),
             needs_level_4: manifest.needs_level_4(),
+            needs_level_5: manifest.needs_level_5(),
             triggers: manifest.triggers.clone(),
         };
         self.submit(

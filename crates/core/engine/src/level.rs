@@ -16,6 +16,9 @@
 //! | 4 | work and requests that triggered runs share; large incidents; runs that keep their tasks for a rollback |
 //! | 4 | the containers of hosts; alerts about workloads; join tokens that confirm and retire their agents |
 //! | 4 | custom actions; polls for alerts; links to questions |
+//! | 5 | playbooks that declare their settings, or have a form with an optional field |
+//! | 5 | the facts of an incident's timeline, the authors of its tasks, and which returns were refused logins |
+//! | 5 | `kind` and `root` in the steps of a story |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -26,7 +29,7 @@ use crate::command::triage::{TRIAGE_LEVEL, TriageCommand};
 use crate::command::{AccessCommand, Command, SignedPolicyChange, StartRun};
 
 /// The highest level that this build supports.
-pub const FEATURE_LEVEL: u32 = 4;
+pub const FEATURE_LEVEL: u32 = 5;
 /// The level of a state that was never raised.
 pub const FIRST_LEVEL: u32 = 1;
 /// From this level on, all who chose what a run does are its requesters, a broken glass only tightens, more files are
@@ -60,6 +63,10 @@ pub(crate) const OUTBREAK_LEVEL: u32 = 4;
 pub(crate) const CONTAINERS_LEVEL: u32 = 4;
 /// From this level on, integrations declare actions and poll for alerts, and people without a role answer questions.
 pub const INTEGRATIONS_LEVEL: u32 = catalogue::custom::LEVEL;
+/// From this level on, playbooks may declare settings, and forms may have optional fields.
+const SETTINGS_LEVEL: u32 = 5;
+/// From this level on, an incident stores facts beside its sentences.
+pub(crate) const FACTS_LEVEL: u32 = 5;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -86,6 +93,7 @@ impl Command {
             Command::StartChild(child) => child.start.feature_level(),
             Command::CreateToken { rule, .. } if !rule.is_unused() => CONTAINERS_LEVEL,
             Command::Firings(_) => STARTS_LEVEL,
+            Command::Publish(publish) if publish.needs_level_5 => SETTINGS_LEVEL,
             Command::Publish(publish) if publish.needs_level_4 => LANGUAGE_LEVEL,
             Command::Publish(publish) if publish.reads_coverage => coverage::LEVEL,
             _ => FIRST_LEVEL,
@@ -96,6 +104,7 @@ impl Command {
 impl StartRun {
     fn feature_level(&self) -> u32 {
         match &self.manifest {
+            Some(manifest) if manifest.needs_level_5() => SETTINGS_LEVEL,
             _ if self
                 .plan_metadata
                 .as_ref()

@@ -14,7 +14,7 @@ use expr::nearest;
 use expr::{Place, Problem, Problems};
 use serde_json::{Map, Value};
 
-use crate::manifest::{Field, Input, Manifest};
+use crate::manifest::{Field, Input, Manifest, Template};
 pub use candidates::{Candidate, Candidates};
 pub use hosts::{by_id, hosts_in, name_hosts};
 pub use targets::{
@@ -100,7 +100,7 @@ pub fn bind_form(form: &BTreeMap<String, Field>, defaults: &Value, given: &Value
                 );
                 found.push(problem("E0503", format!("field `{name}` is missing"), hint));
             }
-            Some(value) => match check(&field.input, value) {
+            Some(value) => match check_field(field, value) {
                 Ok(value) => {
                     bound.insert(name.clone(), value);
                 }
@@ -116,6 +116,17 @@ pub fn bind_form(form: &BTreeMap<String, Field>, defaults: &Value, given: &Value
         Ok(Value::Object(bound))
     } else {
         Err(problems(found))
+    }
+}
+
+/// The value that is bound to a field of a form. An optional field also takes null.
+///
+/// # Errors
+/// Why it is not of its type, or not within its bounds.
+pub fn check_field(field: &Field, given: &Value) -> Result<Value, String> {
+    match (&field.default, given) {
+        (Some(Template::Literal(Value::Null)), Value::Null) => Ok(Value::Null),
+        _ => check(&field.input, given),
     }
 }
 

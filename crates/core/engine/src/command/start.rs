@@ -161,6 +161,9 @@ pub struct Publish {
     /// The text uses parts of the language that came with feature level 4.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub needs_level_4: bool,
+    /// The same for feature level 5.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub needs_level_5: bool,
 }
 
 /// How much of a cancelled run to undo.

@@ -136,7 +136,7 @@ impl RunPlanner<'_> {
             let value = scope
                 .render(default)
                 .map_err(|why| format!("expression: the default of {name}: {why}"))?;
-            let value = playbook::check_value(&field.input, &value)
+            let value = playbook::check_field(field, &value)
                 .map_err(|why| format!("form: the default of {name}: {why}"))?;
             values.insert(name.clone(), value);
         }

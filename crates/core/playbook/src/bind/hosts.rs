@@ -80,6 +80,8 @@ pub fn name_hosts<'a>(
 /// Every host that a value of this type names.
 fn each_host(kind: &Type, value: &mut Value, change: &mut impl FnMut(&mut Value)) {
     match (kind, value) {
+        // An optional field that was left out.
+        (_, Value::Null) => {}
         (Type::Host, host) => change(host),
         (Type::List(inner), Value::Array(items)) => {
             items.iter_mut().for_each(|item| each_host(inner, item, change));

@@ -2,11 +2,13 @@
 
 pub(super) use expr::document::FieldNodes as Fields;
 use serde_json::{Value, json};
+use strum::VariantNames;
 
 use super::schema::{
     self, IDENTIFIER, PLAYBOOK_NAME, SIZE_PATTERN, count, flag, list, named, pattern, refer, text,
     with_one_of,
 };
+use super::settings::SettingType;
 use super::{policy, triggers};
 
 /// The fields of one construct.
@@ -39,6 +41,7 @@ expr::constructs! {
             "items": with_one_of(trigger(), triggers::KINDS),
             "maxItems": triggers::TRIGGERS_MAX,
         }),
+        "settings": "The constants that `cordon playbook arm` asks for, in this order." => named(setting()),
         "inputs": "The inputs of a run." => named(input()),
         "limits": "Limits for the whole run." => limits(),
         "targets": "Named sets of hosts. They are frozen when the run is planned, or narrowed by a result."
@@ -70,9 +73,22 @@ expr::constructs! {
         "media": "The media type of an artifact." => text(),
         "max_bytes": "The maximum size of an artifact." => refer("size"),
     }
+    SETTING, setting, required ["type", "description"] {
+        "type": "Which answers are valid, and what is set up for them." => json!({"enum": SettingType::VARIANTS}),
+        "description": "What the person is asked for." => text(),
+        "without": "What happens without it. A setting that has this field is optional." => text(),
+        "action": "For a connection: the action that it must provide." => text(),
+        "kinds": "For a connection: its usual kinds, the preferred one first." => list(text(), 1),
+        "label": "For `hosts`: the label to suggest if a host has it, as KEY=VALUE." => text(),
+        "fallback": "For `hosts`: the setting whose hosts are suggested otherwise." => text(),
+        "usual": "For `paths`: the paths to suggest." => list(text(), 1),
+        "paths": "For `backup_server`: the setting with the paths that the backups must contain." => text(),
+        "role": "For `backup_server`: the role of those who choose the backup to restore." => text(),
+        "hosts": "For `logins`: the setting with the hosts whose logs are followed." => text(),
+    }
     FIELD, field, required ["type"] {
         "type": "The type of the value." => refer("type"),
-        "default": "The value to use if none is given." => refer("value"),
+        "default": "The value to use if none is given. With null, the field is optional." => refer("value"),
         "min": "The minimum length of a text or list, or the minimum value of a number." => refer("number"),
         "max": "The maximum length of a text or list, or the maximum value of a number." => refer("number"),
         "distinct": "Remove duplicates and keep the first of each." => flag(),

@@ -292,6 +292,11 @@ impl Compiler {
         let default = match fields.get("default") {
             None => None,
             Some(node) => match self.template(node, at)? {
+                optional @ Template::Literal(serde_json::Value::Null) => {
+                    // Null has always been a valid value of the type `json`.
+                    self.needs_level_5 |= crate::bind::check(&input, &serde_json::Value::Null).is_err();
+                    Some(optional)
+                }
                 Template::Literal(value) => {
                     let value = self.default_of(name, &input, &value, node.place)?;
                     input.default = None;

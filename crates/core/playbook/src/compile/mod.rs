@@ -23,6 +23,7 @@ mod reach;
 mod schema;
 mod secrets;
 mod sets;
+mod settings;
 mod sharing;
 mod source_map;
 mod standalone;
@@ -33,7 +34,7 @@ mod triggers;
 mod types;
 mod view;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use expr::document::{Habit, ReadFields, Source};
 use expr::yaml::{Data, Key, Node};
@@ -43,6 +44,7 @@ use integration::CustomActions;
 use crate::compat;
 use crate::loops::Loops;
 use crate::manifest::{FORMAT, Manifest};
+use crate::settings::Setting;
 
 pub use schema::schema;
 pub use standalone::{Standalone, compile_standalone};
@@ -63,6 +65,10 @@ pub struct Compiled {
     pub warnings: Vec<Problem>,
     /// The loops as they were written.
     pub loops: Loops,
+    /// The entries of `settings`, in order. None: the playbook has no such section.
+    pub settings: Option<Vec<Setting>>,
+    /// The names of the constants that its expressions read.
+    pub constants: BTreeSet<String>,
 }
 
 impl Compiled {
@@ -128,7 +134,7 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
     // The types of literals are known only after the checks, so a second pass puts their canonical form in.
     if can_run(&compiler.found) && !compiler.respelled.is_empty() {
         let mut second = Compiler {
-            respelled: compiler.respelled,
+            respelled: std::mem::take(&mut compiler.respelled),
             actions: actions.clone(),
             ..Compiler::default()
         };
@@ -140,7 +146,8 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
     let mut paths = compiler.uses.iter().flat_map(|used| &used.parsed.paths);
     compiler.needs_level_4 |= paths.any(|path| *path == ["agent", "isolated"]);
     match &mut manifest {
-        Some(manifest) if compiler.needs_level_4 => manifest.format = FORMAT,
+        Some(manifest) if compiler.needs_level_5 => manifest.format = FORMAT,
+        Some(manifest) if compiler.needs_level_4 => manifest.format = compat::FORMAT_NAMED,
         Some(manifest) if compiler.reads_coverage => {
             manifest.format = manifest.format.max(compat::FORMAT_COVERED);
         }
@@ -151,6 +158,8 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
     match manifest {
         Some(manifest) if can_run(&compiler.found) => Ok(Compiled {
             manifest,
+            constants: compiler.constants(),
+            settings: compiler.settings,
             warnings: compiler.found,
             loops: compiler.written,
         }),
@@ -195,6 +204,10 @@ struct Compiler {
     reads_coverage: bool,
     /// The playbook uses a part of the language that coordinators below feature level 4 lack.
     needs_level_4: bool,
+    /// The same for feature level 5.
+    needs_level_5: bool,
+    /// See [`Compiled::settings`].
+    settings: Option<Vec<Setting>>,
     /// The entries of `let`, in order.
     named: Vec<named::NamedValue>,
     /// The target sets with `within`, by name.
@@ -257,6 +270,7 @@ impl Compiler {
         let info = fields
             .get("info")
             .map_or_else(|| serde_json::json!({}), |node| self.info(node));
+        self.settings = fields.get("settings").map(|node| self.read_settings(node));
         if let Some(node) = fields.get("let") {
             self.named_values(node);
         }

@@ -465,6 +465,16 @@ pub(super) const ALL: &[Explanation] = &[
         "playbook: p\nversion: 1\ntargets: {all: {select: 'true'}, some: {within: all, hosts: [a]}}\nsteps:\n  a: {do: host.info, targets: some}\n",
     ),
     with_example(
+        "E0163",
+        "A setting is not valid",
+        "`settings` declares the constants that `cordon playbook arm` asks for. Each needs a `description` and a `type`: \
+         connection, connections, switch, hosts, paths, backup_server, networks, logins, alerts or json. The first three \
+         also need `kinds`. `backup_server` names another setting in `paths`, and `logins` names one in `hosts`.",
+        Top,
+        "settings: {chat: {type: connection, description: where the team is told}}",
+        "settings: {chat: {type: connection, kinds: [slack], description: where the team is told}}",
+    ),
+    with_example(
         "E0201",
         "An expression must be text",
         "A condition is a text in the expression language, or true or false.",

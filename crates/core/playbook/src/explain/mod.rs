@@ -144,6 +144,7 @@ mod tests {
             include_str!("../compile/source_map.rs"),
             include_str!("../compile/policy.rs"),
             include_str!("../compile/secrets.rs"),
+            include_str!("../compile/settings.rs"),
             include_str!("../compile/triggers.rs"),
             include_str!("../compile/types.rs"),
             include_str!("../compile/step.rs"),

@@ -108,7 +108,7 @@ pub struct ScoreRule {
 pub struct Field {
     /// The field's type and bounds.
     pub input: Input,
-    /// The default value. None: the field is required.
+    /// The default value. None: the field is required. A literal null: the field is optional.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub default: Option<Template>,
 }

@@ -425,6 +425,7 @@ fn question(approval: &view::Approval, say: &mut impl FnMut(String)) {
         let value = match (given.get(&field.name), field.default.text.as_str()) {
             (Some(value), _) => format!("= {value}"),
             (None, "") => "must be given".to_owned(),
+            (None, _) if field.default.value().is_null() => "may be left out".to_owned(),
             (None, default) => format!("= {default} by default"),
         };
         say(format!("  {} ({}) {value}", field.name, field.r#type));

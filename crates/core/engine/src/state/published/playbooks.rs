@@ -221,6 +221,7 @@ mod tests {
             note: String::new(),
             reads_coverage: false,
             needs_level_4: false,
+            needs_level_5: false,
             triggers: Vec::new(),
         };
         assert!(state.versions_that_make_room(&publish).is_err());

@@ -68,6 +68,7 @@ impl World {
                     note: rest.into(),
                     reads_coverage: manifest.reads_coverage(),
                     needs_level_4: manifest.needs_level_4(),
+                    needs_level_5: manifest.needs_level_5(),
                     triggers: manifest.triggers,
                 };
                 self.ask(self.actor.clone(), Command::Publish(Box::new(publish)));

@@ -146,6 +146,7 @@ fn control(field: &view::FormField) -> Markup {
     let name = format!("field.{}", field.name);
     let default = match field.default.text.as_str() {
         "" => "must be given".to_owned(),
+        _ if field.default.value().is_null() => "may be left empty".to_owned(),
         default => format!("{} if left empty", values::shorten(default, 200)),
     };
     let hint = format!("{}; {default}", form::type_hint(&field.r#type));
