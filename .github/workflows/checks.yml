@@ -22,4 +22,13 @@ jobs:
         with:
           persist-credentials: false
       - run: .ci/prepare
+      - uses: actions/cache@v4
+        with:
+          path: |
+            /var/cache/cordon-ci
+            /usr/local/cargo/registry
+          key: rust-1.95-${{ hashFiles('Cargo.lock', 'Cargo.toml', '.cargo/config.toml') }}
+          restore-keys: rust-1.95-
       - run: .ci/run
+      - name: Keep only the dependencies
+        run: cargo clean --workspace --locked --target-dir /var/cache/cordon-ci/target

@@ -11,8 +11,11 @@ jobs:
   checks:
     uses: ./.github/workflows/checks.yml
 
+  advisories:
+    uses: ./.github/workflows/advisories.yml
+
   release:
-    needs: checks
+    needs: [checks, advisories]
     runs-on: ubuntu-24.04
     timeout-minutes: 330
     container: rust:1.95-bookworm

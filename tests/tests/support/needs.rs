@@ -11,6 +11,8 @@
 
 use std::panic::{catch_unwind, resume_unwind};
 use std::process::ExitCode;
+use std::sync::Mutex;
+use std::time::{Duration, Instant};
 
 use libtest_mimic::{Arguments, Completion, Trial};
 
@@ -60,16 +62,31 @@ pub fn require_programs(names: &[&str]) {
     }
 }
 
+/// The flag with which Rust's own harness prints the time of each test. libtest-mimic does not know it.
+const REPORT_TIME: &str = "--report-time";
+
+/// The command line, for [`run`].
+pub fn arguments() -> Arguments {
+    Arguments::from_iter(std::env::args().filter(|word| word != REPORT_TIME))
+}
+
 /// Runs the tests that the command line selects.
 pub fn run(arguments: &Arguments, modules: &[&[Test]]) -> ExitCode {
+    static TIMES: Mutex<Vec<(&str, Duration)>> = Mutex::new(Vec::new());
     let trials = modules.concat().into_iter().map(|(path, test)| {
         let name = path.split_once("::").map_or(path, |(_program, name)| name);
-        Trial::ignorable_test(name, move || match catch_unwind(test) {
-            Ok(()) => Ok(Completion::Completed),
-            Err(payload) => match payload.downcast::<Unmet>() {
-                Ok(unmet) => Ok(Completion::ignored_with(unmet.0)),
-                Err(panic) => resume_unwind(panic),
-            },
+        Trial::ignorable_test(name, move || {
+            let began = Instant::now();
+            let outcome = catch_unwind(test);
+            TIMES
+                .lock()
+                .expect("no holder panics")
+                .push((name, began.elapsed()));
+            match outcome.map_err(|payload| payload.downcast::<Unmet>()) {
+                Ok(()) => Ok(Completion::Completed),
+                Err(Ok(unmet)) => Ok(Completion::ignored_with(unmet.0)),
+                Err(Err(panic)) => resume_unwind(panic),
+            }
         })
     });
     // Unlike Rust's own harness, libtest-mimic does not read this variable.
@@ -78,5 +95,11 @@ pub fn run(arguments: &Arguments, modules: &[&[Test]]) -> ExitCode {
         test_threads: arguments.test_threads.or_else(from_environment),
         ..arguments.clone()
     };
-    libtest_mimic::run(&arguments, trials.collect()).exit_code()
+    let conclusion = libtest_mimic::run(&arguments, trials.collect());
+    if std::env::args().any(|word| word == REPORT_TIME) {
+        for (name, time) in &*TIMES.lock().expect("no holder panics") {
+            println!("test {name} took <{:.3}s>", time.as_secs_f64());
+        }
+    }
+    conclusion.exit_code()
 }
