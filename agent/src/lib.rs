@@ -76,3 +76,7 @@ mod sources;
 pub mod status;
 mod stored;
 mod trial;
+
+#[cfg(test)]
+#[path = "../../library/embed/checks.rs"]
+mod embedded_library;

@@ -1,5 +1,8 @@
 //! `cordon-agent`.
 
+#[path = "../../library/embed/checks.rs"]
+mod embedded_library;
+
 use std::process::ExitCode;
 
 fn main() -> ExitCode {

@@ -25,6 +25,10 @@ mod flags;
 mod help;
 mod output;
 
+#[cfg(test)]
+#[path = "../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::{ffi::OsString, process::ExitCode};
 
 use clap::{CommandFactory, FromArgMatches};

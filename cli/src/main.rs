@@ -1,5 +1,8 @@
 //! The `cordon` executable.
 
+#[path = "../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::process::ExitCode;
 
 fn main() -> ExitCode {

@@ -22,3 +22,6 @@ mod secrets;
 #[cfg(feature = "yara")]
 mod sigma;
 mod stolen;
+
+#[path = "../../../library/embed/checks.rs"]
+mod embedded_library;

@@ -19,6 +19,9 @@ mod reuse;
 #[cfg(feature = "yara")]
 mod scan_yara;
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::process::ExitCode;
 
 fn main() -> ExitCode {
@@ -29,7 +32,7 @@ fn main() -> ExitCode {
     if std::env::args().nth(1).as_deref() == Some("__try-sandbox") {
         return scan_yara::try_sandbox();
     }
-    let mut arguments = libtest_mimic::Arguments::from_args();
+    let mut arguments = needs::arguments();
     // Some tests look at all children of this process.
     arguments.test_threads = Some(1);
     let modules = [

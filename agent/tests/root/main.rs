@@ -21,6 +21,9 @@ mod removal;
 mod soak;
 mod tables;
 
+#[path = "../../../library/embed/checks.rs"]
+mod embedded_library;
+
 fn main() -> std::process::ExitCode {
     if let Some(exit) = agent::child::run_if_child() {
         return exit;
@@ -36,5 +39,5 @@ fn main() -> std::process::ExitCode {
         soak::TESTS,
         tables::TESTS,
     ];
-    needs::run(&libtest_mimic::Arguments::from_args(), &modules)
+    needs::run(&needs::arguments(), &modules)
 }

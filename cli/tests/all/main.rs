@@ -8,3 +8,6 @@ mod released;
 mod schemas;
 mod streams;
 mod transcripts;
+
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;

@@ -8,3 +8,6 @@ mod one_node;
 mod reload;
 mod replication;
 mod three_nodes;
+
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;

@@ -21,6 +21,9 @@ mod steps;
 mod swarm;
 mod trace;
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::path::PathBuf;
 use std::process::ExitCode;
 use std::time::Duration;

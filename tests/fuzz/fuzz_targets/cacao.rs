@@ -3,6 +3,9 @@
 
 #![no_main]
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use jiff::Timestamp;
 use libfuzzer_sys::fuzz_target;
 use cacao::{Mode, Origin};

@@ -2,6 +2,9 @@
 
 #![no_main]
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::sync::LazyLock;
 
 use engine::command::{Command, NodeInfo, Publish};
@@ -51,6 +54,7 @@ policy: None,
         note: String::new(),
         reads_coverage: manifest.reads_coverage(),
         needs_level_4: manifest.needs_level_4(),
+        needs_level_5: manifest.needs_level_5(),
         triggers: manifest.triggers,
     }));
     for (index, command) in (1..).zip([bootstrap, publish]) {

@@ -2,6 +2,9 @@
 
 #![no_main]
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::ops::ControlFlow;
 use std::sync::LazyLock;
 
@@ -15,7 +18,7 @@ const RECEIVED: Received = Received {
 
 static LIBRARY: LazyLock<Vec<Mapping>> = LazyLock::new(|| {
     let compile = |(_, text): &(&str, &str)| Mapping::compile(text).expect("it compiles");
-    library::ALL.iter().map(compile).collect()
+    library::all().iter().map(compile).collect()
 });
 
 // The first byte chooses a mapping of the library. With any other value, the rest is the text of a mapping.

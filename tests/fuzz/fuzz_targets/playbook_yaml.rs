@@ -3,6 +3,9 @@
 
 #![no_main]
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use libfuzzer_sys::fuzz_target;
 use playbook::manifest::Manifest;
 use serde_json::json;

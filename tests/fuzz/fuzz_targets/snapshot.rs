@@ -3,6 +3,9 @@
 
 #![no_main]
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use engine::State;
 use libfuzzer_sys::fuzz_target;
 use sha2::{Digest as _, Sha256};

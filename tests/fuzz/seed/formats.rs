@@ -39,7 +39,7 @@ pub fn lists() -> Vec<Vec<u8>> {
 /// Each mapping of the library, and each input of its examples, behind the byte that the target expects.
 pub fn mappings() -> Vec<Vec<u8>> {
     let mut seeds = Vec::new();
-    for (choice, (_, text)) in (0..).zip(mapping::library::ALL) {
+    for (choice, (_, text)) in (0..).zip(mapping::library::all()) {
         seeds.push([&[u8::MAX], text.as_bytes()].concat());
         for example in text.split("\n    input: ").skip(1) {
             let mut lines = example.lines();

@@ -6,6 +6,9 @@ mod office;
 #[path = "../../../crates/core/engine/tests/all/world/mod.rs"]
 mod world;
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::collections::BTreeSet;
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -5,6 +5,9 @@
 //! With the argument `__lines`, it runs each line of standard input as a command. A NUL and the exit code on standard
 //! error end each answer. A new process spends most of a short command on seeding its random numbers.
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::ffi::OsString;
 use std::io::{self, Write};
 use std::process::ExitCode;

@@ -2,6 +2,9 @@
 //! invariant, in how many worlds each thing happened and how often, and last one line of JSON. `--seed N --trace` replays
 //! one exactly.
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::ops::ControlFlow;
 use std::process::ExitCode;
 use std::time::Instant;

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use embedded::Collection;
 use serde_json::Value;
 
 use crate::walls::{cargo, collect};
@@ -63,6 +64,36 @@ fn targets_that_skip_tests_have_none() {
                 );
             }
         }
+    }
+}
+
+#[test]
+fn library_is_embedded_whole_and_sorted() {
+    for (collection, folder) in [
+        (Collection::Checks, "checks"),
+        (Collection::Integrations, "integrations"),
+        (Collection::Mappings, "mappings"),
+        (Collection::Playbooks, "playbooks"),
+        (Collection::Rulesets, "rulesets"),
+        (Collection::FrozenPlaybooks { level_max: 2 }, "compat/level-1"),
+        (Collection::FrozenPlaybooks { level_max: 3 }, "compat/level-3"),
+        (Collection::FrozenPlaybooks { level_max: 4 }, "compat/level-4"),
+    ] {
+        let files = std::fs::read_dir(
+            Path::new(env!("CARGO_MANIFEST_DIR"))
+                .join("../library")
+                .join(folder),
+        );
+        let on_disk: BTreeSet<String> = files
+            .unwrap()
+            .map(|file| file.unwrap().path().file_prefix().unwrap().display().to_string())
+            .collect();
+        let embedded: Vec<_> = collection.files().iter().map(|(name, _)| *name).collect();
+        assert_eq!(
+            embedded,
+            Vec::from_iter(on_disk),
+            "correct the list in library/embed/"
+        );
     }
 }
 

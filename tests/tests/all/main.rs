@@ -44,3 +44,6 @@ mod up;
 mod upkeep;
 mod walls;
 mod world;
+
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;

@@ -7,15 +7,19 @@ use std::process::Command;
 /// The pure crates, and what each may use of this workspace.
 const PURE: &[(&str, &[&str])] = &[
     ("values", &[]),
+    ("embedded", &[]),
     ("approval", &["catalogue", "values"]),
     ("indicators", &["values"]),
-    ("checks", &["approval", "catalogue", "expr", "values"]),
+    ("checks", &["approval", "catalogue", "embedded", "expr", "values"]),
     ("rulesets", &["checks", "values"]),
     ("catalogue", &["values"]),
     ("expr", &["values"]),
-    ("playbook", &["catalogue", "expr", "integration", "values"]),
+    (
+        "playbook",
+        &["catalogue", "embedded", "expr", "integration", "values"],
+    ),
     ("cacao", &["expr", "playbook", "values"]),
-    ("integration", &["catalogue", "expr", "values"]),
+    ("integration", &["catalogue", "embedded", "expr", "values"]),
     ("triage", &["values"]),
     ("trace", &["catalogue", "values"]),
     (
@@ -23,7 +27,7 @@ const PURE: &[(&str, &[&str])] = &[
         &["approval", "catalogue", "expr", "playbook", "triage", "values"],
     ),
     ("contain", &["catalogue", "checks", "engine", "values"]),
-    ("mapping", &["expr", "values"]),
+    ("mapping", &["embedded", "expr", "values"]),
     ("rehearse", &["catalogue", "engine", "expr", "playbook", "values"]),
     ("report", &["catalogue", "engine", "playbook", "triage", "values"]),
 ];

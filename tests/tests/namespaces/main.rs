@@ -24,6 +24,9 @@ mod rollback;
 mod routes;
 mod teams;
 
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use support::needs;
 
 fn main() -> std::process::ExitCode {
@@ -48,5 +51,5 @@ fn main() -> std::process::ExitCode {
         routes::TESTS,
         teams::TESTS,
     ];
-    needs::run(&libtest_mimic::Arguments::from_args(), &modules)
+    needs::run(&needs::arguments(), &modules)
 }

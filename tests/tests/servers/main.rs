@@ -25,3 +25,6 @@ mod s3;
 mod shells;
 mod stories;
 mod table_formats;
+
+#[path = "../../../library/embed/mod.rs"]
+mod embedded_library;

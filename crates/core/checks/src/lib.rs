@@ -37,6 +37,12 @@ mod places;
 pub mod remedy;
 mod subject;
 mod trees;
+#[cfg(test)]
+mod vocabulary_tests;
+
+#[cfg(test)]
+#[path = "../../../../library/embed/checks.rs"]
+mod embedded_library;
 
 use catalogue::findings::TEXT_CHARS_MAX;
 use sha2::{Digest as _, Sha256};

@@ -66,6 +66,10 @@ pub mod state;
 pub mod time;
 mod two_people;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 pub use command::{Actor, Command, Entry, Envelope};
 pub use effect::{Applied, Effect, Reply};
 pub use error::Refusal;

@@ -5,9 +5,13 @@
 
 use std::collections::BTreeMap;
 
-use crate::manifest::{FORMAT, FanOut, Kind, Manifest, Step, Template};
+use embedded::{Collection, Files};
 
-/// The format for playbooks that use nothing of feature level 4.
+use crate::manifest::{FanOut, Kind, Manifest, Step, Template};
+
+/// The format for playbooks that use nothing of feature level 5.
+pub(crate) const FORMAT_NAMED: u32 = 8;
+/// The format for playbooks that also use nothing of feature level 4.
 pub(crate) const FORMAT_COVERED: u32 = 7;
 /// The format for playbooks that also do not read `coverage`, and check no hosts.
 pub(crate) const FORMAT_NOTIFIED: u32 = 6;
@@ -38,62 +42,18 @@ impl Manifest {
     pub fn needs_level_4(&self) -> bool {
         self.format > FORMAT_COVERED
     }
+
+    /// Whether it declares settings, or has a form with an optional field.
+    pub fn needs_level_5(&self) -> bool {
+        self.format > FORMAT_NAMED
+    }
 }
 
-/// Frozen texts of the library, for clusters that cannot run today's.
-pub(crate) struct Edition {
-    /// The highest feature level that needs it.
-    pub level_max: u32,
-    /// Name and text of each playbook. One that is missing has the text of the next edition.
-    pub playbooks: &'static [(&'static str, &'static str)],
+/// Frozen texts of the library, for clusters that cannot run today's. Each edition comes with the highest feature level
+/// that needs it, and the oldest is first. A playbook that an edition lacks has the text of the next edition.
+pub(crate) fn editions() -> [(u32, Files); 3] {
+    [2, 3, 4].map(|level_max| (level_max, Collection::FrozenPlaybooks { level_max }.files()))
 }
-
-macro_rules! frozen {
-    ($folder:literal: $($name:literal),* $(,)?) => {
-        &[$(($name, include_str!(concat!("../../../../library/compat/", $folder, "/", $name, ".yaml")))),*]
-    };
-}
-
-/// The oldest comes first.
-pub(crate) const EDITIONS: [Edition; 2] = [
-    Edition {
-        level_max: 2,
-        playbooks: frozen!["level-1":
-            "cryptominer",
-            "failed-logins",
-            "hunt",
-            "ioc-sweep",
-            "linux-triage",
-            "login-response",
-            "phishing-response",
-            "ransomware-contain",
-            "ransomware-response",
-            "suspicious-process",
-            "un-isolate",
-            "webshell",
-        ],
-    },
-    Edition {
-        level_max: 3,
-        playbooks: frozen!["level-3":
-            "check",
-            "cryptominer",
-            "enrich-incident",
-            "failed-logins",
-            "hunt",
-            "ioc-sweep",
-            "isolate",
-            "linux-triage",
-            "login-response",
-            "phishing-response",
-            "ransomware-contain",
-            "ransomware-response",
-            "suspicious-process",
-            "un-isolate",
-            "webshell",
-        ],
-    },
-];
 
 /// The oldest format that can express all of these steps.
 pub(crate) fn lowest_format<'a>(steps: impl Iterator<Item = &'a Step>) -> u32 {
@@ -105,8 +65,8 @@ fn format_of(step: &Step) -> u32 {
     let in_groups = strategy.has_groups();
     match &step.kind {
         // Older coordinators do not know these actions and parameters, and this format waits for their upgrade.
-        _ if !step.custom_actions.is_empty() => FORMAT,
-        Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT,
+        _ if !step.custom_actions.is_empty() => FORMAT_NAMED,
+        Kind::Do { action, with } if level_of(action, with) > 3 => FORMAT_NAMED,
         Kind::Do { action, with } if level_of(action, with) > 1 => FORMAT_COVERED,
         Kind::Notify { .. } if step.over != FanOut::Once => FORMAT_NOTIFIED,
         _ if step.follows_together() || step.retry.is_some() || (in_groups && step.when_per_task) => {
@@ -165,8 +125,8 @@ mod tests {
     #[test]
     fn frozen_playbook_fits_its_level_and_has_todays_inputs_and_outputs() {
         let compile = |text| crate::compile(text).unwrap().manifest;
-        for (edition, format_max) in EDITIONS.iter().zip([FORMAT_NOTIFIED, 7]) {
-            for (name, text) in edition.playbooks {
+        for ((level_max, playbooks), format_max) in editions().into_iter().zip([FORMAT_NOTIFIED, 7, 8]) {
+            for (name, text) in playbooks {
                 let (frozen, today) = (compile(text), compile(library::find(name).unwrap()));
                 assert!(frozen.format <= format_max, "{name}");
                 assert_eq!(frozen.playbook, *name);
@@ -177,7 +137,7 @@ mod tests {
                 assert!(frozen.outputs.keys().eq(today.outputs.keys()), "{name}");
                 // A cluster keeps one text for each version, and today's must be publishable after the upgrade.
                 let newest = library::find(name).unwrap();
-                let is_unchanged = library::for_level(newest, 3) == Some(newest);
+                let is_unchanged = library::for_level(newest, level_max.max(3)) == Some(newest);
                 assert!(
                     is_unchanged || frozen.version < today.version,
                     "{name} needs a higher version"
@@ -190,7 +150,8 @@ mod tests {
     fn library_has_a_text_for_each_level() {
         for (name, text) in library::all() {
             let at = |level| library::for_level(text, level).unwrap();
-            assert_eq!(at(4), *text);
+            assert_eq!(at(5), *text);
+            assert!(!crate::compile(at(4)).unwrap().manifest.needs_level_5(), "{name}");
             // A playbook that judges checks, traces, contains or asks is of no use without those actions, so it has no older text.
             let reads_coverage = crate::compile(at(2)).unwrap().manifest.reads_coverage();
             let needs_its_level = [JUDGE, catalogue::trace::FOLLOW, "do: contain.", "do: person.ask"]

@@ -7,6 +7,7 @@
 //! - [`schema()`]: the language as JSON Schema, for editors.
 //! - [`graph`]: a picture of it.
 //! - [`schedule`]: when a trigger by the clock is due.
+//! - [`settings`]: what `cordon playbook arm` asks for.
 //! - [`library`]: playbooks that come with Cordon.
 //! - [`YaraRules`]: the rules that a playbook scans with, for whoever compiles them.
 //! - `compat`: the older formats of manifests.
@@ -24,12 +25,17 @@ pub mod library;
 mod loops;
 pub mod manifest;
 pub mod schedule;
+pub mod settings;
 mod yara;
+
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
 
 pub use bind::{
     Candidate, Candidates, FindHost, Resolved, UnevaluatedHosts, bind_form, bind_inputs, by_id,
-    canonical_value, check as check_value, disruptive_step, hosts_in, inputs_of_event, name_hosts,
-    named_hosts, parse_type, reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
+    canonical_value, check as check_value, check_field, disruptive_step, hosts_in, inputs_of_event,
+    name_hosts, named_hosts, parse_type, reads_facts, reads_ids, refanged_inputs, resolve_targets, type_name,
 };
 pub use compile::{
     Compiled, Standalone, compile, compile_standalone, compile_with, names_custom_actions, schema,

@@ -28,6 +28,10 @@ mod suite;
 mod trace;
 mod world;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 pub use coverage::{Branch, Coverage};
 pub use read::schema;
 pub use suite::Suite;

@@ -26,6 +26,10 @@ pub mod library;
 mod tests;
 pub mod xml;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 pub use call::{Call, Context, Failure, Input, Mapper, Next, RESPONSE_BYTES_MAX, Request, Response};
 pub use compile::{compile, schema};
 pub use contract::{Contract, PREFLIGHT};

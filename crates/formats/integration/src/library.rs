@@ -1,85 +1,64 @@
 //! The integrations that come with Cordon.
 
-use std::sync::{Arc, OnceLock};
+use std::sync::{Arc, LazyLock, OnceLock};
 
 use catalogue::custom::Custom;
+use embedded::Collection::Integrations;
 
 use crate::Integration;
 
-macro_rules! files {
-    ($($name:literal),* $(,)?) => {
-        &[$(($name, include_str!(concat!("../../../../library/integrations/", $name, ".yaml")))),*]
-    };
+/// What is made of one file at its first use, because compiling is slow.
+#[derive(Default)]
+struct Cached {
+    integration: OnceLock<Arc<Integration>>,
+    actions: OnceLock<Vec<(Custom, Arc<str>)>>,
 }
-
-/// Names and texts, sorted by name.
-const FILES: &[(&str, &str)] = files![
-    "abuseipdb",
-    "alertmanager",
-    "aws",
-    "crowdstrike",
-    "defender",
-    "dovecot",
-    "elastic",
-    "entra-id",
-    "github",
-    "glewlwyd",
-    "google-workspace",
-    "haproxy",
-    "jira",
-    "kubernetes",
-    "microsoft-365",
-    "misp",
-    "nftables",
-    "okta",
-    "pagerduty",
-    "rdap",
-    "servicenow",
-    "slack",
-    "splunk",
-    "taxii",
-    "teams",
-    "urlhaus",
-    "veeam",
-    "virustotal",
-    "wazuh"
-];
 
 /// Their names, sorted.
 pub fn names() -> impl Iterator<Item = &'static str> {
-    FILES.iter().map(|(name, _)| *name)
+    Integrations.files().iter().map(|(name, _)| *name)
 }
 
 /// The text of one.
 pub fn text(name: &str) -> Option<&'static str> {
-    FILES
-        .iter()
-        .find(|(known, _)| *known == name)
-        .map(|(_, text)| *text)
+    Integrations.text(name)
 }
 
 /// One of them, compiled at its first use.
 pub fn find(name: &str) -> Option<Arc<Integration>> {
-    static COMPILED: [OnceLock<Arc<Integration>>; FILES.len()] = [const { OnceLock::new() }; FILES.len()];
-    let at = names().position(|known| known == name)?;
-    let compile = || Arc::new(crate::compile(FILES[at].1).expect("a test compiles the whole library"));
-    Some(COMPILED[at].get_or_init(compile).clone())
+    let (text, cached) = entry(name)?;
+    let compile = || Arc::new(crate::compile(text).expect("a test compiles the whole library"));
+    Some(cached.integration.get_or_init(compile).clone())
 }
 
 /// The custom actions of one of them, each with its text. Their names begin with the integration's and a dot.
 pub(crate) fn custom_actions(name: &str) -> &'static [(Custom, Arc<str>)] {
-    type Actions = Vec<(Custom, Arc<str>)>;
-    static ACTIONS: [OnceLock<Actions>; FILES.len()] = [const { OnceLock::new() }; FILES.len()];
-    let Some(at) = names().position(|known| known == name) else {
+    let Some((text, cached)) = entry(name) else {
         return &[];
     };
-    ACTIONS[at].get_or_init(|| {
-        let text = Arc::<str>::from(FILES[at].1);
-        // Compiling is slow, and most files declare nothing.
-        let compiled = text.contains("impact:").then(|| find(name)).flatten();
+    cached.actions.get_or_init(|| {
+        let compiled = declares_actions(text).then(|| find(name)).flatten();
         let actions = compiled
             .iter()
             .flat_map(|integration| integration.custom_actions(|_| true));
+        let text = Arc::<str>::from(text);
         actions.map(|custom| (custom, text.clone())).collect()
     })
+}
+
+/// Most files only implement built-in actions, and need not be compiled to find that out.
+fn declares_actions(text: &str) -> bool {
+    let root = expr::yaml::read(text).expect("a test compiles the whole library");
+    match root.get("actions").map(|actions| &actions.data) {
+        Some(expr::yaml::Data::Map(actions)) => {
+            actions.iter().any(|(_, action)| action.get("impact").is_some())
+        }
+        _ => false,
+    }
+}
+
+fn entry(name: &str) -> Option<(&'static str, &'static Cached)> {
+    static CACHE: LazyLock<Vec<Cached>> = LazyLock::new(|| names().map(|_| Cached::default()).collect());
+    let position = Integrations.position(name)?;
+    Some((Integrations.files()[position].1, &CACHE[position]))
 }

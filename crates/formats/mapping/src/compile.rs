@@ -212,7 +212,7 @@ fn inner_alerts(reader: &mut Reader, node: &Node, variables: &Variables) -> Vec<
     let mut alerts = Vec::new();
     for (key, node) in reader.entries(node, "`inner`") {
         if library::text(&key.name).is_none() {
-            let hint = expr::nearest::hint(&key.name, library::ALL.iter().map(|(name, _)| *name));
+            let hint = expr::nearest::hint(&key.name, library::all().iter().map(|(name, _)| *name));
             reader.invalid(
                 key.place,
                 format!("there is no built-in mapping `{}`", key.name),

@@ -32,6 +32,10 @@ mod refusal;
 mod repair;
 mod syslog;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use expr::{Expression, Template};
 use regex::Regex;
 

@@ -1,5 +1,8 @@
 //! The built-in mappings, and the language by small mappings.
 
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use std::ops::ControlFlow;
 
 use mapping::{LINE_EVENTS_MAX, Mapping, Received, library, records};
@@ -12,7 +15,7 @@ fn built_in(name: &str) -> Mapping {
 #[test]
 fn every_built_in_mapping_passes_its_examples_and_refuses_foreign_json() {
     let mut failures = Vec::new();
-    for (name, text) in library::ALL {
+    for (name, text) in library::all() {
         let compiled =
             Mapping::compile(text).map_err(|problems| failures.push(format!("{name}: {problems}")));
         let Ok(mapping) = compiled else { continue };

@@ -66,6 +66,10 @@ mod unchecked_places;
 pub mod view;
 pub mod words;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 use client::{Error, ErrorKind};
 
 /// Cells by the names of their columns.
@@ -90,5 +94,6 @@ fn refusal(kind: ErrorKind, message: impl Into<String>, hint: impl Into<String>)
         hint: Some(hint.into()),
         code: None,
         approval_id: None,
+        certificate_fault: None,
     }
 }

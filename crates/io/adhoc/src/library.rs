@@ -4,7 +4,7 @@ use catalogue::coverage;
 use client::{Client, Result};
 use playbook::library::{for_level, has_text};
 
-/// The feature level that today's texts need.
+/// The feature level that today's texts of the commands' playbooks need.
 const CURRENT_LEVEL: u32 = 4;
 
 const NO_COVERAGE: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
@@ -29,7 +29,7 @@ impl Library {
         Ok(Library { level })
     }
 
-    /// Whether the cluster runs today's texts, and takes the options of a run that go with them.
+    /// Whether the cluster runs today's texts of the commands' playbooks, and takes the options of a run that go with them.
     pub fn is_current(self) -> bool {
         self.level >= CURRENT_LEVEL
     }

@@ -36,6 +36,10 @@ mod secret;
 mod smtp;
 mod transport;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 pub use config::{ADDED_FILE, ADDED_FOLDER, ConfigError, ModuleConfig, Setup, is_module};
 pub use connections::{Connection, Connections, Integrations};
 pub use connector::{Call, Connector, NOTIFY};

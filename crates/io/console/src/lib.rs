@@ -37,5 +37,9 @@ mod state;
 mod team;
 mod ui;
 
+#[cfg(test)]
+#[path = "../../../../library/embed/mod.rs"]
+mod embedded_library;
+
 pub use server::{Links, Server};
 pub use team::TeamServer;

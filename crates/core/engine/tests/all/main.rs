@@ -26,3 +26,6 @@ mod snapshots;
 mod storm;
 mod typed_values;
 mod world;
+
+#[path = "../../../../../library/embed/mod.rs"]
+mod embedded_library;

@@ -8,4 +8,8 @@ mod never_panics;
 mod problems;
 mod reach;
 mod schema;
+mod settings;
 mod slips;
+
+#[path = "../../../../../library/embed/mod.rs"]
+mod embedded_library;

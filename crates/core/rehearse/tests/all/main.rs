@@ -5,3 +5,6 @@ mod findings;
 mod imported;
 mod library;
 mod lives;
+
+#[path = "../../../../../library/embed/mod.rs"]
+mod embedded_library;

@@ -2,3 +2,6 @@
 
 mod documents;
 mod never_panics;
+
+#[path = "../../../../../library/embed/mod.rs"]
+mod embedded_library;
