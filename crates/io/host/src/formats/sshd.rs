@@ -34,6 +34,11 @@ pub enum Message<'a> {
         failure: Failure,
         account_exists: bool,
     },
+    /// A key, or the lack of a credential, was declined. That is a failure only if no login follows, because clients
+    /// offer all their keys before the right one.
+    OfferDeclined {
+        client: Client<'a>,
+    },
     Logout {
         user: &'a str,
     },
@@ -91,13 +96,13 @@ fn parse_accepted(text: &str) -> Option<Message<'_>> {
 
 fn parse_rejected(text: &str) -> Option<Message<'_>> {
     let (method, client, _) = split_attempt(text)?;
-    // Clients offer all their keys before the right one. If none fits, the end of the connection is the failure.
-    if matches!(method, Method::None | Method::PublicKey) {
-        return None;
-    }
     let unknown = client.strip_prefix("invalid user ");
+    let client = parse_client(unknown.unwrap_or(client))?;
+    if matches!(method, Method::None | Method::PublicKey) {
+        return Some(Message::OfferDeclined { client });
+    }
     Some(Message::Failed {
-        client: parse_client(unknown.unwrap_or(client))?,
+        client,
         failure: Failure::Rejected(method),
         account_exists: unknown.is_none(),
     })
@@ -106,7 +111,11 @@ fn parse_rejected(text: &str) -> Option<Message<'_>> {
 /// Splits `METHOD for CLIENT ssh2: KEY`. The key may be missing.
 fn split_attempt(text: &str) -> Option<(Method, &str, &str)> {
     let (method, rest) = text.split_once(" for ")?;
-    let (client, key) = rest.split_once(" ssh2: ").unwrap_or((rest, ""));
+    // A line without a key ends with the protocol. Any colon in it belongs to the name that the client chose.
+    let (client, key) = match rest.strip_suffix(" ssh2") {
+        Some(client) => (client, ""),
+        None => rest.split_once(" ssh2: ").unwrap_or((rest, "")),
+    };
     Some((method.into(), client, key))
 }
 
@@ -164,6 +173,10 @@ mod tests {
                 (user, "2001:db8::", Some(9))
             );
         }
+        let forged = format!("Failed password for invalid user {user} ssh2: b from 192.0.2.1 port 9 ssh2");
+        assert!(
+            matches!(parse(&forged), Some(Message::Failed { client, .. }) if client.address == "192.0.2.1")
+        );
         assert_eq!(parse("Disconnected from user ann 192.0.2.1 port 9"), None);
     }
 }

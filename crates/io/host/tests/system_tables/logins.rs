@@ -174,12 +174,16 @@ fn logins_have_a_refused_key_and_count_each_attempt_once() {
             5,
             "Connection reset by authenticating user verbose 192.0.2.1 port 5 [preauth]",
         ),
+        (
+            6,
+            "Failed publickey for waits from 192.0.2.1 port 5 ssh2: RSA SHA256:a",
+        ),
     ];
     let system = System::new();
     let check = || {
         let mut rows = cells(&system.rows(read), "user kind");
         rows.sort();
-        let users = ["guess", "key", "twice", "twice", "unknown", "verbose"];
+        let users = ["guess", "key", "twice", "twice", "unknown", "verbose", "waits"];
         assert_eq!(rows, users.map(|user| format!("{user}|failed")));
     };
     let lines = messages.map(|(pid, message)| format!("1970-01-01T00:00:09Z web sshd[{pid}]: {message}\n"));
@@ -191,4 +195,20 @@ fn logins_have_a_refused_key_and_count_each_attempt_once() {
     system.write("/var/log/journal/a/system.journal", journal(&entries));
     system.write("/var/log/btmp", session("twice", 9).repeat(2));
     check();
+}
+
+#[test]
+fn logins_count_repeats_but_no_key_that_precedes_the_right_one() {
+    let lines = [
+        "Failed publickey for ann from 192.0.2.1 port 5 ssh2: RSA SHA256:a",
+        "Accepted publickey for ann from 192.0.2.1 port 5 ssh2: RSA SHA256:b",
+        "message repeated 2 times: [ Failed password for bob from 192.0.2.1 port 6 ssh2]",
+    ]
+    .map(|message| format!("1970-01-01T00:00:09Z web sshd[1]: {message}\n"));
+    let system = System::new();
+    system.write("/var/log/wtmp", "");
+    system.write("/var/log/auth.log", lines.concat());
+    let mut rows = cells(&system.rows(read), "user kind");
+    rows.sort();
+    assert_eq!(rows, ["ann|login", "bob|failed", "bob|failed"]);
 }

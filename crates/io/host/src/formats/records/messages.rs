@@ -118,6 +118,7 @@ fn terminal(name: &str) -> Option<String> {
 fn of_sshd(message: &str) -> Option<Message> {
     let (times, message) = repeated(message).unwrap_or((0, message));
     let (client, text, event, authority) = match sshd::parse(message)? {
+        sshd::Message::OfferDeclined { .. } => return None,
         sshd::Message::Logout { .. } => return Some(Message::Logout),
         sshd::Message::Accepted {
             client,

@@ -1,6 +1,6 @@
 //! The logins that sshd and PAM wrote to the journal or to a text log. wtmp has none that came without a terminal.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use catalogue::table::logins::Login;
@@ -19,6 +19,8 @@ use crate::times::changed_ms;
 
 /// The most messages of each kind. A flood of failures hides no login.
 const MESSAGES_MAX: usize = 100_000;
+/// The most rows for one line about repeats, so that a forged count cannot fill the table.
+const REPEATS_MAX: usize = 100;
 /// How many seconds two records of one login may lie apart.
 const APART_S_MAX: i64 = 30;
 /// The most logins among which a twin is sought. In a flood, some are then listed twice.
@@ -52,15 +54,25 @@ struct Messages {
     by_kind: BTreeMap<&'static str, Vec<Login>>,
     /// The connections that failed. Each counts once, with the row here, unless `by_kind` has its wrong passwords.
     connections: BTreeMap<Connection, Option<Login>>,
+    /// The connections that logged in. Their declined keys are no failures.
+    accepted: BTreeSet<Connection>,
 }
 
 /// The process of sshd, and the client's address and port.
 type Connection = (Option<i32>, String, Option<u16>);
 
-/// What the message of a failed login says besides its row.
+/// What sshd's message about a login says besides its row.
 struct Attempt {
-    port: Option<u16>,
-    failure: Failure,
+    connection: Connection,
+    outcome: Outcome,
+}
+
+enum Outcome {
+    Accepted,
+    /// One line can stand for several wrong passwords.
+    WrongPasswords(usize),
+    /// An unknown account, a declined key, or the end of the connection.
+    NotAccepted,
 }
 
 impl Logged {
@@ -211,27 +223,42 @@ impl Messages {
             "failed" => query.wants("kind", "failed") && is_recent(query, login.time.saturating_mul(1000)),
             _ => query.wants("kind", "login"),
         };
-        let Some((mut login, attempt)) =
-            parse(line).filter(|(login, _)| is_wanted(login) && query.wants("user", &*login.user))
+        let Some((mut login, attempt)) = parse(line).filter(|(login, _)| query.wants("user", &*login.user))
         else {
             return;
         };
+        if let Some(Attempt {
+            connection,
+            outcome: Outcome::Accepted,
+        }) = &attempt
+            && self.accepted.len() < MESSAGES_MAX
+        {
+            self.accepted.insert(connection.clone());
+        }
+        if !is_wanted(&login) {
+            return;
+        }
         let of_kind = self.by_kind.entry(login.kind).or_default();
-        if of_kind.len() >= MESSAGES_MAX || (attempt.is_some() && self.connections.len() >= MESSAGES_MAX) {
+        let room = MESSAGES_MAX - of_kind.len();
+        if room == 0 || (login.kind == "failed" && self.connections.len() >= MESSAGES_MAX) {
             return gaps.add(path, "too_many");
         }
         login.path = shown(path);
-        let Some(Attempt { port, failure }) = attempt else {
+        let Some(Attempt { connection, outcome }) = attempt else {
             return of_kind.push(login);
         };
         // Newer files are read first, so the messages of a connection come in any order.
-        let connection = (login.pid, login.remote_host.clone(), port);
-        match failure {
-            Failure::Rejected(_) => {
+        match outcome {
+            Outcome::Accepted => of_kind.push(login),
+            Outcome::WrongPasswords(count) => {
                 self.connections.insert(connection, None);
-                of_kind.push(login);
+                let listed = count.min(room).min(REPEATS_MAX);
+                of_kind.extend(std::iter::repeat_n(login, listed));
+                if listed < count {
+                    gaps.add(path, "too_many");
+                }
             }
-            Failure::UnknownAccount | Failure::GaveUp => {
+            Outcome::NotAccepted => {
                 let time = login.time;
                 if let Some(known) = self.connections.entry(connection).or_insert(Some(login)) {
                     // btmp has the time of the first message.
@@ -242,7 +269,9 @@ impl Messages {
     }
 
     /// A session ends with the next logout of its process.
-    fn into_logins(self) -> Vec<Login> {
+    fn into_logins(mut self) -> Vec<Login> {
+        self.connections
+            .retain(|connection, _| !self.accepted.contains(connection));
         let mut logins = Vec::from_iter(self.by_kind.into_values().flatten());
         logins.extend(self.connections.into_values().flatten());
         logins.sort_by_key(|login| (std::cmp::Reverse(login.time), login.kind != LOGOUT));
@@ -285,17 +314,22 @@ fn parse(line: &Line<'_>) -> Option<(Login, Option<Attempt>)> {
         let (kind, service, user) = parse_pam(line.message)?;
         return Some((row(kind, service, user, ""), None));
     }
-    Some(match sshd::parse(line.message)? {
-        sshd::Message::Accepted { client, .. } => (row("login", "sshd", client.user, client.address), None),
-        sshd::Message::Failed { client, failure, .. } => {
-            let attempt = Attempt {
-                port: client.port,
-                failure,
-            };
-            (row("failed", "sshd", client.user, client.address), Some(attempt))
+    let (count, message) = values::syslog::repeated(line.message).unwrap_or((1, line.message));
+    let (kind, client, outcome) = match sshd::parse(message)? {
+        sshd::Message::Accepted { client, .. } => ("login", client, Outcome::Accepted),
+        sshd::Message::Failed {
+            client,
+            failure: Failure::Rejected(_),
+            ..
+        } => ("failed", client, Outcome::WrongPasswords(count)),
+        sshd::Message::Failed { client, .. } | sshd::Message::OfferDeclined { client } => {
+            ("failed", client, Outcome::NotAccepted)
         }
-        sshd::Message::Logout { user } => (row(LOGOUT, "sshd", user, ""), None),
-    })
+        sshd::Message::Logout { user } => return Some((row(LOGOUT, "sshd", user, ""), None)),
+    };
+    let login = row(kind, "sshd", client.user, client.address);
+    let connection = (login.pid, login.remote_host.clone(), client.port);
+    Some((login, Some(Attempt { connection, outcome })))
 }
 
 /// The kind, the service and the account of a message that opens or closes a session of one of the [`SERVICES`].
