@@ -426,7 +426,8 @@ fn script() -> impl Strategy<Value = Life> {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig { cases: 48, failure_persistence: None, ..ProptestConfig::default() })]
+    // Each run draws new cases. `.ci/long` tries more, with `PROPTEST_CASES`.
+    #![proptest_config(ProptestConfig { cases: 12, failure_persistence: None, ..ProptestConfig::default() })]
 
     /// Every command keeps the invariants (checked after each line), the same log gives the same state, and
     /// a snapshot taken anywhere goes on in the same way.
