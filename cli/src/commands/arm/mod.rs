@@ -62,6 +62,13 @@ pub async fn run(out: Output, global: &Global, client: &mut Client, args: &Arm) 
     let yaml = published::text_to_send(client, &args.playbook).await?;
     let compiled = super::playbook::check_for(client, &args.playbook, &yaml).await?;
     let (manifest, settings) = (&compiled.manifest, needs::settings(&compiled)?);
+    // Publishing comes last, so an older cluster would refuse the text only after all other changes.
+    if manifest.needs_level_5() && !adhoc::library::Library::of(client).await?.knows_settings() {
+        let what =
+            "nothing was changed, because this cluster does not know `settings` or optional fields of forms";
+        return Err(CliError::new(exit_codes::REFUSED, what)
+            .with_hint("upgrade all coordinators, so that the cluster has feature level 5"));
+    }
     refuse_other_text(client, manifest, &yaml).await?;
     let constants = client
         .call(Api::list_constants, &v1::ListConstantsRequest {})

@@ -17,7 +17,17 @@ pub fn settings(playbook: &Compiled) -> Result<Vec<Setting>> {
         Some(own) => Some(own.clone()),
         None => of_library(&playbook.manifest.playbook)?.and_then(|original| original.settings),
     };
-    Ok(declared.unwrap_or_default())
+    let declared = declared.unwrap_or_default();
+    let is_logins = |setting: &&Setting| matches!(setting.kind, playbook::settings::Kind::Logins { .. });
+    if let Some(second) = declared.iter().filter(is_logins).nth(1) {
+        let what = format!(
+            "`{}` is a second setting of the type `logins`, but a playbook has only one log source",
+            second.name
+        );
+        return Err(CliError::invalid(what)
+            .with_hint("remove it, and add the other log with `cordon source publish`"));
+    }
+    Ok(declared)
 }
 
 /// The constants that a playbook reads without a default.
@@ -108,6 +118,13 @@ mod tests {
             of_text(playbook::library::for_level(today, 4).unwrap()),
             of_text(today)
         );
+    }
+
+    #[test]
+    fn settings_refuse_a_second_log_source() {
+        let second = "  more: {type: logins, hosts: gateways, description: d}\n";
+        let text = playbook::library::find("login-response").unwrap().to_owned() + second;
+        assert!(settings(&playbook::compile(&text).unwrap()).is_err());
     }
 
     #[test]

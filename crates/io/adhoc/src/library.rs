@@ -10,6 +10,9 @@ const CURRENT_LEVEL: u32 = 4;
 const NO_COVERAGE: &str = "until all coordinators are upgraded (feature level 3), no search of this playbook counts \
     as complete: it calls no host clean, and releases none that it had to search";
 
+const EMPTY_LIST_RESTORES_ALL: &str = "until all coordinators are upgraded (feature level 5), the cluster gets an older \
+    text of this playbook, in which the answer `hosts: []` restores ALL hosts. Publish it again after the upgrade";
+
 /// The library of one cluster.
 #[derive(Clone, Copy, Debug)]
 pub struct Library {
@@ -34,6 +37,11 @@ impl Library {
         self.level >= CURRENT_LEVEL
     }
 
+    /// Whether the cluster knows `settings` and the optional fields of forms.
+    pub fn knows_settings(self) -> bool {
+        self.level >= 5
+    }
+
     pub(crate) fn find(self, name: &str) -> Option<&'static str> {
         for_level(playbook::library::find(name)?, self.level)
     }
@@ -50,8 +58,9 @@ pub async fn text_for(client: &mut Client, text: String) -> Result<(String, Opti
     let level = Library::of(client).await?.level;
     let chosen = for_level(&text, level);
     let does_less = level < coverage::LEVEL && chosen != for_level(&text, coverage::LEVEL);
-    Ok((
-        chosen.map_or(text, str::to_owned),
-        does_less.then(|| NO_COVERAGE.to_owned()),
-    ))
+    let restores_all = level == 4 && chosen == Library { level }.find("ransomware-response");
+    let warning = does_less
+        .then_some(NO_COVERAGE)
+        .or(restores_all.then_some(EMPTY_LIST_RESTORES_ALL));
+    Ok((chosen.map_or(text, str::to_owned), warning.map(str::to_owned)))
 }
