@@ -119,7 +119,10 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
         actions: actions.clone(),
         ..Compiler::default()
     };
-    let mut manifest = compiler.playbook(&root).map(|(manifest, steps, finally)| {
+    let built = compiler.playbook(&root);
+    // The checks consume the list of expressions.
+    let constants = compiler.constants();
+    let mut manifest = built.map(|(manifest, steps, finally)| {
         compiler.warn_braced_names(&root);
         compiler.check(&manifest, &steps, &finally);
         compiler.secrets(&root);
@@ -158,7 +161,7 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
     match manifest {
         Some(manifest) if can_run(&compiler.found) => Ok(Compiled {
             manifest,
-            constants: compiler.constants(),
+            constants,
             settings: compiler.settings,
             warnings: compiler.found,
             loops: compiler.written,
