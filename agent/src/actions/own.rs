@@ -85,7 +85,8 @@ fn has_text(fence: &Fence, path: &Path, text: &str) -> bool {
     })
 }
 
-#[cfg(all(test, target_os = "linux"))]
+#[cfg(target_os = "linux")]
+#[cfg(test)]
 mod tests {
     use serde_json::json;
 
