@@ -461,7 +461,7 @@ impl Release {
 }
 
 /// What differs because no agent is there and hours or years have passed.
-const CHANGES_WITH_TIME: &[&str] = &["online", "node_id", "tasks_open", "now_ms"];
+const CHANGES_WITH_TIME: &[&str] = &["online", "node_id", "tasks_open", "now_ms", "looked_at_ms"];
 
 /// What also differs of a run, a step, a task or an approval that had not ended: its time ran out since.
 const CHANGES_WHILE_OPEN: &[&str] = &[
