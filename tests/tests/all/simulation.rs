@@ -5,14 +5,21 @@ use std::process::Command;
 
 use tests::sim::{self, Happened, Options, Totals};
 
-/// Enough worlds that what happens in a hundredth of them happens.
-const SEEDS: u64 = 200;
+/// Enough worlds that what happens in a hundredth of them happens. `.ci/long` asks for as many with `CORDON_SEEDS`.
+const ALL_SEEDS: u64 = 200;
+/// By default, only enough worlds for the frequent faults.
+const QUICK_SEEDS: u64 = 30;
+/// A frequent fault happens in at least this share of the worlds.
+const FREQUENT_PERCENT: f64 = 20.0;
 
 #[test]
 fn fixed_seeds_are_clean_and_every_fault_happens_in_them() {
+    let seeds = std::env::var("CORDON_SEEDS").map_or(QUICK_SEEDS, |count| {
+        count.parse().expect("CORDON_SEEDS is a number")
+    });
     let mut totals = Totals::default();
     let cores = std::thread::available_parallelism().map_or(1, usize::from);
-    sim::sweep(0..SEEDS, cores, &Options::default(), |result| {
+    sim::sweep(0..seeds, cores, &Options::default(), |result| {
         totals.add(&result.expect("no violation").tally);
         ControlFlow::Continue(())
     });
@@ -34,13 +41,14 @@ fn fixed_seeds_are_clean_and_every_fault_happens_in_them() {
             // One world in ten begins a day ahead.
             Happened::TimeSetBack => 5.0,
             Happened::AgentLostWrites | Happened::SnapshotInstalled => 10.0,
-            _ => 20.0,
+            _ => FREQUENT_PERCENT,
         };
         let percent = totals.percent(what);
-        assert!(
-            percent >= least,
-            "{what:?} happens in {percent} % of the worlds only"
-        );
+        let is_enough = match seeds >= ALL_SEEDS {
+            true => percent >= least,
+            false => percent > 0.0 || least < FREQUENT_PERCENT,
+        };
+        assert!(is_enough, "{what:?} happens in {percent} % of the worlds only");
     }
 }
 
