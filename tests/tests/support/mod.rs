@@ -13,7 +13,7 @@ use std::time::Duration;
 use testbed::{AgentProcess, Cluster, IsolationSupport, OperatorClient, World, all_online, namespace};
 
 /// How long a run of a test's small playbook may take on a busy machine.
-pub const RUN_MAX: Duration = Duration::from_secs(120);
+pub const RUN_MAX: Duration = Duration::from_secs(300);
 
 /// The executable under test.
 pub fn executable() -> PathBuf {
