@@ -65,7 +65,7 @@ pub struct Survey {
     pub uses: Rows<Record>,
     /// The logins and refused logins of the last week, for the accounts that the keys open.
     pub logins: Rows<Record>,
-    /// The connections that provide [`DISABLE_ACCESS_KEY`].
+    /// The connections that provide the action `aws.disable_key`.
     pub access_key_connections: Vec<String>,
     pub gaps: Gaps,
 }
