@@ -10,7 +10,7 @@ use anyhow::{Context as _, Result, bail, ensure};
 use serde_json::{Value, json};
 
 /// How long the browser or a page may take on a busy machine.
-const WAIT_MAX: Duration = Duration::from_secs(180);
+const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Chromium reads commands from descriptor 3, and answers on 4.
 const LAUNCH: &str = r#"
 program=$(command -v chromium || command -v chromium-browser) || { echo "Chromium is not on PATH: run tests/testbed/servers/install" >&2; exit 1; }
