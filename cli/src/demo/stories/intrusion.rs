@@ -198,7 +198,9 @@ async fn check_return(stage: &Stage<'_>, disk: &Disk) -> Result<()> {
             .iter()
             .any(|request| request.body.contains("intruder back"))
     };
-    let incident = incident_when(stage, "the page about the return", |_| is_paged()).await?;
+    incident_when(stage, "the page about the return", |_| is_paged()).await?;
+    // The page may have come while that answer was on its way.
+    let incident = incident_when(stage, "the incident after the page", |_| true).await?;
     incident
         .alarms()
         .iter()
