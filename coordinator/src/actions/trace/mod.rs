@@ -30,9 +30,7 @@ pub(super) async fn follow(context: &Context, task: &Task<'_>) -> Result<Traced,
     let (fleet, leads) = gather(context, task, &parameters).await?;
     let mut traced = block_in_place(|| trace::follow(fleet, &leads, parameters.finish));
     if context.control.local(State::feature_level) < TYPED_STEPS_LEVEL {
-        for step in traced.steps.iter_mut().chain(&mut traced.entry) {
-            (step.kind, step.root) = (None, None);
-        }
+        traced.leave_out_typed_fields();
     }
     Ok(traced)
 }

@@ -23,12 +23,14 @@ pub const FOLLOW: &str = "trace.follow";
 pub const TEXT_CHARS_MAX: usize = 400;
 /// The most entries of each list besides the steps.
 pub const LISTED_MAX: usize = 50;
-/// From this feature level on, a step has `kind` and `root`. Earlier coordinators refuse a list with these fields.
+/// From this feature level on, a story has the fields that [`Traced::leave_out_typed_fields`] removes.
 pub const TYPED_STEPS_LEVEL: u32 = 5;
 /// The sign of a step that erases a log or a shell history.
 pub const CLEARS_LOGS: &str = "clears_logs";
 /// The sign of a step that packs files or dumps a database.
 pub const COLLECTS_DATA: &str = "collects_data";
+/// The code of a trail's end that lists those who were there at the time, and whom nothing else ties to the story.
+pub const CANDIDATES: &str = "candidates";
 
 const ROOT: &str = "root";
 
@@ -103,7 +105,7 @@ choice! {
 }
 
 choice! {
-    /// Whether a host's records tie a step to the story, or only its time and circumstances do.
+    /// Whether identifiers in records tie a step to the story, or circumstances that fit nobody else.
     #[derive(PartialOrd, Ord)]
     pub enum Certainty { Inferred = "inferred", Recorded = "recorded" }
 }
@@ -213,8 +215,10 @@ outputs! {
         account: Option<String> => sentence(),
         /// When a process started, in seconds since 1970 by its host's clock.
         start_time: Option<u64>,
-        /// Whether a record shows that it is the intruder's.
+        /// Whether records show that it is the intruder's, all the way from the alert.
         certainty: Certainty,
+        /// Whether a record ties it to one of the intruder's visits, however certain that visit is. Missing in stories of earlier versions.
+        last_link: Option<Certainty>,
     }
 
     /// The parameters of a query of `timeline`.
@@ -249,13 +253,21 @@ outputs! {
         kind: Option<EventKind>,
         /// Set if the step became root with sudo or su. It is `inferred` if only a shell history says so.
         root: Option<Certainty>,
+        /// The command line that the step ran, without the passwords that can be recognised.
+        command: Option<String> => sentence(),
+        /// How many equal steps this one stands for, if more than one. `time` is that of the first.
+        count: Option<u64>,
+        /// Why the step is in the story: the links that lead from the alert to it, each with its certainty. They quote no arguments.
+        why: Option<Vec<String>> => list(sentence(), LISTED_MAX as u64),
     }
 
     /// A key, a password or a file of secrets that the intruder has had within reach.
     pub struct Credential {
         exposure: Exposure,
-        /// Whether a record shows this exposure.
+        /// Whether records show this exposure, all the way from the alert.
         certainty: Certainty,
+        /// Whether a record ties this exposure to one of the intruder's visits, however certain that visit is. Missing in stories of earlier versions.
+        last_link: Option<Certainty>,
         /// The account that the intruder has logged in to with it, if they brought it along.
         account: Option<String> => sentence(),
         host: String => host(),
@@ -289,6 +301,19 @@ outputs! {
 }
 
 impl Traced {
+    /// Removes the fields that coordinators below [`TYPED_STEPS_LEVEL`] refuse.
+    pub fn leave_out_typed_fields(&mut self) {
+        for step in self.steps.iter_mut().chain(&mut self.entry) {
+            (step.kind, step.root, step.command, step.count, step.why) = Default::default();
+        }
+        for indicator in &mut self.indicators {
+            indicator.last_link = None;
+        }
+        for credential in &mut self.credentials {
+            credential.last_link = None;
+        }
+    }
+
     /// The hosts on which the intruder was root, and for which the best evidence of that has this certainty.
     pub fn hosts_with_root(&self, certainty: Certainty) -> BTreeSet<&String> {
         let by_steps = |certainty| {

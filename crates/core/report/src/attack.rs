@@ -97,6 +97,9 @@ impl Attack {
             signs: Vec::new(),
             kind: None,
             root: None,
+            command: None,
+            count: None,
+            why: None,
         });
         Attack {
             run: story.map(|story| story.run),

@@ -163,6 +163,7 @@ impl Fleet {
             place: sentence(place),
             fingerprint: fingerprint.filter(|text| text.len() <= 64).cloned(),
             access_keys: None,
+            last_link: None,
             opens: Vec::new(),
             logins_since: None,
         }

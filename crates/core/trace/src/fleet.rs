@@ -53,6 +53,24 @@ pub struct Answer {
     pub period_ms: Option<(i64, i64)>,
 }
 
+/// A file in which the latest check of its host has found a sign of an intruder.
+#[derive(Clone, Debug)]
+pub struct Finding {
+    pub host: String,
+    pub path: String,
+    /// Whether its severity is high.
+    pub is_high: bool,
+}
+
+/// A file that one of Cordon's own measures has removed, changed or put back.
+#[derive(Clone, Debug)]
+pub struct Removal {
+    pub host: String,
+    pub path: String,
+    /// When the measure's task began and ended, by the cluster's clock.
+    pub period_ms: (i64, i64),
+}
+
 /// The hosts that a trace may ask, with their answers so far.
 pub struct Fleet {
     pub(crate) hosts: Vec<Host>,
@@ -64,6 +82,8 @@ pub struct Fleet {
     pub(crate) suspects: BTreeSet<String>,
     /// The ids of the steps that people have marked as innocent.
     pub innocent: BTreeSet<String>,
+    pub findings: Vec<Finding>,
+    pub removals: Vec<Removal>,
     by_id: BTreeMap<String, HostId>,
     /// None: several hosts claim the address.
     by_address: BTreeMap<String, Option<HostId>>,
@@ -86,6 +106,8 @@ impl Fleet {
             alerted_ms: now_ms,
             suspects: BTreeSet::new(),
             innocent: BTreeSet::new(),
+            findings: Vec::new(),
+            removals: Vec::new(),
             by_id: BTreeMap::new(),
             by_address: BTreeMap::new(),
             answering: Vec::new(),

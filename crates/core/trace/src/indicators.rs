@@ -229,6 +229,7 @@ impl Fleet {
             host: Some(self.hosts[actor.host].id.clone()),
             account: None,
             start_time: None,
+            last_link: None,
             certainty,
         }
     }

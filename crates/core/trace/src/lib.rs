@@ -57,7 +57,7 @@ mod verdict;
 use catalogue::trace::Traced;
 
 pub use self::extent::accounts_for;
-pub use self::fleet::{Answer, Fleet};
+pub use self::fleet::{Answer, Finding, Fleet, Removal};
 pub use self::leads::Lead;
 pub use self::merge::merge;
 

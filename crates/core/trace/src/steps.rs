@@ -160,6 +160,9 @@ impl Fleet {
                 row.text
             )),
             signs: Vec::new(),
+            command: None,
+            count: None,
+            why: None,
             kind: Some(row.kind),
             root: becomes_root(&row.clone().into()),
             time: moment(self.time_of(host, id)),

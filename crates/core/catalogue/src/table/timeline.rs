@@ -27,15 +27,17 @@ pub struct Record {
     pub user: Option<String>,
     /// The id of the login session, as logind and auditd know it.
     pub session: Option<String>,
+    /// The unit of systemd in which it happened. Of [`Event::Service`], the unit that it is about.
+    pub unit: Option<String>,
     /// The process that acted, or that logged the event.
     pub pid: Option<i32>,
     /// The command, the request or the message. An intruder may have written it.
     pub text: String,
     /// How many later rows like this one were left out.
     pub count: Option<u32>,
-    /// The addresses, keys and host names by which a search finds the row.
+    /// The addresses, keys, host names and scripts by which a search finds the row.
     pub mentions: Vec<String>,
-    /// What a command does, such as `covers_tracks`.
+    /// What a command or the content of a file does, such as `covers_tracks`.
     pub behaviour: Vec<String>,
     pub container: Option<Container>,
     /// The file that has the record.
@@ -66,6 +68,7 @@ impl Record {
             event,
             user: None,
             session: None,
+            unit: None,
             pid: None,
             text: String::new(),
             count: None,

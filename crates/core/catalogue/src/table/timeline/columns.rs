@@ -31,9 +31,9 @@ crate::table::table! {
         pid: Option<i32>,
         /// The parent of `pid`.
         parent: Option<i32>,
-        /// The unit of systemd.
+        /// The unit of systemd in which it happened, or that was started.
         service: Option<String>,
-        /// A login's method, a request's status, `refused` for sudo, `deleted` or `not_in_image` for a program, or `anybody` for a secret that all can read.
+        /// A login's method, a request's status, `refused` for sudo, `deleted` or `not_in_image` for a program, `output` for a line that a service printed, or `anybody` for a secret that all can read.
         status: Option<String>,
         /// A file's permissions in octal.
         mode: Option<String>,
@@ -45,9 +45,9 @@ crate::table::table! {
         untimed: Option<bool>,
         /// With `repeats_max`: how many later rows like this one were left out.
         count: Option<u32>,
-        /// The addresses, key fingerprints and destinations of SSH that the row names. Of a secret file, the ids of its cloud access keys.
+        /// The addresses, key fingerprints and destinations of SSH that the row names. Of a request, also its proxies and its script. Of a process, also where it is connected to. Of a startup file, also the programs that it starts. Of a secret file, the ids of its cloud access keys.
         mentions: Option<Vec<String>>,
-        /// What a command does, such as `covers_tracks`.
+        /// What a command, a script or a startup file does, such as `covers_tracks`.
         behaviour: Option<Vec<String>> => crate::table::BEHAVIOURS,
         /// The first 12 characters of the id of the container in which it happened.
         container: Option<String>,

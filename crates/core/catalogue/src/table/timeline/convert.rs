@@ -10,6 +10,8 @@ use crate::table::{Cell, Row, Table};
 
 /// The `status` of a command that sudo did not run.
 const REFUSED: &str = "refused";
+/// The `status` of a line that a service printed.
+const OUTPUT: &str = "output";
 
 impl Row for Record {
     const TABLE: &'static Table = Columns::TABLE;
@@ -28,6 +30,7 @@ impl Row for Record {
             "kind" => value == self.kind_name(),
             "mentions" => self.mentions.has(value),
             "session" => self.session.has(value),
+            "service" => self.unit.has(value),
             "user" => self.user.has(value),
             _ => Columns::from(self.clone()).has(column, value),
         }
@@ -76,6 +79,7 @@ impl From<Columns> for Record {
         let mut row = Record {
             user: cells.user.take(),
             session: cells.session.take(),
+            unit: cells.service.take(),
             pid: cells.pid.take(),
             text: mem::take(&mut cells.text),
             count: cells.count.take(),
@@ -103,6 +107,7 @@ impl From<Record> for Columns {
             time_ms: row.time_ms,
             user: row.user,
             session: row.session,
+            service: row.unit,
             pid: row.pid,
             text: row.text,
             count: row.count,
@@ -139,7 +144,7 @@ macro_rules! foreign_cells {
 }
 
 foreign_cells! {
-    remote_address, remote_port, fingerprint, path, target, tty, parent, service, status, mode, mtime, ended_ms,
+    remote_address, remote_port, fingerprint, path, target, tty, parent, status, mode, mtime, ended_ms,
     untimed, mentions, behaviour, container, container_name, escaped
 }
 
@@ -147,7 +152,7 @@ foreign_cells! {
 fn read_event(cells: &Columns) -> Option<Event> {
     let (remote, port) = (cells.remote_address.as_deref(), cells.remote_port);
     let (fingerprint, path) = (cells.fingerprint.clone(), cells.path.clone());
-    let (target, tty, unit) = (cells.target.clone(), cells.tty.clone(), cells.service.clone());
+    let (target, tty) = (cells.target.clone(), cells.tty.clone());
     let (status, is_untimed) = (cells.status.as_deref(), cells.untimed == Some(true));
     let execution = |program| Execution {
         program,
@@ -201,7 +206,6 @@ fn read_event(cells: &Columns) -> Option<Event> {
         EventKind::Package => Event::Package,
         EventKind::Process => Event::Process {
             execution: execution(path),
-            unit,
             program_state: status.map(Into::into),
             has_escaped: cells.escaped == Some(true),
         },
@@ -216,7 +220,9 @@ fn read_event(cells: &Columns) -> Option<Event> {
             is_world_readable: status.is_some(),
             was_read: !is_untimed,
         },
-        EventKind::Service => Event::Service { unit },
+        EventKind::Service => Event::Service {
+            is_output: status == Some(OUTPUT),
+        },
         EventKind::Source => Event::Source,
         EventKind::Su => Event::Su { target: target?, tty },
         EventKind::Sudo => Event::Sudo {
@@ -260,11 +266,10 @@ fn write_event(event: Event, container: Option<Container>) -> Columns {
         }
         Event::Process {
             execution,
-            unit,
             program_state,
             has_escaped,
         } => {
-            (cells.parent, cells.service) = (execution.parent, unit);
+            cells.parent = execution.parent;
             cells.status = program_state.map(|state| state.to_string());
             cells.escaped = has_escaped.then_some(true);
         }
@@ -281,7 +286,7 @@ fn write_event(event: Event, container: Option<Container>) -> Columns {
             cells.status = is_world_readable.then(|| "anybody".to_owned());
             cells.untimed = (!was_read).then_some(true);
         }
-        Event::Service { unit } => cells.service = unit,
+        Event::Service { is_output } => cells.status = is_output.then(|| OUTPUT.to_owned()),
         Event::Sudo {
             target, is_refused, ..
         } => {

@@ -45,7 +45,7 @@ pub enum Event {
         to: IpAddr,
         port: Option<u16>,
     },
-    /// A client of sshd did not get in.
+    /// A client did not get in.
     FailedLogin {
         from: Peer,
         port: Option<u16>,
@@ -71,8 +71,6 @@ pub enum Event {
     /// A process runs now, and started at `time_ms`.
     Process {
         execution: Execution,
-        /// Its unit of systemd.
-        unit: Option<String>,
         /// Set if its program is not an ordinary file on disk.
         program_state: Option<ProgramState>,
         /// Whether it has left its container.
@@ -91,13 +89,13 @@ pub enum Event {
         /// Whether it was read after its last change, at `time_ms`.
         was_read: bool,
     },
-    /// systemd started a service. Some text logs do not name the unit.
-    Service { unit: Option<String> },
+    /// systemd started a service, or the service printed a line. Some text logs do not name the unit.
+    Service { is_output: bool },
     /// The log that `text` names reaches back to `time_ms`.
     Source,
     /// `user` switched to the account `target`.
     Su { target: String, tty: Option<String> },
-    /// `user` asked sudo to run a command as `target`.
+    /// `user` asked sudo, doas, pkexec or run0 to run a command as `target`, or su refused them.
     Sudo {
         target: Option<String>,
         tty: Option<String>,

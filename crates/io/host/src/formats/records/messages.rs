@@ -95,8 +95,10 @@ pub fn parse(program: &str, message: &str) -> Option<Message> {
             if unit.is_some_and(|unit| !unit.ends_with(".service")) || is_of_session {
                 return None;
             }
-            let unit = unit.map(str::to_owned);
-            row(Event::Service { unit }, started.trim_end_matches('.'))
+            Record {
+                unit: unit.map(str::to_owned),
+                ..row(Event::Service { is_output: false }, started.trim_end_matches('.'))
+            }
         }
         _ => of_accounts(message).filter(|_| PROGRAMS.contains(&program))?,
     };

@@ -31,9 +31,6 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
                 .container_with_id(&process.container)
                 .is_some_and(|known| known.is_own || known.about.is_sandbox());
             let event = Event::Process {
-                unit: groups()
-                    .find(|name| name.ends_with(".service"))
-                    .map(str::to_owned),
                 program_state: match process.on_disk {
                     Some(false) => Some(ProgramState::Deleted),
                     _ => runs_new_program(&all, &process.container, &process.exe)
@@ -48,6 +45,9 @@ pub(super) fn read(selection: &mut Selection<'_>) -> Result<(), Stop> {
             let container_name = process.container_name.filter(|_| !is_of_host);
             let row = Record {
                 session: session.map(str::to_owned),
+                unit: groups()
+                    .find(|name| name.ends_with(".service"))
+                    .map(str::to_owned),
                 container: container_name.map(|name| Container {
                     id: process.container,
                     name,
