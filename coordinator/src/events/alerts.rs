@@ -37,6 +37,7 @@ pub(crate) struct StoredAlert<'a> {
     pub alert: Alert,
     pub json: &'a str,
     pub muting: Muting,
+    pub arrived_at: Timestamp,
 }
 
 /// Finds the incident of a stored alert.
@@ -101,6 +102,16 @@ impl AlertReader {
 
     pub fn newest_first(&self, visit: Visit<'_>) -> Result<(), Error> {
         self.scan(&self.ranges(0), 0, true, visit)
+    }
+
+    /// Visits the alerts of those blocks that are still stored. The ranges must be in ascending order.
+    pub fn newest_first_in(
+        &self,
+        blocks: impl Iterator<Item = RangeInclusive<u64>>,
+        visit: Visit<'_>,
+    ) -> Result<(), Error> {
+        let stored = blocks.flat_map(|blocks| self.store.ranges(&blocks, &triage::CLASSES, self.since_ms));
+        self.scan(&Vec::from_iter(stored), 0, true, visit)
     }
 
     /// Rebuilds the habits and the groups below the threshold, as they were before the alert at `end`.
@@ -179,6 +190,7 @@ impl AlertReader {
                             muting: self.state.apply_mutes(&mut alert, Timestamp(record.at_ms)),
                             alert,
                             json: event.json,
+                            arrived_at: Timestamp(record.at_ms),
                         })
                     });
                     alerts.try_for_each(&mut *visit)

@@ -8,10 +8,14 @@ use engine::state::Run;
 use engine::state::incidents::Incident;
 use engine::state::people::access::View;
 use trace::Lead;
-use triage::Entity;
+use triage::{Entity, Row};
+
+use super::objects::{self, Alerts, Object};
+use crate::actions::Context;
 
 /// What the parameters name, and the added steps, the intruder's returns and the alerts of their incident.
-pub(super) fn of_trace(
+pub(super) async fn of_trace(
+    context: &Context,
     state: &State,
     run: &Run,
     view: &View<'_>,
@@ -25,6 +29,8 @@ pub(super) fn of_trace(
             .ok_or_else(|| invalid("give an `incident`, a `host` or an `address`".to_owned()));
     };
     let incident = incident_for(state, run, view, id)?;
+    let rows = rows_to_follow(incident);
+    let alerts = objects::read(context, state, &rows, run.created_at).await;
     let added = incident.attack.added_steps().map(|(_, step, _)| step);
     let added = added.chain(&incident.attack.sightings.logins).map(|step| Lead {
         host: Some(step.host.to_string()),
@@ -33,7 +39,7 @@ pub(super) fn of_trace(
         accounts: Vec::from_iter(step.account.clone()),
         ..Lead::default()
     });
-    let mut leads = Vec::from_iter(added.chain(of_alerts(incident)));
+    let mut leads = Vec::from_iter(added.chain(of_rows(&rows, &alerts)));
     // A person or a playbook may have opened it without an alert.
     if leads.is_empty() {
         let of_host = |host: &AgentId| Lead {
@@ -59,24 +65,51 @@ pub(in crate::actions) fn incident_for<'a>(
     incident.map_err(|refusal| CallError::failed(codes::NOT_FOUND, refusal.to_string()))
 }
 
-/// The most severe first. What the incident's own runs have found would lead a trace in a circle.
+/// The leads of an incident's alerts, without their files and processes.
 pub(super) fn of_alerts(incident: &Incident) -> Vec<Lead> {
+    of_rows(&rows_to_follow(incident), &Alerts::default())
+}
+
+/// The most severe first. What the incident's own runs have found would lead a trace in a circle.
+fn rows_to_follow(incident: &Incident) -> Vec<&Row> {
     let mut rows = Vec::from_iter(incident.rows().iter().filter(|row| !row.is_answer));
     rows.sort_by_key(|row| (std::cmp::Reverse(row.severity), row.first_ms));
-    let on_each_node = |row: &triage::Row| {
+    rows
+}
+
+/// The first alert of each row, and then each last alert that names another object.
+fn of_rows(rows: &[&Row], alerts: &Alerts) -> Vec<Lead> {
+    let first_object = |row: &Row| {
+        alerts
+            .first
+            .get(&row.id)
+            .map(|first| first.object.clone())
+            .unwrap_or_default()
+    };
+    let on_each_node = |row: &Row| {
         // The replicas of a workload run on several nodes.
-        let (first, others) = (of_alert(row), row.agents.iter().skip(1));
+        let (first, others) = (of_alert(row, first_object(row)), row.agents.iter().skip(1));
         let others = others.filter(|_| matches!(row.subject, Some(Entity::Workload(_))));
         let others = Vec::from_iter(others.map(|node| Lead {
             host: Some(node.clone()),
+            pid: None,
             ..first.clone()
         }));
         std::iter::once(first).chain(others)
     };
-    rows.into_iter().flat_map(on_each_node).collect()
+    let later = rows.iter().filter_map(|row| {
+        let last = alerts.last.get(&row.id)?;
+        let is_new = ![Object::default(), first_object(row)].contains(&last.object);
+        (is_new && last.host.is_some()).then(|| Lead {
+            host: last.host.clone(),
+            time_ms: Some(last.time_ms.cast_signed()),
+            ..of_alert(row, last.object.clone())
+        })
+    });
+    rows.iter().copied().flat_map(on_each_node).chain(later).collect()
 }
 
-fn of_alert(row: &triage::Row) -> Lead {
+fn of_alert(row: &Row, object: Object) -> Lead {
     let names = |kind: &str| {
         let entities = row.subject.iter().chain(&row.entities);
         let of_kind = entities.filter(|entity| entity.kind() == kind);
@@ -90,6 +123,7 @@ fn of_alert(row: &triage::Row) -> Lead {
         addresses: names("address"),
         accounts: names("account"),
         containers: names("container"),
-        ..Lead::default()
+        pid: object.pid,
+        path: object.path,
     }
 }

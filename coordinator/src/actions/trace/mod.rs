@@ -1,7 +1,10 @@
 //! `trace.follow` gives the rows of `timeline` that a run has read to [`trace::follow`]. `keep` has `trace.keep`.
 
+mod findings;
 mod keep;
 mod leads;
+mod objects;
+mod removals;
 
 use std::collections::BTreeMap;
 
@@ -10,8 +13,9 @@ use catalogue::table::timeline::Record;
 use catalogue::trace::{Follow, Question, TYPED_STEPS_LEVEL, Traced};
 use connect::{CallError, codes};
 use engine::State;
-use engine::state::Run;
+use engine::state::{Run, TaskView};
 use serde::Deserialize;
+use serde::de::DeserializeOwned;
 use tokio::task::block_in_place;
 use trace::{Fleet, Lead};
 
@@ -44,7 +48,7 @@ async fn gather(
     let state = Box::new(context.control.local(State::clone));
     let run = run_of(&state, task)?;
     let view = state.view_of_step(run, task.assignment.key.task.step);
-    let leads = leads::of_trace(&state, run, &view, parameters)?;
+    let leads = leads::of_trace(context, &state, run, &view, parameters).await?;
     let answers = answers::of_run::<Record>(context, &state, run).await?;
     // The run's start is the same for every round and every leader.
     let now_ms = run.created_at.0;
@@ -60,7 +64,9 @@ async fn gather(
             .cloned()
             .collect();
     }
+    fleet.findings = findings::latest(context, &state, &view, run.created_at).await?;
     block_in_place(|| {
+        fleet.removals = removals::of_measures(&state, &view, run.created_at);
         let agents = (state.agents()).filter(|agent| agent.revoked.is_none() && view.has_host(&agent.id));
         for agent in agents.filter(|agent| agent.enrolled_at <= run.created_at) {
             // A host that has never attached has no facts.
@@ -94,6 +100,18 @@ async fn gather(
         }
     });
     Ok((fleet, leads))
+}
+
+/// The parameters of another run's task. None: the state no longer has them.
+fn parameters_of<T: DeserializeOwned>(run: &Run, task: &TaskView<'_>) -> Option<T> {
+    let shared = || {
+        run.steps[usize::from(task.step)]
+            .shared
+            .as_ref()?
+            .parameters
+            .as_deref()
+    };
+    serde_json::from_str(task.task.parameters.as_deref().or_else(shared)?).ok()
 }
 
 pub(super) fn run_of<'a>(state: &'a State, task: &Task<'_>) -> Result<&'a Run, CallError> {
