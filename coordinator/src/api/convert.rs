@@ -118,10 +118,10 @@ const LEFT_OUT_MAX: usize = 100;
 const CHILDREN_MAX: usize = 200;
 
 /// A run's current state, including its waits. `now` is cluster time.
-pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run {
+pub fn run(state: &State, run: &Run, reader: &str, detail: Detail, now: Timestamp) -> v1::Run {
     let full = detail != Detail::Listed;
     let steps = (0..run.steps.len() as u16)
-        .map(|number| step(run, number, full))
+        .map(|number| step(run, number, full, |json| shown_to(state, reader, json)))
         .collect();
     v1::Run {
         id: run.id.to_string(),
@@ -141,7 +141,7 @@ pub fn run(state: &State, run: &Run, detail: Detail, now: Timestamp) -> v1::Run 
             .outputs
             .as_ref()
             .filter(|_| full)
-            .map(|outputs| outputs.to_string())
+            .map(|outputs| shown_to(state, reader, &outputs.to_string()))
             .unwrap_or_default(),
         verdict: verdict_of(run),
         reason: run.reason.clone(),
@@ -238,7 +238,16 @@ pub fn targets(run: &Run) -> Vec<v1::TargetSet> {
     run.targets.iter().map(set).collect()
 }
 
-fn step(run: &Run, number: u16, full: bool) -> v1::Step {
+/// The JSON of a run's result, as `reader` may see it.
+fn shown_to(state: &State, reader: &str, json: &str) -> String {
+    if report::arguments::are_hidden_from(state, reader) {
+        report::arguments::hide_in_json(json)
+    } else {
+        json.to_owned()
+    }
+}
+
+fn step(run: &Run, number: u16, full: bool, show: impl Fn(&str) -> String) -> v1::Step {
     let state = &run.steps[usize::from(number)];
     let (kind, action) = run.kind(number);
     let about = run.about(number);
@@ -250,7 +259,7 @@ fn step(run: &Run, number: u16, full: bool) -> v1::Step {
         action: action.unwrap_or_default().into(),
         status: state.status.as_str().into(),
         tasks: Some(counts(&state.counts)),
-        output_json: output.map(|output| output.to_string()).unwrap_or_default(),
+        output_json: output.map(|output| show(output)).unwrap_or_default(),
         reason: state.reason.clone(),
         started_at_ms: time(state.started_at),
         ended_at_ms: time(state.ended_at),
@@ -287,7 +296,7 @@ fn counts(counts: &TaskCounts) -> v1::TaskCounts {
 }
 
 /// A task.
-pub fn task(state: &State, run: &Run, view: &TaskView<'_>) -> v1::Task {
+pub fn task(state: &State, run: &Run, reader: &str, view: &TaskView<'_>) -> v1::Task {
     let error = view.error();
     v1::Task {
         step: view.step_name.into(),
@@ -296,12 +305,12 @@ pub fn task(state: &State, run: &Run, view: &TaskView<'_>) -> v1::Task {
         status: view.status().into(),
         attempts: view.attempts(),
         token: view.task.token,
-        output_json: view.output().unwrap_or_default().into(),
+        output_json: shown_to(state, reader, view.output().unwrap_or_default()),
         error_code: error.map(|error| error.code.clone()).unwrap_or_default(),
         error_message: error.map(|error| error.message.clone()).unwrap_or_default(),
         started_at_ms: time(view.task.started_at),
         ended_at_ms: time(view.task.ended_at),
-        item_json: view.item_json().unwrap_or_default().into(),
+        item_json: shown_to(state, reader, view.item_json().unwrap_or_default()),
         action: view.action.into(),
         impact: view.impact.as_str().into(),
         run_ids: match run.begins_run(view.step) {

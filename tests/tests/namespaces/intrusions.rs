@@ -171,6 +171,18 @@ fn enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion() {
             .check("incident report INC-2", 0, "The intruder reached");
 
         let run = &after["attack"]["run"];
+        let viewer = site.desk.appoint("vic", "viewer");
+        for line in [
+            "incident report INC-2 --format html".to_owned(),
+            "-o json incident show INC-2".to_owned(),
+            format!("-o json results {}", run.as_str().unwrap()),
+        ] {
+            for (desk, sees_arguments) in [(&site.desk, true), (&viewer, false)] {
+                let text = String::from_utf8(desk.run(&line).stdout)?;
+                assert!(text.contains("curl"), "{line}: {text}");
+                assert_eq!(text.contains("curl -"), sees_arguments, "{line}: {text}");
+            }
+        }
         let page = site.call_tool("get_trace", &json!({"run_id": run, "after": 1, "limit": 1}))?;
         assert_eq!(
             json!([page["story"]["steps"], page["next"]]),

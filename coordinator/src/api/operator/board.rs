@@ -29,7 +29,7 @@ const BY_URGENCY: [&str; 9] = [
 impl Operators {
     pub(super) async fn get_run_board(
         &self,
-        _: String,
+        operator: String,
         asked: v1::GetRunBoardRequest,
     ) -> Result<v1::GetRunBoardReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
@@ -45,7 +45,7 @@ impl Operators {
             Ok(v1::GetRunBoardReply {
                 run: Some(v1::Run {
                     children: convert::children(state, run),
-                    ..convert::run(state, run, Detail::Listed, now)
+                    ..convert::run(state, run, &operator, Detail::Listed, now)
                 }),
                 manifest_json: manifest_json.map_err(|error| ApiError::Internal(error.to_string()))?,
                 rows: rows(state, run, &hosts),
@@ -58,7 +58,7 @@ impl Operators {
 
     pub(super) async fn get_task(
         &self,
-        _: String,
+        operator: String,
         asked: v1::GetTaskRequest,
     ) -> Result<v1::GetTaskReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
@@ -72,7 +72,7 @@ impl Operators {
             let shared = shared.and_then(|shared| shared.parameters.as_deref());
             let parameters = view.task.parameters.as_deref().or(shared);
             Ok(v1::GetTaskReply {
-                task: Some(convert::task(state, run, &view)),
+                task: Some(convert::task(state, run, &operator, &view)),
                 parameters_json: parameters.unwrap_or_default().to_owned(),
             })
         });

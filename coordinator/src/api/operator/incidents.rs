@@ -3,13 +3,13 @@
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
-use engine::command::attack::AttackCommand;
+use engine::command::attack::{AttackCommand, Correction};
 use engine::command::incidents::{IncidentChange, IncidentCommand, IncidentId, IncidentVerdict, NewIncident};
 use engine::id::RunId;
 use engine::state::incidents::{Incident, Verdicts, count_verdict};
 use engine::{Command, Refusal, Reply, State, Timestamp};
 use proto::v1;
-use report::{Overview, Report, Section};
+use report::{Overview, Report, Section, arguments};
 use serde_json::{Value, json};
 
 use super::hosts::LookupPurpose;
@@ -113,6 +113,9 @@ impl Operators {
         let ids = top_runs.map(RunId::to_string).collect();
         let mut overview = Overview::of(&state, incident, Some(&operator));
         Box::pin(add_story(&self.actions, &mut overview.attack)).await;
+        if arguments::are_hidden_from(&state, &operator) {
+            overview.hide_arguments();
+        }
         Ok(v1::GetIncidentReply {
             incident_json: json!(overview).to_string(),
             top_runs: Some(v1::RunIds { ids }),
@@ -203,8 +206,12 @@ impl Operators {
                 Command::Incident(Box::new(IncidentCommand::Change(id, change))),
             )
         } else if asked.change_json.is_empty() {
-            let correction = serde_json::from_str(&asked.correction_json)
+            let mut correction = serde_json::from_str(&asked.correction_json)
                 .map_err(|error| invalid("correction_json", error))?;
+            // The text goes into the audit log and the ticket, where nothing can be hidden later.
+            if let Correction::Innocent { text, .. } = &mut correction {
+                *text = arguments::hide_in_sentence(text);
+            }
             (
                 IncidentChange::default(),
                 AttackCommand::Correct(correction).about(id),
@@ -240,7 +247,10 @@ impl Operators {
             }
         }
         let _turn = self.reporting.acquire().await;
-        let (state, report) = self.begin_report(&operator, &asked.id, &asked.run_id).await?;
+        let (state, mut report) = self.begin_report(&operator, &asked.id, &asked.run_id).await?;
+        if arguments::are_hidden_from(&state, &operator) {
+            report.hide_arguments();
+        }
         let texts = write_report(
             &self.actions,
             state,

@@ -124,7 +124,7 @@ impl Operators {
         {
             let wanted = page.runs().filter(is_wanted);
             let wanted = wanted.filter(|run| page.state.view_of(&operator).has_run(run));
-            let listed = wanted.map(|run| convert::run(&page.state, run, Detail::Listed, now));
+            let listed = wanted.map(|run| convert::run(&page.state, run, &operator, Detail::Listed, now));
             runs.extend(listed.take(limit + 1 - runs.len()));
         }
         let (runs, is_more) = fill(runs.into_iter(), limit, weigh);
@@ -136,7 +136,11 @@ impl Operators {
         })
     }
 
-    pub(super) async fn get_run(&self, _: String, asked: v1::GetRunRequest) -> Result<v1::Run, ApiError> {
+    pub(super) async fn get_run(
+        &self,
+        operator: String,
+        asked: v1::GetRunRequest,
+    ) -> Result<v1::Run, ApiError> {
         let id: RunId = parse("id", &asked.id)?;
         let now = self.control.raft().now();
         let found = self.history().query_run(id, |state| {
@@ -146,7 +150,7 @@ impl Operators {
             } else {
                 Detail::Full
             };
-            Some(convert::run(state, run, detail, now))
+            Some(convert::run(state, run, &operator, detail, now))
         });
         let found = found.await?;
         found.ok_or_else(|| not_found("run", id))
@@ -154,7 +158,7 @@ impl Operators {
 
     pub(super) async fn list_tasks(
         &self,
-        _: String,
+        operator: String,
         asked: v1::ListTasksRequest,
     ) -> Result<v1::ListTasksReply, ApiError> {
         let id: RunId = parse("run_id", &asked.run_id)?;
@@ -176,7 +180,7 @@ impl Operators {
                 256 + runs + task.output_json.len() + task.error_message.len() + task.item_json.len()
             };
             let (tasks, is_more) = fill(
-                tasks.map(|task| convert::task(state, run, &task)),
+                tasks.map(|task| convert::task(state, run, &operator, &task)),
                 page(asked.limit),
                 weigh,
             );

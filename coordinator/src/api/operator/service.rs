@@ -95,7 +95,7 @@ service! {
     watch_run(api, request: v1::WatchRunRequest) -> Stream<v1::RunEvent> {
         let run = Object::Run(request.get_ref().run_id.clone());
         let guard = api.guard(&request, "WatchRun", Some(run)).await?;
-        guard.around(api.watch_run(request.into_inner()).await?)
+        guard.around(api.watch_run(auth::operator(&request)?, request.into_inner()).await?)
     }
 
     list_constants(api, request: v1::ListConstantsRequest) -> v1::ListConstantsReply {

@@ -25,6 +25,7 @@ struct Watch {
     control: Control,
     history: History,
     watcher: Watcher,
+    operator: String,
     run: RunId,
     after_revision: u64,
     next_at: Instant,
@@ -34,6 +35,7 @@ struct Watch {
 impl Operators {
     pub(super) async fn watch_run(
         &self,
+        operator: String,
         asked: v1::WatchRunRequest,
     ) -> Result<BoxStream<'static, Result<v1::RunEvent, Status>>, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
@@ -48,6 +50,7 @@ impl Operators {
             control: self.control.clone(),
             history: self.history().clone(),
             watcher,
+            operator,
             run,
             after_revision: asked.after_revision,
             next_at: Instant::now(),
@@ -72,7 +75,7 @@ impl Watch {
                 let is_news = run.revision > seen || is_over;
                 Some((
                     is_over,
-                    is_news.then(|| convert::run(state, run, Detail::Full, now)),
+                    is_news.then(|| convert::run(state, run, &self.operator, Detail::Full, now)),
                 ))
             };
             let (is_over, news) = match self.control.local(look) {

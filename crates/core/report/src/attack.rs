@@ -4,13 +4,14 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::contain::Proposal;
 use catalogue::measure::Kind;
-use catalogue::trace::{Certainty, Step, Traced, Verdict};
+use catalogue::table::timeline::EventKind;
+use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict};
 use engine::State;
 use engine::id::{Digest, RunId};
 use engine::state::incidents::{Incident, WayStatus, old_sentences};
 use serde::{Deserialize, Serialize};
 
-use crate::time;
+use crate::{arguments, time, traced};
 
 /// What is known about the attack behind an incident.
 #[derive(Debug, Default, Serialize, Deserialize)]
@@ -34,6 +35,9 @@ pub struct Attack {
     pub proposal_sha256: Option<Digest>,
     pub proposal: Option<Proposal>,
     pub response: Option<Response>,
+    /// The addresses to which data was probably sent. Set if the arguments that show this are hidden.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub data_sent_to: Option<BTreeSet<String>>,
 }
 
 /// The containment, as the hosts have last reported it.
@@ -120,6 +124,27 @@ impl Attack {
             .filter(|story| story.verdict == Verdict::Intrusion)
     }
 
+    /// The intruder's addresses that they called from a host after they had packed data.
+    pub(crate) fn destinations_of_data(&self) -> BTreeSet<String> {
+        let (None, Some(story)) = (&self.data_sent_to, &self.story) else {
+            return self.data_sent_to.clone().unwrap_or_default();
+        };
+        let packing = story.steps.iter().filter(|step| step.collects_data());
+        let hosts = BTreeSet::from_iter(packing.map(|step| &step.host));
+        let later = story.steps.iter().skip_while(|step| !step.collects_data());
+        // A step with an address of its own is an arrival, and not a call.
+        let later = later.filter(|step| hosts.contains(&step.host) && step.address.is_none());
+        let calls = Vec::from_iter(later.filter_map(|step| match step.row_kind() {
+            Some(EventKind::Connection) => Some(step.record.as_str()),
+            _ => traced::command_of(step),
+        }));
+        let called = story.indicators.iter().filter(|indicator| {
+            indicator.kind == IndicatorKind::Address
+                && calls.iter().any(|call| call.contains(&indicator.value))
+        });
+        called.map(|address| address.value.clone()).collect()
+    }
+
     /// The steps with people's corrections, in order, each with its time in milliseconds.
     pub fn steps(&self) -> Vec<(u64, &Step)> {
         let all = self
@@ -185,6 +210,13 @@ impl Return {
 }
 
 impl WayLine {
+    pub(crate) fn text_without_arguments(&self) -> String {
+        match self.measure {
+            Some((kind, _)) => arguments::hide_in_measure(kind, &self.text),
+            None => self.text.clone(),
+        }
+    }
+
     /// Whether it was carried out and does not hold, or is not known to hold.
     pub fn is_broken(&self) -> bool {
         self.status < WayStatus::LeftOut

@@ -21,7 +21,8 @@ use crate::{Overview, RunRecord, SUMMARY_NAMES_MAX, time};
 #[derive(Debug)]
 pub struct Report {
     pub(crate) incident: Overview,
-    finding: Value,
+    pub(crate) finding: Value,
+    pub(crate) hides_arguments: bool,
     attached: BTreeSet<Digest>,
     /// The traces, proposals and looks that have succeeded for an incident with a story.
     inquiries: BTreeSet<RunId>,
@@ -144,6 +145,7 @@ impl Report {
         Report {
             incident: overview,
             finding,
+            hides_arguments: false,
             story,
             events,
             attached: incident.evidence.clone(),
@@ -185,6 +187,8 @@ impl Report {
             ..run.clone()
         });
         let run = outline.as_ref().unwrap_or(run);
+        let hidden = self.hides_arguments.then(|| run.without_arguments());
+        let run = hidden.as_ref().unwrap_or(run);
         self.story.add_run(run);
         for event in run.events() {
             self.events.push(json!({"run": self.totals.runs, "event": event}));
@@ -250,6 +254,9 @@ impl Report {
 
     /// Writes the sections that depend on all runs.
     pub fn finish(mut self) -> Report {
+        if self.hides_arguments {
+            self.incident.hide_arguments();
+        }
         self.add_alerts();
         for alarm in self.incident.alarms() {
             self.push(

@@ -40,7 +40,11 @@ impl Attack {
             let origin = first.from_host.as_ref().or(first.address.as_ref());
             nodes.push(Node {
                 title: origin.map_or("Unknown origin", String::as_str).to_owned(),
-                detail: "where the intruder came from".to_owned(),
+                detail: match first.certainty {
+                    Certainty::Recorded => "where the intruder came from",
+                    Certainty::Inferred => "where they probably came from",
+                }
+                .to_owned(),
                 parent: None,
                 depth: 0,
                 is_inferred: false,

@@ -7,14 +7,17 @@
 //!   `timeline` before them. `story` and `deeds` collect the facts for both.
 //! - [`Overview`] is the incident alone, for `cordon incident show`. `summary` and `drawing` tell its attack, in the same
 //!   way for the command, the console and the report.
+//! - [`arguments`] hides the arguments of commands from those who may not read evidence.
 //! - [`figures::Figures`] sums up [`RunSummary`]s, wherever they come from.
 //!
 //! # Invariants
 //! - Every text may come from an attacker. None becomes markup, a link or a terminal command.
+//! - The summary of an attack has no arguments, whoever reads it.
 //! - A report says what it leaves out.
 //! - The crate is pure. A report has no time of its own, so the same facts give the same bytes.
 
 mod alerts;
+pub mod arguments;
 mod attack;
 mod brief;
 mod build;
@@ -40,6 +43,7 @@ mod tests;
 mod text;
 mod time;
 mod timeline;
+pub mod traced;
 
 pub use attack::{Attack, Response, WayLine};
 pub use build::Report;

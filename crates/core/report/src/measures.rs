@@ -120,11 +120,8 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
     for ((status, kind, subject), (places, ends)) in by_subject {
         let (subjects, all_ends) = by_places.entry((status, kind, places)).or_default();
         let account = subject.rsplit_once(' ').filter(|_| kind == Kind::Key);
-        subjects.insert(
-            account
-                .map_or(subject.as_str(), |(account, _)| account)
-                .to_owned(),
-        );
+        let subject = account.map_or(subject.as_str(), |(account, _)| account);
+        subjects.insert(crate::arguments::hide_in_measure(kind, subject));
         all_ends.extend(ends);
     }
     let sentences = by_places

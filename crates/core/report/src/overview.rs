@@ -103,7 +103,7 @@ pub struct TimelineLine {
     pub text: String,
     /// None: the entry, or the coordinator that sent it, is from before feature level 5.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    facts: Option<EntryFacts>,
+    pub(crate) facts: Option<EntryFacts>,
 }
 
 impl TimelineLine {

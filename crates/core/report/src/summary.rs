@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use catalogue::measure::Kind;
-use catalogue::trace::{Access, Certainty, Exposure, IndicatorKind, Step, Traced};
+use catalogue::trace::{Access, Certainty, Exposure, Step, Traced};
 use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
 use crate::text::{Names, Text, count, list, list_of, name, quote, say, say_if_any, words};
-use crate::{MeasureLine, MeasureStatus, Overview, Response, measures, time};
+use crate::{MeasureLine, MeasureStatus, Overview, Response, arguments, measures, time, traced};
 
 impl Overview {
     /// Labels, each with its sentences. Empty if the incident was not traced.
@@ -18,7 +18,7 @@ impl Overview {
             (Some(story), ..) => vec![
                 ("How it began", entry(story)),
                 ("Where it went", reach(story)),
-                ("What was taken", loot(story)),
+                ("What was taken", loot(story, &attack.destinations_of_data())),
             ],
             (None, Some(story), _) => vec![(
                 "The trace",
@@ -32,6 +32,14 @@ impl Overview {
             }
             (None, None, None) => return Vec::new(),
         };
+        let candidates = Vec::from_iter(attack.story.iter().flat_map(traced::candidates));
+        if !candidates.is_empty() {
+            let listed = list_of(candidates.len(), candidates.iter().map(|text| quoted(text)));
+            all.push((
+                "Who else was there",
+                say("{}: {}.", [words(traced::CANDIDATES_HEADING), listed]),
+            ));
+        }
         if attack.intrusion().is_some() || attack.response.is_some() {
             all.extend([("What was done", self.done()), ("What remains", self.remains())]);
         }
@@ -73,7 +81,7 @@ impl Overview {
                     WayStatus::Lifted => "The measure {} is no longer in force on {}",
                     _ => "The measure {} is not confirmed by {}",
                 };
-                say(template, [quote(&way.text), list(&way.hosts)])
+                say(template, [quote(&way.text_without_arguments()), list(&way.hosts)])
                     + say_if_any(" ({})", &way.errors)
                     + words(".")
             });
@@ -99,7 +107,7 @@ impl Overview {
             };
             say(
                 "The plan left out {} on {}{}.",
-                [quote(&way.text), list(&way.hosts), words(why)],
+                [quote(&way.text_without_arguments()), list(&way.hosts), words(why)],
             )
         }));
         let to_lift = self
@@ -222,9 +230,7 @@ impl Overview {
             .filter(|_| self.attack.proposal.is_none())
             .flat_map(|response| response.gaps.iter().chain(&response.look_gaps))
             .chain(self.attack.proposal.iter().flat_map(|proposal| &proposal.gaps));
-        let gaps = std::collections::BTreeSet::from_iter(
-            story.trail_ends.iter().map(|end| &end.text).chain(of_response),
-        );
+        let gaps = std::collections::BTreeSet::from_iter(traced::gaps(story).chain(of_response));
         if !gaps.is_empty() {
             text += say(
                 " The picture has gaps: {}.",
@@ -258,7 +264,7 @@ fn entry(story: &Traced) -> Text {
         time::date_and_minute(time::parse_ms(&step.time)),
         Names::from_iter(visit.address.clone()),
     );
-    let verb = if step.certainty == Certainty::Recorded {
+    let verb = if step.certainty.min(visit.certainty) == Certainty::Recorded {
         "got"
     } else {
         "probably got"
@@ -276,21 +282,32 @@ fn entry(story: &Traced) -> Text {
 }
 
 fn reach(story: &Traced) -> Text {
+    let is_all_inferred = story
+        .hosts
+        .iter()
+        .all(|host| traced::is_inferred_host(story, host));
     let hosts = story.hosts.iter().map(|host| {
         let visits = story.visits.iter().filter(|visit| visit.host == *host);
-        name(host)
+        probably(!is_all_inferred && traced::is_inferred_host(story, host))
+            + name(host)
             + say_if_any(
                 " (as {})",
                 &visits.filter_map(|visit| visit.account.clone()).collect(),
             )
     });
-    let with_root = |certainty| Names::from_iter(story.hosts_with_root(certainty).into_iter().cloned());
-    say("The intruder reached {}.", [list_of(story.hosts.len(), hosts)])
-        + say_if_any(
-            " They ran commands as root on {}.",
-            &with_root(Certainty::Recorded),
-        )
-        + say_if_any(" They were probably root on {}.", &with_root(Certainty::Inferred))
+    let with_root =
+        |certainty| Names::from_iter(traced::hosts_with_root(story, certainty).into_iter().cloned());
+    say(
+        "The intruder {}reached {}.",
+        [probably(is_all_inferred), list_of(story.hosts.len(), hosts)],
+    ) + say_if_any(
+        " They ran commands as root on {}.",
+        &with_root(Certainty::Recorded),
+    ) + say_if_any(" They were probably root on {}.", &with_root(Certainty::Inferred))
+}
+
+fn probably(is_inferred: bool) -> Text {
+    words(if is_inferred { "probably " } else { "" })
 }
 
 fn hosts_with(story: &Traced, has_sign: fn(&Step) -> bool) -> Names {
@@ -298,21 +315,17 @@ fn hosts_with(story: &Traced, has_sign: fn(&Step) -> bool) -> Names {
     steps.map(|step| step.host.clone()).collect()
 }
 
-fn loot(story: &Traced) -> Text {
-    let packed = hosts_with(story, Step::collects_data);
-    let mut text = say_if_any("They packed files or dumped a database on {}. ", &packed);
-    let addresses = story
-        .indicators
-        .iter()
-        .filter(|one| one.kind == IndicatorKind::Address);
-    let later = story.steps.iter().skip_while(|step| !step.collects_data());
-    // A step with an address of its own is an arrival, and not a call.
-    let later = later.filter(|step| packed.contains(&step.host) && step.address.is_none());
-    let called = addresses.filter(|address| later.clone().any(|step| step.text.contains(&address.value)));
-    text += say_if_any(
-        "The data was probably sent to {}. ",
-        &Names::from_iter(called.map(|address| address.value.clone())),
-    );
+fn loot(story: &Traced, destinations: &Names) -> Text {
+    let recorded = hosts_with(story, |step| {
+        step.collects_data() && step.certainty == Certainty::Recorded
+    });
+    let inferred = &hosts_with(story, Step::collects_data) - &recorded;
+    let mut text = say_if_any("They packed files or dumped a database on {}. ", &recorded)
+        + say_if_any(
+            "They probably packed files or dumped a database on {}. ",
+            &inferred,
+        )
+        + say_if_any("The data was probably sent to {}. ", destinations);
     let files = story.credentials.iter().filter(|one| one.place.starts_with('/'));
     for (certainty, template) in [
         (Certainty::Recorded, "They got {}. "),
@@ -394,7 +407,7 @@ fn watch(response: &Response) -> Text {
     })
 }
 
-/// A whole sentence within another.
+/// A whole sentence within another, without arguments.
 fn quoted(sentence: &str) -> Text {
-    quote(sentence.trim_end_matches('.'))
+    quote(&arguments::hide_in_sentence(sentence.trim_end_matches('.')))
 }

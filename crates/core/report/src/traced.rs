@@ -1,0 +1,46 @@
+//! The facts that both a report and a containment plan derive from the story of a trace.
+
+use std::collections::BTreeSet;
+
+use catalogue::trace::{CANDIDATES, Certainty, Step, Traced};
+
+/// The heading of [`candidates`].
+pub const CANDIDATES_HEADING: &str = "Only the time points to these, so they are not blamed";
+
+/// The command line that a step ran.
+pub fn command_of(step: &Step) -> Option<&str> {
+    (step.command.as_deref()).or_else(|| command_of_released_step(step))
+}
+
+/// A step from before feature level 5 has no `why` and no `command`. Its text quotes the command.
+fn command_of_released_step(step: &Step) -> Option<&str> {
+    step.text.split('`').nth(1).filter(|_| step.why.is_none())
+}
+
+/// The sentences about those who were there at the time, and whom nothing else ties to the story.
+pub fn candidates(story: &Traced) -> impl Iterator<Item = &String> {
+    let ends = story.trail_ends.iter();
+    ends.filter(|end| end.code == CANDIDATES).map(|end| &end.text)
+}
+
+/// The sentences about all other ends of the trail.
+pub fn gaps(story: &Traced) -> impl Iterator<Item = &String> {
+    let ends = story.trail_ends.iter();
+    ends.filter(|end| end.code != CANDIDATES).map(|end| &end.text)
+}
+
+/// Whether all of the intruder's visits to a host are inferred.
+pub fn is_inferred_host(story: &Traced, host: &str) -> bool {
+    let visits = story.visits.iter().filter(|visit| visit.host == host);
+    visits.map(|visit| visit.certainty).max() == Some(Certainty::Inferred)
+}
+
+/// As [`Traced::hosts_with_root`], but never more certain than the visits to the host.
+pub fn hosts_with_root(story: &Traced, certainty: Certainty) -> BTreeSet<&String> {
+    let logged = story.hosts_with_root(Certainty::Recorded).into_iter();
+    let (inferred, recorded): (BTreeSet<_>, _) = logged.partition(|host| is_inferred_host(story, host));
+    match certainty {
+        Certainty::Recorded => recorded,
+        Certainty::Inferred => &inferred | &story.hosts_with_root(certainty),
+    }
+}
