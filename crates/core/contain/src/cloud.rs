@@ -4,6 +4,7 @@ use catalogue::contain::{Change, Item};
 use catalogue::trace::{Certainty, Exposure};
 
 use crate::draft::{Draft, id};
+use crate::grounds::Grounds;
 use crate::short;
 
 impl Draft<'_> {
@@ -14,7 +15,8 @@ impl Draft<'_> {
         for (file, key) in
             exposed.flat_map(|file| file.access_keys.iter().flatten().map(move |key| (file, key)))
         {
-            let (read, certainty) = match (file.exposure, file.certainty) {
+            let grounds = Grounds::of_credential(file);
+            let (read, certainty) = match (file.exposure, grounds.last_link) {
                 (Exposure::Readable, _) => ("could have read", Certainty::Inferred),
                 (_, Certainty::Inferred) => ("probably read", Certainty::Inferred),
                 // Nothing here says which of several accounts has the key.
@@ -33,7 +35,11 @@ impl Draft<'_> {
                     text: format!(
                         "Use the connection {connection} to disable the access key {key}, which was exposed"
                     ),
-                    why: format!("The intruder {read} {} on {}.", short(&file.place), file.host),
+                    why: grounds.qualify(&format!(
+                        "The intruder {read} {} on {}.",
+                        short(&file.place),
+                        file.host
+                    )),
                     breaks: Some(format!(
                         "All that uses the key will fail. To see what does: cordon do aws.key_activity -- connection={connection} key_id={key}"
                     )),

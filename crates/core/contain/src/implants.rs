@@ -3,12 +3,15 @@
 use catalogue::contain::Item;
 use catalogue::findings::{Remedy, Severity};
 use catalogue::table::startup::Startup;
-use catalogue::trace::Certainty::{self, Inferred, Recorded};
+use catalogue::table::timeline::EventKind;
+use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Indicator, IndicatorKind};
 use checks::judge::grouped;
 use checks::remedy::Row;
+use report::traced::command_of;
 
 use crate::draft::Draft;
+use crate::grounds::Grounds;
 use crate::{host_of, of_kinds, rows, rows_on, short};
 
 const WRITTEN: [IndicatorKind; 2] = [IndicatorKind::File, IndicatorKind::ChangedFile];
@@ -71,7 +74,8 @@ impl Draft<'_> {
     }
 
     fn quarantine(&mut self, file: &Indicator) {
-        let (host, certainty) = (host_of(file), self.trusted(file.certainty));
+        let grounds = Grounds::of_indicator(file);
+        let (host, certainty) = (host_of(file), self.trusted(grounds.last_link));
         let units = rows_on(&self.survey.startup, host)
             .iter()
             .filter(|row| row.path == file.value);
@@ -94,7 +98,7 @@ impl Draft<'_> {
             };
             let breaks =
                 "If the intruder has only edited a file of yours, whatever needs that file will fail.";
-            if let Some(item) = self.item_or_task(host, &remedy, certainty, why) {
+            if let Some(item) = self.item_or_task(host, &remedy, certainty, &grounds.qualify(why)) {
                 let breaks = (certainty == Inferred).then(|| breaks.to_owned());
                 self.add(Item { breaks, ..item });
             }
@@ -107,41 +111,56 @@ impl Draft<'_> {
             .iter()
             .filter(|row| row.path == file.value)
         {
-            if let Some((certainty, why)) = row
+            if let Some((grounds, why)) = row
                 .text
                 .as_deref()
-                .and_then(|line| self.suspicion_of_line(host, line))
+                .and_then(|line| self.suspicion_of_line(file, line))
             {
                 let remedies = Row::Startup(row.clone()).remedies();
                 for remedy in remedies.iter().filter(|remedy| remedy.text.is_some()) {
-                    self.add_remedy(host, remedy, self.trusted(certainty), &why);
+                    self.add_remedy(
+                        host,
+                        remedy,
+                        self.trusted(grounds.last_link),
+                        &grounds.qualify(&why),
+                    );
                 }
             }
         }
     }
 
     /// Why a line of a file that the intruder has written is theirs.
-    fn suspicion_of_line(&self, host: &str, line: &str) -> Option<(Certainty, String)> {
+    fn suspicion_of_line(&self, file: &Indicator, line: &str) -> Option<(Grounds, String)> {
+        let host = host_of(file);
         let named = of_kinds(self.story, &[IndicatorKind::Address, IndicatorKind::File]);
         let named =
             named.filter(|one| one.host.as_deref().is_none_or(|own| own == host) && names(line, &one.value));
         let named = named.map(|one| {
             (
-                one.certainty,
+                Grounds::of_indicator(one),
                 format!(
                     "The intruder wrote the file, and this line names {}.",
                     short(&one.value)
                 ),
             )
         });
+        let echoes = ['\'', '"'].map(|quote| format!("echo {quote}{}{quote}", line.trim()));
         let typed = self.story.steps.iter().filter(|step| {
             step.host == host
-                && ['\'', '"']
-                    .iter()
-                    .any(|quote| step.text.contains(&format!("echo {quote}{}{quote}", line.trim())))
+                && command_of(step).is_some_and(|command| echoes.iter().any(|echo| command.contains(echo)))
         });
-        let typed = typed.map(|step| (step.certainty, "The intruder typed this line.".to_owned()));
-        named.chain(typed).max_by_key(|(certainty, _)| *certainty)
+        let typed = typed.map(|step| {
+            // A step has no last link. That of the file stands for it, unless only a shell history has the command.
+            let of_file = file
+                .last_link
+                .filter(|_| step.row_kind() != Some(EventKind::History));
+            let grounds = Grounds {
+                last_link: step.certainty.max(of_file.unwrap_or(Inferred)),
+                path: step.certainty,
+            };
+            (grounds, "The intruder typed this line.".to_owned())
+        });
+        named.chain(typed).max_by_key(|(grounds, _)| *grounds)
     }
 
     /// The sessions of an account are not ended as a whole, because the team's own may have started an application.
@@ -172,11 +191,16 @@ impl Draft<'_> {
                         }
                         _ => return None,
                     };
-                    Some((self.trusted(one.certainty), why))
+                    Some((Grounds::of_indicator(one), why))
                 });
-            if let Some((certainty, why)) = suspicions.max()
+            if let Some((grounds, why)) = suspicions.max()
                 && let Some(remedy) = Row::of_process(process).remedies().first()
-                && let Some(item) = self.item_or_task(host, remedy, certainty, why)
+                && let Some(item) = self.item_or_task(
+                    host,
+                    remedy,
+                    self.trusted(grounds.last_link),
+                    &grounds.qualify(why),
+                )
             {
                 self.add(Item {
                     text: format!(

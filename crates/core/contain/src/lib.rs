@@ -5,6 +5,7 @@
 //! | module | noun |
 //! |---|---|
 //! | `draft` | the items so far, each once |
+//! | `grounds` | how firmly the story ties an object to the intruder |
 //! | `access` | keys, passwords, accounts and addresses |
 //! | `implants` | files, lines, units, processes, and the findings of a check |
 //! | `usage` | the team's own logins, which say what an item will break |
@@ -13,12 +14,14 @@
 //!
 //! # Invariants
 //! - The crate is pure.
-//! - An item is `recorded` only if a record or a sure finding shows that its object is the intruder's, or in their hands.
+//! - An item is `recorded` only if a record or a sure finding ties its object to the intruder or to one of their visits.
+//!   If that visit is inferred, the item's reason says so.
 //! - What a host says about its files and processes leads to items on that host alone.
 
 mod access;
 mod cloud;
 mod draft;
+mod grounds;
 mod implants;
 mod tasks;
 #[cfg(test)]
@@ -135,7 +138,7 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     });
     let written = rows(&survey.files).map(|(host, file)| (host, file.path.as_str()));
     let keys = rows(&survey.keys).filter(|(host, _)| survey.hosts.iter().any(|one| one == host));
-    let ends = story.trail_ends.iter().map(|end| end.text.clone());
+    let ends = report::traced::gaps(story).cloned();
     Proposal {
         traced_at_ms,
         log_days: traced_at_ms.saturating_sub(began_ms) / DAY_MS + 2,

@@ -5,6 +5,7 @@ use std::collections::BTreeSet;
 use catalogue::contain::{FilePath, Step};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
+use report::{arguments, traced};
 
 use crate::draft::Draft;
 use crate::{host_of, named, of_kinds, rows, rows_on, short};
@@ -32,17 +33,21 @@ impl Draft<'_> {
     fn close_entry(&self) -> Option<String> {
         let (visit, entry) = self.story.visits.first().zip(self.story.entry.as_ref())?;
         let (host, account) = (&visit.host, short(visit.account.as_deref().unwrap_or_default()));
+        // Tasks stand on the first page of a report, and go to the ticket system.
+        let step = short(&arguments::hide_in_sentence(&entry.text));
+        let intruder = match entry.certainty.min(visit.certainty) {
+            Recorded => "the intruder",
+            Inferred => "the intruder probably",
+        };
         Some(match visit.access {
             Access::Request => format!(
-                "Fix the flaw in the web application on {host} through which the intruder got in: {}.",
-                short(&entry.text)
+                "Fix the flaw in the web application on {host} through which {intruder} got in: {step}."
             ),
             Access::Login => format!(
-                "Find out how the intruder got the credentials of {account} on {host}, and examine the computer that held them."
+                "Find out how {intruder} got the credentials of {account} on {host}, and examine the computer that held them."
             ),
             Access::Job | Access::Service => format!(
-                "Find out how the intruder took over a job or a service on {host}, and fix that: {}.",
-                short(&entry.text)
+                "Find out how {intruder} took over a job or a service on {host}, and fix that: {step}."
             ),
         })
     }
@@ -82,7 +87,7 @@ impl Draft<'_> {
             )
         }));
         for (certainty, was) in [(Recorded, "was"), (Inferred, "was probably")] {
-            let hosts = self.story.hosts_with_root(certainty);
+            let hosts = traced::hosts_with_root(self.story, certainty);
             tasks.extend((!hosts.is_empty()).then(|| {
                 format!("Decide whether to reinstall {}. The intruder {was} root there, and root can hide from any check.", named(&hosts))
             }));

@@ -88,6 +88,25 @@ fn propose_revokes_a_used_key_everywhere_and_says_what_breaks() {
 }
 
 #[test]
+fn propose_chooses_by_the_last_link_and_says_what_is_inferred() {
+    let mut story = story();
+    story.visits[0].certainty = Inferred;
+    (story.indicators[0].certainty, story.credentials[0].certainty) = (Inferred, Inferred);
+    assert_eq!(items(&propose(&story, &survey(), 0), Recorded), [""; 0]);
+    // Even if no record names the key, it is the only one that opens the account.
+    for of_key in [Recorded, Inferred] {
+        (story.indicators[0].last_link, story.credentials[0].last_link) = (Some(Recorded), Some(of_key));
+        let proposal = propose(&story, &survey(), 0);
+        assert_eq!(items(&proposal, Recorded), ["addresses app web", "keys app web"]);
+        assert!(
+            proposal.items[..2]
+                .iter()
+                .all(|item| item.why.contains("probably"))
+        );
+    }
+}
+
+#[test]
 fn propose_includes_nothing_without_an_intrusion() {
     let proposal = propose(
         &Traced {
