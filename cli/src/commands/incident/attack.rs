@@ -12,7 +12,7 @@ use serde_json::json;
 use super::{get, print_change};
 use crate::{
     args::{HostFlags, IncidentStory},
-    commands::hosts,
+    commands::{hosts, trace::show::why},
     error::{CliError, Result},
     exit_codes,
     output::{Output, clean, moment},
@@ -227,7 +227,7 @@ fn steps(out: Output, incident: &Overview) -> String {
             };
             let account = String::from_iter(step.account.iter().map(|account| format!("{account}: ")));
             let source = if out.wide {
-                format!(" [{} {}]", step.source, step.record)
+                format!(" [{} {}]{}", step.source, step.record, why(step))
             } else {
                 String::new()
             };
@@ -239,7 +239,7 @@ fn steps(out: Output, incident: &Overview) -> String {
             ]
         });
         text += &format!(
-            "\n{table}A step with ~ is inferred or was added by a person. `-o wide` adds the source of each.\n"
+            "\n{table}A step with ~ is inferred or was added by a person. `-o wide` adds the source of each, and why it is here.\n"
         );
     }
     if let all @ [_, ..] = &Vec::from_iter(&attack.innocent)[..] {

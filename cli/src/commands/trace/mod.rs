@@ -1,7 +1,7 @@
 //! `trace`: runs the library's playbook `trace`, or follows an intrusion through mounted disks.
 
 mod disks;
-mod show;
+pub(super) mod show;
 pub(super) mod timeline;
 
 use std::collections::BTreeSet;

@@ -1,7 +1,8 @@
 //! Prints the story of a trace: the verdict and the entry, the steps, the hosts, the credentials, and what is missing.
 
-use catalogue::trace::{Certainty, Credential, Exposure, Traced, Verdict};
+use catalogue::trace::{Certainty, Credential, Exposure, Step, Traced, Verdict};
 use client::words::plural;
+use report::traced::{CANDIDATES_HEADING, candidates, gaps, is_inferred_host};
 use serde_json::json;
 
 use crate::{
@@ -12,18 +13,25 @@ use crate::{
 
 pub(super) fn show(out: Output, run_id: &str, traced: &Traced) -> Result<u8> {
     let verdict = format!("{}  {}", traced.verdict.as_str().to_uppercase(), traced.summary);
-    let ends = traced.trail_ends.iter().map(|end| format!("  {}", end.text));
+    let ends = gaps(traced).map(|text| format!("  {text}"));
+    let candidates = Vec::from_iter(candidates(traced).map(|text| format!("  {text}")));
     if matches!(out.format, Format::Csv | Format::Jsonl) {
         out.many(&traced.steps)?;
         [verdict]
             .into_iter()
             .chain(ends)
+            .chain((!candidates.is_empty()).then(|| CANDIDATES_HEADING.to_owned()))
+            .chain(candidates)
             .for_each(|line| print_stderr(clean(&line)));
     } else {
         let mut text = clean(&verdict) + "\n";
         if let Some(entry) = &traced.entry {
+            let label = match entry.certainty {
+                Certainty::Recorded => "Entry",
+                Certainty::Inferred => "Probable entry",
+            };
             text += &clean(&format!(
-                "Entry: {} on {}: {}",
+                "{label}: {} on {}: {}",
                 second(&entry.time),
                 entry.host,
                 entry.text
@@ -32,14 +40,12 @@ pub(super) fn show(out: Output, run_id: &str, traced: &Traced) -> Result<u8> {
         }
         text += &steps(out, traced);
         let sections = [
-            (
-                "Hosts reached",
-                Vec::from_iter((!traced.hosts.is_empty()).then(|| format!("  {}", traced.hosts.join(", ")))),
-            ),
+            hosts(traced),
             (
                 "Credentials to replace",
                 traced.credentials.iter().map(credential).collect(),
             ),
+            (CANDIDATES_HEADING, candidates),
             ("Where the trail ends", ends.collect()),
             ("The logs reach back to", sources(traced)),
         ];
@@ -62,6 +68,34 @@ pub(super) fn show(out: Output, run_id: &str, traced: &Traced) -> Result<u8> {
     })
 }
 
+/// The chain of links that `-o wide` adds to a step. Empty in a story of an earlier version.
+pub(in crate::commands) fn why(step: &Step) -> String {
+    match step.why.as_deref() {
+        Some(links @ [_, ..]) => format!(" Why: {}", links.join(" -> ")),
+        _ => String::new(),
+    }
+}
+
+fn hosts(traced: &Traced) -> (&'static str, Vec<String>) {
+    let title = match traced.verdict {
+        Verdict::Intrusion => "Hosts reached",
+        Verdict::Explained | Verdict::Unknown => "Hosts concerned",
+    };
+    let names = Vec::from_iter(
+        traced
+            .hosts
+            .iter()
+            .map(|host| match is_inferred_host(traced, host) {
+                true => format!("~ {host}"),
+                false => host.clone(),
+            }),
+    );
+    (
+        title,
+        Vec::from_iter((!names.is_empty()).then(|| format!("  {}", names.join(", ")))),
+    )
+}
+
 fn steps(out: Output, traced: &Traced) -> String {
     if traced.steps.is_empty() {
         return String::new();
@@ -73,7 +107,7 @@ fn steps(out: Output, traced: &Traced) -> String {
             ""
         };
         let source = if out.wide {
-            format!(" [{}]", step.source)
+            format!(" [{}]{}", step.source, why(step))
         } else {
             String::new()
         };
@@ -88,7 +122,7 @@ fn steps(out: Output, traced: &Traced) -> String {
     let sources = if out.wide {
         ""
     } else {
-        " `-o wide` adds the source of each."
+        " `-o wide` adds the source of each, and why it is here."
     };
     format!("\n{table}Times are UTC. A step with ~ is inferred, and the others are recorded.{sources}\n")
 }

@@ -31,7 +31,8 @@ impl Tool for GetTrace {
     const NAME: &str = "get_trace";
     const ABOUT: &str = "Shows the story of a trace: the verdict, the entry, the steps, the hosts and the exposed \
         credentials. An `inferred` step may be wrong, and `trail_ends` says what was not read. The verdict `unknown` does \
-        not mean innocent. If `next` is not null, there are more steps.";
+        not mean innocent. Only the time points to those in a trail end with the code `candidates`: do not blame them. \
+        If `next` is not null, there are more steps.";
 
     async fn call(self, session: &mut Session) -> Result<Value> {
         let run = get_run(session, self.run_id).await?;

@@ -81,6 +81,12 @@ fn describe(step: &Step, target: &str) -> Markup {
             pre tabindex="0" { (ui::short(&step.source, 400)) "\n" (ui::short(&step.record, 400)) }
             (form::button(target, "quiet", "Mark as innocent", &[("innocent", &step.id)]))
         }
+        @if let Some(links) = step.why.as_ref().filter(|links| !links.is_empty()) {
+            details {
+                summary.muted { "Why it is in the story" }
+                ol { @for link in links { li { (ui::prose(&ui::short(link, 400))) } } }
+            }
+        }
     }
 }
 
