@@ -201,7 +201,20 @@ fn words(row: &Record) -> String {
             let [key, tty] = [event.fingerprint(), event.tty()].map(Option::unwrap_or_default);
             format!("{from} {text} {key} {tty}")
         }
-        Event::Request { client, status } => format!("{client} {text} {status}"),
+        Event::Request { client, status } => {
+            let is_other = |named: &&str| {
+                named
+                    .parse()
+                    .is_ok_and(|address: std::net::IpAddr| address != *client)
+            };
+            match Vec::from_iter(row.mentions.iter().map(String::as_str).filter(is_other)).as_slice() {
+                [] => format!("{client} {text} {status}"),
+                others => format!(
+                    "{client} {text} {status} (forwarded by or for {})",
+                    others.join(", ")
+                ),
+            }
+        }
         Event::Connection { to, port, .. } => format!("{text} to {to}, port {}", port.unwrap_or(0)),
         Event::Sudo {
             target, is_refused, ..

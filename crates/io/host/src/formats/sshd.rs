@@ -7,7 +7,7 @@
 use catalogue::table::timeline::{Failure, Method};
 
 /// The start of the message that ends a login.
-pub const LOGOUT: &str = "pam_unix(sshd:session): session closed";
+const LOGOUT: &str = "pam_unix(sshd:session): session closed";
 
 /// The starts of the messages about the end of a connection.
 const DISCONNECTS: [&str; 5] = [
@@ -75,6 +75,18 @@ pub fn parse(message: &str) -> Option<Message<'_>> {
         }),
         _ => parse_disconnect(DISCONNECTS.iter().find_map(|start| message.strip_prefix(start))?),
     }
+}
+
+/// A wrong answer in PAM's dialogue. The message has no port. By default, sshd adds its usual `Failed` message only
+/// for the later attempts of a connection.
+pub fn parse_dialogue(message: &str) -> Option<Message<'_>> {
+    let (_reason, client) = message.strip_prefix("error: PAM: ")?.split_once(" for ")?;
+    let unknown = client.strip_prefix("illegal user ");
+    Some(Message::Failed {
+        client: parse_client(unknown.unwrap_or(client))?,
+        failure: Failure::Rejected("keyboard-interactive/pam".into()),
+        account_exists: unknown.is_none(),
+    })
 }
 
 fn parse_accepted(text: &str) -> Option<Message<'_>> {

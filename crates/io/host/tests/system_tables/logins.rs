@@ -24,6 +24,19 @@ pub fn session(user: &str, time: u32) -> Vec<u8> {
 
 /// A journal as systemd wrote it before version 246, with LZ4. A message of sshd has its second, uid and pid.
 pub fn journal(messages: &[(u64, u32, u32, &str)]) -> Vec<u8> {
+    journal_of(messages.iter().map(|(second, uid, pid, message)| {
+        let fields = [
+            "SYSLOG_IDENTIFIER=sshd".to_owned(),
+            format!("_UID={uid}"),
+            format!("_PID={pid}"),
+            format!("MESSAGE={message}"),
+        ];
+        (*second, fields.to_vec())
+    }))
+}
+
+/// A journal of entries, each with its second and its fields.
+pub fn journal_of(entries: impl IntoIterator<Item = (u64, Vec<String>)>) -> Vec<u8> {
     let mut file = b"LPKSHHRH".to_vec();
     file.resize(240, 0);
     file[88] = 240;
@@ -35,14 +48,8 @@ pub fn journal(messages: &[(u64, u32, u32, &str)]) -> Vec<u8> {
         file.resize(file.len().next_multiple_of(8), 0);
         u128::from(at).to_le_bytes()
     };
-    for (second, uid, pid, message) in messages {
-        let fields = [
-            "SYSLOG_IDENTIFIER=sshd".to_owned(),
-            format!("_UID={uid}"),
-            format!("_PID={pid}"),
-            format!("MESSAGE={message}"),
-        ];
-        let items = fields.map(|field| {
+    for (second, fields) in entries {
+        let items = fields.iter().map(|field| {
             let size = (field.len() as u64).to_le_bytes();
             append(
                 0x201,
@@ -50,7 +57,8 @@ pub fn journal(messages: &[(u64, u32, u32, &str)]) -> Vec<u8> {
                 &[&size[..], &lz4_flex::compress(field.as_bytes())].concat(),
             )
         });
-        append(3, *second, items.as_flattened());
+        let items = Vec::from_iter(items);
+        append(3, second, items.as_flattened());
     }
     file
 }

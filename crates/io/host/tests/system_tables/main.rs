@@ -9,3 +9,4 @@ mod provenance;
 mod startup;
 mod system;
 mod timeline;
+mod timeline_facts;

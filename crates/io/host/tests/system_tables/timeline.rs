@@ -11,9 +11,9 @@ use crate::system::{System, ask, cells};
 const KEY: &str = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA";
 
 /// The time of [`line`] for the second 0.
-const START_S: u32 = 1_577_836_800;
+pub const START_S: u32 = 1_577_836_800;
 
-fn query(system: &System, kinds: &[&str]) -> Query<'static> {
+pub fn query(system: &System, kinds: &[&str]) -> Query<'static> {
     let mut query = system.query();
     query
         .equals
@@ -22,13 +22,13 @@ fn query(system: &System, kinds: &[&str]) -> Query<'static> {
 }
 
 #[track_caller]
-fn rows(query: &Query<'_>) -> Vec<Record> {
+pub fn rows(query: &Query<'_>) -> Vec<Record> {
     let (rows, gaps) = ask(timeline::read, query);
     assert_eq!(gaps, [""; 0]);
     rows
 }
 
-fn line(second: u32, rest: &str) -> String {
+pub fn line(second: u32, rest: &str) -> String {
     format!("2020-01-01T00:00:{second:02}+00:00 web {rest}\n")
 }
 
@@ -134,6 +134,16 @@ fn timeline_finds_rows_by_what_they_mention_and_notices_an_emptied_history() {
         "ls\necho hunter2 | sudo -S ssh root@db-1\n",
     );
     system.write("/root/.bash_history", "");
+    assert_eq!(
+        rows(&query(&system, &["log_cleared"])),
+        [],
+        "it is empty since its birth"
+    );
+    let later = std::time::SystemTime::now() + std::time::Duration::from_secs(60);
+    std::fs::File::open(system.at("/root/.bash_history"))
+        .unwrap()
+        .set_modified(later)
+        .unwrap();
     assert_eq!(
         cells(&rows(&query(&system, &["log_cleared"])), "user path"),
         ["root|/root/.bash_history"]
@@ -393,6 +403,7 @@ fn timeline_tells_an_emptied_wtmp_from_a_rotated_one() {
 #[test]
 fn timeline_of_a_collection_has_the_times_of_its_host() {
     let (system, collection) = (System::new(), System::new());
+    system.write("/etc/timezone", "UTC\n");
     system.write("/var/log/cron", "Jan  1 00:00:00 web CROND[1]: (root) CMD (df)\n");
     let written = std::time::UNIX_EPOCH + std::time::Duration::from_secs(START_S.into());
     std::fs::File::open(system.at("/var/log/cron"))

@@ -1,4 +1,4 @@
-//! The history of bash, zsh and their like.
+//! The history of bash, zsh, fish and their like.
 
 /// Remembers the time that bash writes in a line of its own before a command.
 #[derive(Default)]
@@ -25,6 +25,27 @@ impl Parser {
             Some((Some(time(times.split(':').next()?)?), command))
         });
         Some(of_zsh.unwrap_or((self.time_ms.take(), line))).filter(|(_, command)| !command.is_empty())
+    }
+}
+
+/// Remembers the command that fish writes in the line before its time.
+#[derive(Default)]
+pub struct FishParser {
+    command: Option<String>,
+}
+
+impl FishParser {
+    /// The command that this line completes, with its time.
+    pub fn parse(&mut self, line: &str) -> Option<(Option<i64>, String)> {
+        if let Some(escaped) = line.strip_prefix("- cmd: ") {
+            let parts = Vec::from_iter(escaped.split(r"\\").map(|part| part.replace(r"\n", "\n")));
+            return Some((None, self.command.replace(parts.join(r"\"))?));
+        }
+        let seconds = line.trim_start().strip_prefix("when: ")?.parse::<u32>().ok();
+        Some((
+            seconds.map(|seconds| i64::from(seconds) * 1000),
+            self.command.take()?,
+        ))
     }
 }
 

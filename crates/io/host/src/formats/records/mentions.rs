@@ -27,6 +27,26 @@ pub fn spellings(text: &str) -> Vec<String> {
     }
 }
 
+/// The addresses in any text, such as a line of a log or of code.
+pub fn addresses(text: &str) -> impl Iterator<Item = IpAddr> {
+    let words = text.split(|letter: char| !letter.is_ascii_alphanumeric() && !matches!(letter, '.' | ':'));
+    let found = words.filter_map(|word| {
+        let word = word.trim_matches('.');
+        // A name in code, such as `Db::add`, is a valid address too.
+        let whole = || {
+            word.parse()
+                .ok()
+                .filter(|_| word.contains(|letter: char| letter.is_ascii_digit()))
+        };
+        let before_port = || word.rsplit_once(':')?.0.parse().ok();
+        word.split(':')
+            .find_map(|part| part.parse::<IpAddr>().ok())
+            .or_else(whole)
+            .or_else(before_port)
+    });
+    found.filter(|address| !address.is_unspecified())
+}
+
 /// The addresses, the fingerprints of public keys, and the words that could be the destination of an SSH client.
 pub fn of_command(command: &str) -> BTreeSet<String> {
     let words = command.split(|letter: char| letter.is_whitespace() || "'\"`;|&()<>".contains(letter));

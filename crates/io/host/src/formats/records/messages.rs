@@ -1,28 +1,37 @@
 //! The messages of sshd, logind, sudo, su, cron, the tools for accounts, and systemd.
 
-use catalogue::table::timeline::{Event, EventKind, Failure, Login, Record};
+use catalogue::table::timeline::{Event, EventKind, Execution, Failure, Login, Record};
 use values::syslog::repeated;
 
-use crate::formats::sshd::{self, LOGOUT};
+use super::elevation;
+use super::sessions::{self, Stage};
+use crate::formats::sshd;
 
 /// The programs whose messages are read.
 #[rustfmt::skip]
-pub const PROGRAMS: [&str; 20] = [
+pub const PROGRAMS: [&str; 26] = [
     "sshd", "sshd-session", "systemd-logind", "sudo", "sudo-rs", "su", "CRON", "CROND", "cron", "crond", "useradd", "usermod",
-    "userdel", "groupadd", "groupmod", "gpasswd", "passwd", "chpasswd", "chsh", "systemd",
+    "userdel", "groupadd", "groupmod", "gpasswd", "passwd", "chpasswd", "chsh", "systemd", "su-rs", "doas", "pkexec",
+    "crontab", "dropbear", "tailscaled",
 ];
 
 /// For each kind of row, words of which each of its messages has one. Other lines are never parsed.
 #[rustfmt::skip]
-pub const WORDS: [(EventKind, &[&str]); 7] = [
+pub const WORDS: [(EventKind, &[&str]); 9] = [
     (EventKind::Account, &["new user: ", "password changed", " user '", "add '", " added by "]),
-    (EventKind::FailedLogin, &["Failed ", "Invalid user ", "authenticating user "]),
+    (EventKind::Command, &[") REPLACE (", ") DELETE ("]),
+    (EventKind::FailedLogin, &["Failed ", "Invalid user ", "authenticating user ", "error: PAM: ", "attempt for "]),
     (EventKind::Job, &["CMD ("]),
-    (EventKind::Login, &["Accepted ", "New session ", LOGOUT]),
+    (EventKind::Login, &["Accepted ", "New session ", "): session opened", "uth succeeded "]),
+    (EventKind::Login, LOGOUT_WORDS),
     (EventKind::Service, &["Started ", "Finished "]),
-    (EventKind::Su, &["(to "]),
-    (EventKind::Sudo, &["COMMAND=", "(command continued)"]),
+    (EventKind::Su, &["(to ", "(su:session)", "(su-l:session)"]),
+    (EventKind::Sudo, &["COMMAND=", "(command continued)", "ran command ", "not permitted for ", "FAILED ", "[run0] "]),
 ];
+/// Each message that ends a login has one of these.
+pub const LOGOUT_WORDS: &[&str] = &["): session closed", "Exit (", "ssh-session("];
+/// The program of the only `command` rows that come from messages.
+pub const CRONTAB: &str = "/usr/bin/crontab";
 
 /// The beginnings of the names and descriptions of the units that each login starts.
 const OF_SESSIONS: [&str; 5] = [
@@ -38,17 +47,31 @@ const OF_SESSIONS: [&str; 5] = [
 pub enum Message {
     /// The row still lacks its time and its source.
     Row(Box<Record>),
+    /// PAM's record of a login or a su. The program's own message, if there is one, says more.
+    Opened(Box<Record>),
+    Staged {
+        id: String,
+        stage: Stage,
+    },
     /// The login of the message's process has ended.
     Logout,
     /// logind has given the account's latest login this number.
-    Session { number: String, user: String },
+    Session {
+        number: String,
+        user: String,
+    },
     /// More of the command that the same process of sudo has logged before.
     Continued(String),
 }
 
 /// None: the message says nothing that the table has.
 pub fn parse(program: &str, message: &str) -> Option<Message> {
+    if let Some(session) = sessions::of_pam(message) {
+        return Some(session);
+    }
     let row = match program {
+        "dropbear" => return sessions::of_dropbear(message),
+        "tailscaled" => return sessions::of_tailscale(message),
         _ if sshd::is_program(program) => return of_sshd(message),
         "systemd-logind" => {
             let (number, user) = message.strip_prefix("New session ")?.split_once(" of user ")?;
@@ -65,18 +88,10 @@ pub fn parse(program: &str, message: &str) -> Option<Message> {
             }
             of_sudo(user, rest)?
         }
-        "su" => {
-            let (target, rest) = message.strip_prefix("(to ")?.split_once(") ")?;
-            let (user, tty) = rest.split_once(" on ")?;
-            let event = Event::Su {
-                target: target.to_owned(),
-                tty: terminal(tty),
-            };
-            Record {
-                user: Some(user.to_owned()),
-                ..row(event, format!("su {target}"))
-            }
-        }
+        "su" | "su-rs" => elevation::of_su(message)?,
+        "doas" => elevation::of_doas(message)?,
+        "pkexec" => elevation::of_pkexec(message)?,
+        "crontab" => of_crontab(message)?,
         "CRON" | "CROND" | "cron" | "crond" => {
             let (user, command) = message.strip_prefix('(')?.split_once(") CMD (")?;
             Record {
@@ -84,79 +99,99 @@ pub fn parse(program: &str, message: &str) -> Option<Message> {
                 ..row(Event::Job, command.strip_suffix(')').unwrap_or(command).trim())
             }
         }
-        "systemd" => {
-            let started = message
-                .strip_prefix("Started ")
-                .or(message.strip_prefix("Finished "))?;
-            // On RHEL 9 and Ubuntu 22.04, a text log has only the unit's description.
-            let unit =
-                Some(started.split(' ').next()?.trim_end_matches('.')).filter(|word| word.contains('.'));
-            let is_of_session = OF_SESSIONS.iter().any(|start| started.starts_with(start));
-            if unit.is_some_and(|unit| !unit.ends_with(".service")) || is_of_session {
-                return None;
-            }
-            Record {
-                unit: unit.map(str::to_owned),
-                ..row(Event::Service { is_output: false }, started.trim_end_matches('.'))
-            }
-        }
+        "systemd" => elevation::of_run0(message).or_else(|| of_systemd(message))?,
         _ => of_accounts(message).filter(|_| PROGRAMS.contains(&program))?,
     };
     Some(Message::Row(Box::new(row)))
 }
 
-fn row(event: Event, text: impl Into<String>) -> Record {
+pub(super) fn row(event: Event, text: impl Into<String>) -> Record {
     Record {
         text: text.into(),
         ..Record::new(0, event)
     }
 }
 
-fn terminal(name: &str) -> Option<String> {
+pub(super) fn terminal(name: &str) -> Option<String> {
     Some(name.trim_start_matches("/dev/").to_owned())
         .filter(|name| !matches!(name.as_str(), "none" | "unknown"))
 }
 
+fn of_systemd(message: &str) -> Option<Record> {
+    let started = message
+        .strip_prefix("Started ")
+        .or(message.strip_prefix("Finished "))?;
+    // On RHEL 9 and Ubuntu 22.04, a text log has only the unit's description.
+    let unit = Some(started.split(' ').next()?.trim_end_matches('.')).filter(|word| word.contains('.'));
+    let is_of_session = OF_SESSIONS.iter().any(|start| started.starts_with(start));
+    if unit.is_some_and(|unit| !unit.ends_with(".service")) || is_of_session {
+        return None;
+    }
+    Some(Record {
+        unit: unit.map(str::to_owned),
+        ..row(Event::Service { is_output: false }, started.trim_end_matches('.'))
+    })
+}
+
+/// `(CALLER) REPLACE (OWNER)`. The text is a command with the same effect, because the true arguments are not logged.
+fn of_crontab(message: &str) -> Option<Record> {
+    let (user, rest) = message.strip_prefix('(')?.split_once(") ")?;
+    let text = match rest.strip_suffix(')')?.split_once(" (")? {
+        ("REPLACE", owner) => format!("crontab -u {owner} -"),
+        ("DELETE", owner) => format!("crontab -u {owner} -r"),
+        _ => return None,
+    };
+    let execution = Execution {
+        program: Some(CRONTAB.to_owned()),
+        parent: None,
+    };
+    Some(Record {
+        user: Some(user.to_owned()),
+        ..row(Event::Command(execution), text)
+    })
+}
+
 fn of_sshd(message: &str) -> Option<Message> {
     let (times, message) = repeated(message).unwrap_or((0, message));
-    let (client, text, event, authority) = match sshd::parse(message)? {
-        sshd::Message::OfferDeclined { .. } => return None,
-        sshd::Message::Logout { .. } => return Some(Message::Logout),
-        sshd::Message::Accepted {
-            client,
-            method,
-            fingerprint,
-            authority,
-        } => {
-            let text = method.to_string();
-            let login = Login {
-                from: Some(client.address.into()),
-                port: client.port,
-                method: Some(method),
-                fingerprint: fingerprint.map(str::to_owned),
-                ..Login::default()
-            };
-            (client, text, Event::Login(login), authority)
-        }
-        sshd::Message::Failed {
-            client,
-            failure,
-            account_exists,
-        } => {
-            // The first message about an unknown account stands for its whole connection.
-            if !account_exists && failure != Failure::UnknownAccount {
-                return None;
+    let (client, text, event, authority) =
+        match sshd::parse(message).or_else(|| sshd::parse_dialogue(message))? {
+            sshd::Message::OfferDeclined { .. } => return None,
+            sshd::Message::Logout { .. } => return Some(Message::Logout),
+            sshd::Message::Accepted {
+                client,
+                method,
+                fingerprint,
+                authority,
+            } => {
+                let text = method.to_string();
+                let login = Login {
+                    from: Some(client.address.into()),
+                    port: client.port,
+                    method: Some(method),
+                    fingerprint: fingerprint.map(str::to_owned),
+                    ..Login::default()
+                };
+                (client, text, Event::Login(login), authority)
             }
-            let text = failure.to_string();
-            let event = Event::FailedLogin {
-                from: client.address.into(),
-                port: client.port,
-                failure: Some(failure),
-                fingerprint: None,
-            };
-            (client, text, event, None)
-        }
-    };
+            sshd::Message::Failed {
+                client,
+                failure,
+                account_exists,
+            } => {
+                // The first message about an unknown account stands for its whole connection.
+                if !account_exists && failure != Failure::UnknownAccount {
+                    return None;
+                }
+                let text = failure.to_string();
+                let event = Event::FailedLogin {
+                    from: client.address.into(),
+                    port: client.port,
+                    failure: Some(failure),
+                    fingerprint: None,
+                };
+                (client, text, event, None)
+            }
+        };
     Some(Message::Row(Box::new(Record {
         user: Some(client.user.to_owned()),
         count: u32::try_from(times).ok()?.checked_sub(1),

@@ -2,6 +2,7 @@
 //! that the logging program wrote by their place, and leaves the rest as text.
 
 pub mod body_file;
+mod elevation;
 pub mod history;
 pub mod mentions;
 pub mod messages;
@@ -9,3 +10,4 @@ pub mod packages;
 pub mod private_key;
 pub mod requests;
 pub mod server_config;
+pub mod sessions;

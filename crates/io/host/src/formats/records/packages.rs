@@ -1,4 +1,4 @@
-//! The logs of dpkg and dnf.
+//! The logs of dpkg, dnf and yum.
 
 use jiff::Timestamp;
 use jiff::civil::DateTime;
@@ -19,6 +19,15 @@ pub fn parse<'a>(line: &'a str, zone: &TimeZone) -> Option<(i64, Option<&'a str>
         .iter()
         .any(|verb| text.starts_with(verb));
     Some((time.as_millisecond(), is_change.then(|| text.trim_start())))
+}
+
+/// The change that a line of yum records. Its time is in the classic form of syslog.
+pub fn change_of_yum(line: &str) -> Option<&str> {
+    let text = line.get("Jan 02 03:04:05 ".len()..)?;
+    ["Installed: ", "Updated: ", "Erased: "]
+        .iter()
+        .any(|verb| text.starts_with(verb))
+        .then_some(text)
 }
 
 #[cfg(test)]

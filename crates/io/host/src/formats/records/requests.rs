@@ -1,20 +1,29 @@
-//! The access logs of nginx and Apache in their common formats, and that of Caddy.
+//! Access logs: the common format of nginx, Apache and Traefik, JSON, and HAProxy's.
 
-use std::net::IpAddr;
+pub mod haproxy;
+mod json;
+
+use std::net::{IpAddr, SocketAddr};
 
 use catalogue::table::timeline::{Event, Record};
 use jiff::Timestamp;
-use serde::Deserialize;
-use serde_json::Value;
 use values::AddressKind;
 
 /// The most bytes of a request that are kept.
 const REQUEST_BYTES_MAX: usize = 1_000;
+/// The most addresses of a chain, from its end. A client can put any number before them.
+const CHAIN_MAX: usize = 16;
 
 /// A request. It borrows from its line, because most are only tested for their time and address.
 pub struct Request<'a> {
     pub time_ms: i64,
-    pub client: IpAddr,
+    /// False: the time was read in the host's zone.
+    pub has_zone: bool,
+    peer: IpAddr,
+    /// The addresses before the peer, the farthest first.
+    forwarded: Vec<IpAddr>,
+    /// In the common format, all that follows the request. It is only parsed for a row.
+    last_fields: &'a str,
     request: std::borrow::Cow<'a, str>,
     status: u16,
 }
@@ -29,44 +38,71 @@ impl Parser {
     /// None: the line has another format.
     pub fn parse<'a>(&mut self, line: &'a str) -> Option<Request<'a>> {
         if line.starts_with('{') {
-            return of_caddy(line);
+            return json::parse(line);
         }
         // A client chooses its name, but servers escape the quotes in it.
         let (start, rest) = line.split_once("] \"")?;
         let (start, time) = start.rsplit_once('[')?;
-        // Apache's `vhost_combined` begins with the site.
-        let peer: IpAddr = start.split(' ').take(2).find_map(|word| word.parse().ok())?;
-        let mut fields = quoted_fields(rest);
-        let request = fields.next()?;
-        let status = fields.next()?.split_whitespace().next()?.parse().ok()?;
-        // A proxy of the same network adds the client to `X-Forwarded-For`, which some formats have after the browser.
-        let forwarded = || fields.nth(4)?.rsplit(", ").next()?.parse().ok();
-        let is_proxy = AddressKind::of(peer).is_internal();
+        // Apache's `vhost_combined` begins with the site. Other formats have a whole chain in place of the peer.
+        let mut words = start.split(' ');
+        let begins_with_address = |word: &&str| {
+            word.split(',')
+                .next()
+                .is_some_and(|first| first.parse::<IpAddr>().is_ok())
+        };
+        let (mut word, mut forwarded) = (words.by_ref().take(2).find(begins_with_address)?, Vec::new());
+        while let Some((earlier, last)) = word.rsplit_once(',') {
+            forwarded.extend(parse_forwarded(earlier));
+            word = if last.is_empty() { words.next()? } else { last };
+        }
+        let request = quoted_fields(rest).next()?;
+        let last_fields = rest.get(request.len() + 1..)?;
         if self.last.0 != time {
-            let parsed = jiff::fmt::strtime::parse("%d/%b/%Y:%H:%M:%S %z", time).ok()?;
-            self.last = (time.to_owned(), parsed.to_timestamp().ok()?.as_millisecond());
+            self.last = (time.to_owned(), parse_time(time)?);
         }
         Some(Request {
             time_ms: self.last.1,
-            client: is_proxy.then(forwarded).flatten().unwrap_or(peer).to_canonical(),
+            has_zone: true,
+            peer: word.parse().ok()?,
+            forwarded,
+            last_fields,
             request: request.into(),
-            status,
+            status: last_fields.split_whitespace().next()?.parse().ok()?,
         })
     }
 }
 
 impl Request<'_> {
     pub fn into_row(self) -> Record {
+        // Some formats have `X-Forwarded-For` after the browser.
+        let header = quoted_fields(self.last_fields).nth(5).unwrap_or_default();
+        let chain = parse_forwarded(header).chain(self.forwarded).chain([self.peer]);
+        let chain = Vec::from_iter(chain.map(|address| address.to_canonical()));
+        let chain = &chain[chain.len().saturating_sub(CHAIN_MAX)..];
+        // Only a proxy of the same network is trusted to name its client.
+        let outside = chain
+            .iter()
+            .rfind(|address| !AddressKind::of(**address).is_internal());
         let request = self
             .request
             .rsplit_once(" HTTP/")
             .map_or(&*self.request, |(start, _)| start);
         let event = Event::Request {
-            client: self.client,
+            client: *outside.unwrap_or(&chain[0]),
             status: self.status,
         };
+        let request = values::first_bytes(request, REQUEST_BYTES_MAX);
+        let path = request.split([' ', '?']).nth(1).unwrap_or_default();
+        let script = path
+            .split(['/', ';'])
+            .find(|name| values::script::is_script(name));
         Record {
-            text: values::first_bytes(request, REQUEST_BYTES_MAX).to_owned(),
+            mentions: chain
+                .iter()
+                .map(IpAddr::to_string)
+                .chain(script.map(str::to_owned))
+                .collect(),
+            text: request.to_owned(),
             ..Record::new(self.time_ms, event)
         }
     }
@@ -88,8 +124,9 @@ pub fn words_of_period(from_ms: i64, to_ms: i64) -> Option<Vec<String>> {
                 .to_string(),
         )
     };
-    let of_caddy = Some(r#""request""#.to_owned());
-    (last - first < 16).then(|| (first..=last).map(date).chain([of_caddy]).collect())?
+    // Every line in JSON passes, because its time may have any form.
+    let of_json = [r#"{""#, r#"{ "#].map(|start| Some(start.to_owned()));
+    (last - first < 16).then(|| (first..=last).map(date).chain(of_json).collect())?
 }
 
 /// The parts between the quotes that no backslash escapes.
@@ -102,42 +139,24 @@ fn quoted_fields(text: &str) -> impl Iterator<Item = &str> {
     })
 }
 
-#[derive(Deserialize)]
-struct CaddyEntry {
-    ts: Value,
-    request: CaddyRequest,
-    status: u16,
+fn parse_time(text: &str) -> Option<i64> {
+    let parsed = jiff::fmt::strtime::parse("%d/%b/%Y:%H:%M:%S %z", text).ok()?;
+    Some(parsed.to_timestamp().ok()?.as_millisecond())
 }
 
-#[derive(Deserialize)]
-struct CaddyRequest {
-    client_ip: Option<String>,
-    remote_ip: Option<String>,
-    method: String,
-    uri: String,
+/// An address, with or without a port.
+fn parse_address(text: &str) -> Option<IpAddr> {
+    text.parse()
+        .or_else(|_| text.parse().map(|socket: SocketAddr| socket.ip()))
+        .ok()
 }
 
-fn of_caddy(line: &str) -> Option<Request<'static>> {
-    let CaddyEntry { ts, request, status } = serde_json::from_str(line).ok()?;
-    let time_ms = match ts {
-        Value::String(time) => time.parse::<Timestamp>().ok()?.as_millisecond(),
-        // `time_format` chooses seconds, milliseconds or nanoseconds.
-        number => match number.as_f64()? {
-            seconds @ ..1e11 => (seconds * 1e3) as i64,
-            milliseconds @ ..1e14 => milliseconds as i64,
-            nanoseconds => (nanoseconds / 1e6) as i64,
-        },
-    };
-    Some(Request {
-        time_ms,
-        client: request
-            .client_ip
-            .or(request.remote_ip)?
-            .parse::<IpAddr>()
-            .ok()?
-            .to_canonical(),
-        request: format!("{} {}", request.method, request.uri).into(),
-        status,
+/// The addresses of `X-Forwarded-For`. Some load balancers add the client's port. An internal address with a port is
+/// left out, because other formats have the upstream server in the same place.
+fn parse_forwarded(list: &str) -> impl Iterator<Item = IpAddr> {
+    list.split(',').map(str::trim).filter_map(|word| {
+        let with_port = || parse_address(word).filter(|address| !AddressKind::of(*address).is_internal());
+        word.parse().ok().or_else(with_port)
     })
 }
 

@@ -206,7 +206,8 @@ impl Messages {
         opened: &RegularFile,
         gaps: &mut Gaps,
     ) -> Result<(), Refusal> {
-        let written = text_log::written(changed_ms(&opened.stat), &text_log::time_zone(query));
+        let zone = text_log::time_zone(query, || None).unwrap_or(jiff::tz::TimeZone::UTC);
+        let written = text_log::written(changed_ms(&opened.stat), &zone);
         text_log::lines(query, opened, |bytes, _| {
             let whole = text(bytes);
             match Line::parse(&whole, &written) {

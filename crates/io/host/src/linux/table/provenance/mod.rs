@@ -10,7 +10,7 @@ use std::collections::BTreeSet;
 
 use catalogue::table::packages::Package;
 
-pub(super) use self::code::cell as behaviour_cell;
+pub(super) use self::code::{cell as behaviour_cell, of_content, of_startup};
 use self::columns::Traced;
 use self::origins::{Database, Origins};
 use super::system::installed;

@@ -16,6 +16,7 @@ use catalogue::table::startup::Startup;
 use rustix::fs::{FileType, readlinkat};
 use sha2::{Digest, Sha256};
 
+pub(super) use self::places::place_of;
 use self::places::{
     OF_A_HOME, OF_A_SESSION, OF_THE_SYSTEM, Place, SERVER_SETTING, SERVICE_VARIABLE, SOURCED, SSHD,
     USER_UNITS,

@@ -2,6 +2,10 @@
 //!
 //! A pattern has `*` for any part of a name, and `{a,b}` for alternatives.
 
+use std::sync::LazyLock;
+
+use approval::secrets::name_fits;
+
 use crate::formats::startup::Format::{self, *};
 
 /// The row's `kind`, how the files are read, and where they are.
@@ -199,6 +203,27 @@ pub(super) const OF_A_SESSION: &[Place] = &[
     ("container", Listed, "containers/systemd/{*,*/*,*/*/*}"),
     ("dbus", EXEC, "dbus-1/services/*"),
 ];
+
+/// The kind and the format of a file, by its path alone. Any folder before a hidden name is taken for a home.
+pub(crate) fn place_of(path: &str) -> Option<(&'static str, Format)> {
+    /// Each pattern without braces, as the names of its path.
+    static PATTERNS: LazyLock<Vec<(&Place, Vec<String>)>> = LazyLock::new(|| {
+        let patterns = OF_THE_SYSTEM.iter().chain(OF_A_HOME).flat_map(|place| {
+            let plain = crate::patterns::alternatives(place.2, usize::MAX).into_iter();
+            plain.map(move |pattern| (place, pattern.split('/').map(str::to_owned).collect()))
+        });
+        patterns.collect()
+    });
+    let find = |relative: &str| {
+        let names = Vec::from_iter(relative.split('/'));
+        let fits = |(pattern, name): (&String, &&str)| name_fits(pattern.as_bytes(), name.as_bytes());
+        let (place, _) = PATTERNS
+            .iter()
+            .find(|(_, pattern)| pattern.len() == names.len() && pattern.iter().zip(&names).all(fits))?;
+        Some((place.0, place.1))
+    };
+    find(path.strip_prefix('/')?).or_else(|| find(&path[path.find("/.")? + 1..]))
+}
 
 #[cfg(test)]
 mod tests {

@@ -14,6 +14,7 @@ use crate::confined::{RegularFile, code_of_io};
 use crate::formats::packed::{Packing, unpack};
 use crate::table::Query;
 
+pub const LOCALTIME: &str = "/etc/localtime";
 /// The most of one log that is read, and of one line.
 const LOG_BYTES_MAX: u64 = 4 << 30;
 const LINE_BYTES_MAX: usize = 16 << 10;
@@ -116,19 +117,29 @@ fn remove_zeros(bytes: &mut [u8]) -> usize {
     others.len()
 }
 
-/// The time zone of the system that `query` reads. Without its file, a system uses UTC.
-pub fn time_zone(query: &Query<'_>) -> TimeZone {
-    let rules = disk::read(query, Path::new("/etc/localtime"), disk::TEXT_BYTES_MAX);
+/// The time zone of the system that `query` reads, if its files tell it. `listed_link` gives the target of
+/// `/etc/localtime` for a copy that lacks links.
+pub fn time_zone(query: &Query<'_>, listed_link: impl FnOnce() -> Option<String>) -> Option<TimeZone> {
+    let rules = disk::read(query, Path::new(LOCALTIME), disk::TEXT_BYTES_MAX);
+    // A running system without the file uses UTC. A copy may only have lost the file.
+    if rules == Err("not_found") && (query.fence.is_of_host() || query.fence.examined().is_some()) {
+        return Some(TimeZone::UTC);
+    }
     let zone = rules
         .ok()
         .and_then(|rules| TimeZone::tzif("localtime", &rules).ok());
     // A copy of `/etc` has the link, and lacks the file that it leads to.
-    let named = || {
+    let link = || {
         let etc = query.fence.open_folder(Path::new("/etc")).ok()?;
         let target = rustix::fs::readlinkat(etc, "localtime", Vec::new()).ok()?;
-        TimeZone::get(target.to_str().ok()?.split_once("zoneinfo/")?.1).ok()
+        target.into_string().ok()
     };
-    zone.or_else(named).unwrap_or(TimeZone::UTC)
+    let linked = || TimeZone::get(link().or_else(listed_link)?.split_once("zoneinfo/")?.1).ok();
+    let named = || {
+        let name = disk::read_text(query, Path::new("/etc/timezone"), disk::TEXT_BYTES_MAX).ok()?;
+        TimeZone::get(name.trim()).ok()
+    };
+    zone.or_else(linked).or_else(named)
 }
 
 /// When a log was last written. Old lines of syslog have neither a year nor a zone.

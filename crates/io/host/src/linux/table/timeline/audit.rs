@@ -1,4 +1,4 @@
-//! Reads programs and connections from the log of auditd.
+//! Reads programs, connections and logins from the log of auditd.
 //!
 //! A system call has several records, and parsing them costs much. So they are first gathered as text, and only parsed
 //! if the text has what the query seeks.
@@ -7,17 +7,18 @@ use std::collections::{BTreeMap, VecDeque};
 use std::net::IpAddr;
 use std::path::PathBuf;
 
-use catalogue::table::timeline::{Event, EventKind, Execution, Record};
+use catalogue::table::timeline::{Event, EventKind, Execution, Login, Peer, Record};
 use rulesets::sigma;
 
 use super::Selection;
+use super::logins::{LOGIN_MS_MAX, LOGINS_MAX, end_no_later_than};
 use super::logs::{self, Source};
+use crate::formats::records::sessions::{self, Audited, NO_SESSION};
 use crate::table::Gaps;
 use crate::table::system::text_log::Prefilter;
 use crate::table::system::users;
 
-/// What auditd writes for a process that belongs to no login.
-const NO_SESSION: &str = "4294967295";
+const OF_LOGINS: [&str; 3] = ["USER_LOGIN", "USER_START", "USER_END"];
 /// The calls that are gathered at once. The records of calls on several processors are mixed.
 const CALLS_MAX: usize = 64;
 /// The most text of one call. A row has room for far less of a command line.
@@ -32,10 +33,50 @@ struct Call {
     line: u32,
 }
 
-pub(super) fn read(selection: &mut Selection<'_>) {
+/// One row for each login, however many records it has.
+#[derive(Default)]
+struct Logins {
+    rows: Vec<Record>,
+    /// The place in `rows`, by process and session.
+    places: BTreeMap<(i32, String), usize>,
+}
+
+impl Logins {
+    fn add(
+        &mut self,
+        record: &Audited<'_>,
+        time_ms: i64,
+        names: &BTreeMap<u32, String>,
+        source: &Source<'_>,
+    ) {
+        let key = (record.pid, record.session.to_owned());
+        if record.is_end {
+            if let Some(place) = self.places.remove(&key) {
+                end_no_later_than(Some(time_ms), &mut self.rows[place]);
+            }
+        } else if *self.places.entry(key).or_insert(self.rows.len()) == self.rows.len() {
+            let user = record.user.or(names.get(&record.uid).map(String::as_str));
+            let login = Login {
+                from: record.from.map(|address| Peer::Address(address.to_canonical())),
+                ..Login::default()
+            };
+            self.rows.push(source.of(Record {
+                user: Some(user.map_or_else(|| record.uid.to_string(), str::to_owned)),
+                session: Some(record.session.to_owned()),
+                pid: Some(record.pid),
+                text: record.program.to_owned(),
+                ..Record::new(time_ms, Event::Login(login))
+            }));
+        }
+    }
+}
+
+/// Adds all rows but those of logins, which it returns.
+pub(super) fn read(selection: &mut Selection<'_>) -> Vec<Record> {
+    let (wants_logins, mut logins) = (selection.wants(EventKind::Login), Logins::default());
     let sought = prefilter(selection);
     let is_wanted = !matches!(sought, Prefilter::Nothing);
-    let all = is_wanted.then(|| users::users(selection.query, &mut Gaps::default()));
+    let all = (is_wanted || wants_logins).then(|| users::users(selection.query, &mut Gaps::default()));
     let names = BTreeMap::from_iter(all.into_iter().flatten().rev().map(|user| (user.uid, user.name)));
     let now = jiff::Timestamp::now().to_zoned_datetime(selection.zone.clone());
     let add = |selection: &mut Selection<'_>, call: Call| {
@@ -52,6 +93,16 @@ pub(super) fn read(selection: &mut Selection<'_>) {
     let mut calls = VecDeque::<Call>::new();
     let take = |selection: &mut Selection<'_>, line: &str, source: Source<'_>| {
         let (kind, stamp, time_ms) = header(line)?;
+        if wants_logins
+            && OF_LOGINS.contains(&kind)
+            && time_ms >= selection.since_ms().saturating_sub(LOGIN_MS_MAX)
+            && let Some(record) = sessions::of_audit(kind, line)
+        {
+            match logins.rows.len() < LOGINS_MAX {
+                true => logins.add(&record, time_ms, &names, &source),
+                false => selection.gaps.add(source.0, "too_many"),
+            }
+        }
         let ended = match (kind, calls.iter().rposition(|call| call.stamp == stamp)) {
             // The reader is not given these, so that it keeps the call's events for `finish`.
             ("PROCTITLE" | "EOE", Some(at)) => calls.remove(at),
@@ -81,6 +132,8 @@ pub(super) fn read(selection: &mut Selection<'_>) {
     };
     let lines = if is_wanted {
         Prefilter::All
+    } else if wants_logins {
+        Prefilter::any_of(OF_LOGINS)
     } else {
         Prefilter::Nothing
     };
@@ -94,6 +147,7 @@ pub(super) fn read(selection: &mut Selection<'_>) {
     for call in calls {
         add(selection, call);
     }
+    logins.rows
 }
 
 /// The kind, the stamp and the time of `type=KIND msg=audit(SECONDS.MS:SERIAL): ...`.

@@ -1,5 +1,6 @@
 //! The rows of containers: the files that they have written, and the secrets that they were given.
 
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use base64::Engine as _;
@@ -8,7 +9,7 @@ use catalogue::table::timeline::{Container, Event, EventKind, File, Record};
 use rustix::fs::FileType;
 use serde_json::Value;
 
-use super::{Selection, histories, packages, requests};
+use super::{Selection, contents, histories, packages, requests};
 use crate::containers::{Known, Layers, VolumeKind};
 use crate::table::system::disk::{self, shown};
 use crate::table::{Gaps, Query};
@@ -106,6 +107,10 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
     } else {
         gaps.add("/", "no_writable_layer");
     }
+    let wanted = all
+        .iter_mut()
+        .filter(|row| query.wants("kind", row.kind_name()) && disk::is_recent(query, row.time_ms));
+    contents::describe(query, wanted, BTreeSet::new(), gaps);
     for volume in &known.access.volumes {
         if known
             .access
@@ -130,7 +135,7 @@ fn rows(query: &Query<'_>, known: &Known, with_logs: bool, gaps: &mut Gaps) -> V
         }
     }
     if with_logs {
-        let mut own = Selection::new(query, false);
+        let mut own = Selection::new(query, None);
         requests::read(&mut own);
         packages::read(&mut own);
         histories::read(&mut own);

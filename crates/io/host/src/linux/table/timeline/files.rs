@@ -44,15 +44,11 @@ const BODY_FILE: &str = "bodyfile/bodyfile.txt";
 /// The largest file that is taken for a key.
 const KEY_BYTES_MAX: u64 = 16 << 10;
 /// A change this soon after a file's creation is a part of it.
-const CREATION_MS: i64 = 1_000;
+pub(super) const CREATION_MS: i64 = 1_000;
 
-pub(super) fn read(
-    selection: &mut Selection<'_>,
-    rows: &mut Rows<'_, Record>,
-    collection: Option<&Fence>,
-) -> Result<(), Stop> {
+pub(super) fn read(selection: &mut Selection<'_>, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
     let query = selection.query;
-    // No file mentions anything, so a search for an address needs no walk.
+    // A search for an address goes to every host, and must not cost a walk.
     if !selection.wants_any(&[
         EventKind::FileChanged,
         EventKind::FileCreated,
@@ -67,7 +63,7 @@ pub(super) fn read(
     // Rows have the numbers where the policy keeps the names away.
     let all = users::users(query, &mut Gaps::default()).into_iter().rev();
     let names = BTreeMap::from_iter(all.map(|user| (user.uid, user.name)));
-    if let Some(collection) = collection {
+    if let Some(collection) = selection.collection {
         let read = read_body_file(selection, &names, collection);
         required(read, BODY_FILE.as_ref(), &mut selection.gaps);
         return Ok(());
@@ -141,6 +137,21 @@ fn add(selection: &mut Selection<'_>, names: &BTreeMap<u32, String>, folder: &Fo
         disk::may_read(query, u32::MAX, &whole, &stat)
     });
     false
+}
+
+/// The line of a collection's body file about this path.
+pub(super) fn listed(query: &Query<'_>, collection: &Fence, path: &str) -> Option<String> {
+    let opened = collection.open_file(&Path::new("/").join(BODY_FILE)).ok()?;
+    let (filter, mut found) = (Prefilter::any_of([path]), None);
+    let read = text_log::lines(query, &opened, |line, _| {
+        found = Some(text(line)).filter(|line| body_file::parse(line).is_some_and(|(own, _)| own == path));
+        if found.is_some() {
+            &Prefilter::Nothing
+        } else {
+            &filter
+        }
+    });
+    read.ok().and(found)
 }
 
 fn read_body_file(

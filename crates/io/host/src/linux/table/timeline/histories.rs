@@ -6,14 +6,22 @@ use std::path::Path;
 use catalogue::table::timeline::{Event, EventKind, Record};
 
 use super::Selection;
+use super::files::{self, CREATION_MS};
 use super::logs::{Source, emptied};
-use crate::formats::records::{history, mentions};
-use crate::table::system::disk::{self, present};
+use crate::formats::records::{body_file, history, mentions};
+use crate::table::system::disk::{self, Node, present, shown};
 use crate::table::system::text_log::{self, Prefilter};
 use crate::table::system::users;
 use crate::table::text;
 
-const HISTORIES: [&str; 4] = [".bash_history", ".zsh_history", ".ash_history", ".sh_history"];
+const HISTORIES: [&str; 5] = [
+    ".bash_history",
+    ".zsh_history",
+    ".ash_history",
+    ".sh_history",
+    FISH,
+];
+const FISH: &str = ".local/share/fish/fish_history";
 /// The most wanted lines of one history, from its end.
 const HISTORY_LINES_MAX: usize = 1_000;
 
@@ -36,7 +44,9 @@ pub(super) fn read(selection: &mut Selection<'_>) {
             if node.stat.st_size == 0
                 || query.fence.resolve(&node.path).as_deref() == Ok(Path::new("/dev/null"))
             {
-                selection.add(emptied(&node.path, written_ms, user));
+                if node.stat.st_size > 0 || !is_unwritten(selection, &node) {
+                    selection.add(emptied(&node.path, written_ms, user));
+                }
                 continue;
             }
             // A copy of a disk has new ctimes, and a history is matched with the logouts by this time.
@@ -56,11 +66,22 @@ pub(super) fn read(selection: &mut Selection<'_>) {
                 continue;
             };
             let (mut parser, mut last) = (history::Parser::default(), VecDeque::new());
+            let mut fish = node
+                .path
+                .ends_with("fish_history")
+                .then(history::FishParser::default);
             let read = text_log::lines(query, &opened, |bytes, number| {
-                if let Some((time_ms, command)) = parser.parse(&text(bytes))
-                    && may_be_wanted(selection, time_ms, command)
+                let line = text(bytes);
+                let parsed = match &mut fish {
+                    Some(fish) => fish.parse(&line),
+                    None => parser
+                        .parse(&line)
+                        .map(|(time_ms, command)| (time_ms, command.to_owned())),
+                };
+                if let Some((time_ms, command)) = parsed
+                    && may_be_wanted(selection, time_ms, &command)
                 {
-                    last.push_back((time_ms, command.to_owned(), number));
+                    last.push_back((time_ms, command, number));
                     if last.len() > HISTORY_LINES_MAX {
                         last.pop_front();
                         selection.gaps.add(&path, "too_many");
@@ -79,6 +100,30 @@ pub(super) fn read(selection: &mut Selection<'_>) {
             }
         }
     }
+}
+
+/// Whether a file's times show that nothing was written to it after its creation.
+fn is_unwritten(selection: &Selection<'_>, node: &Node) -> bool {
+    let times = || match selection.collection {
+        Some(collection) => {
+            let inode =
+                body_file::parse(&files::listed(selection.query, collection, &shown(&node.path))?)?.1?;
+            Some((inode.born_ms?, inode.mtime, inode.changed_ms))
+        }
+        None => {
+            let opened = selection.query.open_unshown(&node.path).ok()?;
+            Some((
+                files::born_ms(&opened.file, "".as_ref())?,
+                node.stat.st_mtime,
+                selection.changed_ms(&node.stat),
+            ))
+        }
+    };
+    // A new owner changes only the ctime, and a copy from `/etc/skel` keeps an older mtime.
+    times().is_some_and(|(born_ms, mtime, changed_ms)| {
+        mtime == born_ms / 1000
+            || changed_ms.max(mtime.saturating_mul(1000)) <= born_ms.saturating_add(CREATION_MS)
+    })
 }
 
 /// Only the lines that can become rows count towards the limit, so a search covers a whole history.

@@ -26,7 +26,9 @@ pub(super) struct Log {
     pub path: PathBuf,
     pub opened: RegularFile,
     /// It is older than the wanted time, and only says how far back its log reaches.
-    is_earlier: bool,
+    pub is_earlier: bool,
+    /// When the next older file was last written.
+    pub previous_ms: Option<i64>,
     /// See [`Selection::horizon_ms`].
     horizon_ms: i64,
 }
@@ -46,7 +48,7 @@ impl Log {
                 shown(other).starts_with(&shown(path)) && other != path && is_near(changed_ms(&opened.stat))
             });
             if !is_rotated
-                && !selection.is_copy
+                && selection.collection.is_none()
                 && !files::born_ms(&opened.file, "".as_ref()).is_none_or(is_near)
             {
                 if !selection.wants(EventKind::LogCleared) && time_ms >= since_ms {
@@ -56,12 +58,15 @@ impl Log {
             }
         }
         all.retain(|(_, opened)| opened.stat.st_size > EMPTY_BYTES_MAX);
-        let needed = all.into_iter().enumerate().filter_map(|(at, (path, opened))| {
+        let mut last_ms = None;
+        let needed = all.into_iter().filter_map(|(path, opened)| {
+            let previous_ms = last_ms.replace(opened.stat.st_mtime.saturating_mul(1000));
             let is_recent = opened.stat.st_mtime.saturating_add(1).saturating_mul(1000) >= since_ms;
-            (is_recent || at == 0).then_some(Log {
+            (is_recent || previous_ms.is_none()).then_some(Log {
                 path,
                 opened,
                 is_earlier: !is_recent,
+                previous_ms,
                 horizon_ms: selection.horizon_ms(),
             })
         });

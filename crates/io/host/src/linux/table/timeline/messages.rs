@@ -1,43 +1,42 @@
 //! Reads the journal and the logs of syslog. A message that both have gives one row.
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{BuildHasher, RandomState};
 use std::path::Path;
 
-use catalogue::table::timeline::{EventKind, Record};
-use rulesets::logs::Line;
+use catalogue::table::timeline::{Event, EventKind, Failure, Method, Record};
 
 use super::Selection;
-use super::logins::Logged;
+use super::calendar::Calendar;
+use super::logins::{LOGIN_MS_MAX, Logged};
 use super::logs::{Log, begins_later};
+use super::senders::{Sender, Trust};
+use super::unread::Unread;
 use crate::formats::journal;
 use crate::formats::records::mentions;
-use crate::formats::records::messages::{self, Message, PROGRAMS, WORDS};
-use crate::formats::sshd::LOGOUT;
+use crate::formats::records::messages::{self, CRONTAB, LOGOUT_WORDS, Message, PROGRAMS, WORDS};
+use crate::formats::records::sessions::Stage;
 use crate::table::system::disk::{present, shown};
-use crate::table::system::text_log::{self, Prefilter};
+use crate::table::system::text_log::Prefilter;
 use crate::table::system::users;
 use crate::table::{Gaps, journal_files, text};
 
-const KINDS: [EventKind; 9] = [
-    EventKind::Account,
-    EventKind::FailedLogin,
-    EventKind::Job,
-    EventKind::LogCleared,
-    EventKind::Login,
-    EventKind::Service,
-    EventKind::Source,
-    EventKind::Su,
-    EventKind::Sudo,
-];
-/// A login that began this long before the wanted time, and still lasted then, has its details.
-const LOGIN_MS_MAX: i64 = 86_400_000;
+/// The most records of su that are compared, and how far two records of one su may lie apart.
+const SWITCHES_MAX: usize = 100_000;
+const SWITCH_MS_MAX: i64 = 2_000;
 /// The most messages of the journal that are recognised in a text log.
 const KNOWN_MAX: usize = 2_000_000;
 const JOURNAL_STOPPED: &str = "Journal stopped";
+/// journald says one of these when it begins a file for another reason than size or age.
+const JOURNAL_RENEWED: [&str; 3] = [
+    "Journal started",
+    "Journal file has been deleted",
+    "request to rotate",
+];
+const AUTH_LOG: &str = "auth log";
 /// The logs of syslog, by the name of their source.
 const LOGS: [(&str, &[&str]); 3] = [
-    ("auth log", &["var/log/auth.log*", "var/log/secure*"]),
+    (AUTH_LOG, &["var/log/auth.log*", "var/log/secure*"]),
     ("cron log", &["var/log/cron*"]),
     ("syslog", &["var/log/syslog*", "var/log/messages*"]),
 ];
@@ -48,8 +47,11 @@ struct Logging<'a> {
     program: &'a str,
     message: &'a str,
     pid: Option<i32>,
-    /// The name of the account that sent it, if the log records that and it is not root.
-    sender: Option<&'a str>,
+    /// Set if the log records the sender, and that is not root.
+    sender: Option<Sender<'a>>,
+    /// Whether it has one of syslog's two facilities for authentication.
+    is_auth: bool,
+    unit: Option<String>,
     session: Option<String>,
     /// The first process of the session that it is about.
     leader: Option<i32>,
@@ -64,34 +66,73 @@ struct Reader<'a, 'b> {
     sudo: Option<Record>,
     /// The hashes of the messages so far with their seconds, and the hash of the file that has each.
     known: HashMap<u64, u64>,
+    /// The hashes and the seconds of the messages that the journal shows to be forged.
+    forged: HashSet<(u64, i64)>,
     hasher: RandomState,
+    /// The names of accounts, by their ids.
+    names: &'a HashMap<String, String>,
+    unread: Unread<'b>,
+    /// The process of sshd whose last failure came from PAM's dialogue.
+    dialogue: Option<i32>,
+    /// The target and the time of each su that su itself has logged.
+    switches: BTreeSet<(String, i64)>,
+    /// PAM's records of su. They wait for the end, because su's own may be in another file.
+    switches_of_pam: Vec<Record>,
 }
 
 /// Adds all rows but those of logins, which it returns.
 pub(super) fn read(selection: &mut Selection<'_>) -> Logged {
-    let is_wanted = selection.wants_any(&KINDS);
+    let words = wanted_words(selection);
+    if words.is_empty() && !selection.wants(EventKind::Source) {
+        return Logged::default();
+    }
+    let unread = match selection.wants_any(&[EventKind::Login, EventKind::FailedLogin]) {
+        true => Unread::new(selection),
+        false => Unread::default(),
+    };
+    let filter = Prefilter::any_of(&words);
+    let auth_filter = Prefilter::any_of(BTreeSet::from_iter(words.into_iter().chain(unread.words())));
+    let accounts = users::users(selection.query, &mut Gaps::default())
+        .into_iter()
+        .rev();
     let mut reader = Reader {
         selection,
         logged: Logged::default(),
         sudo: None,
         known: HashMap::new(),
+        forged: HashSet::new(),
         hasher: RandomState::new(),
+        names: &accounts.map(|user| (user.uid.to_string(), user.name)).collect(),
+        unread,
+        dialogue: None,
+        switches: BTreeSet::new(),
+        switches_of_pam: Vec::new(),
     };
-    if is_wanted {
-        let filter = prefilter(reader.selection);
-        reader.read_journals(&filter);
-        reader.read_texts(&filter);
+    reader.read_journals(&auth_filter);
+    for (name, patterns) in LOGS {
+        reader.read_texts(
+            name,
+            patterns,
+            if name == AUTH_LOG { &auth_filter } else { &filter },
+        );
     }
-    reader.logged
+    reader.finish()
 }
 
-/// Passes the messages of the wanted kinds. A search narrows only the failed logins, which come in floods: a job also
+/// The words of the wanted kinds of messages. A search narrows only the failed logins, which come in floods: a job also
 /// mentions what its script names, and logins are matched with sessions in their order.
-fn prefilter(selection: &Selection<'_>) -> Prefilter {
+fn wanted_words(selection: &Selection<'_>) -> Vec<String> {
     let seeks_cleared = selection.wants(EventKind::LogCleared);
-    let mut all = Vec::from_iter(seeks_cleared.then(|| JOURNAL_STOPPED.to_owned()));
+    let mut all = Vec::new();
     for (kind, words) in WORDS {
-        if selection.wants(kind) || (kind == EventKind::Login && seeks_cleared) {
+        let can_fit = match kind {
+            EventKind::Command => {
+                selection.query.wants("path", CRONTAB) && selection.sought("mentions").is_none()
+            }
+            EventKind::Service => selection.sought("status").is_none(),
+            _ => true,
+        };
+        if (selection.wants(kind) && can_fit) || (kind == EventKind::Login && seeks_cleared) {
             match selection
                 .sought("mentions")
                 .filter(|_| kind == EventKind::FailedLogin)
@@ -101,7 +142,15 @@ fn prefilter(selection: &Selection<'_>) -> Prefilter {
             }
         }
     }
-    Prefilter::any_of(all)
+    if seeks_cleared {
+        all.extend(
+            JOURNAL_RENEWED
+                .into_iter()
+                .chain([JOURNAL_STOPPED])
+                .map(str::to_owned),
+        );
+    }
+    all
 }
 
 impl Reader<'_, '_> {
@@ -112,30 +161,30 @@ impl Reader<'_, '_> {
     /// A file that begins after the wanted time can only say when a login of that time ended.
     fn later_prefilter(&self) -> Prefilter {
         let before_ms = self.selection.query.changed_before_ms;
-        Prefilter::any_of(
-            before_ms
-                .filter(|before_ms| self.logged.has_open_login(*before_ms))
-                .map(|_| LOGOUT),
-        )
+        match before_ms.is_some_and(|before_ms| self.logged.has_open_login(before_ms)) {
+            true => Prefilter::any_of(LOGOUT_WORDS),
+            false => Prefilter::Nothing,
+        }
     }
 
     fn read_journals(&mut self, filter: &Prefilter) {
-        let query = self.selection.query;
-        let names = users::users(query, &mut Gaps::default()).into_iter();
-        let names = HashMap::<_, _>::from_iter(names.map(|user| (user.uid.to_string(), user.name)));
+        let (query, names) = (self.selection.query, self.names);
         let marks = PROGRAMS.map(|program| format!("SYSLOG_IDENTIFIER={program}"));
-        let marks = Vec::from_iter(
-            marks
-                .iter()
-                .map(String::as_str)
-                .chain(["SYSLOG_IDENTIFIER=systemd-journald"]),
-        );
+        let marks = Vec::from_iter(marks.iter().map(String::as_str).chain([
+            "SYSLOG_IDENTIFIER=systemd-journald",
+            "SYSLOG_FACILITY=4",
+            "SYSLOG_FACILITY=10",
+        ]));
         let wanted = journal::Selection {
             fields: &[
                 "MESSAGE",
                 "SYSLOG_IDENTIFIER",
                 "_PID",
                 "_UID",
+                "_COMM",
+                "_EXE",
+                "_SYSTEMD_UNIT",
+                "SYSLOG_FACILITY",
                 "_SYSTEMD_SESSION",
                 "_AUDIT_SESSION",
                 "LEADER",
@@ -147,7 +196,6 @@ impl Reader<'_, '_> {
         };
         let mut files = journal_files(query, &mut self.selection.gaps);
         files.retain(|(path, _)| !crate::journal::is_remote(path));
-        let mut stops = BTreeMap::new();
         for (path, changed_ms) in files.iter().rev() {
             let Some(opened) = present(query.open(path), path, &mut self.selection.gaps) else {
                 continue;
@@ -175,16 +223,28 @@ impl Reader<'_, '_> {
             let read = journal::entries(&opened.file, &wanted, |entry| {
                 let (program, message) = (entry.get("SYSLOG_IDENTIFIER"), entry.get("MESSAGE"));
                 let (uid, time_ms) = (entry.get("_UID").unwrap_or_default(), entry.at_ms.cast_signed());
-                if uid == "0" && message.as_deref() == Some(JOURNAL_STOPPED) {
-                    stops.insert(time_ms, path);
+                // journald logs through the kernel while it has no file, and such entries have no sender.
+                if matches!(uid.as_str(), "0" | "") && program.as_deref() == Some("systemd-journald") {
+                    self.note_journald(message.as_deref().unwrap_or_default(), time_ms);
                 }
                 let message = message.map(|message| with_unit(message, entry.get("UNIT")));
                 self.add(Logging {
                     time_ms,
-                    program: program.as_deref().unwrap_or_default(),
+                    program: program
+                        .as_deref()
+                        .and_then(|path| path.rsplit('/').next())
+                        .unwrap_or_default(),
                     message: message.as_deref().unwrap_or_default(),
                     pid: entry.get("_PID").and_then(|pid| pid.parse().ok()),
-                    sender: (uid != "0").then(|| names.get(&uid).map_or("", String::as_str)),
+                    sender: (uid != "0").then(|| Sender {
+                        account: names.get(&uid).map(String::as_str),
+                        name: entry.get("_COMM"),
+                        exe: entry.get("_EXE"),
+                    }),
+                    is_auth: matches!(entry.get("SYSLOG_FACILITY").as_deref(), Some("4" | "10")),
+                    unit: entry
+                        .get("_SYSTEMD_UNIT")
+                        .filter(|unit| unit.ends_with(".service")),
                     session: entry
                         .get("_SYSTEMD_SESSION")
                         .or_else(|| entry.get("_AUDIT_SESSION")),
@@ -201,67 +261,95 @@ impl Reader<'_, '_> {
             present(read, path, &mut self.selection.gaps);
             self.end_sudo();
         }
-        self.logged.journal_stopped_ms = stops.first_key_value().map(|(time_ms, _)| *time_ms);
     }
 
-    fn read_texts(&mut self, filter: &Prefilter) {
-        let (query, zone, since_ms) = (self.selection.query, self.selection.zone.clone(), self.since_ms());
-        for (name, patterns) in LOGS {
-            for log in Log::open(self.selection, patterns, since_ms) {
-                let (path, later) = (&log.path, self.later_prefilter());
-                let written = text_log::written(self.selection.changed_ms(&log.opened.stat), &zone);
-                let mut is_unread = false;
-                let (first_ms, read) = log.read(query, filter, &later, |bytes, number| {
-                    let whole = text(bytes);
-                    let line = Line::parse(&whole, &written);
-                    let Some((time_ms, program)) = line.at_ms.map(u64::cast_signed).zip(line.program) else {
-                        is_unread |= whole.contains("sshd[");
-                        return None;
-                    };
-                    self.add(Logging {
-                        time_ms,
-                        program,
-                        message: line.message,
-                        pid: line.pid,
-                        sender: None,
-                        session: None,
-                        leader: None,
-                        path,
-                        line: Some(number),
-                    });
-                    Some(time_ms)
-                });
-                if let Some(first_ms) = first_ms {
-                    self.logged.note_oldest(name, path, first_ms);
-                }
-                // The log has a form of its own.
-                let read = read.and(if is_unread { Err("unsupported") } else { Ok(()) });
-                present(read, path, &mut self.selection.gaps);
-                self.end_sudo();
+    fn note_journald(&mut self, message: &str, time_ms: i64) {
+        let first_ms = match message {
+            JOURNAL_STOPPED => &mut self.logged.journal_stopped_ms,
+            _ if JOURNAL_RENEWED.iter().any(|words| message.contains(words)) => {
+                &mut self.logged.journal_renewed_ms
             }
+            _ => return,
+        };
+        *first_ms = Some(first_ms.unwrap_or(time_ms).min(time_ms));
+    }
+
+    fn read_texts(&mut self, name: &'static str, patterns: &[&str], filter: &Prefilter) {
+        let (query, since_ms, is_auth) = (self.selection.query, self.since_ms(), name == AUTH_LOG);
+        for log in Log::open(self.selection, patterns, since_ms) {
+            let (path, later) = (&log.path, self.later_prefilter());
+            let calendar = Calendar::read(self.selection, &log);
+            let mut is_unread = false;
+            let (first_ms, read) = log.read(query, filter, &later, |bytes, number| {
+                let whole = text(bytes);
+                let (line, basis) = calendar.parse(&whole, number);
+                let Some((time_ms, program)) = line.at_ms.map(u64::cast_signed).zip(line.program) else {
+                    is_unread |= whole.contains("sshd[");
+                    if is_auth
+                        && line
+                            .at_ms
+                            .is_none_or(|at_ms| self.selection.has_time(at_ms.cast_signed()))
+                    {
+                        self.unread.check_message(path, "", &whole);
+                    }
+                    return None;
+                };
+                let is_used = self.add(Logging {
+                    time_ms,
+                    program,
+                    message: line.message,
+                    pid: line.pid,
+                    sender: None,
+                    is_auth,
+                    unit: None,
+                    session: None,
+                    leader: None,
+                    path,
+                    line: Some(number),
+                });
+                if is_used {
+                    calendar.note_use(self.selection, basis);
+                }
+                Some(time_ms)
+            });
+            if let Some(first_ms) = first_ms {
+                self.logged.note_oldest(name, path, first_ms);
+            }
+            // The log has a form of its own.
+            let read = read.and(if is_unread { Err("unsupported") } else { Ok(()) });
+            present(read, path, &mut self.selection.gaps);
+            self.end_sudo();
         }
     }
 
-    fn add(&mut self, logging: Logging<'_>) {
-        let is_in_time = logging.time_ms >= self.since_ms()
-            && (logging.time_ms <= self.selection.horizon_ms() || logging.message.starts_with(LOGOUT));
-        let Some(message) = is_in_time
-            .then(|| messages::parse(logging.program, logging.message))
-            .flatten()
-        else {
-            return;
-        };
-        // Any account can log under any name. Only sudo and cron log as the account that they are about.
-        let is_genuine = logging.sender.is_none_or(|sender| match &message {
-            Message::Row(row) => {
-                matches!(row.kind(), EventKind::Sudo | EventKind::Su | EventKind::Job)
-                    && row.user.as_deref() == Some(sender)
+    /// Returns whether the message was used.
+    fn add(&mut self, logging: Logging<'_>) -> bool {
+        if logging.time_ms < self.since_ms() {
+            return false;
+        }
+        let Some(mut message) = messages::parse(logging.program, logging.message) else {
+            if logging.is_auth && self.selection.has_time(logging.time_ms) {
+                self.unread
+                    .check_message(logging.path, logging.program, logging.message);
             }
-            Message::Continued(_) => true,
-            Message::Logout | Message::Session { .. } => false,
-        });
-        if !is_genuine || self.is_copy(&logging) {
-            return;
+            return false;
+        };
+        if let Message::Opened(row) = &mut message
+            && let Some(name) = row.user.as_ref().and_then(|uid| self.names.get(uid))
+        {
+            row.user = Some(name.clone());
+        }
+        let is_end = matches!(
+            message,
+            Message::Logout
+                | Message::Staged {
+                    stage: Stage::Ended,
+                    ..
+                }
+        );
+        let is_in_time = is_end || logging.time_ms <= self.selection.horizon_ms();
+        if !is_in_time || !self.is_credible(&logging, &message) || self.is_copy(&logging) {
+            return false;
         }
         match message {
             Message::Continued(more) => {
@@ -277,26 +365,91 @@ impl Reader<'_, '_> {
                 self.logged
                     .note_session(number, user, logging.leader, logging.time_ms);
             }
-            Message::Row(row) => {
-                let row = Record {
-                    time_ms: logging.time_ms,
-                    pid: logging.pid,
-                    // sshd may have inherited the session of the admin who started it.
-                    session: logging
-                        .session
-                        .filter(|_| !matches!(row.kind(), EventKind::Login | EventKind::FailedLogin)),
-                    source: shown(logging.path),
-                    line: logging.line,
-                    ..*row
-                };
-                match row.kind() {
-                    EventKind::Login => self.logged.add(row, &mut self.selection.gaps),
-                    EventKind::Sudo => {
-                        self.end_sudo();
-                        self.sudo = Some(row);
-                    }
-                    _ => self.selection.add(row),
+            Message::Staged { id, stage } => match stage {
+                Stage::Requested(row) => self.logged.note_request(id, logging.complete(*row)),
+                Stage::Granted => self.logged.grant(id, &mut self.selection.gaps),
+                Stage::Ended => self.logged.end(&id, logging.time_ms),
+            },
+            Message::Opened(row) if row.kind() == EventKind::Login => {
+                self.logged
+                    .add_of_pam(logging.complete(*row), &mut self.selection.gaps);
+            }
+            Message::Opened(row) if self.switches_of_pam.len() < SWITCHES_MAX => {
+                self.switches_of_pam.push(logging.complete(*row));
+            }
+            Message::Opened(row) | Message::Row(row) => self.add_row(logging.complete(*row)),
+        }
+        true
+    }
+
+    fn add_row(&mut self, row: Record) {
+        match &row.event {
+            Event::Login(_) => return self.logged.add(row, &mut self.selection.gaps),
+            Event::Sudo { .. } => {
+                self.end_sudo();
+                self.sudo = Some(row);
+                return;
+            }
+            Event::Su { target, .. } if self.switches.len() < SWITCHES_MAX => {
+                self.switches.insert((target.clone(), row.time_ms));
+            }
+            // sshd may log one wrong answer twice: first without the port, then with it.
+            Event::FailedLogin {
+                failure: Some(Failure::Rejected(Method::Other(_))),
+                port,
+                ..
+            } => {
+                if port.is_none() {
+                    self.dialogue = row.pid;
+                } else if self.dialogue.take_if(|pid| Some(*pid) == row.pid).is_some() {
+                    return;
                 }
+            }
+            _ => {}
+        }
+        self.selection.add(row);
+    }
+
+    fn finish(self) -> Logged {
+        for row in self.switches_of_pam {
+            let Event::Su { target, .. } = &row.event else {
+                continue;
+            };
+            let near =
+                (target.clone(), row.time_ms - SWITCH_MS_MAX)..=(target.clone(), row.time_ms + SWITCH_MS_MAX);
+            if self.switches.range(near).next().is_none() {
+                self.selection.add(row);
+            }
+        }
+        self.unread.finish(&mut self.selection.gaps);
+        self.logged
+    }
+
+    /// Refuses a forged message, and later its copy in a text log. A forger chooses the PID of the copy, so only the
+    /// text and the time are compared.
+    fn is_credible(&mut self, logging: &Logging<'_>, message: &Message) -> bool {
+        let key = |apart_s: i64| {
+            (
+                self.hasher.hash_one(logging.message.trim()),
+                logging.time_ms / 1000 + apart_s,
+            )
+        };
+        match logging
+            .sender
+            .as_ref()
+            .map(|sender| sender.judge(logging.program, message))
+        {
+            None if logging.line.is_none() || self.forged.is_empty() => true,
+            None => !(-2..=2).any(|apart_s| self.forged.contains(&key(apart_s))),
+            Some(Trust::Genuine) => true,
+            Some(Trust::Unknown) => false,
+            Some(Trust::Forged) => {
+                if self.forged.len() < KNOWN_MAX {
+                    self.forged.insert(key(0));
+                } else {
+                    self.selection.gaps.add(logging.path, "too_many");
+                }
+                false
             }
         }
     }
@@ -304,8 +457,10 @@ impl Reader<'_, '_> {
     /// Whether an earlier log has this message too. Their times can lie in neighbouring seconds.
     fn is_copy(&mut self, logging: &Logging<'_>) -> bool {
         let second = logging.time_ms / 1000;
-        // sudo names its process only to the journal.
-        let pid = logging.pid.filter(|_| !logging.program.starts_with("su"));
+        // These programs may name their process only to the journal.
+        let is_unnamed =
+            logging.program.starts_with("su") || matches!(logging.program, "doas" | "pkexec" | "login");
+        let pid = logging.pid.filter(|_| !is_unnamed);
         let message =
             values::syslog::repeated(logging.message).map_or(logging.message, |(_, message)| message);
         // Only the journal may have the name of a unit before its description.
@@ -330,6 +485,29 @@ impl Reader<'_, '_> {
     fn end_sudo(&mut self) {
         if let Some(row) = self.sudo.take() {
             self.selection.add(row);
+        }
+    }
+}
+
+impl Logging<'_> {
+    /// Adds what the log knows to the row of its message.
+    fn complete(self, row: Record) -> Record {
+        // sshd may have inherited the session of the admin who started it.
+        let is_of_server = matches!(row.kind(), EventKind::Login | EventKind::FailedLogin);
+        // systemd logs for run0, and is not the process that ran the command.
+        let is_relayed = row.kind() == EventKind::Sudo && row.user.is_none();
+        Record {
+            time_ms: self.time_ms,
+            pid: self.pid.filter(|_| !is_relayed),
+            session: self.session.filter(|_| !is_of_server),
+            unit: if is_of_server || row.kind() == EventKind::Service {
+                row.unit
+            } else {
+                self.unit
+            },
+            source: shown(self.path),
+            line: self.line,
+            ..row
         }
     }
 }

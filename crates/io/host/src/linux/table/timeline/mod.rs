@@ -3,26 +3,38 @@
 //! | module | reads |
 //! |---|---|
 //! | `messages` | the journal and the logs of syslog |
-//! | `logins` | joins their logins with those of wtmp, and notices a journal that was deleted |
+//! | `senders` | tells forged messages from genuine ones |
+//! | `calendar` | finds the year and the hour of classic lines of syslog |
+//! | `unread` | counts the lines that a search has found and not understood |
+//! | `output` | what units have printed |
+//! | `logins` | joins the logins of messages with those of wtmp and auditd, and notices a journal that was deleted |
 //! | `wtmp` | notices a wtmp that was emptied and written again |
 //! | `requests`, `audit`, `packages`, `histories` | the logs of web servers, auditd and package managers, and shell histories |
 //! | `logs` | chooses the files and lines of a text log that a query needs |
 //! | `files` | the times of files, and where secrets lie |
+//! | `contents` | what changed scripts and startup files do and name |
 //! | `containers` | the same for containers |
-//! | `state` | processes, authorised keys and the names of other hosts |
+//! | `processes` | processes, with their sessions and connections |
+//! | `state` | authorised keys and the names of other hosts |
 //! | `selection` | keeps the rows that the query wants, within a limit |
 
 mod audit;
+mod calendar;
 mod containers;
+mod contents;
 mod files;
 mod histories;
 mod logins;
 mod logs;
 mod messages;
+mod output;
 mod packages;
+mod processes;
 mod requests;
 mod selection;
+mod senders;
 mod state;
+mod unread;
 mod wtmp;
 
 use catalogue::table::timeline::{Event, Record};
@@ -50,19 +62,21 @@ pub fn read_disk(
     collection: Option<&Fence>,
 ) -> Result<(), Stop> {
     let began_ms = jiff::Timestamp::now().as_millisecond();
-    let mut selection = Selection::new(query, collection.is_some());
+    let mut selection = Selection::new(query, collection);
+    processes::read(&mut selection)?;
     state::read(&mut selection)?;
     containers::read(&mut selection);
     if containers::are_named(query) {
         return selection.finish(rows);
     }
     let logged = messages::read(&mut selection);
-    logins::read(&mut selection, logged)?;
+    let audited = audit::read(&mut selection);
+    logins::read(&mut selection, logged, audited)?;
     requests::read(&mut selection);
     packages::read(&mut selection);
-    audit::read(&mut selection);
+    output::read(&mut selection);
     histories::read(&mut selection);
-    files::read(&mut selection, rows, collection)?;
+    files::read(&mut selection, rows)?;
     let ended_ms = jiff::Timestamp::now().as_millisecond();
     selection.add(Record::new(began_ms, Event::Clock { ended_ms }));
     selection.finish(rows)

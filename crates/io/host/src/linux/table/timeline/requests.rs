@@ -4,9 +4,12 @@ use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
 use std::path::{Path, PathBuf};
 
-use catalogue::table::timeline::EventKind;
+use catalogue::table::timeline::{EventKind, Record};
+use values::{AddressKind, syslog};
 
-use super::{Selection, logs};
+use super::unread::Unread;
+use super::{Selection, logs, output};
+use crate::formats::records::requests::haproxy;
 use crate::formats::records::server_config::{Directive, Parser};
 use crate::formats::records::{mentions, requests};
 use crate::table::system::disk::{self, TEXT_BYTES_MAX, present, shown};
@@ -15,10 +18,12 @@ use crate::table::{Gaps, Query};
 
 /// These are read whatever a configuration says today.
 #[rustfmt::skip]
-const USUAL_LOGS: [&str; 7] = [
+const USUAL_LOGS: [&str; 10] = [
     "var/log/nginx/*access*", "var/log/nginx/*/*access*", "var/log/apache2/*access*", "var/log/apache2/*/*access*",
-    "var/log/httpd/*access*", "var/log/caddy/*access*", "var/www/*/log*/*access*",
+    "var/log/httpd/*access*", "var/log/caddy/*access*", "var/www/*/log*/*access*", "var/log/traefik/*access*",
+    HAPROXY_LOGS[0], HAPROXY_LOGS[1],
 ];
+const HAPROXY_LOGS: [&str; 2] = ["var/log/haproxy*.log*", "var/log/haproxy/*"];
 /// For each server: the folder of relative includes, its first files there, and the folder of relative logs.
 #[rustfmt::skip]
 const SERVERS: [(&str, &[&str], &str); 8] = [
@@ -56,17 +61,16 @@ pub(super) fn read(selection: &mut Selection<'_>) {
     if is_wanted {
         selection.gaps.all.append(&mut gaps.all);
     }
-    let clients = (selection
+    let is_searchable = |term: &&str| {
+        term.parse::<IpAddr>().is_ok() || (values::script::is_script(term) && !term.contains('/'))
+    };
+    let terms = (selection
         .sought("mentions")
         .or(selection.sought("remote_address")))
-    .map(|terms| BTreeSet::<IpAddr>::from_iter(terms.iter().filter_map(|term| term.parse().ok())));
-    let filter = match &clients {
+    .map(|terms| Vec::from_iter(terms.into_iter().filter(is_searchable)));
+    let filter = match &terms {
         _ if !is_wanted => Prefilter::Nothing,
-        Some(clients) => Prefilter::any_of(
-            clients
-                .iter()
-                .flat_map(|client| mentions::spellings(&client.to_string())),
-        ),
+        Some(terms) => Prefilter::any_of(terms.iter().copied().flat_map(mentions::spellings)),
         None => (selection.query.changed_before_ms)
             .and_then(|before_ms| requests::words_of_period(selection.since_ms(), before_ms))
             .map_or(Prefilter::All, Prefilter::any_of),
@@ -75,29 +79,83 @@ pub(super) fn read(selection: &mut Selection<'_>) {
         Vec::from_iter(patterns.iter().map(String::as_str)),
         requests::Parser::default(),
     );
+    let mut unread = Unread::new(selection);
+    // Logs also have internal addresses as the site and as the upstream server.
+    unread
+        .addresses
+        .retain(|address| is_wanted && !AddressKind::of(*address).is_internal());
     logs::read(
         selection,
         "access log",
         &patterns,
         &filter,
         |selection, line, source| {
-            let Some(request) = parser.parse(line) else {
-                // Caddy may write its other messages to the same file.
-                let is_other =
-                    line.is_empty() || (line.starts_with(r#"{"level""#) && !line.contains("http.log.access"));
+            let Some(request) = parser
+                .parse(line)
+                .or_else(|| haproxy::parse(line, &selection.zone))
+            else {
+                // Caddy and HAProxy may write their other messages to the same file.
+                let time_ms = time_of_haproxy(selection, line);
+                let is_other = line.is_empty()
+                    || (time_ms.is_some() && !line.contains(" HTTP/"))
+                    || (line.starts_with(r#"{"level""#) && !line.contains("http.log.access"));
                 if is_wanted && !is_other {
                     selection.gaps.add(source.0, "unsupported");
+                } else if time_ms.is_none_or(|time_ms| selection.has_time(time_ms))
+                    && unread.has_address(line)
+                {
+                    unread.count(source.0);
                 }
-                return None;
+                return time_ms;
             };
             let time_ms = request.time_ms;
-            if selection.has_time(time_ms) && clients.as_ref().is_none_or(|all| all.contains(&request.client))
-            {
-                selection.add(source.of(request.into_row()));
+            if is_wanted && !request.has_zone {
+                selection.note_local_time();
+            }
+            if selection.has_time(time_ms) {
+                let row = request.into_row();
+                if terms
+                    .as_ref()
+                    .is_none_or(|terms| row.mentions.iter().any(|named| terms.contains(&named.as_str())))
+                {
+                    selection.add(source.of(row));
+                } else if unread.has_address(line) {
+                    unread.count(source.0);
+                }
             }
             Some(time_ms)
         },
     );
+    unread.finish(&mut selection.gaps);
+    read_journal_of_haproxy(selection, &filter);
+}
+
+/// The time in the header of any message of HAProxy.
+fn time_of_haproxy(selection: &Selection<'_>, line: &str) -> Option<i64> {
+    let header = syslog::Line::parse(line).filter(|header| header.program == Some("haproxy"))?;
+    let now = jiff::Timestamp::now().to_zoned_datetime(selection.zone.clone());
+    Some(header.time?.resolve(&now)?.as_millisecond())
+}
+
+/// HAProxy writes no files itself. On a host without a syslog daemon, only the journal has its requests.
+fn read_journal_of_haproxy(selection: &mut Selection<'_>, filter: &Prefilter) {
+    let exists =
+        |pattern| !disk::find(selection.query, "/".as_ref(), pattern, &mut Gaps::default()).is_empty();
+    if matches!(filter, Prefilter::Nothing)
+        || !exists("etc/haproxy/*")
+        || HAPROXY_LOGS.into_iter().any(exists)
+    {
+        return;
+    }
+    output::visit(selection, &["haproxy.service"], filter, |selection, line| {
+        if let Some(request) = haproxy::parse(&line.text, &selection.zone) {
+            selection.note_local_time();
+            selection.add(Record {
+                source: line.source,
+                ..request.into_row()
+            });
+        }
+    });
 }
 
 /// The logs that these files name, and the files that they include.

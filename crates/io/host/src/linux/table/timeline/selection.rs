@@ -4,17 +4,21 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::hash::{BuildHasher, RandomState};
 
 use catalogue::schema::LISTING_LENGTH_MAX;
-use catalogue::table::timeline::{Event, EventKind, Record};
+use catalogue::table::timeline::{Event, EventKind, Failure, Record};
 use catalogue::table::{Row, TEXT_BYTES_MAX};
 use jiff::tz::TimeZone;
 use rustix::fs::Stat;
 
+use super::{contents, files};
+use crate::confined::Fence;
 use crate::formats::records::mentions;
 use crate::table::system::{disk, text_log};
 use crate::table::{Gaps, Query, Rows, Stop};
 
-/// The most different things whose repeats are counted.
-const REPEATED_MAX: usize = 50_000;
+/// Failed logins are folded within periods of this length, so that a count belongs to the time of its row.
+const FAILURE_PERIOD_MS: i64 = 600_000;
+/// The first and the last failure of a period stay. With more, a few days of guessing would fill the table.
+const FAILURES_KEPT: usize = 2;
 /// The most scripts of jobs that are read, and the largest.
 const SCRIPTS_MAX: usize = 200;
 const SCRIPT_BYTES_MAX: u64 = 64 << 10;
@@ -29,32 +33,32 @@ pub(super) struct Selection<'a> {
     pub query: &'a Query<'a>,
     pub gaps: Gaps,
     pub zone: TimeZone,
-    /// The files were unpacked from an archive, which keeps only their mtime.
-    pub is_copy: bool,
+    /// The system's files name no zone, and `zone` is UTC.
+    is_zone_assumed: bool,
+    /// Set if the files were unpacked from this collection, which keeps only their mtime.
+    pub collection: Option<&'a Fence>,
     /// By kind, so that a flood of one kind pushes out only its own oldest rows.
     kept: BTreeMap<EventKind, BTreeMap<Place, Record>>,
     arrived: u64,
-    /// By a hash of what the rows have in common.
-    repeats: HashMap<u64, Repeats>,
+    /// The kept rows that can be folded, by a hash of what they have in common.
+    repeats: HashMap<u64, BTreeSet<Place>>,
     hasher: RandomState,
     /// What each script of a job mentions.
     scripts: HashMap<String, Vec<String>>,
 }
 
-#[derive(Default)]
-struct Repeats {
-    kind: EventKind,
-    places: BTreeSet<Place>,
-    left_out: u32,
-}
-
 impl<'a> Selection<'a> {
-    pub fn new(query: &'a Query<'a>, is_copy: bool) -> Self {
+    pub fn new(query: &'a Query<'a>, collection: Option<&'a Fence>) -> Self {
+        let zone = text_log::time_zone(query, || {
+            let line = files::listed(query, collection?, text_log::LOCALTIME)?;
+            Some(line.split_once(" -> ")?.1.split('|').next()?.to_owned())
+        });
         Selection {
             query,
             gaps: Gaps::default(),
-            zone: text_log::time_zone(query),
-            is_copy,
+            is_zone_assumed: zone.is_none(),
+            zone: zone.unwrap_or(TimeZone::UTC),
+            collection,
             kept: BTreeMap::new(),
             arrived: 0,
             repeats: HashMap::new(),
@@ -89,7 +93,7 @@ impl<'a> Selection<'a> {
 
     /// When a file last changed on its host.
     pub fn changed_ms(&self, stat: &Stat) -> i64 {
-        match self.is_copy {
+        match self.collection.is_some() {
             true => stat.st_mtime.saturating_mul(1000).saturating_add(999),
             false => crate::times::changed_ms(stat),
         }
@@ -97,6 +101,13 @@ impl<'a> Selection<'a> {
 
     pub fn has_time(&self, time_ms: i64) -> bool {
         (self.since_ms()..self.query.changed_before_ms.unwrap_or(i64::MAX)).contains(&time_ms)
+    }
+
+    /// Notes that the answer uses a time that was written without a zone.
+    pub fn note_local_time(&mut self) {
+        if self.is_zone_assumed {
+            self.gaps.add(text_log::LOCALTIME, "assumed_zone");
+        }
     }
 
     /// Says how far back a log reaches.
@@ -137,15 +148,23 @@ impl<'a> Selection<'a> {
         let superseded = self.note_repeat(&row, place);
         let of_kind = self.kept.entry(kind).or_default();
         of_kind.insert(place, row);
-        if let Some(place) = superseded {
-            of_kind.remove(&place);
+        if let Some((first, second)) = superseded
+            && let Some(left_out) = of_kind.remove(&second)
+            && let Some(first) = of_kind.get_mut(&first)
+        {
+            let earlier = first
+                .count
+                .unwrap_or(0)
+                .saturating_add(left_out.count.unwrap_or(0));
+            first.count = Some(earlier.saturating_add(1));
         }
         if self.kept.values().map(BTreeMap::len).sum::<usize>() > LISTING_LENGTH_MAX as usize
             && let Some((kind, most)) = self.kept.iter_mut().max_by_key(|(_, rows)| rows.len())
+            && let Some((place, oldest)) = most.pop_first()
         {
-            most.pop_first();
             self.gaps
                 .add(format!("older rows of the kind {kind}"), "too_many");
+            self.forget_repeat(&oldest, place);
         }
     }
 
@@ -156,12 +175,17 @@ impl<'a> Selection<'a> {
 
     /// Passes the rows on, the oldest first.
     pub fn finish(mut self, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
-        for repeats in self.repeats.values().filter(|repeats| repeats.left_out > 0) {
-            let first = self.kept.get_mut(&repeats.kind).zip(repeats.places.first());
-            if let Some(row) = first.and_then(|(of_kind, place)| of_kind.get_mut(place)) {
-                row.count = Some(repeats.left_out.saturating_add(row.count.unwrap_or(0)));
-            }
-        }
+        let of_host = self
+            .kept
+            .values_mut()
+            .flat_map(BTreeMap::values_mut)
+            .filter(|row| row.container.is_none());
+        contents::describe(
+            self.query,
+            of_host,
+            self.scripts.into_keys().collect(),
+            &mut self.gaps,
+        );
         rows.gaps().all.append(&mut self.gaps.all);
         for mut row in BTreeMap::from_iter(self.kept.into_values().flatten()).into_values() {
             if row.kind().has_command_line() {
@@ -216,37 +240,59 @@ impl<'a> Selection<'a> {
         }
     }
 
-    /// Returns the row that this one makes superfluous. The first of many equal rows stays, and so do the latest.
-    fn note_repeat(&mut self, row: &Record, place: Place) -> Option<Place> {
-        // Each interactive login has a history of its own, and its lines only make sense in their order.
-        let is_foldable = row.kind() != EventKind::History
-            && !(row.kind() == EventKind::Login && row.event.tty().is_some());
-        let kept_max = self.query.repeats_max.filter(|_| is_foldable)?;
-        let common = match &row.event {
-            Event::FailedLogin { from, .. } => self.hasher.hash_one((row.kind(), from)),
-            _ => self.hasher.hash_one((
-                row.kind(),
-                &row.user,
-                &row.mentions,
-                &row.text,
-                row.event.path(),
-                row.event.tty(),
-                &row.container,
-            )),
+    /// The first of many equal rows stays, and so do the latest. Returns the first, and the row that it now stands for.
+    fn note_repeat(&mut self, row: &Record, place: Place) -> Option<(Place, Place)> {
+        let common = self.common(row)?;
+        let kept_max = match row.kind() {
+            EventKind::FailedLogin => FAILURES_KEPT,
+            _ => self.query.repeats_max?,
         };
-        if self.repeats.len() >= REPEATED_MAX && !self.repeats.contains_key(&common) {
-            return None;
+        let places = self.repeats.entry(common).or_default();
+        places.insert(place);
+        let second = *places.iter().nth(1).filter(|_| places.len() > kept_max)?;
+        places.remove(&second);
+        Some((*places.first()?, second))
+    }
+
+    fn forget_repeat(&mut self, row: &Record, place: Place) {
+        if let Some(common) = self.common(row)
+            && let Some(places) = self.repeats.get_mut(&common)
+            && places.remove(&place)
+            && places.is_empty()
+        {
+            self.repeats.remove(&common);
         }
-        let repeats = self.repeats.entry(common).or_default();
-        repeats.kind = row.kind();
-        repeats.places.insert(place);
-        let second = *repeats
-            .places
-            .iter()
-            .nth(1)
-            .filter(|_| repeats.places.len() > kept_max)?;
-        repeats.places.remove(&second);
-        repeats.left_out = repeats.left_out.saturating_add(1);
-        Some(second)
+    }
+
+    /// A hash of what equal rows have in common. None: the row is never folded.
+    fn common(&self, row: &Record) -> Option<u64> {
+        self.query.repeats_max?;
+        let of_kind = match &row.event {
+            // Each interactive login has a history of its own, and its lines only make sense in their order.
+            Event::History { .. } => return None,
+            Event::Login(login) if login.tty.is_some() => return None,
+            Event::FailedLogin { from, failure, .. } => {
+                // A client can invent any number of names, so all accounts that do not exist count as one.
+                let account = row
+                    .user
+                    .as_ref()
+                    .filter(|_| *failure != Some(Failure::UnknownAccount));
+                let period = row.time_ms.div_euclid(FAILURE_PERIOD_MS);
+                return Some(
+                    self.hasher
+                        .hash_one((row.kind(), from, account, &row.text, period)),
+                );
+            }
+            Event::Request { client, status } => self.hasher.hash_one((client, status)),
+            Event::Sudo {
+                target, is_refused, ..
+            } => self.hasher.hash_one((target, is_refused)),
+            _ => 0,
+        };
+        let place = (row.event.path(), row.event.tty(), &row.unit, &row.container);
+        Some(
+            self.hasher
+                .hash_one((row.kind(), of_kind, &row.user, &row.mentions, &row.text, place)),
+        )
     }
 }

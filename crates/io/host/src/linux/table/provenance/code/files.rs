@@ -133,6 +133,19 @@ pub fn describe(row: &mut File, path: &Path, is_foreign: bool, origins: &mut Ori
     }
 }
 
+/// The cell `behaviour` of a file of which only the path and the content are known.
+pub fn of_content(path: &str, language: Language, content: &[u8], is_started: bool) -> Option<Vec<String>> {
+    let row = File {
+        path: path.to_owned(),
+        ..File::default()
+    };
+    cell(
+        behaviour::of(language, content)
+            .into_keys()
+            .filter(|seen| counts(*seen, language, &row, is_started)),
+    )
+}
+
 fn language_of(query: &Query<'_>, row: &File, path: &Path, is_run: bool) -> Option<Language> {
     // Python writes these again whenever their source has changed.
     if row.filename.ends_with(".pyc") && row.path.contains("/__pycache__/") {

@@ -21,9 +21,11 @@ use std::collections::BTreeSet;
 use behaviour::Behaviour;
 
 use self::applications::Applications;
-pub(super) use self::commands::{of_process, of_rule, of_startup};
+pub use self::commands::of_startup;
+pub(super) use self::commands::{of_process, of_rule};
 use self::dependencies::Dependencies;
 pub(super) use self::files::describe;
+pub use self::files::of_content;
 pub(super) use self::replaced::{is_repointed, replaced_by};
 use self::times::Times;
 
