@@ -135,16 +135,6 @@ fn timeline_finds_rows_by_what_they_mention_and_notices_an_emptied_history() {
     );
     system.write("/root/.bash_history", "");
     assert_eq!(
-        rows(&query(&system, &["log_cleared"])),
-        [],
-        "it is empty since its birth"
-    );
-    let later = std::time::SystemTime::now() + std::time::Duration::from_secs(60);
-    std::fs::File::open(system.at("/root/.bash_history"))
-        .unwrap()
-        .set_modified(later)
-        .unwrap();
-    assert_eq!(
         cells(&rows(&query(&system, &["log_cleared"])), "user path"),
         ["root|/root/.bash_history"]
     );

@@ -44,7 +44,7 @@ const BODY_FILE: &str = "bodyfile/bodyfile.txt";
 /// The largest file that is taken for a key.
 const KEY_BYTES_MAX: u64 = 16 << 10;
 /// A change this soon after a file's creation is a part of it.
-pub(super) const CREATION_MS: i64 = 1_000;
+const CREATION_MS: i64 = 1_000;
 
 pub(super) fn read(selection: &mut Selection<'_>, rows: &mut Rows<'_, Record>) -> Result<(), Stop> {
     let query = selection.query;

@@ -6,10 +6,9 @@ use std::path::Path;
 use catalogue::table::timeline::{Event, EventKind, Record};
 
 use super::Selection;
-use super::files::{self, CREATION_MS};
 use super::logs::{Source, emptied};
-use crate::formats::records::{body_file, history, mentions};
-use crate::table::system::disk::{self, Node, present, shown};
+use crate::formats::records::{history, mentions};
+use crate::table::system::disk::{self, present};
 use crate::table::system::text_log::{self, Prefilter};
 use crate::table::system::users;
 use crate::table::text;
@@ -44,9 +43,7 @@ pub(super) fn read(selection: &mut Selection<'_>) {
             if node.stat.st_size == 0
                 || query.fence.resolve(&node.path).as_deref() == Ok(Path::new("/dev/null"))
             {
-                if node.stat.st_size > 0 || !is_unwritten(selection, &node) {
-                    selection.add(emptied(&node.path, written_ms, user));
-                }
+                selection.add(emptied(&node.path, written_ms, user));
                 continue;
             }
             // A copy of a disk has new ctimes, and a history is matched with the logouts by this time.
@@ -100,30 +97,6 @@ pub(super) fn read(selection: &mut Selection<'_>) {
             }
         }
     }
-}
-
-/// Whether a file's times show that nothing was written to it after its creation.
-fn is_unwritten(selection: &Selection<'_>, node: &Node) -> bool {
-    let times = || match selection.collection {
-        Some(collection) => {
-            let inode =
-                body_file::parse(&files::listed(selection.query, collection, &shown(&node.path))?)?.1?;
-            Some((inode.born_ms?, inode.mtime, inode.changed_ms))
-        }
-        None => {
-            let opened = selection.query.open_unshown(&node.path).ok()?;
-            Some((
-                files::born_ms(&opened.file, "".as_ref())?,
-                node.stat.st_mtime,
-                selection.changed_ms(&node.stat),
-            ))
-        }
-    };
-    // A new owner changes only the ctime, and a copy from `/etc/skel` keeps an older mtime.
-    times().is_some_and(|(born_ms, mtime, changed_ms)| {
-        mtime == born_ms / 1000
-            || changed_ms.max(mtime.saturating_mul(1000)) <= born_ms.saturating_add(CREATION_MS)
-    })
 }
 
 /// Only the lines that can become rows count towards the limit, so a search covers a whole history.
