@@ -3,68 +3,45 @@
 //! [`follow`] takes the answers of hosts so far, and returns the next questions or the story. It starts from nothing in
 //! each round, so whoever has the answers can continue a trace.
 //!
-//! | module | question |
+//! | stage | question |
 //! |---|---|
-//! | `fleet` | What have the hosts answered, and what must they still be asked? |
-//! | `host` | Which rows does one host have, by kind and time? |
-//! | `classify` | What kind of file, request or address is this? |
-//! | `erased` | Which logins are missing from logs that were cleared? |
-//! | `actors` | Which session, job, client or service has caused a row? |
-//! | `containers` | Which container has caused a row, also on its host? |
-//! | `history` | Which session has typed a line of a shell history, which has no times? |
-//! | `leads` | Which actors could have caused an alert? |
-//! | `origin` | Where has an actor come from? |
-//! | `habits` | Is that usual? |
-//! | `innocent` | Has a person said that it was not the intruder? |
-//! | `spread` | Which other actors are the same intruder? |
-//! | `signs` | Does an actor behave like an intruder? |
-//! | `verdict` | Is it an intrusion? |
-//! | `extent` | Where has the intruder been, and which other alerts are theirs? |
-//! | `indicators` | What have they left? |
-//! | `steps`, `credentials`, `story` | How is that told? |
-//! | `merge` | What remains of an earlier story? |
+//! | `facts` | What have the hosts recorded, who could have written it, and is it usual? |
+//! | `links` | What caused each fact, and how certain is that? |
+//! | `walk` | Which facts does an alert lead to, back and forward? |
+//! | `judgement` | Which of these trails are an intruder's, and what is the verdict? |
 //!
-//! Answers are typed rows. The modules compare cells across kinds, so they keep each row as its flat columns.
+//! `questions` then says what the hosts must still be asked about these trails. If nothing is left, `story` tells them.
 //!
 //! # Invariants
 //! - The crate is pure. The same answers give the same story.
-//! - It follows causes, and knows no sequence of an attack.
+//! - No stage changes what an earlier one found.
+//! - A path is as certain as its weakest link. Time alone is no link: it only names candidates.
 //! - What was not found or not read is never taken for innocent.
 
-mod actors;
-mod classify;
-mod containers;
-mod credentials;
-mod erased;
-mod extent;
+mod facts;
 mod fleet;
-mod habits;
-mod history;
-mod host;
-mod indicators;
-mod innocent;
-mod leads;
-mod merge;
-mod origin;
-mod signs;
-mod spread;
-mod steps;
+mod judgement;
+mod lead;
+mod links;
+mod questions;
 mod story;
 #[cfg(test)]
 mod tests;
-mod verdict;
+mod walk;
 
 use catalogue::trace::Traced;
+use jiff::Timestamp;
 
-pub use self::extent::accounts_for;
 pub use self::fleet::{Answer, Finding, Fleet, Removal};
-pub use self::leads::Lead;
-pub use self::merge::merge;
+pub use self::lead::{Lead, accounts_for};
+pub use self::story::merge;
 
 /// How many of equal rows a question asks for. More would crowd out the others.
 pub const REPEATS_MAX: usize = 30;
 /// The most rounds of questions. The library's playbook has the same number.
 pub const ROUNDS_MAX: usize = 30;
+/// The most leads that are followed.
+const LEADS_MAX: usize = 20;
 
 const SECOND: i64 = 1_000;
 const MINUTE: i64 = 60 * SECOND;
@@ -72,15 +49,30 @@ const HOUR: i64 = 60 * MINUTE;
 const DAY: i64 = 24 * HOUR;
 
 /// The next questions, or the story if there are none or if `must_finish`.
-pub fn follow(mut fleet: Fleet, leads: &[Lead], must_finish: bool) -> Traced {
-    fleet.prepare(leads);
-    let judgement = verdict::judge(&fleet, leads);
-    // Telling the story can raise questions too.
-    let told = story::tell(&fleet, leads, &judgement);
-    let (questions, search) = fleet.open_questions();
-    match questions.is_empty() && search.is_none() {
-        true => told,
-        false if must_finish => story::cut_short(told),
-        false => story::ask(questions, search),
+pub fn follow(fleet: Fleet, leads: &[Lead], must_finish: bool) -> Traced {
+    let followed = &leads[..leads.len().min(LEADS_MAX)];
+    let facts = facts::Facts::new(fleet, followed);
+    let graph = links::Graph::new(&facts);
+    let judgement = judgement::judge(&graph, followed);
+    let round = questions::next_round(&graph, followed, &judgement);
+    let has_questions = !round.questions.is_empty() || round.search.is_some();
+    if has_questions && !must_finish {
+        return story::ask(round.questions, round.search);
     }
+    let mut limits = round.limits;
+    limits.extend(has_questions.then(|| format!("questions were left after {ROUNDS_MAX} rounds")));
+    limits.extend((leads.len() > LEADS_MAX).then(|| format!("{LEADS_MAX} alerts were followed")));
+    story::tell(&graph, leads, &judgement, limits)
+}
+
+/// In RFC 3339. All such texts have the same length, so they sort as their times do.
+fn moment(time_ms: i64) -> String {
+    let time = Timestamp::from_millisecond(time_ms.max(0)).unwrap_or(Timestamp::UNIX_EPOCH);
+    format!("{time:.3}")
+}
+
+/// The item of an iterator that has exactly one.
+fn only<T>(items: impl IntoIterator<Item = T>) -> Option<T> {
+    let mut items = items.into_iter();
+    items.next().filter(|_| items.next().is_none())
 }

@@ -1,0 +1,96 @@
+//! What a file is for, by its path and its mode.
+
+use catalogue::table::timeline::File;
+use values::path::is_temporary;
+use values::script::{Language, is_script};
+
+/// Parts of the paths of files that make something start.
+#[rustfmt::skip]
+const STARTUP: [&str; 16] = [
+    "/etc/apt/apt.conf.d/", "/etc/bash.bashrc", "/etc/init.d/", "/etc/ld.so.preload", "/etc/profile", "/etc/rc.local",
+    "/etc/udev/rules.d/", "/etc/update-motd.d/", "/systemd/system/", "/systemd/user/", "/.bash_profile", "/.bashrc",
+    "/.profile", "/.ssh/rc", "/.zprofile", "/.zshrc",
+];
+/// Parts of the paths of files that decide who may log in or become root.
+const ACCESS: [&str; 4] = [
+    "/authorized_keys",
+    "/etc/pam.d/",
+    "/etc/ssh/sshd_config",
+    "/etc/sudoers",
+];
+const ACCOUNTS: [&str; 6] = ["group", "gshadow", "passwd", "shadow", "subgid", "subuid"];
+/// Ends of the names of files that shells and their tools write by themselves.
+#[rustfmt::skip]
+const BY_PRODUCTS: [&str; 8] = [
+    "_history", ".lesshst", ".sudo_as_admin_successful", ".viminfo", ".wget-hsts", "known_hosts", "known_hosts.old",
+    "motd.legal-displayed",
+];
+
+/// The last part of a path.
+pub fn file_name(path: &str) -> &str {
+    path.rsplit('/').next().unwrap_or(path)
+}
+
+/// Whether a path lies beneath a folder.
+pub fn is_beneath(path: &str, folder: &str) -> bool {
+    path.strip_prefix(folder.trim_end_matches(['/', '*']))
+        .is_some_and(|rest| rest.starts_with('/'))
+}
+
+pub fn is_cron_table(path: &str) -> bool {
+    path.starts_with("/etc/cron") || path.starts_with("/var/spool/cron/")
+}
+
+pub fn is_startup(path: &str) -> bool {
+    is_cron_table(path) || STARTUP.iter().any(|part| path.contains(part))
+}
+
+pub fn grants_access(path: &str) -> bool {
+    ACCESS.iter().any(|part| path.contains(part)) || lists_accounts(path)
+}
+
+/// Whether it is `/etc/passwd` or a related file, or the backup of one.
+pub fn lists_accounts(path: &str) -> bool {
+    path.strip_prefix("/etc/")
+        .is_some_and(|name| ACCOUNTS.contains(&name.trim_end_matches('-')))
+}
+
+pub fn is_by_product(path: &str) -> bool {
+    BY_PRODUCTS.iter().any(|end| path.ends_with(end))
+}
+
+/// Whether a file can run on the host or in its visitors' browsers, or makes something run.
+pub fn is_code(file: &File) -> bool {
+    let language = Language::of_name(file_name(&file.path));
+    is_program(file)
+        || is_startup(&file.path)
+        || language.is_some_and(|language| !matches!(language, Language::Image | Language::Settings))
+}
+
+pub fn is_program(file: &File) -> bool {
+    file.mode.is_some_and(|mode| mode & 0o111 != 0) || is_script(&file.path)
+}
+
+/// Whether a path has a hidden part in a temporary folder. Ansible keeps its scripts in such a place.
+pub fn is_hidden_temporary(path: &str) -> bool {
+    is_temporary(path) && path.contains("/.") && !path.contains("/.ansible")
+}
+
+/// Whether a path lies where packages unpack their files.
+pub fn is_packaged(path: &str) -> bool {
+    ["/bin", "/boot", "/lib", "/sbin", "/usr"]
+        .iter()
+        .any(|folder| is_beneath(path, folder))
+        && !is_beneath(path, "/usr/local")
+}
+
+/// sshd reads these at each login, and they open no account.
+pub fn is_host_key(path: &str) -> bool {
+    file_name(path).starts_with("ssh_host_")
+}
+
+/// Whether a file's content was written later than a time on its host's clock.
+pub fn is_modified_after(file: &File, time_ms: i64) -> bool {
+    file.mtime
+        .is_some_and(|mtime| mtime > time_ms / crate::SECOND + 1)
+}

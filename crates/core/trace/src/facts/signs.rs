@@ -1,0 +1,353 @@
+//! What speaks for an intruder, and how much.
+
+use std::collections::BTreeMap;
+
+use catalogue::table::timeline::{Event, EventKind, File, Method, ProgramState};
+use strum::IntoStaticStr;
+use values::path::is_temporary;
+use values::script::Language;
+
+use super::files::{self, file_name};
+use super::shell::{self, Command, Write};
+use super::{ALWAYS, Fact, Facts};
+use crate::HOUR;
+
+/// So many wrong passwords in the hour before a login are more than typing errors, and so many are guessing.
+const FAILURES_MIN: u64 = 6;
+const GUESSES_MIN: u64 = 15;
+const DUMPERS: [&str; 7] = [
+    "7z",
+    "mariadb-dump",
+    "mongodump",
+    "mysqldump",
+    "pg_dump",
+    "pg_dumpall",
+    "zip",
+];
+const DATABASE_CLIENTS: [&str; 4] = ["mariadb", "mysql", "psql", "sqlite3"];
+
+/// The names are a part of the output.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub enum Sign {
+    GuessesPassword,
+    RunsImplant,
+    LeavesContainer,
+    ControlsService,
+    ClearsLogs,
+    Hides,
+    StealsCredentials,
+    RunsTemporary,
+    RunsDownload,
+    PlantsBackdoor,
+    FailsToLogIn,
+    MisusesAccount,
+    MisusesService,
+    IsFoundByCheck,
+    BringsProgram,
+    CallsHome,
+    OpensSharedAccount,
+    UsesIdleAccount,
+    UsesSeveralAccounts,
+    IsInTwoPlaces,
+    AddsAccess,
+    AddsStartup,
+    ReadsSecrets,
+    CollectsData,
+    CallsOutside,
+}
+
+impl Sign {
+    /// 0: the daily work of admins, which counts only if several kinds meet. 1: a circumstance. 2: admins rarely do it.
+    /// More: hardly anybody but an intruder does it.
+    pub fn weight(self) -> usize {
+        self.describe().0
+    }
+
+    pub fn is_hostile(self) -> bool {
+        self.weight() >= 2
+    }
+
+    /// What somebody did, to follow "they".
+    pub fn words(self) -> &'static str {
+        self.describe().1
+    }
+
+    fn describe(self) -> (usize, &'static str) {
+        match self {
+            Sign::GuessesPassword => (5, "guessed a password"),
+            Sign::RunsImplant => (4, "ran or left an implant"),
+            Sign::LeavesContainer => (3, "left a container for its host"),
+            Sign::ControlsService => (3, "made a service run their commands"),
+            Sign::ClearsLogs => (2, "cleared a log or a history"),
+            Sign::Hides => (2, "hid a file or a command"),
+            Sign::StealsCredentials => (2, "went for password hashes or private keys"),
+            Sign::RunsTemporary => (2, "ran a program from a temporary folder"),
+            Sign::RunsDownload => (2, "made a download run unattended"),
+            Sign::PlantsBackdoor => (2, "left a second way to become root, or a tunnel"),
+            Sign::FailsToLogIn => (2, "tried several passwords"),
+            Sign::MisusesAccount => (2, "used the account of a program for other work"),
+            Sign::MisusesService => (2, "used a service for other work"),
+            Sign::IsFoundByCheck => (1, "wrote a file that a check has reported"),
+            Sign::BringsProgram => (1, "brought a program into a container"),
+            Sign::CallsHome => (1, "left code that calls an outside address"),
+            Sign::OpensSharedAccount => (1, "changed the keys of root or of a program's account"),
+            Sign::UsesIdleAccount => (1, "came from the internet to an account that nobody uses"),
+            Sign::UsesSeveralAccounts => (1, "logged in to several accounts"),
+            Sign::IsInTwoPlaces => (1, "used an account while its owner worked elsewhere"),
+            Sign::AddsAccess => (0, "added an account, a key or a privilege"),
+            Sign::AddsStartup => (0, "made something start by itself"),
+            Sign::ReadsSecrets => (0, "read secrets"),
+            Sign::CollectsData => (0, "packed files or dumped a database"),
+            Sign::CallsOutside => (0, "connected to an outside address"),
+        }
+    }
+}
+
+/// Gives each fact the signs that it has by itself.
+pub(super) fn note(facts: &mut Facts) {
+    let (mut all, mut known) = (Vec::new(), BTreeMap::new());
+    for fact in &facts.all {
+        let mut signs = Vec::from_iter(fact.behaviour.iter().filter_map(|name| of_behaviour(fact, name)));
+        match &fact.event {
+            Event::Account { .. } => {
+                signs.push(Sign::AddsAccess);
+                signs.extend(fact.text.contains("UID=0,").then_some(Sign::PlantsBackdoor));
+            }
+            Event::FileChanged(file) | Event::FileCreated(file) => signs.extend(of_file(facts, fact, file)),
+            Event::LogCleared { .. } => signs.push(Sign::ClearsLogs),
+            Event::Login(_) => signs.extend(of_login(facts, fact)),
+            _ => signs.extend(of_execution(facts, fact)),
+        }
+
+        if let Some(line) = fact.command_line() {
+            let of_line = || {
+                Vec::from_iter(
+                    shell::commands(line)
+                        .iter()
+                        .flat_map(|command| of_command(facts, fact, command)),
+                )
+            };
+            // Most of a host's commands repeat.
+            signs.extend(
+                &*known
+                    .entry((fact.host, fact.kind, line, &fact.mentions))
+                    .or_insert_with(of_line),
+            );
+        }
+        signs.sort();
+        signs.dedup();
+        all.push(signs);
+    }
+    for (fact, signs) in facts.all.iter_mut().zip(all) {
+        fact.signs = signs;
+    }
+}
+
+impl Facts {
+    /// The failed logins from the same address in the hour before a login.
+    pub fn failures_before<'a>(&'a self, login: &'a Fact) -> impl Iterator<Item = &'a Fact> + Clone {
+        // sshd notes the end of a failed connection besides each wrong password.
+        self.on(login.host, EventKind::FailedLogin, login.around(HOUR, 0))
+            .filter(|failure| {
+                failure.peer == login.peer && !failure.is_unconfirmed && !failure.has_given_up()
+            })
+    }
+
+    /// The outside addresses that a fact names.
+    pub fn outside_addresses<'a>(&'a self, fact: &'a Fact) -> impl Iterator<Item = &'a str> {
+        fact.mentions
+            .iter()
+            .map(String::as_str)
+            .filter(|word| self.is_outside(word))
+    }
+}
+
+fn of_behaviour(fact: &Fact, name: &str) -> Option<Sign> {
+    let file = fact.written_file();
+    let is_unattended = fact.kind == EventKind::Job || file.is_some_and(|file| files::is_startup(&file.path));
+    Some(match name {
+        "miner" | "remote_shell" | "runs_impostor" | "runs_request" => Sign::RunsImplant,
+        "obfuscated" | "runs_data" | "runs_encoded" => Sign::Hides,
+        "hidden_file" | "runs_hidden" if is_unattended => Sign::Hides,
+        "runs_temporary" if is_unattended => Sign::RunsTemporary,
+        "runs_download" if is_unattended => Sign::RunsDownload,
+        "tunnel" if is_unattended => Sign::PlantsBackdoor,
+        "alters_pages" | "calls_address" if file.is_some() => Sign::CallsHome,
+        "runs_download" | "tunnel" => Sign::CallsOutside,
+        "covers_tracks" | "weakens_defence" => Sign::ClearsLogs,
+        "steals_secrets" => Sign::StealsCredentials,
+        "grants_access" => Sign::AddsAccess,
+        "installs_startup" => Sign::AddsStartup,
+        _ => return None,
+    })
+}
+
+fn of_login(facts: &Facts, login: &Fact) -> Option<Sign> {
+    if login.is_usual() || login.login_method() == Some(&Method::PublicKey) {
+        return None;
+    }
+    // Colleagues share the address of their office, and each of them makes typing errors.
+    let is_alone = login.is_new() && !facts.is_of_team(login.peer.as_deref()?);
+    let failures = facts
+        .failures_before(login)
+        .filter(|failure| is_alone || failure.user == login.user);
+    match failures.map(Fact::occurrences).sum() {
+        GUESSES_MIN.. => Some(Sign::GuessesPassword),
+        FAILURES_MIN.. => Some(Sign::FailsToLogIn),
+        _ => None,
+    }
+}
+
+fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
+    let path = file.path.as_str();
+    let host = &facts.hosts[fact.host];
+    let is_superseded = || {
+        facts
+            .on(fact.host, EventKind::FileChanged, fact.time_ms + 1..=i64::MAX)
+            .any(|change| change.text == path)
+    };
+    let finding = host
+        .findings
+        .get(path)
+        .filter(|_| !is_superseded() && !files::is_modified_after(file, fact.time_ms + host.clock_offset_ms));
+    let calls_outside = facts.outside_addresses(fact).next().is_some();
+    let is_shared = || {
+        !path.starts_with("/home/")
+            || fact
+                .user
+                .as_deref()
+                .is_some_and(|owner| facts.is_program_account(fact.host, owner))
+    };
+    holding([
+        (Sign::AddsAccess, files::grants_access(path)),
+        (Sign::AddsStartup, files::is_startup(path)),
+        (
+            Sign::BringsProgram,
+            fact.container.is_some() && files::is_program(file),
+        ),
+        (Sign::CallsHome, calls_outside),
+        (Sign::CallsOutside, calls_outside),
+        (
+            Sign::Hides,
+            files::is_hidden_temporary(path) && !path.ends_with("lock"),
+        ),
+        (Sign::IsFoundByCheck, finding == Some(&false)),
+        (
+            Sign::OpensSharedAccount,
+            path.contains("/authorized_keys") && is_shared(),
+        ),
+        (
+            Sign::PlantsBackdoor,
+            file.mode.is_some_and(|mode| mode & 0o4000 != 0) && !files::is_packaged(path),
+        ),
+        (Sign::RunsImplant, finding == Some(&true)),
+    ])
+}
+
+fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
+    let Some(execution) = fact.execution() else {
+        return Vec::new();
+    };
+    let program = execution.program.as_deref().unwrap_or_default();
+    let (state, has_escaped) = match &fact.event {
+        Event::Process {
+            program_state,
+            has_escaped,
+            ..
+        } => (program_state.as_ref(), *has_escaped),
+        _ => (None, false),
+    };
+    let is_connected = fact.kind != EventKind::Command && facts.outside_addresses(fact).next().is_some();
+    let is_shell =
+        || crate::only(shell::commands(&fact.text)).is_some_and(|command| command.is_interactive_shell());
+    let is_volatile = is_temporary(program) || program.starts_with("/memfd:");
+    // Version managers and virtual environments keep interpreters in hidden folders, and people keep tools in their homes.
+    let is_hidden = file_name(program).starts_with('.')
+        || (program.contains("/.")
+            && !program.starts_with("/home/")
+            && !program.starts_with("/root/")
+            && Language::of_interpreter(program).is_none());
+    let is_found = facts.hosts[fact.host].findings.get(program) == Some(&true);
+    holding([
+        (
+            Sign::BringsProgram,
+            fact.container.is_some() && state == Some(&ProgramState::NotInImage),
+        ),
+        (Sign::CallsHome, is_connected && (is_volatile || is_hidden)),
+        (Sign::CallsOutside, is_connected),
+        (
+            Sign::Hides,
+            files::is_hidden_temporary(program)
+                || (is_hidden && is_connected)
+                || (is_volatile && state == Some(&ProgramState::Deleted)),
+        ),
+        (Sign::LeavesContainer, has_escaped),
+        (Sign::RunsImplant, is_found || (is_connected && is_shell())),
+        (Sign::RunsTemporary, is_volatile),
+    ])
+}
+
+fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
+    let has = |words: &[&str]| command.arguments.iter().any(|word| words.contains(word));
+    let written = command.written_words();
+    let writes = |is_wanted: fn(&str) -> bool| {
+        written
+            .iter()
+            .any(|(word, write)| *write != Write::Possibly && is_wanted(word))
+    };
+    let is_key = |word: &str| file_name(word).starts_with("id_") && !word.ends_with(".pub");
+    let steals = match command.name {
+        "find" | "locate" => command.operands().any(is_key),
+        name if name.starts_with("ssh") || command.is_ssh_client() => false,
+        _ => command.read_words().any(|word| {
+            word.ends_with("/etc/shadow") || word == "PRIVATE" || (word.contains(".ssh/") && is_key(word))
+        }),
+    };
+    let packs = command.name == "tar"
+        && command.arguments.iter().take(3).any(|word| {
+            *word == "--create"
+                || (word.len() < 7
+                    && word.trim_start_matches('-').starts_with(['c', 'z'])
+                    && word.contains('c'))
+        });
+    let mut secrets = facts.on(fact.host, EventKind::SecretFile, ALWAYS);
+    let dumps = DUMPERS.contains(&command.name)
+        || (DATABASE_CLIENTS.contains(&command.name) && has(&[".backup", ".dump", "*", "\\copy", "COPY"]));
+    // Responders search logs for the intruder's address, and block it. That is no connection.
+    let connects = command.is_network_client() || command.is_opaque() || fact.text.contains("/dev/tcp/");
+    holding([
+        (
+            Sign::AddsAccess,
+            writes(files::grants_access)
+                || matches!(command.name, "adduser" | "chpasswd" | "useradd" | "usermod"),
+        ),
+        (Sign::AddsStartup, writes(files::is_startup)),
+        (
+            Sign::CallsOutside,
+            connects && facts.outside_addresses(fact).next().is_some(),
+        ),
+        (Sign::CollectsData, packs || dumps),
+        (
+            Sign::Hides,
+            writes(files::is_hidden_temporary) || (command.name == "touch" && has(&["-d", "-r", "-t"])),
+        ),
+        (
+            Sign::Hides,
+            (packs || dumps || command.is_network_client())
+                && command.operands().any(files::is_hidden_temporary),
+        ),
+        (
+            Sign::ReadsSecrets,
+            steals || (fact.kind != EventKind::Process && secrets.any(|secret| command.reads(&secret.text))),
+        ),
+        (Sign::StealsCredentials, steals),
+    ])
+}
+
+fn holding<const N: usize>(tests: [(Sign, bool); N]) -> Vec<Sign> {
+    tests
+        .into_iter()
+        .filter_map(|(sign, holds)| holds.then_some(sign))
+        .collect()
+}

@@ -1,0 +1,275 @@
+//! Weighs one trail: where it began, and what it did.
+//!
+//! Neither a new origin nor an admin's work makes an intrusion, because people travel and admins add accounts. An origin
+//! that is not known gets the same benefit of the doubt as a usual one, so fewer records never make a verdict graver.
+
+use std::collections::BTreeSet;
+
+use catalogue::table::timeline::EventKind;
+
+use crate::DAY;
+use crate::facts::{ALWAYS, Fact, Familiarity, Sign};
+use crate::links::{Graph, Node, Reason, Role, Service};
+use crate::walk::Trail;
+
+/// The weight of signs that shows an intruder: after a new login or through a service, after another login from the
+/// internet, and from any other origin.
+const PROOF_IF_NEW: usize = 3;
+const PROOF_IF_OUTSIDE: usize = 4;
+const PROOF_OTHERWISE: usize = 5;
+/// An older change of a job's program would have set off an alert earlier.
+const CHANGE_AGE_MS: i64 = 8 * DAY;
+/// What somebody does who sets a host up.
+const SETUP: &[Sign] = &[Sign::AddsAccess, Sign::AddsStartup];
+
+pub struct Evidence {
+    /// Of the trail's least familiar beginning.
+    pub origin: Familiarity,
+    pub signs: BTreeSet<Sign>,
+
+    proof: usize,
+    /// Something keeps it from being ordinary, and is no sign.
+    has_doubt: bool,
+}
+
+impl Evidence {
+    pub fn of<'a>(graph: &Graph<'a>, trail: &Trail<'a>) -> Evidence {
+        let mut evidence = Evidence {
+            origin: Familiarity::Usual,
+            signs: BTreeSet::new(),
+
+            proof: PROOF_OTHERWISE,
+            has_doubt: false,
+        };
+        let roots = trail.roots(graph);
+        // A person who gives somebody a key vouches for them. A job or a service does not.
+        let is_vouched_for = |login: &'a Fact| {
+            graph
+                .cause(login, Role::Means)
+                .is_some_and(|link| graph.origin(link.cause).login().is_some())
+        };
+        let strangers = trail
+            .logins()
+            .filter(|login| graph.facts.source_of(login).is_none() && !is_vouched_for(login));
+        for root in roots.iter().copied().chain(strangers.map(Node::Fact)) {
+            let (origin, proof) = weigh_origin(graph, trail, root);
+            (evidence.origin, evidence.proof) = (evidence.origin.max(origin), evidence.proof.min(proof));
+        }
+        for fact in trail.facts().filter(|fact| !graph.is_innocent(fact)) {
+            evidence.has_doubt |= raises_doubt(graph, fact);
+            if counts(graph, fact) {
+                evidence.signs.extend(
+                    fact.signs
+                        .iter()
+                        .copied()
+                        .chain(misuse(graph, fact))
+                        .chain(controls_service(graph, fact)),
+                );
+            }
+        }
+        let accounts = BTreeSet::from_iter(trail.logins().map(|login| &login.user));
+        let has_odd_hop = trail
+            .logins()
+            .any(|login| graph.facts.source_of(login).is_some() && graph.is_unusual(login));
+        evidence
+            .signs
+            .extend((accounts.len() > 1 && has_odd_hop).then_some(Sign::UsesSeveralAccounts));
+        evidence.signs.extend(
+            trail
+                .logins()
+                .any(|login| is_in_two_places(graph, login))
+                .then_some(Sign::IsInTwoPlaces),
+        );
+        evidence.signs.extend(
+            trail
+                .logins()
+                .any(|login| is_to_idle_account(graph, login))
+                .then_some(Sign::UsesIdleAccount),
+        );
+        evidence.has_doubt |= roots.is_empty();
+        evidence
+    }
+
+    pub fn is_hostile(&self) -> bool {
+        self.signs.iter().any(|sign| sign.is_hostile())
+    }
+
+    /// Whether it came a new way, and did what admins rarely do.
+    pub fn is_suspect(&self) -> bool {
+        self.is_intrusion() || (self.is_hostile() && self.origin == Familiarity::New)
+    }
+
+    pub fn is_intrusion(&self) -> bool {
+        let daily = self.signs.iter().filter(|sign| sign.weight() == 0).count();
+        // One task often has two kinds of daily work, such as a dump and its upload. Daily work alone proves nothing.
+        let daily = daily.saturating_sub(1).max(daily.min(1));
+        let weight: usize = self.signs.iter().map(|sign| sign.weight()).sum();
+        match self.is_hostile() {
+            true => weight + daily >= self.proof,
+            false => weight > 0 && weight + daily >= self.proof + usize::from(weight == 1),
+        }
+    }
+
+    pub fn is_ordinary(&self) -> bool {
+        let has = |sign| self.signs.contains(&sign);
+        // No single task needs both of each pair.
+        let is_mixed = (has(Sign::ReadsSecrets) && (has(Sign::CallsOutside) || has(Sign::AddsAccess)))
+            || (has(Sign::CollectsData) && SETUP.iter().copied().any(has));
+        self.origin == Familiarity::Usual
+            && !self.has_doubt
+            && !is_mixed
+            && self.signs.iter().all(|sign| sign.weight() == 0)
+    }
+}
+
+fn is_from_outside(graph: &Graph<'_>, login: &Fact) -> bool {
+    login
+        .peer
+        .as_deref()
+        .is_some_and(|address| graph.facts.is_outside(address))
+}
+
+/// How familiar a beginning is, and the weight of signs that shows an intruder after it.
+fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> (Familiarity, usize) {
+    let facts = graph.facts;
+    let is_new = match root {
+        // Without a process, it may be the account of a person whose login is not recorded.
+        Node::Service(host, Service::Account(account)) => facts
+            .on(host, EventKind::Process, ALWAYS)
+            .any(|process| process.user.as_deref() == Some(account)),
+        Node::Service(..) => true,
+        Node::Fact(fact) if fact.is_request() => graph
+            .effects(fact)
+            .iter()
+            .any(|(effect, link)| link.certainty.is_some() && trail.has(*effect)),
+        Node::Fact(fact) => fact.kind == EventKind::Login && fact.is_new() && facts.source_of(fact).is_none(),
+    };
+    let familiarity = if graph.has_usual_origin(root) {
+        Familiarity::Usual
+    } else {
+        Familiarity::Unknown
+    };
+    match root.login() {
+        _ if is_new => (Familiarity::New, PROOF_IF_NEW),
+        Some(login) if is_from_outside(graph, login) => (familiarity, PROOF_IF_OUTSIDE),
+        _ => (familiarity, PROOF_OTHERWISE),
+    }
+}
+
+/// Whether the signs of a fact count against whoever caused it.
+fn counts<'a>(graph: &Graph<'a>, fact: &'a Fact) -> bool {
+    let cause = graph.cause(fact, Role::Actor).and_then(|link| link.cause.fact());
+    // useradd copies a profile into each new home, and packages bring jobs and units.
+    let is_by_product = cause
+        .is_some_and(|cause| matches!(cause.kind, EventKind::Account | EventKind::Package))
+        && !fact.is_hostile();
+    (!fact.is_usual() || fact.is_request())
+        && !fact.is_unconfirmed
+        && !is_by_product
+        && !graph.is_touched_up(fact)
+}
+
+/// Whether a fact keeps its trail from being ordinary, although the trail's origin is usual.
+fn raises_doubt<'a>(graph: &Graph<'a>, fact: &'a Fact) -> bool {
+    let actor = graph.actor(fact);
+    let is_automatic = actor.login().is_none();
+    // Nobody watches a job or a deployment, so nobody vouches for new work of theirs. Deployments do set things up.
+    let is_new_work = |sign: &Sign| is_automatic || (is_of_program(graph, actor) && !SETUP.contains(sign));
+    let has_unknown_change = graph
+        .candidates(fact, Role::Means)
+        .filter_map(Node::fact)
+        .any(|change| {
+            graph.facts.alerted_ms - change.time_ms < CHANGE_AGE_MS && !graph.has_usual_origin(change)
+        });
+    let may_have_done_harm = graph.effects(fact).iter().any(|(effect, _)| {
+        effect.is_hostile()
+            || (effect.kind == EventKind::Login && effect.is_new() && is_from_outside(graph, effect))
+    });
+    fact.is_unconfirmed
+        || may_have_done_harm
+// Where only wtmp is left, the commands and the other logins are missing.
+|| (fact.kind == EventKind::Login && fact.login_method().is_none())
+        || fact.signs.iter().any(|sign| sign.is_hostile() || (counts(graph, fact) && is_new_work(sign)))
+        // Who has started a server says nothing about what runs in it now.
+        || (is_automatic && (has_unknown_change || fact.kind == EventKind::Process))
+}
+
+fn is_of_program(graph: &Graph<'_>, actor: Node<'_>) -> bool {
+    actor.login().is_some_and(|login| {
+        login
+            .user
+            .as_deref()
+            .is_some_and(|account| graph.facts.is_program_account(login.host, account))
+    })
+}
+
+/// A program's account, a job or a service does what it was not made for.
+fn misuse<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
+    let actor = graph.actor(graph.cause(fact, Role::Actor)?.cause);
+    let has = |signs: &[Sign]| fact.signs.iter().any(|sign| signs.contains(sign));
+    match actor {
+        Node::Fact(login) if login.kind == EventKind::Login => {
+            let takes_data = has(&[Sign::CollectsData, Sign::ReadsSecrets])
+                && login.is_new()
+                && is_from_outside(graph, login);
+            ((fact.is_hostile() || takes_data) && is_of_program(graph, actor)).then_some(Sign::MisusesAccount)
+        }
+        Node::Fact(run) => {
+            (run.is_run() && run.is_usual() && (fact.is_hostile() || has(&[Sign::OpensSharedAccount])))
+                .then_some(Sign::MisusesService)
+        }
+        Node::Service(host, _) => {
+            // Tools that manage a host run as root, or use sudo every day.
+            let is_manager = fact
+                .user
+                .as_deref()
+                .is_none_or(|account| account == "root" || graph.facts.is_program_account(host, account));
+            let oversteps = has(SETUP) || (fact.kind == EventKind::Sudo && fact.is_new());
+            ((oversteps && !is_manager) || (fact.kind == EventKind::Login && fact.is_new()))
+                .then_some(Sign::MisusesService)
+        }
+    }
+}
+
+/// A client has planted a page that was called, or has made a service do more than to store a file.
+fn controls_service<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
+    let reason = graph.cause(fact, Role::Request)?.reason;
+    let is_called = graph
+        .effects(fact)
+        .iter()
+        .any(|(call, link)| call.is_request() && link.certainty.is_some());
+    match reason {
+        _ if is_called => Some(Sign::ControlsService),
+        Reason::CallsPlantedPage | Reason::LooksLikeExploit => Some(Sign::ControlsService),
+        Reason::Uploads => None,
+        _ => (!fact.signs.is_empty() || fact.kind == EventKind::Login).then_some(Sign::MisusesService),
+    }
+}
+
+/// Whether nobody has used the account of a new login before, and nobody has just prepared it for a newcomer.
+fn is_to_idle_account(graph: &Graph<'_>, login: &Fact) -> bool {
+    let mut earlier = graph
+        .facts
+        .everywhere(EventKind::Login)
+        .filter(|other| other.user == login.user && *other < login);
+    login.is_new()
+        && is_from_outside(graph, login)
+        && graph.causes(login).is_empty()
+        && earlier.next().is_none()
+}
+
+/// Whether the owner of an account was at work from their usual place during a new login.
+fn is_in_two_places<'a>(graph: &Graph<'a>, login: &'a Fact) -> bool {
+    let is_direct = |login: &Fact| graph.facts.source_of(login).is_none();
+    let mut owners = graph.facts.everywhere(EventKind::Login).filter(|other| {
+        other.user == login.user && other.is_usual() && other.has_terminal() && is_direct(other)
+    });
+    // A terminal that was left open at the desk says nothing.
+    let is_active = |other: &'a Fact| {
+        graph
+            .acts(other.into())
+            .chain([other])
+            .any(|act| !act.is_untimed() && (login.time_ms..=login.until_ms).contains(&act.time_ms))
+    };
+    login.is_new() && is_direct(login) && login.user.as_deref() != Some("root") && owners.any(is_active)
+}

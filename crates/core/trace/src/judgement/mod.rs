@@ -1,0 +1,175 @@
+//! The last stage: decides between an intrusion, an ordinary explanation, and not knowing.
+//!
+//! Each start gets a trail of its own, so that nobody inherits the deeds of another. `evidence` weighs a trail, and
+//! `related` adds the other trails of the same intruder.
+
+mod evidence;
+mod related;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::trace::Verdict;
+
+pub use self::evidence::Evidence;
+use crate::Lead;
+use crate::facts::Familiarity;
+use crate::links::{Graph, Node, Reason, Role};
+use crate::walk::{self, Start, Tie, Trail};
+
+pub struct Judgement<'a> {
+    pub verdict: Verdict,
+    /// The intruder's, or that of whoever explains the leads, or that of whoever could not be cleared.
+    pub trail: Trail<'a>,
+    pub evidence: Evidence,
+    /// Whether the trail is an intruder's or a suspect's. That takes more than a new address.
+    pub is_accused: bool,
+    pub inquiry: Inquiry<'a>,
+}
+
+/// All that the judgement has looked at. It is only final once the hosts have been asked about these.
+#[derive(Default)]
+pub struct Inquiry<'a> {
+    pub nodes: BTreeSet<Node<'a>>,
+    /// The addresses and keys that may show the same intruder on other hosts.
+    pub terms: BTreeSet<&'a str>,
+    /// The logins that are not usual, and that share only a moment, an address or a credential with the story.
+    pub bystanders: BTreeSet<Node<'a>>,
+}
+
+pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
+    let (mut starts, mut is_explained) = (BTreeSet::new(), !leads.is_empty());
+    for lead in leads {
+        let (own, is_complete) = walk::starts(graph, lead);
+        starts.extend(own);
+        is_explained &= is_complete;
+    }
+    let has_object = starts.iter().any(|start| start.tie == Tie::Object);
+    let mut inquiry = Inquiry::default();
+    let [mut intruder, mut suspect, mut doubtful, mut ordinary, mut weighed] = <[Trail<'a>; 5]>::default();
+    let mut done = BTreeMap::new();
+    while let Some(mut start) = starts.pop_first() {
+        // A service's ordinary work must not join the story because the service was taken over later.
+        if start.tie == Tie::Near && graph.actor(start.node).is_service() {
+            inquiry.nodes.insert(start.node);
+            start.node = graph.actor(start.node);
+        }
+        if done.contains_key(&start.node) {
+            continue;
+        }
+        done.insert(start.node, start);
+        if intruder.has(start.node) || (start.tie != Tie::Object && weighed.has(start.node)) {
+            continue;
+        }
+        let mut trail = Trail::of(graph, start.edge());
+        let mut evidence = Evidence::of(graph, &trail);
+        weighed.merge(&trail);
+        // An account has many usual logins, and each closer look costs a walk over the host's disks.
+        let is_plain_login = start.node.login().is_some() && leads.iter().all(|lead| lead.time_ms.is_none());
+        if evidence.is_ordinary() {
+            inquiry.nodes.extend(
+                trail
+                    .nodes()
+                    .filter(|_| (start.tie == Tie::Object && !is_plain_login) || !evidence.signs.is_empty()),
+            );
+            if start.tie == Tie::Object {
+                ordinary.merge(&trail);
+            }
+            continue;
+        }
+        evidence = related::add_to(graph, &mut trail, &mut inquiry);
+        weighed.merge(&trail);
+        is_explained &= start.tie != Tie::Object && !evidence.is_hostile();
+        if start.tie != Tie::Near || evidence.is_hostile() {
+            starts.extend(candidates_of(graph, &trail).map(|node| Start {
+                tie: Tie::Near,
+                node,
+                is_exact: false,
+            }));
+        }
+        if evidence.is_intrusion() {
+            intruder.merge(&trail);
+        } else if evidence.is_suspect() {
+            suspect.merge(&trail);
+        } else if start.tie != Tie::Near
+            || (!has_object && evidence.origin == Familiarity::New && !evidence.signs.is_empty())
+        {
+            doubtful.merge(&trail);
+        } else if evidence.origin != Familiarity::Usual {
+            inquiry.bystanders.extend(start.node.login().map(Node::Fact));
+        }
+    }
+    let is_empty = |trail: &Trail<'a>| trail.nodes().next().is_none();
+    let is_accused = !is_empty(&intruder) || !is_empty(&suspect);
+    let (verdict, mut trail) = if !is_empty(&intruder) {
+        complete(graph, &mut intruder, leads, &done, &mut inquiry);
+        (Verdict::Intrusion, intruder)
+    } else if is_explained {
+        (Verdict::Explained, ordinary)
+    } else {
+        (
+            Verdict::Unknown,
+            [suspect, doubtful]
+                .into_iter()
+                .find(|trail| !is_empty(trail))
+                .unwrap_or(ordinary),
+        )
+    };
+    // A start that the trail reached in another way may be the more certain one.
+    for start in done.values() {
+        if trail.has(start.node) {
+            trail.walk(graph, start.edge());
+        }
+    }
+    Judgement {
+        verdict,
+        is_accused,
+        evidence: Evidence::of(graph, &trail),
+        trail,
+        inquiry,
+    }
+}
+
+/// Whoever may have caused a part of a trail that has no known cause.
+fn candidates_of<'a>(graph: &Graph<'a>, trail: &Trail<'a>) -> impl Iterator<Item = Node<'a>> {
+    trail.facts().flat_map(|fact| {
+        graph
+            .candidates(fact, Role::Actor)
+            .chain(graph.candidates(fact, Role::Means))
+    })
+}
+
+/// Adds to an intrusion what must not count towards its verdict, because it is only likely once there is an intruder.
+fn complete<'a>(
+    graph: &Graph<'a>,
+    trail: &mut Trail<'a>,
+    leads: &[Lead],
+    starts: &BTreeMap<Node<'a>, Start<'a>>,
+    inquiry: &mut Inquiry<'a>,
+) {
+    loop {
+        let mut edges = related::unexplained(graph, trail);
+        edges.extend(related::twice_there(graph, trail, leads));
+        for start in starts.values() {
+            let is_open_object = start.tie == Tie::Object
+                && start.is_exact
+                && graph.origin(start.node).fact().is_none_or(|origin| {
+                    origin.peer.is_none() && !origin.is_run() && graph.is_unusual(origin)
+                });
+            if trail.has(start.node) {
+                edges.push(start.edge());
+            } else if is_open_object {
+                edges.extend(
+                    trail
+                        .nodes()
+                        .next()
+                        .map(|member| walk::Edge::inferred(member, start.node, Reason::NobodyElse)),
+                );
+            }
+        }
+        let changes = edges.into_iter().filter(|edge| trail.walk(graph, *edge)).count();
+        related::add_to(graph, trail, inquiry);
+        if changes == 0 {
+            return;
+        }
+    }
+}

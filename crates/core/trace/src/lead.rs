@@ -1,0 +1,104 @@
+//! Where a trace starts.
+
+use std::net::IpAddr;
+
+use catalogue::trace::{Follow, IndicatorKind, Traced, Verdict};
+
+use crate::facts::shell::words;
+use crate::{MINUTE, moment};
+
+/// How long after its cause an alert usually comes.
+pub(crate) const DELAY_MS: i64 = 10 * MINUTE;
+/// The most files of one lead.
+const PATHS_MAX: usize = 3;
+
+/// Where a trace starts: an alert, or what a person has seen.
+#[derive(Clone, Debug, Default)]
+pub struct Lead {
+    pub host: Option<String>,
+    pub time_ms: Option<i64>,
+    /// An alert's title.
+    pub title: Option<String>,
+    pub addresses: Vec<String>,
+    pub accounts: Vec<String>,
+    /// Pods as `NAMESPACE/NAME`, or containers.
+    pub containers: Vec<String>,
+    pub pid: Option<i32>,
+    pub path: Option<String>,
+}
+
+impl Lead {
+    /// What the parameters of `trace.follow` name besides an incident. None: nothing.
+    ///
+    /// # Errors
+    /// A sentence that says which parameter is wrong.
+    pub fn from_parameters(parameters: &Follow) -> Result<Option<Lead>, String> {
+        let time = |text: &String| {
+            text.parse::<jiff::Timestamp>()
+                .map_err(|_| format!("`at`: {text} is not a time in RFC 3339"))
+        };
+        let address = |text: &String| {
+            text.parse::<IpAddr>()
+                .map_err(|_| format!("`address`: {text} is not a valid address"))
+        };
+        let address = parameters.address.as_ref().map(address).transpose()?;
+        let lead = Lead {
+            host: parameters.host.clone(),
+            time_ms: parameters
+                .at
+                .as_ref()
+                .map(time)
+                .transpose()?
+                .map(jiff::Timestamp::as_millisecond),
+            title: None,
+            addresses: Vec::from_iter(address.map(|address| address.to_canonical().to_string())),
+            accounts: Vec::from_iter(parameters.account.clone()),
+            containers: Vec::from_iter(parameters.container.clone()),
+            pid: Some(parameters.pid).filter(|pid| *pid > 0),
+            path: parameters.path.clone(),
+        };
+        match &lead.host {
+            None if lead.pid.is_some() || lead.path.is_some() || !lead.accounts.is_empty() => {
+                Err("`pid`, `path` and `account` need a `host`".to_owned())
+            }
+            None if !lead.containers.is_empty() => Err("`container` needs a `host`".to_owned()),
+            None if lead.addresses.is_empty() => Ok(None),
+            _ => Ok(Some(lead)),
+        }
+    }
+
+    /// The files that it names. Many products name a file only in an alert's title.
+    pub(crate) fn paths(&self) -> impl Iterator<Item = &str> {
+        let in_title = words(
+            self.title
+                .as_deref()
+                .filter(|_| self.path.is_none())
+                .unwrap_or_default(),
+        )
+        .map(|word| word.trim_end_matches(['.', ',', ':']))
+        .filter(|word| word.starts_with('/') && word.rfind('/') > Some(0));
+        self.path.as_deref().into_iter().chain(in_title).take(PATHS_MAX)
+    }
+}
+
+/// Whether the alerts of another incident are about the same intrusion. All must be on hosts that the intruder has
+/// reached, so that a scan of the whole fleet stays apart. One must name the intruder's address, or follow a step.
+pub fn accounts_for(story: &Traced, alerts: &[Lead]) -> bool {
+    let is_reached = |alert: &Lead| alert.host.iter().any(|host| story.hosts.contains(host));
+    let names_intruder = |alert: &Lead| {
+        (story.indicators.iter())
+            .any(|one| one.kind == IndicatorKind::Address && alert.addresses.contains(&one.value))
+    };
+    let follows_step = |alert: &Lead| {
+        alert.time_ms.is_some_and(|time_ms| {
+            let before = moment(time_ms - DELAY_MS)..=moment(time_ms + 5 * crate::SECOND);
+            (story.steps.iter())
+                .any(|step| alert.host.as_ref() == Some(&step.host) && before.contains(&step.time))
+        })
+    };
+    story.verdict == Verdict::Intrusion
+        && alerts.iter().all(is_reached)
+        && alerts
+            .iter()
+            .any(|alert| names_intruder(alert) || follows_step(alert))
+}

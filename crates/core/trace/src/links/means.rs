@@ -1,0 +1,251 @@
+//! Which written file, key or account a later event has used.
+//!
+//! Admins write the programs that intruders exploit, and create the accounts that intruders enter. So such a link is
+//! followed only if the writer or the content stands out. Otherwise it is a candidate.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::table::timeline::EventKind;
+use catalogue::trace::Certainty::Inferred;
+use values::script::is_script;
+
+use super::services::own_unit;
+use super::{Graph, Link, Node, Reason, Role};
+use crate::facts::files::{self, file_name};
+use crate::facts::{ALWAYS, Fact, Sign, WRITES};
+use crate::{DAY, MINUTE, SECOND};
+
+/// More clients than these know a page that belongs to the application.
+const CALLERS_MAX: usize = 3;
+/// An update brings more scripts at once.
+const PLANTED_AT_ONCE_MAX: usize = 5;
+
+impl Graph<'_> {
+    /// Whether a request calls a script that a check has found with high severity, or that Cordon has removed.
+    pub fn calls_reported_page(&self, request: &Fact) -> bool {
+        let host = &self.facts.hosts[request.host];
+        let found = host
+            .findings
+            .iter()
+            .filter(|(_, is_high)| **is_high)
+            .map(|(path, _)| path);
+        let mut paths = found.chain(host.removals.iter().map(|removal| &removal.path));
+        request.requested_script().is_some_and(|name| {
+            let callers = || {
+                BTreeSet::from_iter(
+                    self.facts
+                        .mentioning(name)
+                        .filter(|call| !call.is_refused())
+                        .map(|call| &call.peer),
+                )
+            };
+            !request.is_refused()
+                && request.is_new()
+                && paths.any(|path| file_name(path) == name)
+                && !name.starts_with("index.")
+                && callers().len() <= CALLERS_MAX
+        })
+    }
+}
+
+/// Links the calls of a planted page to its file. Only whoever has planted a page knows its name.
+pub fn link_pages(graph: &mut Graph<'_>) {
+    let facts = graph.facts;
+    for page in facts
+        .everywhere(EventKind::FileCreated)
+        .filter(|file| is_script(&file.text))
+    {
+        let name = file_name(&page.text);
+        let calls = facts
+            .mentioning(name)
+            .filter(|call| call.host == page.host && call.kind == EventKind::Request && !call.is_refused());
+        let mut calls = Vec::from_iter(calls.filter(|call| !call.text.starts_with("PUT ")));
+        if calls
+            .first()
+            .is_none_or(|first| first.time_ms < page.time_ms - 2 * SECOND)
+            || name.starts_with("index.")
+        {
+            continue;
+        }
+        let siblings = facts
+            .on(
+                page.host,
+                EventKind::FileCreated,
+                page.around(10 * SECOND, 10 * SECOND),
+            )
+            .filter(|other| is_script(&other.text));
+        let is_by_service = graph
+            .candidates(page, Role::Actor)
+            .chain([graph.actor(page)])
+            .any(Node::is_service);
+        let is_obscure = BTreeSet::from_iter(calls.iter().map(|call| graph.client(call))).len()
+            <= CALLERS_MAX
+            && siblings.count() <= PLANTED_AT_ONCE_MAX;
+        let first_client = graph.client(calls[0]);
+        let is_first_regular = graph.at_edge(calls[0]).is_some_and(Fact::is_usual);
+        let has_few_callers = calls.iter().all(|call| graph.client(call) == first_client);
+        if page.is_hostile()
+            || (is_obscure && is_by_service && (!is_first_regular || has_few_callers && calls.len() > 1))
+        {
+            // Crawlers and responders may find the page later, and only look at it.
+            calls.retain(|call| {
+                graph.client(call) == first_client
+                    || (graph.at_edge(call).is_some_and(Fact::is_new)
+                        && (call.is_write_request() || call.text.contains('?')))
+            });
+            for call in calls {
+                graph.add(call, Reason::RunsIt.inferred(page));
+            }
+        }
+    }
+}
+
+/// The change that added the key or the account of a login, if nobody else has used it since.
+pub fn by_credential<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Link<'a>>> {
+    let (facts, host) = (graph.facts, login.host);
+    let account = login.user.as_deref().filter(|_| !login.is_usual())?;
+    let same =
+        |fact: &&Fact| fact.user == login.user && fact.event.fingerprint() == login.event.fingerprint();
+    let first_use = facts
+        .on(host, EventKind::Login, ALWAYS)
+        .find(same)
+        .filter(|first| !first.is_usual())?;
+    let paths = Vec::from_iter(
+        facts
+            .on(host, EventKind::AuthorizedKey, ALWAYS)
+            .filter(same)
+            .map(|key| key.event.path()),
+    );
+    let changes = facts.timed(
+        host,
+        &[EventKind::Account, EventKind::FileChanged, EventKind::FileCreated],
+        i64::MIN..=first_use.time_ms,
+    );
+    let change = changes.into_iter().rfind(|change| {
+        change.changed_account() == Some(account)
+            || (change.written_file().is_some() && paths.contains(&change.event.path()))
+    })?;
+    if facts
+        .mentioning(login.event.fingerprint().unwrap_or_default())
+        .any(|other| other.kind == EventKind::Login && other.is_usual())
+    {
+        return None;
+    }
+    let is_backdoor = change.signs.contains(&Sign::OpensSharedAccount)
+        && first_use.is_new()
+        && first_use.time_ms - change.time_ms < DAY;
+    let is_followed = !login.is_hostile()
+        && first_use.peer == login.peer
+        && (is_backdoor || change.is_hostile() || has_odd_writer(graph, change));
+    Some(Reason::OpensIt.links([change], is_followed.then_some(Inferred)))
+}
+
+/// Links each run, command and process to the last changes of its program, its unit's file and its table of cron.
+pub fn link_programs(graph: &mut Graph<'_>) {
+    let facts = graph.facts;
+    // A startup file is also listed under the programs that it starts, and a unit's file under the unit's name.
+    let (mut changes, mut first_changes) = (BTreeMap::<_, Vec<&Fact>>::new(), BTreeMap::new());
+    for file in facts
+        .all
+        .iter()
+        .filter(|fact| WRITES.contains(&fact.kind) && !graph.is_touched_up(fact))
+    {
+        first_changes.entry(file.host).or_insert(file.time_ms);
+        let unit = file
+            .text
+            .split_once("/systemd/")
+            .and_then(|(_, rest)| rest.split('/').nth(1))
+            .map(|name| name.trim_end_matches(".d"));
+        let started = file
+            .mentions
+            .iter()
+            .map(String::as_str)
+            .filter(|word| word.starts_with('/') && files::is_startup(&file.text));
+        let table = files::is_cron_table(&file.text).then_some("cron");
+        let own = Some(file.text.as_str()).filter(|path| !files::is_packaged(path));
+        for name in started.chain(unit).chain(table).chain(own) {
+            changes.entry((file.host, name)).or_default().push(file);
+        }
+    }
+    for fact in facts
+        .all
+        .iter()
+        .filter(|fact| fact.is_run() || (fact.kind.has_command_line() && !fact.is_untimed()))
+    {
+        if first_changes
+            .get(&fact.host)
+            .is_none_or(|time_ms| fact.time_ms + 2 * SECOND < *time_ms)
+        {
+            continue;
+        }
+        let earlier = |name| {
+            changes
+                .get(&(fact.host, name))
+                .into_iter()
+                .flatten()
+                .copied()
+                .filter(|file| file.time_ms <= fact.time_ms + 2 * SECOND)
+        };
+        let is_in_login = graph.actor(fact).login().is_some();
+        let mut used = Vec::from_iter(
+            fact.programs()
+                .into_iter()
+                .flat_map(|path| earlier(path).filter(move |file| file.text == path || !is_in_login)),
+        );
+        let is_server_work = graph.actor(fact).is_service()
+            && facts
+                .on(fact.host, EventKind::Process, ALWAYS)
+                .find(|process| process.unit == fact.unit)
+                != Some(fact);
+        let unit_files = Vec::from_iter(own_unit(fact).into_iter().flat_map(earlier));
+        let of_unit = Vec::from_iter(
+            unit_files
+                .iter()
+                .flat_map(|file| &file.mentions)
+                .flat_map(|path| earlier(path))
+                .chain(unit_files.clone()),
+        );
+        used.extend(&of_unit);
+        if fact.kind == EventKind::Job && !fact.is_usual() {
+            used.extend(earlier("cron").filter(|table| has_job(graph, table, fact)));
+        }
+        used.sort();
+        let latest = BTreeMap::from_iter(used.into_iter().map(|file| (&file.text, file)));
+        let links = latest.into_values().flat_map(|file| {
+            let shares_address = facts
+                .outside_addresses(file)
+                .any(|address| fact.mentions.iter().any(|own| own == address));
+            let stands_out = file.is_hostile()
+                || shares_address
+                || (fact.is_hostile() && fact.event.path() == file.event.path());
+            let is_followed =
+                stands_out || (has_odd_writer(graph, file) && !(is_server_work && of_unit.contains(&file)));
+            Reason::RunsIt.links([file], is_followed.then_some(Inferred))
+        });
+        let links = Vec::from_iter(links);
+        graph.add(fact, links);
+    }
+}
+
+/// Whether a table of cron has a job that is not a routine, by an address that both name or by the job's first run.
+fn has_job<'a>(graph: &Graph<'a>, table: &'a Fact, job: &Fact) -> bool {
+    let facts = graph.facts;
+    let is_of_other =
+        table.text.starts_with("/var/spool/") && job.user.as_deref() != Some(file_name(&table.text));
+    let first = facts.runs_like(job).next().unwrap_or(job);
+    let precedes_first = first.is_new()
+        && first
+            .around(facts.period_ms(job).unwrap_or(10 * MINUTE) + MINUTE, 0)
+            .contains(&table.time_ms);
+    !is_of_other
+        && (table.mentions.iter().any(|word| job.mentions.contains(word))
+            || (table.mentions.is_empty() && precedes_first))
+}
+
+/// Whether a stranger, a service or a job made a change.
+pub fn has_odd_writer<'a>(graph: &Graph<'a>, change: &'a Fact) -> bool {
+    let origin = graph.origin(change);
+    graph.is_of_stranger(change)
+        || origin.fact().is_none_or(Fact::is_run)
+        || graph.cause(change, Role::Request).is_some()
+}

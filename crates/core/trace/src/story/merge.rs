@@ -1,0 +1,63 @@
+//! Adds what an earlier trace has found to a later one. A later trace can find less, because logs rotate, hosts are
+//! away, or the implants were removed.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::trace::{IndicatorKind, Traced, Verdict};
+
+use super::credentials::add_credential;
+use super::indicators::distinct;
+use super::visits::add_visit;
+
+/// The story of both traces. Where the trail ends, and which processes run, is as the later one says.
+pub fn merge(earlier: Traced, mut later: Traced) -> Traced {
+    if earlier.verdict != Verdict::Intrusion {
+        return later;
+    }
+    if later.verdict != Verdict::Intrusion {
+        return earlier;
+    }
+    // Fewer records can make the same beginning look vaguer, but not earlier.
+    let is_same_or_later = earlier
+        .entry
+        .as_ref()
+        .is_some_and(|known| later.entry.as_ref().is_none_or(|entry| known.time <= entry.time));
+    if is_same_or_later {
+        let is_same = earlier.entry.as_ref().map(|entry| (&entry.id, entry.certainty))
+            == later.entry.as_ref().map(|entry| (&entry.id, entry.certainty));
+        later.entry = earlier.entry;
+        if !is_same {
+            later.summary = earlier.summary;
+        }
+    }
+    let known = BTreeMap::from_iter(earlier.steps.iter().map(|step| (&step.id, step.certainty)));
+    later.steps.retain(|step| {
+        known
+            .get(&step.id)
+            .is_none_or(|certainty| *certainty <= step.certainty)
+    });
+    let told = BTreeSet::from_iter(later.steps.iter().map(|step| step.id.clone()));
+    later
+        .steps
+        .extend(earlier.steps.into_iter().filter(|step| !told.contains(&step.id)));
+    later.steps.sort_by(|one, other| one.time.cmp(&other.time));
+    for visit in earlier.visits {
+        add_visit(&mut later.visits, visit);
+    }
+    later.visits.sort_by(|one, other| one.began.cmp(&other.began));
+    let (visited, mut seen) = (
+        later.visits.iter().map(|visit| visit.host.clone()),
+        BTreeSet::new(),
+    );
+    let hosts = visited.chain(earlier.hosts).chain(later.hosts);
+    later.hosts = hosts.filter(|host| seen.insert(host.clone())).collect();
+    let lasting = earlier
+        .indicators
+        .into_iter()
+        .filter(|one| one.kind != IndicatorKind::Process);
+    later.indicators = distinct(lasting.chain(later.indicators).collect());
+    for credential in earlier.credentials {
+        add_credential(&mut later.credentials, credential);
+    }
+    later
+}

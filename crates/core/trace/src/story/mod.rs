@@ -1,0 +1,150 @@
+//! Tells a judgement. Nothing here decides who is the intruder.
+
+mod credentials;
+mod ends;
+mod indicators;
+mod merge;
+mod steps;
+mod visits;
+mod wording;
+
+use std::collections::BTreeSet;
+
+use catalogue::table::timeline::EventKind;
+use catalogue::trace::Certainty::{self, Inferred, Recorded};
+use catalogue::trace::{LISTED_MAX, Question, Source, TEXT_CHARS_MAX, Traced, Verdict};
+
+pub use self::merge::merge;
+use self::visits::Actor;
+use crate::facts::{ALWAYS, Facts, Familiarity};
+use crate::judgement::Judgement;
+use crate::links::{Graph, Node};
+use crate::walk::Trail;
+use crate::{Lead, moment};
+
+/// The most steps of a story.
+const STEPS_MAX: usize = 1_000;
+/// The most credentials. With the other lists, they fit into an output.
+const CREDENTIALS_MAX: usize = 30;
+
+struct Story<'s, 'a> {
+    facts: &'a Facts,
+    graph: &'s Graph<'a>,
+    trail: &'s Trail<'a>,
+    /// Those who have acted on a host, in the order of their arrival.
+    actors: Vec<Actor<'a>>,
+}
+
+pub fn ask(questions: Vec<Question>, search: Option<Question>) -> Traced {
+    Traced {
+        steps: Vec::new(),
+        whole_list: None,
+        done: false,
+        questions,
+        search,
+        verdict: Verdict::Unknown,
+        summary: "The trace goes on.".to_owned(),
+        entry: None,
+        hosts: Vec::new(),
+        visits: Vec::new(),
+        indicators: Vec::new(),
+        credentials: Vec::new(),
+        trail_ends: Vec::new(),
+        sources: Vec::new(),
+        truncated: false,
+    }
+}
+
+/// `limits` are those that the trace has reached, in words.
+pub fn tell<'a>(
+    graph: &Graph<'a>,
+    leads: &[Lead],
+    judgement: &Judgement<'a>,
+    mut limits: BTreeSet<String>,
+) -> Traced {
+    let (facts, Judgement { trail, evidence, .. }) = (graph.facts, judgement);
+    let story = Story {
+        facts,
+        graph,
+        trail,
+        actors: visits::actors(graph, trail),
+    };
+    let mut told = Traced {
+        done: true,
+        verdict: judgement.verdict,
+        steps: story.steps(leads),
+        ..ask(Vec::new(), None)
+    };
+    let is_intrusion = judgement.verdict == Verdict::Intrusion;
+    if is_intrusion || evidence.origin != Familiarity::Usual {
+        // To name somebody as the entry is to blame them.
+        told.entry = story.entry().filter(|_| judgement.is_accused);
+        told.hosts = story.hosts(is_intrusion);
+        told.visits = story.visits();
+        told.indicators = story.indicators();
+        told.credentials = story.credentials();
+    }
+    told.steps
+        .sort_by_key(|step| step.signs.is_empty() && step.address.is_none() && step.kind.is_some());
+    limits.extend(cut(&mut told.steps, STEPS_MAX, "steps"));
+    told.steps.sort_by(|one, other| one.time.cmp(&other.time));
+    limits.extend(cut(&mut told.credentials, CREDENTIALS_MAX, "credentials"));
+    limits.extend(cut(&mut told.hosts, LISTED_MAX, "hosts"));
+    limits.extend(cut(&mut told.visits, LISTED_MAX, "visits"));
+    limits.extend(cut(&mut told.indicators, LISTED_MAX, "indicators"));
+
+    let of_leads = leads
+        .iter()
+        .filter_map(|lead| facts.host_named(lead.host.as_deref()?));
+    let sources = trail.logins().filter_map(|login| facts.source_of(login));
+    let concerned = BTreeSet::from_iter(trail.nodes().map(Node::host).chain(of_leads).chain(sources));
+    told.trail_ends = ends::hosts_without_agent(facts, leads);
+    let is_blind = !told.trail_ends.is_empty()
+        || !limits.is_empty()
+        || concerned
+            .iter()
+            .any(|id| ends::may_hide_intruder(&facts.hosts[*id]));
+    if judgement.verdict != Verdict::Explained {
+        told.trail_ends
+            .extend(story.open_ends(&judgement.inquiry.bystanders, judgement.is_accused));
+    } else if is_blind {
+        told.verdict = Verdict::Unknown;
+    }
+    told.trail_ends.extend(ends::unread(facts, &concerned, &limits));
+    told.trail_ends.truncate(LISTED_MAX);
+    let logs = concerned
+        .iter()
+        .flat_map(|id| facts.on(*id, EventKind::Source, ALWAYS));
+    told.sources.extend(logs.take(2 * LISTED_MAX).map(|log| Source {
+        host: facts.hosts[log.host].name.clone(),
+        name: values::first_chars(&log.text, 40).to_owned(),
+        since: moment(log.time_ms),
+    }));
+    told.summary = sentence(&story.summary(told.verdict, evidence));
+    told
+}
+
+impl<'a> Story<'_, 'a> {
+    fn certainty(&self, node: impl Into<Node<'a>>) -> Certainty {
+        self.trail.certainty(node).unwrap_or(Inferred)
+    }
+
+    fn host_name(&self, node: impl Into<Node<'a>>) -> String {
+        self.facts.hosts[node.into().host()].name.clone()
+    }
+}
+
+/// Shortens a list, and returns the words for that limit.
+fn cut<T>(list: &mut Vec<T>, length_max: usize, what: &str) -> Option<String> {
+    let length = list.len();
+    list.truncate(length_max);
+    (length > length_max).then(|| format!("only {length_max} of {length} {what} are listed"))
+}
+
+fn sentence(text: &str) -> String {
+    values::shorten(text, TEXT_CHARS_MAX - 10).to_string()
+}
+
+fn recorded_if(is_recorded: bool) -> Certainty {
+    if is_recorded { Recorded } else { Inferred }
+}
