@@ -199,7 +199,7 @@ impl Fact {
                 is_refused: false, ..
             } => shell::commands(&self.text)
                 .iter()
-                .any(shell::Command::is_interactive_shell),
+                .any(|command| command.is_interactive_shell() || command.escapes_to_shell()),
             _ => false,
         }
     }

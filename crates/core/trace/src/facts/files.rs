@@ -21,9 +21,9 @@ const ACCESS: [&str; 4] = [
 const ACCOUNTS: [&str; 6] = ["group", "gshadow", "passwd", "shadow", "subgid", "subuid"];
 /// Ends of the names of files that shells and their tools write by themselves.
 #[rustfmt::skip]
-const BY_PRODUCTS: [&str; 8] = [
+const BY_PRODUCTS: [&str; 9] = [
     "_history", ".lesshst", ".sudo_as_admin_successful", ".viminfo", ".wget-hsts", "known_hosts", "known_hosts.old",
-    "motd.legal-displayed",
+    "ld.so.cache", "motd.legal-displayed",
 ];
 
 /// The last part of a path.

@@ -122,6 +122,15 @@ impl Facts {
         }
     }
 
+    /// The further hosts whose addresses a lead names. An attack on one host may come from another.
+    pub fn other_hosts(&self, lead: &Lead) -> impl Iterator<Item = HostId> {
+        let named = lead
+            .addresses
+            .iter()
+            .filter_map(|address| *self.by_address.get(address)?);
+        named.filter(|host| lead.host.as_ref() != Some(&self.hosts[*host].name))
+    }
+
     /// Whether a word is an address of the internet that no host of the fleet has.
     pub fn is_outside(&self, word: &str) -> bool {
         AddressKind::of_text(word).is_some_and(AddressKind::is_public) && !self.by_address.contains_key(word)

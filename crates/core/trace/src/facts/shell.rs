@@ -162,6 +162,23 @@ impl<'a> Command<'a> {
             || (self.name == "su" && !self.arguments.contains(&"-c"))
     }
 
+    /// Whether a program that is meant for something else starts a shell. That is how a narrow rule of sudo is escaped.
+    pub fn escapes_to_shell(&self) -> bool {
+        let mut words = self
+            .arguments
+            .iter()
+            .map(|word| word.rsplit(['!', '=']).next().unwrap_or(word))
+            .skip_while(|word| !is_shell(word));
+        let runs_programs = self
+            .arguments
+            .iter()
+            .any(|word| matches!(*word, "-c" | "-exec" | "--checkpoint-action"));
+        matches!(self.name, "find" | "tar" | "vi" | "vim")
+            && runs_programs
+            && words.next().is_some()
+            && words.next() != Some("-c")
+    }
+
     /// Whether it can do things that its command line does not show.
     pub fn is_opaque(&self) -> bool {
         Language::of_interpreter(self.name).is_some()

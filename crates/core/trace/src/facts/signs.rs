@@ -10,11 +10,13 @@ use values::script::Language;
 use super::files::{self, file_name};
 use super::shell::{self, Command, Write};
 use super::{ALWAYS, Fact, Facts};
-use crate::HOUR;
+use crate::{HOUR, MINUTE, SECOND};
 
 /// So many wrong passwords in the hour before a login are more than typing errors, and so many are guessing.
 const FAILURES_MIN: u64 = 6;
 const GUESSES_MIN: u64 = 15;
+/// How far the files of a package may be from its line in the log.
+const UPGRADE_MS: i64 = MINUTE;
 const DUMPERS: [&str; 7] = [
     "7z",
     "mariadb-dump",
@@ -40,12 +42,15 @@ pub enum Sign {
     RunsTemporary,
     RunsDownload,
     PlantsBackdoor,
+    EscapesSudo,
     FailsToLogIn,
     MisusesAccount,
     MisusesService,
     IsFoundByCheck,
     BringsProgram,
     CallsHome,
+    DeletesBackups,
+    BorrowsAccount,
     OpensSharedAccount,
     UsesIdleAccount,
     UsesSeveralAccounts,
@@ -54,6 +59,7 @@ pub enum Sign {
     AddsStartup,
     ReadsSecrets,
     CollectsData,
+    SendsFiles,
     CallsOutside,
 }
 
@@ -84,13 +90,16 @@ impl Sign {
             Sign::StealsCredentials => (2, "went for password hashes or private keys"),
             Sign::RunsTemporary => (2, "ran a program from a temporary folder"),
             Sign::RunsDownload => (2, "made a download run unattended"),
-            Sign::PlantsBackdoor => (2, "left a second way to become root, or a tunnel"),
+            Sign::PlantsBackdoor => (2, "left a backdoor"),
+            Sign::EscapesSudo => (2, "got a shell out of a command of sudo"),
             Sign::FailsToLogIn => (2, "tried several passwords"),
             Sign::MisusesAccount => (2, "used the account of a program for other work"),
             Sign::MisusesService => (2, "used a service for other work"),
             Sign::IsFoundByCheck => (1, "wrote a file that a check has reported"),
-            Sign::BringsProgram => (1, "brought a program into a container"),
+            Sign::BringsProgram => (1, "brought a program into a container or a system folder"),
             Sign::CallsHome => (1, "left code that calls an outside address"),
+            Sign::DeletesBackups => (1, "deleted backups"),
+            Sign::BorrowsAccount => (1, "went for data with the account of a program"),
             Sign::OpensSharedAccount => (1, "changed the keys of root or of a program's account"),
             Sign::UsesIdleAccount => (1, "came from the internet to an account that nobody uses"),
             Sign::UsesSeveralAccounts => (1, "logged in to several accounts"),
@@ -99,6 +108,7 @@ impl Sign {
             Sign::AddsStartup => (0, "made something start by itself"),
             Sign::ReadsSecrets => (0, "read secrets"),
             Sign::CollectsData => (0, "packed files or dumped a database"),
+            Sign::SendsFiles => (0, "sent files away"),
             Sign::CallsOutside => (0, "connected to an outside address"),
         }
     }
@@ -192,7 +202,13 @@ fn of_login(facts: &Facts, login: &Fact) -> Option<Sign> {
     let failures = facts
         .failures_before(login)
         .filter(|failure| is_alone || failure.user == login.user);
-    match failures.map(Fact::occurrences).sum() {
+    // The owner of an account knows its name, so failures count twice for whoever has tried other names.
+    let has_tried_others = failures
+        .clone()
+        .filter(|failure| failure.user != login.user)
+        .count()
+        > 1;
+    match failures.map(Fact::occurrences).sum::<u64>() * if has_tried_others { 2 } else { 1 } {
         GUESSES_MIN.. => Some(Sign::GuessesPassword),
         FAILURES_MIN.. => Some(Sign::FailsToLogIn),
         _ => None,
@@ -224,7 +240,9 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
         (Sign::AddsStartup, files::is_startup(path)),
         (
             Sign::BringsProgram,
-            fact.container.is_some() && files::is_program(file),
+            files::is_program(file)
+                && (fact.container.is_some()
+                    || (files::is_packaged(path) && !is_during_upgrade(facts, fact))),
         ),
         (Sign::CallsHome, calls_outside),
         (Sign::CallsOutside, calls_outside),
@@ -241,6 +259,7 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
             Sign::PlantsBackdoor,
             file.mode.is_some_and(|mode| mode & 0o4000 != 0) && !files::is_packaged(path),
         ),
+        (Sign::PlantsBackdoor, path == "/etc/ld.so.preload"),
         (Sign::RunsImplant, finding == Some(&true)),
     ])
 }
@@ -262,19 +281,30 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
     let is_shell =
         || crate::only(shell::commands(&fact.text)).is_some_and(|command| command.is_interactive_shell());
     let is_volatile = is_temporary(program) || program.starts_with("/memfd:");
-    // Version managers and virtual environments keep interpreters in hidden folders, and people keep tools in their homes.
+    // Version managers and editors keep interpreters and folders named `bin` in hidden places.
     let is_hidden = file_name(program).starts_with('.')
         || (program.contains("/.")
-            && !program.starts_with("/home/")
-            && !program.starts_with("/root/")
+            && !program.contains("/bin/")
             && Language::of_interpreter(program).is_none());
+    let is_fresh = || {
+        facts
+            .on(
+                fact.host,
+                EventKind::FileCreated,
+                fact.around(5 * SECOND, 2 * SECOND),
+            )
+            .any(|file| file.text == program)
+    };
     let is_found = facts.hosts[fact.host].findings.get(program) == Some(&true);
     holding([
         (
             Sign::BringsProgram,
             fact.container.is_some() && state == Some(&ProgramState::NotInImage),
         ),
-        (Sign::CallsHome, is_connected && (is_volatile || is_hidden)),
+        (
+            Sign::CallsHome,
+            is_connected && (is_volatile || is_hidden || is_fresh()),
+        ),
         (Sign::CallsOutside, is_connected),
         (
             Sign::Hides,
@@ -312,6 +342,17 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
                     && word.contains('c'))
         });
     let mut secrets = facts.on(fact.host, EventKind::SecretFile, ALWAYS);
+    let sends = match command.name {
+        "curl" | "wget" => {
+            has(&["-T", "--upload-file", "--post-file"])
+                || command.operands().any(|word| word.starts_with('@'))
+        }
+        "rsync" | "scp" => command
+            .operands()
+            .next_back()
+            .is_some_and(|target| target.contains(':')),
+        _ => false,
+    };
     let dumps = DUMPERS.contains(&command.name)
         || (DATABASE_CLIENTS.contains(&command.name) && has(&[".backup", ".dump", "*", "\\copy", "COPY"]));
     // Responders search logs for the intruder's address, and block it. That is no connection.
@@ -329,6 +370,12 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
         ),
         (Sign::CollectsData, packs || dumps),
         (
+            Sign::DeletesBackups,
+            matches!(command.name, "rm" | "shred")
+                && has(&["-r", "-rf", "-fr", "-u"])
+                && command.operands().any(|word| word.contains("backup")),
+        ),
+        (
             Sign::Hides,
             writes(files::is_hidden_temporary) || (command.name == "touch" && has(&["-d", "-r", "-t"])),
         ),
@@ -341,8 +388,23 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
             Sign::ReadsSecrets,
             steals || (fact.kind != EventKind::Process && secrets.any(|secret| command.reads(&secret.text))),
         ),
+        (
+            Sign::SendsFiles,
+            sends && facts.outside_addresses(fact).next().is_some(),
+        ),
+        (
+            Sign::EscapesSudo,
+            fact.kind == EventKind::Sudo && command.escapes_to_shell(),
+        ),
         (Sign::StealsCredentials, steals),
     ])
+}
+
+fn is_during_upgrade(facts: &Facts, fact: &Fact) -> bool {
+    facts
+        .on(fact.host, EventKind::Package, fact.around(UPGRADE_MS, UPGRADE_MS))
+        .next()
+        .is_some()
 }
 
 fn holding<const N: usize>(tests: [(Sign, bool); N]) -> Vec<Sign> {

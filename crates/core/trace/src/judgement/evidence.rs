@@ -12,10 +12,8 @@ use crate::facts::{ALWAYS, Fact, Familiarity, Sign};
 use crate::links::{Graph, Node, Reason, Role, Service};
 use crate::walk::Trail;
 
-/// The weight of signs that shows an intruder: after a new login or through a service, after another login from the
-/// internet, and from any other origin.
+/// The weight of signs that shows an intruder after a new login or through a service, and from any other origin.
 const PROOF_IF_NEW: usize = 3;
-const PROOF_IF_OUTSIDE: usize = 4;
 const PROOF_OTHERWISE: usize = 5;
 /// An older change of a job's program would have set off an alert earlier.
 const CHANGE_AGE_MS: i64 = 8 * DAY;
@@ -27,7 +25,6 @@ pub struct Evidence {
     pub origin: Familiarity,
     pub signs: BTreeSet<Sign>,
 
-    proof: usize,
     /// Something keeps it from being ordinary, and is no sign.
     has_doubt: bool,
 }
@@ -38,22 +35,25 @@ impl Evidence {
             origin: Familiarity::Usual,
             signs: BTreeSet::new(),
 
-            proof: PROOF_OTHERWISE,
             has_doubt: false,
         };
         let roots = trail.roots(graph);
         // A person who gives somebody a key vouches for them. A job or a service does not.
         let is_vouched_for = |login: &'a Fact| {
-            graph
-                .cause(login, Role::Means)
-                .is_some_and(|link| graph.origin(link.cause).login().is_some())
+            graph.cause(login, Role::Means).is_some_and(|link| {
+                graph.origin(link.cause).login().is_some_and(|person| {
+                    graph
+                        .facts
+                        .source_of(person)
+                        .is_none_or(|source| graph.facts.hosts[source].failure.is_some())
+                })
+            })
         };
         let strangers = trail
             .logins()
             .filter(|login| graph.facts.source_of(login).is_none() && !is_vouched_for(login));
         for root in roots.iter().copied().chain(strangers.map(Node::Fact)) {
-            let (origin, proof) = weigh_origin(graph, trail, root);
-            (evidence.origin, evidence.proof) = (evidence.origin.max(origin), evidence.proof.min(proof));
+            evidence.origin = evidence.origin.max(weigh_origin(graph, trail, root));
         }
         for fact in trail.facts().filter(|fact| !graph.is_innocent(fact)) {
             evidence.has_doubt |= raises_doubt(graph, fact);
@@ -68,9 +68,9 @@ impl Evidence {
             }
         }
         let accounts = BTreeSet::from_iter(trail.logins().map(|login| &login.user));
-        let has_odd_hop = trail
-            .logins()
-            .any(|login| graph.facts.source_of(login).is_some() && graph.is_unusual(login));
+        let has_odd_hop = trail.logins().any(|login| {
+            graph.facts.source_of(login).is_some() && (graph.is_unusual(login) || graph.is_of_stranger(login))
+        });
         evidence
             .signs
             .extend((accounts.len() > 1 && has_odd_hop).then_some(Sign::UsesSeveralAccounts));
@@ -86,12 +86,19 @@ impl Evidence {
                 .any(|login| is_to_idle_account(graph, login))
                 .then_some(Sign::UsesIdleAccount),
         );
+        evidence.signs.extend(
+            trail
+                .logins()
+                .any(|login| uses_backdoor(graph, login))
+                .then_some(Sign::PlantsBackdoor),
+        );
         evidence.has_doubt |= roots.is_empty();
         evidence
     }
 
+    /// Whether it did what admins rarely do.
     pub fn is_hostile(&self) -> bool {
-        self.signs.iter().any(|sign| sign.is_hostile())
+        self.signs.iter().any(|sign| sign.is_hostile()) || self.is_intrusion()
     }
 
     /// Whether it came a new way, and did what admins rarely do.
@@ -100,13 +107,23 @@ impl Evidence {
     }
 
     pub fn is_intrusion(&self) -> bool {
-        let daily = self.signs.iter().filter(|sign| sign.weight() == 0).count();
+        // Sending files is counted as the connection that it is.
+        let daily = self
+            .signs
+            .iter()
+            .filter(|sign| sign.weight() == 0 && **sign != Sign::SendsFiles)
+            .count();
         // One task often has two kinds of daily work, such as a dump and its upload. Daily work alone proves nothing.
         let daily = daily.saturating_sub(1).max(daily.min(1));
+        let proof = if self.origin == Familiarity::New {
+            PROOF_IF_NEW
+        } else {
+            PROOF_OTHERWISE
+        };
         let weight: usize = self.signs.iter().map(|sign| sign.weight()).sum();
-        match self.is_hostile() {
-            true => weight + daily >= self.proof,
-            false => weight > 0 && weight + daily >= self.proof + usize::from(weight == 1),
+        match self.signs.iter().any(|sign| sign.is_hostile()) {
+            true => weight + daily >= proof,
+            false => weight > 0 && weight + daily >= proof + usize::from(weight == 1),
         }
     }
 
@@ -129,8 +146,8 @@ fn is_from_outside(graph: &Graph<'_>, login: &Fact) -> bool {
         .is_some_and(|address| graph.facts.is_outside(address))
 }
 
-/// How familiar a beginning is, and the weight of signs that shows an intruder after it.
-fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> (Familiarity, usize) {
+/// How familiar a beginning is.
+fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> Familiarity {
     let facts = graph.facts;
     let is_new = match root {
         // Without a process, it may be the account of a person whose login is not recorded.
@@ -144,15 +161,10 @@ fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> (Fa
             .any(|(effect, link)| link.certainty.is_some() && trail.has(*effect)),
         Node::Fact(fact) => fact.kind == EventKind::Login && fact.is_new() && facts.source_of(fact).is_none(),
     };
-    let familiarity = if graph.has_usual_origin(root) {
-        Familiarity::Usual
-    } else {
-        Familiarity::Unknown
-    };
-    match root.login() {
-        _ if is_new => (Familiarity::New, PROOF_IF_NEW),
-        Some(login) if is_from_outside(graph, login) => (familiarity, PROOF_IF_OUTSIDE),
-        _ => (familiarity, PROOF_OTHERWISE),
+    match (is_new, graph.has_usual_origin(root)) {
+        (true, _) => Familiarity::New,
+        (_, true) => Familiarity::Usual,
+        _ => Familiarity::Unknown,
     }
 }
 
@@ -209,10 +221,18 @@ fn misuse<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
     let has = |signs: &[Sign]| fact.signs.iter().any(|sign| signs.contains(sign));
     match actor {
         Node::Fact(login) if login.kind == EventKind::Login => {
-            let takes_data = has(&[Sign::CollectsData, Sign::ReadsSecrets])
-                && login.is_new()
-                && is_from_outside(graph, login);
-            ((fact.is_hostile() || takes_data) && is_of_program(graph, actor)).then_some(Sign::MisusesAccount)
+            let is_of_outsider = graph
+                .origin(login)
+                .login()
+                .is_some_and(|first| first.is_new() && is_from_outside(graph, first));
+            let takes_data =
+                is_of_outsider && has(&[Sign::CollectsData, Sign::ReadsSecrets, Sign::SendsFiles]);
+            let sign = if fact.is_hostile() {
+                Sign::MisusesAccount
+            } else {
+                Sign::BorrowsAccount
+            };
+            ((fact.is_hostile() || takes_data) && is_of_program(graph, actor)).then_some(sign)
         }
         Node::Fact(run) => {
             (run.is_run() && run.is_usual() && (fact.is_hostile() || has(&[Sign::OpensSharedAccount])))
@@ -246,6 +266,15 @@ fn controls_service<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
     }
 }
 
+/// Whether a login uses a key that a stranger has added to the account of root or of a program.
+fn uses_backdoor(graph: &Graph<'_>, login: &Fact) -> bool {
+    let change = graph.cause(login, Role::Means).and_then(|link| link.cause.fact());
+    is_from_outside(graph, login)
+        && change.is_some_and(|change| {
+            change.signs.contains(&Sign::OpensSharedAccount) && graph.is_of_stranger(change)
+        })
+}
+
 /// Whether nobody has used the account of a new login before, and nobody has just prepared it for a newcomer.
 fn is_to_idle_account(graph: &Graph<'_>, login: &Fact) -> bool {
     let mut earlier = graph
@@ -261,15 +290,17 @@ fn is_to_idle_account(graph: &Graph<'_>, login: &Fact) -> bool {
 /// Whether the owner of an account was at work from their usual place during a new login.
 fn is_in_two_places<'a>(graph: &Graph<'a>, login: &'a Fact) -> bool {
     let is_direct = |login: &Fact| graph.facts.source_of(login).is_none();
-    let mut owners = graph.facts.everywhere(EventKind::Login).filter(|other| {
-        other.user == login.user && other.is_usual() && other.has_terminal() && is_direct(other)
-    });
+    let mut owners = graph
+        .facts
+        .everywhere(EventKind::Login)
+        .filter(|other| other.user == login.user && other.is_usual() && is_direct(other));
     // A terminal that was left open at the desk says nothing.
     let is_active = |other: &'a Fact| {
         graph
             .acts(other.into())
+            .flat_map(|act| graph.acts(act.into()).chain([act]))
             .chain([other])
-            .any(|act| !act.is_untimed() && (login.time_ms..=login.until_ms).contains(&act.time_ms))
+            .any(|act| act.has_terminal() && (login.time_ms..=login.until_ms).contains(&act.time_ms))
     };
     login.is_new() && is_direct(login) && login.user.as_deref() != Some("root") && owners.any(is_active)
 }

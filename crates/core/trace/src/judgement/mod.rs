@@ -12,7 +12,7 @@ use catalogue::trace::Verdict;
 
 pub use self::evidence::Evidence;
 use crate::Lead;
-use crate::facts::Familiarity;
+use crate::facts::{Fact, Familiarity};
 use crate::links::{Graph, Node, Reason, Role};
 use crate::walk::{self, Start, Tie, Trail};
 
@@ -79,7 +79,8 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         evidence = related::add_to(graph, &mut trail, &mut inquiry);
         weighed.merge(&trail);
         is_explained &= start.tie != Tie::Object && !evidence.is_hostile();
-        if start.tie != Tie::Near || evidence.is_hostile() {
+        let has_new_login = trail.logins().any(Fact::is_new);
+        if start.tie != Tie::Near || evidence.is_hostile() || has_new_login {
             starts.extend(candidates_of(graph, &trail).map(|node| Start {
                 tie: Tie::Near,
                 node,
@@ -91,11 +92,17 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         } else if evidence.is_suspect() {
             suspect.merge(&trail);
         } else if start.tie != Tie::Near
-            || (!has_object && evidence.origin == Familiarity::New && !evidence.signs.is_empty())
+            || (!has_object && has_new_login && evidence.origin != Familiarity::Usual)
         {
             doubtful.merge(&trail);
         } else if evidence.origin != Familiarity::Usual {
-            inquiry.bystanders.extend(start.node.login().map(Node::Fact));
+            inquiry.bystanders.extend(
+                graph
+                    .origin(start.node)
+                    .login()
+                    .filter(|login| !login.is_usual())
+                    .map(Node::Fact),
+            );
         }
     }
     let is_empty = |trail: &Trail<'a>| trail.nodes().next().is_none();

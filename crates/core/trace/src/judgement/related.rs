@@ -108,7 +108,12 @@ impl<'a> Search<'_, 'a> {
             let twin = own
                 .iter()
                 .copied()
-                .filter(|login| login.is_same_visitor(other))
+                .filter(|login| {
+                    login.is_same_visitor(other)
+                        || (login.is_new()
+                            && (&login.user, &login.peer) == (&other.user, &other.peer)
+                            && !other.peer.iter().any(|address| facts.is_of_team(address)))
+                })
                 .max_by_key(|login| trail.certainty(*login));
             let holder = other
                 .event
@@ -142,7 +147,17 @@ impl<'a> Search<'_, 'a> {
                 }
                 (None, Some(holder)) if other.is_new() => self.add_if(
                     Edge::inferred(*holder, other, Reason::SameCredential),
-                    Evidence::is_hostile,
+                    |evidence| {
+                        // The owner of a key may travel, but a program does not.
+                        let is_of_program = other
+                            .user
+                            .as_deref()
+                            .is_some_and(|account| facts.is_program_account(other.host, account));
+                        evidence.is_hostile()
+                            || (is_of_program
+                                && !evidence.signs.is_empty()
+                                && own.iter().any(|login| *login < other && login.user == other.user))
+                    },
                 ),
                 _ => {}
             }

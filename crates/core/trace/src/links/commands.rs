@@ -92,6 +92,10 @@ pub fn by_parent<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
     let cause = with_pid(fact.pid)
         .find(is_earlier_self)
         .or_else(|| with_pid(parent).next())?;
+    // A user's own systemd starts each unit, and does nothing by itself.
+    if own_unit(fact).is_some() && cause.unit.is_some() && cause.unit != fact.unit {
+        return None;
+    }
     let is_server = fact.time_ms - cause.time_ms > AT_ONCE_MS
         && !cause.event.path().is_some_and(is_shell)
         && !graph.is_unusual(cause)

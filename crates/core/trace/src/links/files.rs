@@ -113,7 +113,7 @@ pub fn by_command<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>
         .filter_map(|name| graph.writers.get(&(fact.host, name)))
         .flatten();
     let fitting = named
-        .filter(|command| may_precede(graph, command, fact, SLOW_MS))
+        .filter(|command| may_precede(graph, command, fact, SLOW_MS) && may_own(command, fact))
         .filter_map(|command| {
             let write = how_written(&command.text, path)?;
             let is_at_once = !command.is_untimed() && fact.time_ms - command.time_ms <= AT_ONCE_MS;
@@ -172,7 +172,11 @@ pub fn by_change<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
         .facts
         .on(fact.host, EventKind::Account, fact.around(2 * SECOND, 2 * SECOND));
     let accounts = accounts.filter(|change| {
-        files::lists_accounts(path) || path.split('/').any(|name| change.changed_account() == Some(name))
+        files::lists_accounts(path)
+            || path
+                .rsplit_once('/')
+                .is_some_and(|(folder, _)| change.text.contains(&format!("home={folder},")))
+            || path.split('/').any(|name| change.changed_account() == Some(name))
     });
     let is_installed = fact.user.as_deref() == Some("root") && files::is_packaged(path) && !fact.is_hostile();
     let packages = graph
@@ -188,26 +192,41 @@ pub fn by_change<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
     )
 }
 
-/// Whoever starts a program in a temporary folder right after it appeared has brought it.
+/// Whoever starts an odd program right after it appeared has brought it.
 pub fn by_start<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>> {
-    let path = fact
-        .event
-        .path()
-        .filter(|path| values::path::is_temporary(path))?;
+    let path = fact.event.path()?;
     let started = graph.facts.timed(
         fact.host,
         &[EventKind::Command, EventKind::Process],
         fact.around(2 * SECOND, AT_ONCE_MS),
     );
-    let process = started
-        .into_iter()
-        .find(|process| process.user == fact.user && process.programs().contains(&path))?;
+    let process = started.into_iter().find(|process| {
+        process.signs.iter().any(|sign| sign.weight() > 0)
+            && process.user == fact.user
+            && process.programs().contains(&path)
+    })?;
     let actor = graph.actor(process);
-    // A new unit or job runs what somebody else has put there.
-    actor
-        .fact()
-        .is_none_or(|actor| actor != process && actor.time_ms <= fact.time_ms)
-        .then(|| Reason::StartsIt.inferred(actor))
+
+    (actor != process.into() && has_begun(graph, process, fact)).then(|| Reason::StartsIt.inferred(actor))
+}
+
+/// Whether the actor of a process was there before a file. A new unit or job runs what somebody else has put there.
+fn has_begun<'a>(graph: &Graph<'a>, process: &'a Fact, file: &Fact) -> bool {
+    let is_earlier = |fact: &Fact| fact.time_ms < file.time_ms - AT_ONCE_MS;
+    match graph.actor(process).fact() {
+        // A process that has outlived later runs of its unit is not that unit's own program.
+        Some(run) if run.kind == EventKind::Service => {
+            graph.facts.runs_like(run).any(|other| other > run) && graph.facts.runs_like(run).any(is_earlier)
+        }
+        Some(actor) => actor.time_ms <= file.time_ms,
+        None => {
+            values::path::is_temporary(&file.text)
+                || graph
+                    .facts
+                    .on(process.host, EventKind::Process, ALWAYS)
+                    .any(|other| other.unit == process.unit && is_earlier(other))
+        }
+    }
 }
 
 /// Those who had the rights for a change at its time. The only one is its author if a further circumstance says so.
@@ -258,6 +277,10 @@ pub fn by_rights<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
         // Where only wtmp is left, logins without a terminal are missing.
         Some(login) if login.kind == EventKind::Login && login.login_method().is_none() => false,
         Some(_) if own.contains(node) => true,
+        // A login that lasts only for one command is as telling as that command.
+        Some(login) if login.kind == EventKind::Login && login.until_ms - login.time_ms <= AT_ONCE_MS => {
+            login.user.as_deref() == Some("root")
+        }
         Some(login) if login.kind == EventKind::Login => {
             owner == "root"
                 && login.is_new()
@@ -277,7 +300,11 @@ pub fn by_rights<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
                 && strangers.is_empty()
                 && (is_rare || run.signs.contains(&Sign::CallsOutside))
         }
-        Some(_) => false,
+        Some(process) => {
+            (time_ms - process.time_ms).abs() <= 3 * SECOND
+                && graph.is_unusual(fact)
+                && has_begun(graph, process, fact)
+        }
     };
     if let Some(author) = only(&able).filter(is_author) {
         return Some(Reason::OnlyOneAble.inferred(*author));
@@ -343,6 +370,18 @@ fn last_command<'a>(
     all.rfind(|command| {
         may_precede(graph, command, effect, within_ms) && !command.is_refused() && passes(command)
     })
+}
+
+/// A new file belongs to its creator, unless that is root. A user's table of cron is written by or for that user.
+fn may_own(command: &Fact, file: &Fact) -> bool {
+    let is_root = command.acts_as() == Some("root") || shell::words(&command.text).any(|word| word == "sudo");
+    match file.user.as_deref() {
+        owner if owner == command.acts_as() => true,
+        Some(owner) if file.text.starts_with("/var/spool/cron/") => {
+            is_root && (owner == "root" || command.text.contains(owner))
+        }
+        _ => is_root || file.kind == EventKind::FileChanged,
+    }
 }
 
 /// Whether a command may have been running at the time of an effect.

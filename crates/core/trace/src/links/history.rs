@@ -103,7 +103,13 @@ fn divide<'a>(graph: &mut Graph<'a>, lines: &[&'a Fact]) {
             Some(best_column(totals)).filter(|column| !line.signs.is_empty() && fits[*column].weight > 0)
         },
     ));
-    let mut clocks = Vec::from_iter(sessions.iter().map(|session| session.login.time_ms));
+    let mut clocks = Vec::from_iter(sessions.iter().map(|session| {
+        let mut shells = session
+            .switches
+            .iter()
+            .filter(|switch| session.login.user != lines[0].user && switch.opens_shell());
+        shells.next().unwrap_or(&session.login).time_ms
+    }));
     for (((line, fits), totals), effects) in lines.iter().zip(&fits).zip(totals).zip(&effects) {
         let column = best_column(&totals);
         let Some(session) = column.checked_sub(1) else {

@@ -113,8 +113,21 @@ pub fn by_typed_line<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Link<
             .all(|link| link.reason != Reason::SameCommand)
             && graph.acts((*line).into()).all(|act| act.kind != EventKind::Login)
     };
-    let lines = graph.one_of_each_actor(lines.filter(is_free).map(Node::Fact).collect());
-    Some(only(&lines).map_or_else(
+    let free = Vec::from_iter(lines.filter(is_free));
+    // With more logins than lines, nothing says which login a line has made.
+    let later = graph.facts.on(
+        login.host,
+        EventKind::Login,
+        login.time_ms..=graph.until_ms(free.first()?),
+    );
+    let open = later.filter(|other| {
+        other.is_same_visitor(login)
+            && other.has_terminal() == login.has_terminal()
+            && graph.cause(other, Role::Actor).is_none()
+    });
+    let is_clear = open.count() <= free.len() || graph.is_of_stranger(free[0]);
+    let lines = graph.one_of_each_actor(free.into_iter().map(Node::Fact).collect());
+    Some(only(&lines).filter(|_| is_clear).map_or_else(
         || Reason::NamesHost.links(lines.clone(), None),
         |line| Reason::NamesHost.inferred(*line),
     ))
@@ -222,7 +235,8 @@ pub fn by_circumstances<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Li
             .any(|holder| graph.actor(*holder) == Node::Fact(other))
             || other.user == login.user
             || is_readable_by_all
-            || (!with_key.is_empty() && graph.acts((*other).into()).any(Fact::opens_shell));
+            || ((key.is_none() || !with_key.is_empty())
+                && graph.acts((*other).into()).any(Fact::opens_shell));
         let has_shown_intent = graph
             .acts((*other).into())
             .chain([*other])
@@ -240,12 +254,21 @@ pub fn by_circumstances<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Li
     );
     let odd = graph.one_of_each_actor(odd);
     // Root can use the agent that an admin has forwarded.
-    let does_harm = graph.acts(login.into()).any(Fact::is_hostile);
+    let acts = graph
+        .acts(login.into())
+        .flat_map(|act| graph.acts(act.into()).chain([act]));
+    let is_denied = |own: &&'a Fact| {
+        own.user
+            .as_deref()
+            .is_some_and(|account| graph.is_fully_logged(own, account))
+    };
+    let may_be_hijacked =
+        acts.flat_map(|act| &act.signs).any(|sign| sign.weight() > 0) || with_key.iter().any(is_denied);
     // An admin's own key on its usual way is not the intruder's for being used while they were there.
     let owner = only(&holders).filter(|holder| {
         holder.is_service()
             || (holder.login().is_some_and(|own| with_key.contains(&own))
-                && !does_harm
+                && !may_be_hijacked
                 && odd.iter().all(|other| other == *holder))
     });
     let has_rival = holders

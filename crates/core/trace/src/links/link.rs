@@ -184,7 +184,7 @@ impl Reason {
             Reason::OpensIt => "the login used the key or the account that was just added",
             Reason::Alert => "the trace starts from something that it names",
             Reason::NearAlert => "it was there at the time, and behaves like an intruder",
-            Reason::SameVisitor => "both logins have the same account, address and key",
+            Reason::SameVisitor => "both logins have the same account and address",
             Reason::SameAddress => "both have the same foreign address",
             Reason::SameCredential => {
                 "it uses a credential that the intruder has, and behaves like an intruder"

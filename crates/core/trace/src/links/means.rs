@@ -116,6 +116,8 @@ pub fn by_credential<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Link<
             .filter(same)
             .map(|key| key.event.path()),
     );
+    // The settings of sshd can name an authority, or another source of keys.
+    let is_unlisted = paths.is_empty() && login.event.fingerprint().is_some();
     let changes = facts.timed(
         host,
         &[EventKind::Account, EventKind::FileChanged, EventKind::FileCreated],
@@ -123,7 +125,9 @@ pub fn by_credential<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Link<
     );
     let change = changes.into_iter().rfind(|change| {
         change.changed_account() == Some(account)
-            || (change.written_file().is_some() && paths.contains(&change.event.path()))
+            || (change.written_file().is_some()
+                && (paths.contains(&change.event.path())
+                    || (is_unlisted && change.text.starts_with("/etc/ssh/sshd_config"))))
     })?;
     if facts
         .mentioning(login.event.fingerprint().unwrap_or_default())

@@ -48,7 +48,7 @@ const PASSES: [Pass; 14] = [
     Pass::Together(files::index_writers),
     Pass::Each(&[Account, Package], &[commands::by_session, commands::by_unit, files::by_tool, files::by_automatic_upgrade,  files::by_rights]),
     Pass::Each(&[FileChanged, FileCreated, LogCleared], &[
-        commands::by_container, files::by_command, files::by_change, files::by_start, hops::by_erased_login, files::by_rights,
+        commands::by_container, files::by_command, files::by_start, files::by_change, hops::by_erased_login, files::by_rights,
     ]),
     Pass::Each(&[SecretFile], &[files::by_read]),
     Pass::Each(&[Request], &[requests::by_proxy, hops::by_command]),

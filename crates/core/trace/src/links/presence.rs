@@ -4,7 +4,7 @@ use catalogue::table::timeline::{Event, EventKind};
 
 use super::services::is_recent;
 use super::{Graph, Node};
-use crate::facts::{Fact, HostId, shell};
+use crate::facts::{Fact, HostId, Sign, shell};
 use crate::{MINUTE, SECOND};
 
 /// How long after the start of a command its effects come at once.
@@ -50,7 +50,9 @@ impl<'a> Graph<'a> {
         }));
         let processes = facts.on(host, EventKind::Process, i64::MIN..=time_ms + 2 * SECOND);
         able.extend(processes.filter(|process| {
-            process.is_hostile() && process.acts_as() == Some(account) && !self.actor(*process).is_service()
+            (process.is_hostile() || process.signs.contains(&Sign::CallsHome))
+                && process.acts_as() == Some(account)
+                && !self.actor(*process).is_service()
         }));
         let mut able = Vec::from_iter(able.into_iter().map(Node::Fact));
         if account == "root" {
@@ -82,7 +84,13 @@ impl<'a> Graph<'a> {
                     .map(Node::Fact),
             );
         }
-        able.extend(self.service_of(host, account, time_ms));
+        if let Some(service) = self.service_of(host, account, time_ms) {
+            // The log does not say under which account a unit has run, and a timer often shares that of a server.
+            let runs = facts
+                .on(host, EventKind::Service, time_ms..=time_ms + SECOND)
+                .filter(|run| run.is_run() && facts.period_ms(run).is_some());
+            able.extend([service].into_iter().chain(runs.map(Node::Fact)));
+        }
         self.one_of_each_actor(able)
     }
 

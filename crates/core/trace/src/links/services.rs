@@ -4,6 +4,7 @@ use std::collections::BTreeSet;
 
 use catalogue::table::timeline::{Event, EventKind};
 
+use super::presence::AT_ONCE_MS;
 use super::{Graph, Node, Role, Service};
 use crate::facts::{ALWAYS, Fact, HostId, Sign, files, shell};
 use crate::{DAY, SECOND, only};
@@ -30,12 +31,11 @@ impl<'a> Graph<'a> {
             return None;
         }
         let is_own = |fact: &&Fact| fact.user.as_deref() == Some(account) && fact.container.is_none();
-        let units = BTreeSet::from_iter(
-            self.facts
-                .on(host, EventKind::Process, ALWAYS)
-                .filter(is_own)
-                .filter_map(own_unit),
-        );
+        let processes = self.facts.on(host, EventKind::Process, ALWAYS).filter(is_own);
+        let was_running = processes
+            .clone()
+            .any(|process| own_unit(process).is_some() && process.time_ms < time_ms - AT_ONCE_MS);
+        let units = BTreeSet::from_iter(processes.clone().filter_map(own_unit));
         let units = Vec::from_iter(
             units
                 .into_iter()
@@ -45,7 +45,7 @@ impl<'a> Graph<'a> {
         let mut earlier = [EventKind::AuthorizedKey, EventKind::Login]
             .into_iter()
             .flat_map(|kind| self.facts.on(host, kind, i64::MIN..=time_ms - SECOND));
-        if units.is_empty()
+        if !was_running
             && (earlier.any(|fact| is_own(&fact))
                 || self.facts.logins_at(host, time_ms).any(|login| is_own(&login)))
         {

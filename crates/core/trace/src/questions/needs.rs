@@ -99,6 +99,12 @@ impl<'a> Needs<'_, 'a> {
                 .map(String::as_str)
                 .filter(|address| host.is_none() || facts.is_outside(address)),
         );
+        for (other, time_ms) in facts
+            .other_hosts(lead)
+            .filter_map(|other| Some((other, lead.time_ms?)))
+        {
+            self.add_period(other, time_ms - DELAY_MS..=time_ms);
+        }
         let Some(host) = host else { return };
         self.add(host, Topic::Past, ALWAYS, None);
         if !lead.containers.is_empty() {
@@ -163,6 +169,15 @@ impl<'a> Needs<'_, 'a> {
             self.add_means(fact);
         }
         if let Some(file) = fact.written_file() {
+            // crontab logs its own calls, also without auditd.
+            self.add(
+                host,
+                Topic::Path,
+                fact.around(0, 0),
+                file.path
+                    .starts_with("/var/spool/cron/")
+                    .then_some("/usr/bin/crontab"),
+            );
             let is_page =
                 fact.kind == EventKind::FileCreated && (fact.is_hostile() || !graph.has_usual_origin(fact));
             self.add(

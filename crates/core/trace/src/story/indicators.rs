@@ -106,7 +106,7 @@ impl<'a> Story<'_, 'a> {
             .graph
             .cause(fact, Role::Actor)
             .is_some_and(|link| link.reason == Reason::PartOfChange)
-            && path.starts_with("/home/");
+            && path.contains("/.");
         let is_way_back = self.graph.is_unusual(fact)
             && !is_of_new_home
             && !path.contains("/authorized_keys")

@@ -212,7 +212,10 @@ impl<'a> Story<'_, 'a> {
         };
         let is_told_by_command = |name: &str| {
             cause.is_some_and(|command| {
-                command.kind.has_command_line() && command.text.contains(name) && !command.is_run()
+                command.kind.has_command_line()
+                    && command.text.contains(name)
+                    && !command.is_run()
+                    && (fact.time_ms - self.graph.time_ms(command)).abs() <= 3 * SECOND
             })
         };
         match fact.kind {

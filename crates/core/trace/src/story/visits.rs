@@ -6,7 +6,7 @@ use catalogue::table::timeline::EventKind;
 use catalogue::trace::{Access, Certainty, Step, Visit};
 
 use super::{Story, sentence};
-use crate::facts::Fact;
+use crate::facts::{Fact, HostId};
 use crate::links::{Graph, Node, Role, Service, is_opaque};
 use crate::walk::Trail;
 use crate::{MINUTE, SECOND, moment};
@@ -150,6 +150,17 @@ impl<'a> Story<'_, 'a> {
         before.rfind(|command| is_opaque(command) && !command.opens_shell())
     }
 
+    /// If the first known step is a login from another host of the fleet, the intruder was there before.
+    pub(super) fn entry_host(&self) -> Option<HostId> {
+        let first = self.actors.first()?.node;
+        Some(
+            first
+                .login()
+                .and_then(|login| self.facts.source_of(login))
+                .unwrap_or(first.host()),
+        )
+    }
+
     pub(super) fn entry(&self) -> Option<Step> {
         let first = self.actors.first()?;
         if let Some(request) = self.entry_request() {
@@ -175,10 +186,12 @@ impl<'a> Story<'_, 'a> {
             account: first.account(),
             ..self.step(fact, &self.words(fact))
         };
-        if first
-            .node
-            .fact()
-            .is_some_and(|own| own.kind == EventKind::Login || own.is_run())
+        let host = self.entry_host()?;
+        if host == fact.host
+            && first
+                .node
+                .fact()
+                .is_some_and(|own| own.kind == EventKind::Login || own.is_run())
         {
             return Some(step);
         }
@@ -198,14 +211,14 @@ impl<'a> Story<'_, 'a> {
         } else {
             "something unknown".to_owned()
         };
-        let what = if fact.host == first.node.host() {
+        let what = if fact.host == host {
             step.text.clone()
         } else {
             format!("logged in to {}", step.host)
         };
         Some(Step {
             text: sentence(&format!("{who}{clients} {what}")),
-            host: self.host_name(first.node),
+            host: self.facts.hosts[host].name.clone(),
             address: None,
             ..step
         })

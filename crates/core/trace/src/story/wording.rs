@@ -171,10 +171,11 @@ impl<'a> Story<'_, 'a> {
             };
         };
         let entry = self.entry_request().map_or(first.node, Node::Fact);
+        let host = self.entry_host().unwrap_or(entry.host());
         let how = match entry {
             _ if self.poisoned_command().is_some() => format!(" through code that {} ran", self.name(entry)),
             Node::Service(_, Service::Container(_)) => format!(", in {}", self.name(entry)),
-            Node::Fact(login) if login.kind == EventKind::Login => {
+            Node::Fact(login) if login.kind == EventKind::Login && login.host == host => {
                 let from = login.peer.as_ref().map(|address| format!(" from {address}"));
                 format!(
                     " as {}{}",
@@ -187,10 +188,15 @@ impl<'a> Story<'_, 'a> {
             }
             _ => format!(" through {}", self.name(entry)),
         };
-        let who = format!("on {}{how}", self.host_name(entry));
+        let who = format!("on {}{how}", self.facts.hosts[host].name);
         let deeds = Vec::from_iter(evidence.signs.iter().take(SIGNS_MAX).map(|sign| sign.words())).join("; ");
         let is_recorded = self.certainty(entry) == Certainty::Recorded
             && self.entry_request().or(self.poisoned_command()).is_none();
+        let goes_back = if is_recorded {
+            "It goes back"
+        } else {
+            "It probably goes back"
+        };
         match (verdict, evidence.origin) {
             (Verdict::Intrusion, _) if is_recorded => format!("An intruder came in {who}. They {deeds}."),
             (Verdict::Intrusion, _) => format!("An intruder came in, probably {who}. They {deeds}."),
@@ -201,7 +207,7 @@ impl<'a> Story<'_, 'a> {
                 format!("Ordinary activity {who} explains a part of it. The rest was not found or not read.")
             }
             (_, Familiarity::Usual) => format!(
-                "It goes back to work {who}, which is a usual way in. But they {deeds}. Ask whether that was intended."
+                "{goes_back} to work {who}, which is a usual way in. But they {deeds}. Ask whether that was intended."
             ),
             _ if self
                 .trail
@@ -210,14 +216,14 @@ impl<'a> Story<'_, 'a> {
                 .is_some_and(|edge| edge.reason == Reason::NearAlert) =>
             {
                 format!(
-                    "Its cause was not found. At about that time somebody was {who}, who {deeds}. Ask whether that was one of your team."
+                    "Its cause was not found. At about that time somebody was {who}, which is not known to be usual. Ask whether that was one of your team."
                 )
             }
             _ if deeds.is_empty() => format!(
-                "It goes back to activity {who}, which is not known to be usual. Ask whether that was one of your team."
+                "{goes_back} to activity {who}, which is not known to be usual. Ask whether that was one of your team."
             ),
             _ => {
-                format!("It goes back to somebody {who}, who {deeds}. Ask whether that was one of your team.")
+                format!("{goes_back} to somebody {who}, who {deeds}. Ask whether that was one of your team.")
             }
         }
     }

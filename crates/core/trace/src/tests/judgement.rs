@@ -145,3 +145,12 @@ fn creator_of_a_file_is_not_blamed_for_its_later_content() {
         Some(vec!["remote_shell".to_owned()]);
     assert_eq!(steps(&site.trace_file(JOB, 0)), [format!("web: changed `{JOB}`")]);
 }
+
+#[test]
+fn alert_that_names_another_host_leads_to_the_intruder_there() {
+    let traced = with_job(STRANGER, "/usr/bin/cat /etc/shadow").trace("db", "10.0.0.11");
+    assert_eq!(
+        outcome(&traced),
+        (Verdict::Intrusion, Some(STRANGER), "web".into())
+    );
+}

@@ -320,3 +320,25 @@ fn program_or_account_leads_to_its_author_unless_that_is_a_colleague() {
         );
     }
 }
+
+#[test]
+fn hop_with_a_forwarded_key_is_not_its_owners_if_their_history_lacks_it() {
+    let mut site = Site::new();
+    site.login("web", (-60, 60), "ann", LAPTOP, "ann");
+    site.history("web", 60, "ann", &["uptime", "exit"]);
+    site.login("db", (0, 9), "ann", WEB, "ann");
+    check(&site, Role::Actor, None);
+}
+
+#[test]
+fn table_of_cron_does_not_belong_to_the_crontab_of_another_user() {
+    let mut site = Site::new();
+    site.add("web", -3, Command, "sam", "crontab job");
+    site.add("web", 0, Command, "ann", "crontab -");
+    site.add("web", 0, FileCreated, "sam", "/var/spool/cron/crontabs/sam");
+    check(
+        &site,
+        Role::Actor,
+        Some((Reason::NamesIt, Inferred, "crontab job")),
+    );
+}

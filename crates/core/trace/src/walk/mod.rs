@@ -8,7 +8,7 @@ use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
 pub use self::start::{Start, Tie, starts};
 use crate::SECOND;
-use crate::facts::Fact;
+use crate::facts::{Fact, files};
 use crate::links::{Graph, Node, Reason, Role, has_odd_writer};
 
 /// The nodes that belong together.
@@ -116,8 +116,23 @@ impl<'a> Trail<'a> {
                 .iter()
                 .any(|link| self.has(link.cause) && (link.certainty.is_some() || from == Some(link.cause)))
         };
+        // A unit that the intruder has installed is no way in.
+        let is_installed = |service: Node<'a>| {
+            let first = graph.acts(service).filter(|act| self.has(*act)).min();
+            let mut means = first
+                .into_iter()
+                .flat_map(|first| graph.causes(first))
+                .filter(|link| link.reason == Reason::RunsIt && self.has(link.cause));
+            means.any(|link| {
+                graph.actor(link.cause) != service
+                    && link
+                        .cause
+                        .fact()
+                        .is_some_and(|file| files::is_startup(&file.text))
+            })
+        };
         self.nodes()
-            .filter(|node| !node.fact().is_some_and(has_cause))
+            .filter(|node| !node.fact().map_or_else(|| is_installed(*node), has_cause))
             .collect()
     }
 

@@ -100,6 +100,9 @@ pub fn starts<'a>(graph: &Graph<'a>, lead: &'a Lead) -> (BTreeSet<Start<'a>>, bo
         }
         search.add_present(host);
     }
+    for other in facts.other_hosts(lead) {
+        search.add_present(other);
+    }
     is_complete &= search.has_object();
     (search.found, is_complete)
 }
@@ -194,6 +197,9 @@ impl<'a> Search<'_, 'a> {
         let version = version.filter(|file| {
             self.is_timely(file, DELAY_MS) || (!is_about_use && versions.last() == Some(file))
         });
+        let read = secret.filter(|secret| self.graph.is_unusual(secret) && self.is_timely(secret, DELAY_MS));
+        let version = version.filter(|_| read.is_none());
+        self.add(Tie::Named, read);
         let writes = self.on_host(host, facts.now_ms, |fact| {
             naming(fact).is_some_and(|line| how_written(line, path).is_some())
         });
