@@ -10,13 +10,13 @@ use values::script::Language;
 use super::files::{self, file_name};
 use super::shell::{self, Command, Write};
 use super::{ALWAYS, Fact, Facts};
-use crate::{HOUR, MINUTE, SECOND};
+use crate::{HOUR, SECOND};
 
 /// So many wrong passwords in the hour before a login are more than typing errors, and so many are guessing.
 const FAILURES_MIN: u64 = 6;
 const GUESSES_MIN: u64 = 15;
-/// How far the files of a package may be from its line in the log.
-const UPGRADE_MS: i64 = MINUTE;
+/// How far most files of a package are from its line in the log.
+const UPGRADE_MS: i64 = 5 * SECOND;
 const DUMPERS: [&str; 7] = [
     "7z",
     "mariadb-dump",
@@ -99,7 +99,7 @@ impl Sign {
             Sign::BringsProgram => (1, "brought a program into a container or a system folder"),
             Sign::CallsHome => (1, "left code that calls an outside address"),
             Sign::DeletesBackups => (1, "deleted backups"),
-            Sign::BorrowsAccount => (1, "went for data with the account of a program"),
+            Sign::BorrowsAccount => (1, "used the account of a program by hand or for its data"),
             Sign::OpensSharedAccount => (1, "changed the keys of root or of a program's account"),
             Sign::UsesIdleAccount => (1, "came from the internet to an account that nobody uses"),
             Sign::UsesSeveralAccounts => (1, "logged in to several accounts"),
@@ -259,7 +259,11 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
             Sign::PlantsBackdoor,
             file.mode.is_some_and(|mode| mode & 0o4000 != 0) && !files::is_packaged(path),
         ),
-        (Sign::PlantsBackdoor, path == "/etc/ld.so.preload"),
+        (
+            Sign::PlantsBackdoor,
+            path == "/etc/ld.so.preload"
+                || (files::is_startup(path) && fact.mentions.iter().any(|started| is_temporary(started))),
+        ),
         (Sign::RunsImplant, finding == Some(&true)),
     ])
 }

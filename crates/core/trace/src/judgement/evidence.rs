@@ -92,6 +92,14 @@ impl Evidence {
                 .any(|login| uses_backdoor(graph, login))
                 .then_some(Sign::PlantsBackdoor),
         );
+        evidence.signs.extend(
+            trail
+                .logins()
+                .any(|login| {
+                    login.has_terminal() && !graph.is_innocent(login) && is_of_program(graph, login.into())
+                })
+                .then_some(Sign::BorrowsAccount),
+        );
         evidence.has_doubt |= roots.is_empty();
         evidence
     }
@@ -153,8 +161,16 @@ fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> Fam
         // Without a process, it may be the account of a person whose login is not recorded.
         Node::Service(host, Service::Account(account)) => facts
             .on(host, EventKind::Process, ALWAYS)
-            .any(|process| process.user.as_deref() == Some(account)),
-        Node::Service(..) => true,
+            .any(|process| process.user.as_deref() == Some(account) && !process.is_hostile()),
+        // A unit that runs nothing but an implant was installed for it, by somebody who may be usual.
+        Node::Service(host, Service::Unit(unit)) => {
+            let mut own = facts
+                .on(host, EventKind::Process, ALWAYS)
+                .filter(|process| process.unit.as_deref() == Some(unit))
+                .peekable();
+            own.peek().is_none() || own.any(|process| !process.is_hostile())
+        }
+        Node::Service(_, Service::Container(_)) => true,
         Node::Fact(fact) if fact.is_request() => graph
             .effects(fact)
             .iter()

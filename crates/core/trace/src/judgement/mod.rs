@@ -12,7 +12,7 @@ use catalogue::trace::Verdict;
 
 pub use self::evidence::Evidence;
 use crate::Lead;
-use crate::facts::{Fact, Familiarity};
+use crate::facts::{Fact, Familiarity, WRITES};
 use crate::links::{Graph, Node, Reason, Role};
 use crate::walk::{self, Start, Tie, Trail};
 
@@ -32,7 +32,7 @@ pub struct Inquiry<'a> {
     pub nodes: BTreeSet<Node<'a>>,
     /// The addresses and keys that may show the same intruder on other hosts.
     pub terms: BTreeSet<&'a str>,
-    /// The logins that are not usual, and that share only a moment, an address or a credential with the story.
+    /// What is not usual, and shares only a moment, an address or a credential with the story.
     pub bystanders: BTreeSet<Node<'a>>,
 }
 
@@ -72,6 +72,21 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
                     .filter(|_| (start.tie == Tie::Object && !is_plain_login) || !evidence.signs.is_empty()),
             );
             if start.tie == Tie::Object {
+                let oddities = Vec::from_iter(
+                    trail
+                        .logins()
+                        .filter(|_| !is_plain_login)
+                        .flat_map(|login| unexplained_during(graph, login)),
+                );
+                is_explained &= oddities.is_empty();
+                inquiry
+                    .bystanders
+                    .extend(oddities.iter().copied().map(Node::Fact));
+                starts.extend(oddities.into_iter().map(|fact| Start {
+                    tie: Tie::Near,
+                    node: fact.into(),
+                    is_exact: false,
+                }));
                 ordinary.merge(&trail);
             }
             continue;
@@ -134,6 +149,23 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         trail,
         inquiry,
     }
+}
+
+/// The ways to start or to log in that appeared on a host during a login, and that no login or job can have made.
+/// Whoever made them may also have used that login's terminal, agent or shared connection.
+fn unexplained_during<'a>(graph: &Graph<'a>, login: &Fact) -> Vec<&'a Fact> {
+    let mut files = graph
+        .facts
+        .timed(login.host, &WRITES, login.time_ms..=login.until_ms);
+    files.retain(|file| {
+        let mut authors = graph
+            .candidates(file, Role::Actor)
+            .chain([Node::Fact(file)])
+            .map(|author| graph.origin(author));
+        !file.signs.is_empty()
+            && !authors.any(|origin| origin.login().is_some() || graph.has_usual_origin(origin))
+    });
+    files
 }
 
 /// Whoever may have caused a part of a trail that has no known cause.

@@ -118,9 +118,15 @@ pub fn by_command<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>
             let write = how_written(&command.text, path)?;
             let is_at_once = !command.is_untimed() && fact.time_ms - command.time_ms <= AT_ONCE_MS;
             let has_name = command.text.contains(file_name(path)) || files::is_cron_table(path);
-            (is_at_once || has_name).then_some((is_at_once, write, *command))
+            (is_at_once || has_name).then_some((
+                is_at_once,
+                write,
+                is_at_once && command.kind == EventKind::Sudo,
+                *command,
+            ))
         });
-    let (is_at_once, write, command) = fitting.max()?;
+    // auditd records a command of sudo again, and the story tells the one of sudo.
+    let (is_at_once, write, _, command) = fitting.max()?;
     let is_exact = is_at_once
         && write != Write::Possibly
         && command.kind != EventKind::History
@@ -145,9 +151,25 @@ pub fn by_tool<'a>(graph: &Graph<'a>, change: &'a Fact) -> Option<Vec<Link<'a>>>
         names_account
             && shell::commands(&command.text)
                 .iter()
-                .any(|part| tools.contains(&part.name))
+                .any(|part| tools.contains(&part.name) && !only_looks(part))
     };
-    Some(Reason::NamesIt.inferred(last_command(graph, change, within_ms, runs_tool)?))
+    let tool = last_command(graph, change, within_ms, runs_tool)?;
+    // auditd does not record the unit of a tool that a timer has started.
+    let has_no_actor = graph
+        .actor(tool)
+        .fact()
+        .is_some_and(|top| top.kind == EventKind::Command);
+    by_automatic_upgrade(graph, change)
+        .filter(|_| has_no_actor)
+        .or(Some(Reason::NamesIt.inferred(tool)))
+}
+
+/// For dnf and yum, `update` installs packages.
+fn only_looks(tool: &shell::Command<'_>) -> bool {
+    match tool.operands().next() {
+        Some("update") => tool.name.starts_with("apt"),
+        verb => matches!(verb, Some("info" | "list" | "search" | "show")),
+    }
 }
 
 /// Distributions upgrade packages from a timer.
@@ -181,8 +203,19 @@ pub fn by_change<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
     let is_installed = fact.user.as_deref() == Some("root") && files::is_packaged(path) && !fact.is_hostile();
     let packages = graph
         .facts
-        .on(fact.host, EventKind::Package, fact.around(MINUTE, MINUTE))
-        .filter(|_| is_installed);
+        .on(fact.host, EventKind::Package, fact.around(MINUTE, AT_ONCE_MS))
+        .filter(|package| {
+            // The log does not list a package's files. So the installation must still run, and nobody else may be root.
+            let installer = graph.actor(*package);
+            let until_ms = installer
+                .login()
+                .map_or(package.time_ms + MINUTE, |login| login.until_ms + SECOND);
+            let is_rival =
+                |node: &Node<'a>| graph.actor(*node) != installer && !node.fact().is_some_and(Fact::is_run);
+            is_installed
+                && fact.time_ms <= until_ms
+                && !graph.able(fact.host, "root", fact.time_ms).iter().any(is_rival)
+        });
     Some(
         Reason::PartOfChange.inferred(
             accounts
@@ -277,6 +310,15 @@ pub fn by_rights<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
         // Where only wtmp is left, logins without a terminal are missing.
         Some(login) if login.kind == EventKind::Login && login.login_method().is_none() => false,
         Some(_) if own.contains(node) => true,
+        // A shell that acts at once was given a script.
+        Some(login)
+            if owner == "root"
+                && graph
+                    .acts(login.into())
+                    .any(|shell| shell.opens_shell() && shell.around(0, SECOND).contains(&time_ms)) =>
+        {
+            true
+        }
         // A login that lasts only for one command is as telling as that command.
         Some(login) if login.kind == EventKind::Login && login.until_ms - login.time_ms <= AT_ONCE_MS => {
             login.user.as_deref() == Some("root")
@@ -289,7 +331,8 @@ pub fn by_rights<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
                 && graph.is_unusual(fact)
         }
         Some(script) if script.kind == EventKind::Sudo => {
-            (owner == "root" || !fact.is_hostile()) && time_ms - script.time_ms <= AT_ONCE_MS
+            (owner == "root" || !(fact.is_hostile() || values::path::is_temporary(&fact.text)))
+                && time_ms - script.time_ms <= AT_ONCE_MS
         }
         Some(run) if run.is_run() => {
             let is_rare = graph

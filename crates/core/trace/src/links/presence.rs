@@ -34,13 +34,17 @@ impl<'a> Graph<'a> {
         let facts = self.facts;
         let mut able = self.logins_as(host, account, time_ms);
         let is_running = |script: &'a Fact| match self.actor(script).login() {
-            Some(login) => time_ms <= login.until_ms + SECOND,
+            Some(login) => time_ms <= (login.until_ms + SECOND).min(script.time_ms + MINUTE),
+            // cron does not log the end of a job. One that runs seldom may run long.
+            None if script.kind == EventKind::Job && account != "root" => {
+                time_ms - script.time_ms <= AT_ONCE_MS.max(facts.period_ms(script).unwrap_or(0) / 60)
+            }
             None => time_ms - script.time_ms <= AT_ONCE_MS,
         };
         let scripts = facts.timed(
             host,
             &[EventKind::Job, EventKind::Sudo],
-            time_ms - MINUTE..=time_ms + SECOND,
+            time_ms - 30 * MINUTE..=time_ms + SECOND,
         );
         able.extend(scripts.into_iter().rev().filter(|script| {
             script.acts_as() == Some(account)

@@ -32,9 +32,9 @@ impl<'a> Graph<'a> {
         }
         let is_own = |fact: &&Fact| fact.user.as_deref() == Some(account) && fact.container.is_none();
         let processes = self.facts.on(host, EventKind::Process, ALWAYS).filter(is_own);
-        let was_running = processes
-            .clone()
-            .any(|process| own_unit(process).is_some() && process.time_ms < time_ms - AT_ONCE_MS);
+        let was_running = processes.clone().any(|process| {
+            own_unit(process).is_some() && !process.is_hostile() && process.time_ms < time_ms - AT_ONCE_MS
+        });
         let units = BTreeSet::from_iter(processes.clone().filter_map(own_unit));
         let units = Vec::from_iter(
             units

@@ -218,6 +218,12 @@ impl<'a> Story<'_, 'a> {
         };
         Some(Step {
             text: sentence(&format!("{who}{clients} {what}")),
+            source: if fact.host == host {
+                step.source.clone()
+            } else {
+                sentence(&format!("{} on {}", step.source, step.host))
+            },
+            account: step.account.clone().filter(|_| first.node.host() == host),
             host: self.facts.hosts[host].name.clone(),
             address: None,
             ..step

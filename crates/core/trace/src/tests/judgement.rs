@@ -65,6 +65,7 @@ fn lines_that_the_journal_lacks_prove_nothing() {
 fn service_is_the_entry_and_the_customer_of_that_moment_only_a_candidate() {
     let mut site = Site::new();
     (0..10).for_each(|day| site.request(-day * 86_400, CUSTOMER, "POST /cart"));
+    site.process(-9_000, "wiki", "wiki.service", "/usr/bin/java");
     site.process(0, "wiki", "wiki.service", "/tmp/a").mentions = Some(vec![STRANGER.to_owned()]);
     let traced = site.trace("web", STRANGER);
     assert_eq!(outcome(&traced), (Verdict::Intrusion, None, "web".into()));
@@ -153,4 +154,19 @@ fn alert_that_names_another_host_leads_to_the_intruder_there() {
         outcome(&traced),
         (Verdict::Intrusion, Some(STRANGER), "web".into())
     );
+}
+
+#[test]
+fn login_explains_nothing_while_somebody_unknown_was_root_on_its_host() {
+    let mut site = with_job(LAPTOP, "/usr/bin/id");
+    site.add(
+        "web",
+        -21_620,
+        EventKind::FileCreated,
+        "root",
+        "/etc/profile.d/a.sh",
+    );
+    let traced = site.trace_file(JOB, 0);
+    assert_eq!(traced.verdict, Verdict::Unknown);
+    assert!(candidates(&traced).contains("/etc/profile.d/a.sh"));
 }

@@ -342,3 +342,15 @@ fn table_of_cron_does_not_belong_to_the_crontab_of_another_user() {
         Some((Reason::NamesIt, Inferred, "crontab job")),
     );
 }
+
+#[test]
+fn system_program_belongs_to_a_package_only_while_its_installer_is_there() {
+    for (second, expected) in [(1, Some((Reason::PartOfChange, Inferred, "tool"))), (50, None)] {
+        let mut site = Site::new();
+        let session = site.login("web", (-9, 9), "ann", LAPTOP, "ann");
+        site.sudo("web", 0, "ann", &session, "/usr/bin/dpkg -i tool.deb");
+        site.add("web", 0, Package, "", "tool");
+        site.add("web", second, FileCreated, "root", "/usr/bin/ssh");
+        check(&site, Role::Actor, expected);
+    }
+}

@@ -4,6 +4,7 @@ mod start;
 
 use std::collections::{BTreeMap, VecDeque};
 
+use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
 pub use self::start::{Start, Tie, starts};
@@ -200,11 +201,15 @@ fn edges_forward<'a>(graph: &Graph<'a>, arrival: Edge<'a>) -> Vec<Edge<'a>> {
         let may_be_owners = |effect: &Fact| {
             node.login().is_some_and(|login| !login.is_new())
                 && graph.facts.source_of(fact).is_none()
-                && !effect.signs.iter().any(|sign| sign.is_hostile())
+                && effect.kind == EventKind::Sudo
+                && effect.signs.is_empty()
         };
         let is_shared = fact.is_run() && !fact.is_new();
+        let is_hijacked = is_shared && graph.acts(node).any(|act| graph.is_unusual(act));
         return effects
-            .filter(|(effect, _)| !is_shared || graph.is_unusual(effect))
+            .filter(|(effect, _)| {
+                !is_shared || graph.is_unusual(effect) || (effect.kind == EventKind::Command && is_hijacked)
+            })
             .map(|(effect, edge)| {
                 if may_be_owners(effect) {
                     Edge {

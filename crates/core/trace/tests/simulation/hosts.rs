@@ -54,10 +54,14 @@ impl<'a> Hosts<'a> {
 
     /// The true event behind a step. None: no row has its source.
     pub fn event_of(self, step: &Step) -> Option<EventId> {
-        let host = Host::ALL.into_iter().find(|host| host.name() == step.host)?;
-        let (source, line) = match step.source.rsplit_once(':') {
+        let (place, name) = step
+            .source
+            .split_once(" on ")
+            .unwrap_or((&step.source, &step.host));
+        let host = Host::ALL.into_iter().find(|host| host.name() == name)?;
+        let (source, line) = match place.rsplit_once(':') {
             Some((source, line)) => (source, Some(line.parse().ok()?)),
-            None => (step.source.as_str(), None),
+            None => (place, None),
         };
         let rows = self.records[host as usize].by_kind.get(&step.kind?)?;
         Some(
