@@ -32,6 +32,8 @@ pub(super) fn note(facts: &mut Facts) {
     let mut groups = BTreeMap::<_, Vec<&Fact>>::new();
     for fact in facts.all.iter().filter(|fact| !fact.is_unconfirmed) {
         let (host, user, what) = match (fact.kind, &fact.peer) {
+            // Only a few seconds of a unit's output are read, which say nothing about its past.
+            _ if fact.is_output() => continue,
             // People use one computer for all hosts. A login between two hosts is a habit of just these two.
             (EventKind::Login, Some(peer)) => {
                 (facts.source_of(fact).map(|_| fact.host), &fact.user, peer.clone())

@@ -77,7 +77,7 @@ impl Host {
             row.time_ms -= host.clock_offset_ms;
             match &mut row.event {
                 Event::Login(login) => {
-                    login.ended_ms = login.ended_ms.map(|ended_ms| ended_ms - host.clock_offset_ms)
+                    login.ended_ms = login.ended_ms.map(|ended_ms| ended_ms - host.clock_offset_ms);
                 }
                 Event::Address(address) => host.aliases.extend([(row.text.clone(), address.to_string())]),
                 Event::Source => host

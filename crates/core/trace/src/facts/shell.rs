@@ -67,7 +67,7 @@ pub fn words(line: &str) -> impl Iterator<Item = &str> + Clone {
 }
 
 pub fn commands(line: &str) -> Vec<Command<'_>> {
-    line.split(|letter| matches!(letter, ';' | '|' | '&' | '(' | ')' | '`' | '\n'))
+    line.split([';', '|', '&', '(', ')', '`', '\n'])
         .filter_map(Command::parse)
         .collect()
 }

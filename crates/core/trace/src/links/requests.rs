@@ -71,7 +71,7 @@ impl<'a> Graph<'a> {
     }
 }
 
-pub fn link(graph: &mut Graph<'_>) {
+pub fn link<'a>(graph: &mut Graph<'a>) {
     let mut by_host = BTreeMap::<_, Vec<_>>::new();
     for fact in &graph.facts.all {
         if let Some(host) = graph.may_be_requested_on(fact) {
@@ -93,9 +93,9 @@ pub fn link(graph: &mut Graph<'_>) {
                     !request.is_write_request(),
                 )
             });
-            let is_alone = |(reason, best): &&(Reason, _)| {
+            let is_alone = |(reason, best): &&(Reason, &'a Fact)| {
                 weighed.iter().all(|(other_reason, other)| {
-                    other_reason != reason || graph.client(other) == graph.client(*best)
+                    other_reason != reason || graph.client(other) == graph.client(best)
                 })
             };
             let links = match weighed.first().filter(is_alone) {
