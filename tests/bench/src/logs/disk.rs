@@ -305,11 +305,13 @@ fn write_journal(path: &Path, mut messages: Vec<Message>) -> anyhow::Result<()> 
     let mut export = BufWriter::new(writer.stdin.take().expect("it is piped"));
     let id = "1".repeat(32);
     for (at, program, pid, text) in messages {
+        // sudo has no unit of its own. It runs in that of its caller.
+        let unit = if program == "sudo" { "sshd" } else { program };
         writeln!(
             export,
             "__REALTIME_TIMESTAMP={at}000000\n__MONOTONIC_TIMESTAMP={at}000000\n_BOOT_ID={id}\n_MACHINE_ID={id}\n\
              _SOURCE_REALTIME_TIMESTAMP={at}000000\n_HOSTNAME=web\n_TRANSPORT=syslog\nPRIORITY=6\nSYSLOG_FACILITY=3\n\
-             SYSLOG_IDENTIFIER={program}\n_COMM={program}\n_EXE=/usr/bin/{program}\n_SYSTEMD_UNIT={program}.service\n\
+             SYSLOG_IDENTIFIER={program}\n_COMM={program}\n_EXE=/usr/bin/{program}\n_SYSTEMD_UNIT={unit}.service\n\
              _SYSTEMD_SLICE=system.slice\n_PID={pid}\n_UID=0\n_GID=0\nMESSAGE={text}\n"
         )?;
     }
