@@ -96,7 +96,7 @@ impl Sign {
             Sign::MisusesAccount => (2, "used the account of a program for other work"),
             Sign::MisusesService => (2, "used a service for other work"),
             Sign::IsFoundByCheck => (1, "wrote a file that a check has reported"),
-            Sign::BringsProgram => (1, "brought a program into a container or a system folder"),
+            Sign::BringsProgram => (1, "added or changed a program in a container or a system folder"),
             Sign::CallsHome => (1, "left code that calls an outside address"),
             Sign::DeletesBackups => (1, "deleted backups"),
             Sign::BorrowsAccount => (1, "used the account of a program by hand or for its data"),
@@ -109,7 +109,7 @@ impl Sign {
             Sign::ReadsSecrets => (0, "read secrets"),
             Sign::CollectsData => (0, "packed files or dumped a database"),
             Sign::SendsFiles => (0, "sent files away"),
-            Sign::CallsOutside => (0, "connected to an outside address"),
+            Sign::CallsOutside => (0, "used an outside address"),
         }
     }
 }
@@ -357,6 +357,16 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
             .is_some_and(|target| target.contains(':')),
         _ => false,
     };
+    let gives_root = match command.name {
+        "useradd" | "usermod" => command
+            .arguments
+            .windows(2)
+            .any(|pair| matches!(pair, ["-u" | "-ou" | "--uid", "0"])),
+        "chmod" => command.operands().next().is_some_and(|mode| {
+            matches!(mode, "+s" | "u+s") || (mode.len() == 4 && mode.starts_with(['4', '6']))
+        }),
+        _ => false,
+    };
     let dumps = DUMPERS.contains(&command.name)
         || (DATABASE_CLIENTS.contains(&command.name) && has(&[".backup", ".dump", "*", "\\copy", "COPY"]));
     // Responders search logs for the intruder's address, and block it. That is no connection.
@@ -400,6 +410,7 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
             Sign::EscapesSudo,
             fact.kind == EventKind::Sudo && command.escapes_to_shell(),
         ),
+        (Sign::PlantsBackdoor, gives_root),
         (Sign::StealsCredentials, steals),
     ])
 }

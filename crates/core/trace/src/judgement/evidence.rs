@@ -269,12 +269,14 @@ fn misuse<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
 
 /// A client has planted a page that was called, or has made a service do more than to store a file.
 fn controls_service<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
-    let reason = graph.cause(fact, Role::Request)?.reason;
     let is_called = graph
         .effects(fact)
         .iter()
         .any(|(call, link)| call.is_request() && link.certainty.is_some());
-    match reason {
+    if is_called && fact.is_hostile() && graph.actor(fact).is_service() {
+        return Some(Sign::ControlsService);
+    }
+    match graph.cause(fact, Role::Request)?.reason {
         _ if is_called => Some(Sign::ControlsService),
         Reason::CallsPlantedPage | Reason::LooksLikeExploit => Some(Sign::ControlsService),
         Reason::Uploads => None,

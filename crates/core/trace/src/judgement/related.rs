@@ -103,6 +103,18 @@ impl<'a> Search<'_, 'a> {
                 .terms
                 .extend(facts.hosts[host].addresses.iter().map(String::as_str));
         }
+        // A new hop that seems to be a colleague's is still worth a question if the intruder was on its source.
+        let hops = facts
+            .everywhere(EventKind::Login)
+            .filter(|hop| hop.is_new() && self.evidence.is_hostile());
+        let is_during_visit = |hop: &&Fact| {
+            facts
+                .source_of(hop)
+                .is_some_and(|source| facts.logins_at(source, hop.time_ms).any(|login| trail.has(login)))
+        };
+        self.inquiry
+            .bystanders
+            .extend(hops.filter(is_during_visit).map(Node::Fact));
         let own = Vec::from_iter(trail.logins().filter(is_direct));
         for other in facts.everywhere(EventKind::Login).filter(is_direct) {
             let twin = own
@@ -271,9 +283,12 @@ impl<'a> Search<'_, 'a> {
                         },
                     )
                 }));
-                self.inquiry
-                    .nodes
-                    .extend((effect.kind == EventKind::Login).then_some(Node::Fact(effect)));
+                if effect.kind == EventKind::Login {
+                    self.inquiry.nodes.insert(Node::Fact(effect));
+                    self.inquiry
+                        .bystanders
+                        .extend(graph.is_unusual(effect).then_some(Node::Fact(effect)));
+                }
             }
         }
     }

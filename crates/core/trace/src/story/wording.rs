@@ -32,6 +32,9 @@ impl<'a> Story<'_, 'a> {
         let (text, peer, pid) = (quoted(&fact.text), self.peer_words(fact), fact.pid.unwrap_or(0));
         let target = fact.acts_as().unwrap_or("root");
         let words = match &fact.event {
+            Event::Account { target } if fact.creates_account() => {
+                format!("created the account {target}: {text}")
+            }
             Event::Account { target } => format!("changed the account {target}: {text}"),
             Event::Connection { port, .. } => {
                 format!("connected to {peer}, port {}, with {text}", port.unwrap_or(0))
@@ -200,6 +203,9 @@ impl<'a> Story<'_, 'a> {
         match (verdict, evidence.origin) {
             (Verdict::Intrusion, _) if is_recorded => format!("An intruder came in {who}. They {deeds}."),
             (Verdict::Intrusion, _) => format!("An intruder came in, probably {who}. They {deeds}."),
+            (Verdict::Explained, _) if !is_recorded => {
+                format!("Ordinary activity probably explains it: work {who}, which is usual there.")
+            }
             (Verdict::Explained, _) => {
                 format!("Ordinary activity explains it: work {who}, which is usual there.")
             }

@@ -170,3 +170,27 @@ fn login_explains_nothing_while_somebody_unknown_was_root_on_its_host() {
     assert_eq!(traced.verdict, Verdict::Unknown);
     assert!(candidates(&traced).contains("/etc/profile.d/a.sh"));
 }
+
+#[test]
+fn admin_who_disarms_a_strangers_file_does_not_explain_it() {
+    let mut site = with_job(STRANGER, "/usr/bin/id");
+    let session = site.login("web", (-60, 60), "ann", LAPTOP, "ann");
+    site.sudo("web", -5, "ann", &session, &format!("/usr/bin/chmod 000 {JOB}"));
+    site.add("web", -5, EventKind::FileChanged, "root", JOB);
+    let traced = site.trace_file(JOB, 0);
+    assert_eq!(
+        (traced.verdict, traced.steps[0].address.as_deref()),
+        (Verdict::Unknown, Some(STRANGER))
+    );
+}
+
+#[test]
+fn second_root_or_a_setuid_shell_is_no_ordinary_work() {
+    for command in ["/usr/sbin/useradd -o -u 0 sam", "/usr/bin/chmod u+s /bin/bash"] {
+        assert_eq!(
+            with_job(LAPTOP, command).trace_file(JOB, 0).verdict,
+            Verdict::Unknown,
+            "{command}"
+        );
+    }
+}

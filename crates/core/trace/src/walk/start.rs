@@ -220,7 +220,25 @@ impl<'a> Search<'_, 'a> {
         );
         match version {
             _ if has_process => false,
-            Some(version) => self.add(Tie::Object, [version]),
+            Some(version) => {
+                // Whoever has only changed a file's mode, or has edited a stranger's file, does not explain where it came from.
+                let keeps_content = version.written_file().is_some_and(|file| {
+                    !files::is_modified_after(
+                        file,
+                        version.time_ms + facts.hosts[host].clock_offset_ms - 5 * SECOND,
+                    )
+                });
+                let birth = versions
+                    .iter()
+                    .copied()
+                    .find(|birth| *birth < version && !self.graph.has_usual_origin(*birth));
+                let is_of_stranger = self.add(
+                    Tie::Named,
+                    birth.filter(|birth| self.graph.is_of_stranger(*birth)),
+                );
+                self.add(Tie::Object, [version]);
+                !(is_of_stranger || (keeps_content && birth.is_some()))
+            }
             // Without its process id or an address, nothing says which run of a common program is meant.
             None if files::is_packaged(path) => !self.lead.addresses.is_empty(),
             None if is_about_use => self.add(Tie::Object, uses),
