@@ -1,7 +1,9 @@
 //! `trace.follow` reads what hosts have recorded, and says what to ask them next or how an intrusion went.
 //! `trace.keep` gives that story to an incident.
 
+pub mod arguments;
 mod released;
+pub mod traced;
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use catalogue::contain::{FilePath, Step};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
-use report::{arguments, traced};
+use catalogue::trace::{arguments, traced};
 
 use crate::draft::Draft;
 use crate::{host_of, named, of_kinds, rows, rows_on, short};

@@ -5,13 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::contain::Proposal;
 use catalogue::measure::Kind;
 use catalogue::table::timeline::EventKind;
-use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict};
+use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict, traced};
 use engine::State;
 use engine::id::{Digest, RunId};
 use engine::state::incidents::{Incident, WayStatus, old_sentences};
 use serde::{Deserialize, Serialize};
 
-use crate::{arguments, time, traced};
+use crate::{arguments, time};
 
 /// What is known about the attack behind an incident.
 #[derive(Debug, Default, Serialize, Deserialize)]

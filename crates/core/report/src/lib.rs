@@ -43,7 +43,6 @@ mod tests;
 mod text;
 mod time;
 mod timeline;
-pub mod traced;
 
 pub use attack::{Attack, Response, WayLine};
 pub use build::Report;

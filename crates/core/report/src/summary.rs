@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 
 use catalogue::measure::Kind;
-use catalogue::trace::{Access, Certainty, Exposure, Step, Traced};
+use catalogue::trace::{Access, Certainty, Exposure, Step, Traced, traced};
 use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
 use crate::text::{Names, Text, count, list, list_of, name, quote, say, say_if_any, words};
-use crate::{MeasureLine, MeasureStatus, Overview, Response, arguments, measures, time, traced};
+use crate::{MeasureLine, MeasureStatus, Overview, Response, arguments, measures, time};
 
 impl Overview {
     /// Labels, each with its sentences. Empty if the incident was not traced.

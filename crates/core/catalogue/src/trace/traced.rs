@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::trace::{CANDIDATES, Certainty, Step, Traced};
+use super::{CANDIDATES, Certainty, Step, Traced};
 
 /// The heading of [`candidates`].
 pub const CANDIDATES_HEADING: &str = "Only the time points to these, so they are not blamed";
