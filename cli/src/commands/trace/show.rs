@@ -1,6 +1,6 @@
 //! Prints the story of a trace: the verdict and the entry, the steps, the hosts, the credentials, and what is missing.
 
-use catalogue::trace::traced::{CANDIDATES_HEADING, candidates, gaps, is_inferred_host};
+use catalogue::trace::derived::{CANDIDATES_HEADING, candidates, gaps, is_inferred_host};
 use catalogue::trace::{Certainty, Credential, Exposure, Step, Traced, Verdict};
 use client::words::plural;
 use serde_json::json;

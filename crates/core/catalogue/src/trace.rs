@@ -2,10 +2,10 @@
 //! `trace.keep` gives that story to an incident.
 
 pub mod arguments;
+pub mod derived;
 mod released;
-pub mod traced;
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use serde_json::Value;
 
@@ -261,6 +261,18 @@ outputs! {
         count: Option<u64>,
         /// Why the step is in the story: the links that lead from the alert to it, each with its certainty. They quote no arguments.
         why: Option<Vec<String>> => list(sentence(), LISTED_MAX as u64),
+        /// The processes behind the step, if the recorder saw it: the ancestors, the process itself, and then the first that it started.
+        processes: Option<Vec<TreeProcess>>,
+    }
+
+    /// One line of the tree of processes behind a step. It has no arguments.
+    pub struct TreeProcess {
+        /// 0 for the oldest ancestor. The parent of a process is the last one before it with a smaller depth.
+        depth: u64,
+        pid: i32 => pid(),
+        program: String => sentence(),
+        /// Whether this process made the step.
+        is_actor: bool,
     }
 
     /// A key, a password or a file of secrets that the intruder has had within reach.
@@ -306,37 +318,20 @@ impl Traced {
     /// Removes the fields that coordinators below [`TYPED_STEPS_LEVEL`] refuse.
     pub fn leave_out_typed_fields(&mut self) {
         for step in self.steps.iter_mut().chain(&mut self.entry) {
-            (step.kind, step.root, step.command, step.count, step.why) = Default::default();
+            (
+                step.kind,
+                step.root,
+                step.command,
+                step.count,
+                step.why,
+                step.processes,
+            ) = Default::default();
         }
         for indicator in &mut self.indicators {
             indicator.last_link = None;
         }
         for credential in &mut self.credentials {
             credential.last_link = None;
-        }
-    }
-
-    /// The hosts on which the intruder was root, and for which the best evidence of that has this certainty.
-    pub fn hosts_with_root(&self, certainty: Certainty) -> BTreeSet<&String> {
-        let by_steps = |certainty| {
-            let steps = self
-                .steps
-                .iter()
-                .filter(move |step| step.as_root() == Some(certainty));
-            steps.map(|step| &step.host)
-        };
-        let logins = self
-            .visits
-            .iter()
-            .filter(|visit| visit.account.as_deref() == Some(ROOT));
-        let recorded: BTreeSet<_> = by_steps(Certainty::Recorded)
-            .chain(logins.map(|visit| &visit.host))
-            .collect();
-        match certainty {
-            Certainty::Recorded => recorded,
-            Certainty::Inferred => by_steps(certainty)
-                .filter(|host| !recorded.contains(host))
-                .collect(),
         }
     }
 }

@@ -5,7 +5,7 @@ use catalogue::findings::{Remedy, Severity};
 use catalogue::table::startup::Startup;
 use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{Inferred, Recorded};
-use catalogue::trace::traced::command_of;
+use catalogue::trace::derived::command_of;
 use catalogue::trace::{Indicator, IndicatorKind};
 use checks::judge::grouped;
 use checks::remedy::Row;

@@ -138,7 +138,7 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     });
     let written = rows(&survey.files).map(|(host, file)| (host, file.path.as_str()));
     let keys = rows(&survey.keys).filter(|(host, _)| survey.hosts.iter().any(|one| one == host));
-    let ends = catalogue::trace::traced::gaps(story).cloned();
+    let ends = catalogue::trace::derived::gaps(story).cloned();
     Proposal {
         traced_at_ms,
         log_days: traced_at_ms.saturating_sub(began_ms) / DAY_MS + 2,

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use catalogue::contain::{FilePath, Step};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
-use catalogue::trace::{arguments, traced};
+use catalogue::trace::{arguments, derived};
 
 use crate::draft::Draft;
 use crate::{host_of, named, of_kinds, rows, rows_on, short};
@@ -87,7 +87,7 @@ impl Draft<'_> {
             )
         }));
         for (certainty, was) in [(Recorded, "was"), (Inferred, "was probably")] {
-            let hosts = traced::hosts_with_root(self.story, certainty);
+            let hosts = derived::hosts_with_root(self.story, certainty);
             tasks.extend((!hosts.is_empty()).then(|| {
                 format!("Decide whether to reinstall {}. The intruder {was} root there, and root can hide from any check.", named(&hosts))
             }));

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::contain::Proposal;
 use catalogue::measure::Kind;
 use catalogue::table::timeline::EventKind;
-use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict, traced};
+use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict, derived};
 use engine::State;
 use engine::id::{Digest, RunId};
 use engine::state::incidents::{Incident, WayStatus, old_sentences};
@@ -104,6 +104,7 @@ impl Attack {
             command: None,
             count: None,
             why: None,
+            processes: None,
         });
         Attack {
             run: story.map(|story| story.run),
@@ -136,7 +137,7 @@ impl Attack {
         let later = later.filter(|step| hosts.contains(&step.host) && step.address.is_none());
         let calls = Vec::from_iter(later.filter_map(|step| match step.row_kind() {
             Some(EventKind::Connection) => Some(step.record.as_str()),
-            _ => traced::command_of(step),
+            _ => derived::command_of(step),
         }));
         let called = story.indicators.iter().filter(|indicator| {
             indicator.kind == IndicatorKind::Address

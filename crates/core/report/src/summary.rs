@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use catalogue::measure::Kind;
-use catalogue::trace::{Access, Certainty, Exposure, Step, Traced, traced};
+use catalogue::trace::{Access, Certainty, Exposure, Step, Traced, derived};
 use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
@@ -32,12 +32,12 @@ impl Overview {
             }
             (None, None, None) => return Vec::new(),
         };
-        let candidates = Vec::from_iter(attack.story.iter().flat_map(traced::candidates));
+        let candidates = Vec::from_iter(attack.story.iter().flat_map(derived::candidates));
         if !candidates.is_empty() {
             let listed = list_of(candidates.len(), candidates.iter().map(|text| quoted(text)));
             all.push((
                 "Who else was there",
-                say("{}: {}.", [words(traced::CANDIDATES_HEADING), listed]),
+                say("{}: {}.", [words(derived::CANDIDATES_HEADING), listed]),
             ));
         }
         if attack.intrusion().is_some() || attack.response.is_some() {
@@ -230,7 +230,7 @@ impl Overview {
             .filter(|_| self.attack.proposal.is_none())
             .flat_map(|response| response.gaps.iter().chain(&response.look_gaps))
             .chain(self.attack.proposal.iter().flat_map(|proposal| &proposal.gaps));
-        let gaps = std::collections::BTreeSet::from_iter(traced::gaps(story).chain(of_response));
+        let gaps = std::collections::BTreeSet::from_iter(derived::gaps(story).chain(of_response));
         if !gaps.is_empty() {
             text += say(
                 " The picture has gaps: {}.",
@@ -285,10 +285,10 @@ fn reach(story: &Traced) -> Text {
     let is_all_inferred = story
         .hosts
         .iter()
-        .all(|host| traced::is_inferred_host(story, host));
+        .all(|host| derived::is_inferred_host(story, host));
     let hosts = story.hosts.iter().map(|host| {
         let visits = story.visits.iter().filter(|visit| visit.host == *host);
-        probably(!is_all_inferred && traced::is_inferred_host(story, host))
+        probably(!is_all_inferred && derived::is_inferred_host(story, host))
             + name(host)
             + say_if_any(
                 " (as {})",
@@ -296,7 +296,7 @@ fn reach(story: &Traced) -> Text {
             )
     });
     let with_root =
-        |certainty| Names::from_iter(traced::hosts_with_root(story, certainty).into_iter().cloned());
+        |certainty| Names::from_iter(derived::hosts_with_root(story, certainty).into_iter().cloned());
     say(
         "The intruder {}reached {}.",
         [probably(is_all_inferred), list_of(story.hosts.len(), hosts)],

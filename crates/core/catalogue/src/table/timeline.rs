@@ -12,10 +12,12 @@ mod convert;
 mod event;
 mod kind;
 mod login;
+mod recorded;
 
 pub use self::columns::Columns;
 pub use self::event::{Event, EventKind, Execution, File, ProgramState};
 pub use self::login::{Failure, Login, Method, Peer};
+pub use self::recorded::{Ancestor, ProcessKey, RECORD, Recorded};
 
 /// One thing that a host has recorded.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -23,7 +25,7 @@ pub struct Record {
     /// By the host's clock.
     pub time_ms: i64,
     pub event: Event,
-    /// The account that logged in or acted. Of a file, its owner.
+    /// The account that logged in or acted. Of a file that the recorder did not see, its owner.
     pub user: Option<String>,
     /// The id of the login session, as logind and auditd know it.
     pub session: Option<String>,
@@ -40,6 +42,8 @@ pub struct Record {
     /// What a command or the content of a file does, such as `covers_tracks`.
     pub behaviour: Vec<String>,
     pub container: Option<Container>,
+    /// Set if the recorder saw it.
+    pub recorded: Option<Box<Recorded>>,
     /// The file that has the record.
     pub source: String,
     /// The number of its line, from 1.
@@ -75,6 +79,7 @@ impl Record {
             mentions: Vec::new(),
             behaviour: Vec::new(),
             container: None,
+            recorded: None,
             source: String::new(),
             line: None,
             foreign: ForeignCells::default(),

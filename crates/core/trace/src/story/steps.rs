@@ -154,6 +154,7 @@ impl<'a> Story<'_, 'a> {
             command: typed.unwrap_or(fact).command_line().map(sentence),
             count: None,
             why: Some(self.why(fact)),
+            processes: None,
         }
     }
 
@@ -304,6 +305,7 @@ impl<'a> Story<'_, 'a> {
             command: None,
             count: None,
             why: None,
+            processes: None,
         })
     }
 }

@@ -398,9 +398,12 @@ fn sudo_in_a_history_shows_root_as_inferred() {
     site.login("web", (-600, 60), "ann", STRANGER, "ann");
     site.history("web", 60, "ann", &["sudo cat /etc/shadow"]);
     let traced = site.trace("web", STRANGER);
-    assert!(traced.hosts_with_root(Certainty::Recorded).is_empty());
+    assert!(catalogue::trace::derived::hosts_with_root(&traced, Certainty::Recorded).is_empty());
     assert_eq!(
-        Vec::from_iter(traced.hosts_with_root(Certainty::Inferred)),
+        Vec::from_iter(catalogue::trace::derived::hosts_with_root(
+            &traced,
+            Certainty::Inferred
+        )),
         ["web"]
     );
 }
@@ -413,7 +416,10 @@ fn su_shows_root_whatever_the_wording_of_its_step() {
     let mut traced = site.trace("db", STRANGER);
     traced.steps.iter_mut().for_each(|step| step.record.clear());
     assert_eq!(
-        Vec::from_iter(traced.hosts_with_root(Certainty::Recorded)),
+        Vec::from_iter(catalogue::trace::derived::hosts_with_root(
+            &traced,
+            Certainty::Recorded
+        )),
         ["db"]
     );
 }

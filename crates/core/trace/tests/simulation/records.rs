@@ -177,6 +177,7 @@ impl Recorder<'_> {
                     id,
                     row(
                         Event::Connection {
+                            local_port: None,
                             by,
                             to: *to,
                             port: Some(*port),

@@ -5,7 +5,9 @@ use std::mem;
 use serde::{Serialize, Serializer};
 use serde_json::{Value, json};
 
-use super::{Columns, Container, Event, EventKind, Execution, File, ForeignCells, Login, Record};
+use super::{
+    Columns, Container, Event, EventKind, Execution, File, ForeignCells, Login, ProcessKey, Record, Recorded,
+};
 use crate::table::{Cell, Row, Table};
 
 /// The `status` of a command that sudo did not run.
@@ -32,6 +34,12 @@ impl Row for Record {
             "session" => self.session.has(value),
             "service" => self.unit.has(value),
             "user" => self.user.has(value),
+            "path" => self.event.path().is_some_and(|path| value == path),
+            "lineage" => value
+                .as_str()
+                .and_then(ProcessKey::parse)
+                .zip(self.recorded.as_ref())
+                .is_some_and(|(key, recorded)| recorded.lineage.iter().any(|process| process.key == key)),
             _ => Columns::from(self.clone()).has(column, value),
         }
     }
@@ -92,11 +100,15 @@ impl From<Columns> for Record {
                 .take_if(|list| !list.is_empty())
                 .unwrap_or_default(),
             container: container.map(|(id, name)| Container { id, name }),
+            recorded: Recorded::read(&cells).map(Box::new),
             source: mem::take(&mut cells.source),
             line: cells.line.take(),
             ..Record::new(cells.time_ms, event)
         };
-        row.foreign = ForeignCells::find(cells, &write_event(row.event.clone(), row.container.clone()));
+        row.foreign = ForeignCells::find(
+            cells,
+            &write_event(row.event.clone(), row.container.clone(), row.recorded.clone()),
+        );
         row
     }
 }
@@ -115,7 +127,7 @@ impl From<Record> for Columns {
             behaviour: Some(row.behaviour).filter(|list| !list.is_empty()),
             source: row.source,
             line: row.line,
-            ..write_event(row.event, row.container)
+            ..write_event(row.event, row.container, row.recorded)
         })
     }
 }
@@ -145,7 +157,7 @@ macro_rules! foreign_cells {
 
 foreign_cells! {
     remote_address, remote_port, fingerprint, path, target, tty, parent, status, mode, mtime, ended_ms,
-    untimed, mentions, behaviour, container, container_name, escaped
+    untimed, mentions, behaviour, container, container_name, escaped, local_port, lineage, programs, client, first_seen_ms
 }
 
 /// None: the kind is unknown, or a cell that it needs is missing or invalid.
@@ -182,6 +194,7 @@ fn read_event(cells: &Columns) -> Option<Event> {
             by: execution(path),
             to: remote?.parse().ok()?,
             port,
+            local_port: cells.local_port,
         },
         EventKind::FailedLogin => Event::FailedLogin {
             from: remote?.into(),
@@ -191,8 +204,19 @@ fn read_event(cells: &Columns) -> Option<Event> {
         },
         EventKind::FileChanged => Event::FileChanged(file(path?)),
         EventKind::FileCreated => Event::FileCreated(file(path?)),
+        EventKind::FileDeleted => Event::FileDeleted(file(path?)),
         EventKind::FileRead => Event::FileRead(file(path?)),
+        EventKind::Gap => Event::Gap {
+            ended_ms: cells.ended_ms?,
+            code: status?.to_owned(),
+        },
         EventKind::History => Event::History { is_untimed },
+        EventKind::Incoming => Event::Incoming {
+            by: execution(path),
+            from: remote?.parse().ok()?,
+            port: port?,
+            local_port: cells.local_port?,
+        },
         EventKind::Job => Event::Job,
         EventKind::LogCleared => Event::LogCleared { path },
         EventKind::Login => Event::Login(Login {
@@ -204,6 +228,11 @@ fn read_event(cells: &Columns) -> Option<Event> {
             ended_ms: cells.ended_ms,
         }),
         EventKind::Package => Event::Package,
+        EventKind::Piece => Event::Piece {
+            ended_ms: cells.ended_ms?,
+            sha256: fingerprint?,
+            changed_s: cells.mtime?,
+        },
         EventKind::Process => Event::Process {
             execution: execution(path),
             program_state: status.map(Into::into),
@@ -234,7 +263,7 @@ fn read_event(cells: &Columns) -> Option<Event> {
     })
 }
 
-fn write_event(event: Event, container: Option<Container>) -> Columns {
+fn write_event(event: Event, container: Option<Container>, recorded: Option<Box<Recorded>>) -> Columns {
     let (container, container_name) = container.map(|Container { id, name }| (id, name)).unzip();
     let mut cells = Columns {
         kind: EventKind::from(&event),
@@ -247,16 +276,35 @@ fn write_event(event: Event, container: Option<Container>) -> Columns {
         container_name,
         ..Columns::default()
     };
+    if let Some(recorded) = recorded {
+        recorded.write(&mut cells);
+    }
     let inode = |file: File| (file.mode.map(|bits| format!("{bits:04o}")), file.mtime);
     match event {
         Event::Account { target } | Event::Su { target, .. } => cells.target = Some(target),
         Event::Command(execution) => cells.parent = execution.parent,
-        Event::Connection { by, port, .. } => (cells.parent, cells.remote_port) = (by.parent, port),
+        Event::Connection {
+            by, port, local_port, ..
+        } => {
+            (cells.parent, cells.remote_port, cells.local_port) = (by.parent, port, local_port);
+        }
+        Event::Incoming {
+            by, port, local_port, ..
+        } => {
+            (cells.parent, cells.remote_port, cells.local_port) = (by.parent, Some(port), Some(local_port));
+        }
+        Event::Gap { code, .. } => cells.status = Some(code),
+        Event::Piece {
+            sha256, changed_s, ..
+        } => (cells.fingerprint, cells.mtime) = (Some(sha256), Some(changed_s)),
         Event::FailedLogin { port, failure, .. } => {
             cells.remote_port = port;
             cells.status = failure.map(|failure| failure.to_string());
         }
-        Event::FileChanged(file) | Event::FileCreated(file) | Event::FileRead(file) => {
+        Event::FileChanged(file)
+        | Event::FileCreated(file)
+        | Event::FileDeleted(file)
+        | Event::FileRead(file) => {
             (cells.mode, cells.mtime) = inode(file);
         }
         Event::History { is_untimed } => cells.untimed = is_untimed.then_some(true),

@@ -44,6 +44,7 @@ pub enum Event {
         by: Execution,
         to: IpAddr,
         port: Option<u16>,
+        local_port: Option<u16>,
     },
     /// A client did not get in.
     FailedLogin {
@@ -52,14 +53,25 @@ pub enum Event {
         failure: Option<Failure>,
         fingerprint: Option<String>,
     },
-    /// The last change of a file's content or inode.
+    /// The last change of a file's content or inode, or a write that the recorder saw.
     FileChanged(File),
     /// The birth of a file.
     FileCreated(File),
-    /// The access time of a file.
+    /// A file was deleted, or was given another name.
+    FileDeleted(File),
+    /// The access time of a file, or the first read of a possible secret that the recorder saw.
     FileRead(File),
+    /// The record lacks events from `time_ms` to `ended_ms`. `text` says which and why, and `code` is that of the gap.
+    Gap { ended_ms: i64, code: String },
     /// A line of a shell history. An untimed line was typed at some time before `time_ms`.
     History { is_untimed: bool },
+    /// A program accepted a connection.
+    Incoming {
+        by: Execution,
+        from: IpAddr,
+        port: u16,
+        local_port: u16,
+    },
     /// cron ran a command.
     Job,
     /// A log or a history has lost its earlier records. `path` is the file that was emptied.
@@ -68,6 +80,12 @@ pub enum Event {
     Login(Login),
     /// A package was installed, upgraded or removed.
     Package,
+    /// The finished piece of the record that `text` names has this content now. Its file last changed at `changed_s`.
+    Piece {
+        ended_ms: i64,
+        sha256: String,
+        changed_s: i64,
+    },
     /// A process runs now, and started at `time_ms`.
     Process {
         execution: Execution,
@@ -144,6 +162,7 @@ impl Event {
             Event::FailedLogin { from, .. } => Some(from.clone()),
             Event::Address(address)
             | Event::Connection { to: address, .. }
+            | Event::Incoming { from: address, .. }
             | Event::Request { client: address, .. } => Some(Peer::Address(*address)),
             _ => None,
         }
@@ -166,9 +185,11 @@ impl Event {
             Event::AuthorizedKey { path, .. } | Event::LogCleared { path } => path.as_deref(),
             Event::Command(execution)
             | Event::Connection { by: execution, .. }
+            | Event::Incoming { by: execution, .. }
             | Event::Process { execution, .. } => execution.program.as_deref(),
             Event::FileChanged(file)
             | Event::FileCreated(file)
+            | Event::FileDeleted(file)
             | Event::FileRead(file)
             | Event::SecretFile { file, .. } => Some(&file.path),
             _ => None,
@@ -189,7 +210,9 @@ impl Event {
     pub fn ended_ms(&self) -> Option<i64> {
         match self {
             Event::Login(login) => login.ended_ms,
-            Event::Clock { ended_ms } => Some(*ended_ms),
+            Event::Clock { ended_ms } | Event::Gap { ended_ms, .. } | Event::Piece { ended_ms, .. } => {
+                Some(*ended_ms)
+            }
             _ => None,
         }
     }

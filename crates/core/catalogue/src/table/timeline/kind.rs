@@ -36,7 +36,13 @@ impl EventKind {
     pub fn is_state(self) -> bool {
         matches!(
             self,
-            Self::Address | Self::AuthorizedKey | Self::Clock | Self::Process | Self::SecretFile
+            Self::Address
+                | Self::AuthorizedKey
+                | Self::Clock
+                | Self::Gap
+                | Self::Piece
+                | Self::Process
+                | Self::SecretFile
         )
     }
 

@@ -211,6 +211,7 @@ fn row_of(event: &sigma::Event) -> Option<Record> {
                 by: execution,
                 to: address.parse().ok()?,
                 port: cell("DestinationPort").and_then(|port| port.parse().ok()),
+                local_port: None,
             };
             (connection, cell("Image")?)
         }

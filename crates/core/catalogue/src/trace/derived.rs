@@ -1,8 +1,8 @@
 //! The facts that both a report and a containment plan derive from the story of a trace.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
-use super::{CANDIDATES, Certainty, Step, Traced};
+use super::{CANDIDATES, Certainty, ROOT, Step, Traced};
 
 /// The heading of [`candidates`].
 pub const CANDIDATES_HEADING: &str = "Only the time points to these, so they are not blamed";
@@ -35,12 +35,24 @@ pub fn is_inferred_host(story: &Traced, host: &str) -> bool {
     visits.map(|visit| visit.certainty).max() == Some(Certainty::Inferred)
 }
 
-/// As [`Traced::hosts_with_root`], but never more certain than the visits to the host.
+/// The hosts on which the intruder was root, and for which the best evidence of that has this certainty. It is never
+/// more certain than the visits to the host.
 pub fn hosts_with_root(story: &Traced, certainty: Certainty) -> BTreeSet<&String> {
-    let logged = story.hosts_with_root(Certainty::Recorded).into_iter();
-    let (inferred, recorded): (BTreeSet<_>, _) = logged.partition(|host| is_inferred_host(story, host));
-    match certainty {
-        Certainty::Recorded => recorded,
-        Certainty::Inferred => &inferred | &story.hosts_with_root(certainty),
+    let steps = story
+        .steps
+        .iter()
+        .filter_map(|step| Some((&step.host, step.as_root()?)));
+    let logins = story
+        .visits
+        .iter()
+        .filter(|visit| visit.account.as_deref() == Some(ROOT));
+    let mut best = BTreeMap::new();
+    for (host, own) in steps.chain(logins.map(|visit| (&visit.host, Certainty::Recorded))) {
+        let known = best.entry(host).or_insert(Certainty::Inferred);
+        if own == Certainty::Recorded && !is_inferred_host(story, host) {
+            *known = own;
+        }
     }
+    best.retain(|_, best| *best == certainty);
+    best.into_keys().collect()
 }
