@@ -1,0 +1,1 @@
+//! Records processes, connections and files with eBPF.
