@@ -5,7 +5,7 @@
 //!
 //! One kind of child runs a read-only [`action`], because reads can block in the kernel forever.
 //! Another parses event logs, and a third is the scanner of the crate `yara`. The command `cordon` starts two more,
-//! which check a computer and read a disk's timeline without a cluster.
+//! which check a computer and read a disk's timeline without a cluster. The recorder is the only child that lasts.
 
 pub mod action;
 pub(crate) mod arguments;
@@ -15,6 +15,8 @@ mod check;
 pub(crate) mod event_log;
 pub(crate) mod pool;
 mod process;
+#[cfg(target_os = "linux")]
+mod recorder;
 #[cfg(target_os = "linux")]
 mod timeline;
 
@@ -51,6 +53,14 @@ pub fn run_if_child() -> Option<ExitCode> {
     #[cfg(target_os = "linux")]
     if kind == catalogue::query::READ_DISK[1] {
         return Some(confine::child::exit(timeline::main(arguments)));
+    }
+    #[cfg(target_os = "linux")]
+    if kind == arguments::RECORDER {
+        return Some(confine::child::exit(recorder::main(arguments)));
+    }
+    #[cfg(target_os = "linux")]
+    if kind == recorder::SELF_TEST {
+        return Some(confine::child::exit(::recorder::cause_test_events()));
     }
     if kind == ACTION {
         return Some(confine::child::exit(action::main(arguments.next())));

@@ -37,6 +37,9 @@ use crate::isolation::IsolationGuard;
 use crate::journal::file::JournalError;
 use crate::journal::frames::salvage;
 use crate::journal::{FileJournal, Journal, dump};
+use crate::record::Record;
+#[cfg(target_os = "linux")]
+use crate::record::supervisor::Supervisor;
 use crate::renew::Renewal;
 use crate::runner::Actions;
 use crate::session::driver::{self, AgentError, Parts};
@@ -292,6 +295,8 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         .map_err(|error| Failed::new(EXIT_IDENTITY, error))?;
     let seed = rand::random();
     let (reloaded, reloads) = tokio::sync::mpsc::channel(1);
+    let record = Record::default();
+    record.configure(config.record_bytes_max);
     let mut parts = Parts {
         agent_id: spiffe.id().to_owned(),
         trust_domain: spiffe.trust_domain().to_owned(),
@@ -311,6 +316,7 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         executor: Arc::new(Actions::default()),
         facts: Facts::Host(Arc::default()),
         status: status.clone(),
+        record: record.clone(),
         seed,
         reloads: Some(reloads),
     };
@@ -321,7 +327,11 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
         tokio::spawn(crate::measures::watch(config.state_dir.clone(), status.clone()));
         #[cfg(target_os = "linux")]
         tokio::spawn(crate::containers::watch(status.clone()));
-        tokio::spawn(reload::serve(requests, file.path, config, status, reloaded));
+        #[cfg(target_os = "linux")]
+        let recorder = Supervisor::start(record.clone(), config.state_dir.clone(), status.clone());
+        tokio::spawn(reload::serve(
+            requests, file.path, config, status, record, reloaded,
+        ));
         parts.facts = Facts::Host(Arc::new(Abilities::probe(parts.isolation).await.with(&tested)));
         // The agent is ready without a coordinator: absence is normal.
         daemon::notify_ready();
@@ -329,7 +339,10 @@ fn run(file: ConfigFile) -> Result<(), Failed> {
             // A closed pipe or a full disk must not stop the agent.
             tracing::warn!(error = failed.message, "cannot print the ready line");
         }
-        driver::run(parts, stop).await.map_err(|error| match error {
+        let ended = driver::run(parts, stop).await;
+        #[cfg(target_os = "linux")]
+        recorder.stop().await;
+        ended.map_err(|error| match error {
             AgentError::Journal(_) | AgentError::JournalThread(_) => Failed::new(EXIT_JOURNAL, error),
         })
     })

@@ -39,6 +39,8 @@ pub struct Config {
     pub isolation: IsolationMode,
     /// The protections without which the host works all the same.
     pub accepted: Vec<Protection>,
+    /// The most bytes of the record. None: the recorder is off.
+    pub record_bytes_max: Option<u64>,
 }
 
 /// A configuration that cannot be used.
@@ -218,10 +220,25 @@ fn read_config(top: &mut Table<'_>, file: &Path) -> Config {
         names_coordinators,
         policy,
         isolation,
+        record_bytes_max: top.table("recorder", read_recorder),
         accepted: top
             .table("self_test", |table| table.list("accept", any))
             .unwrap_or_default(),
     }
+}
+
+fn read_recorder(table: &mut Table<'_>) -> Option<u64> {
+    let size_bytes_max = table.number(
+        "size_bytes_max",
+        values::config::bytes,
+        16 << 20..=4 << 30,
+        256 << 20,
+    );
+    let is_enabled = table.optional("enabled").unwrap_or(false);
+    if is_enabled && !cfg!(target_os = "linux") {
+        table.refuse_key("enabled", "only agents on Linux can record");
+    }
+    is_enabled.then_some(size_bytes_max)
 }
 
 fn read_protected(table: &mut Table<'_>, own_files: &[PathBuf]) -> Protected {
@@ -390,6 +407,31 @@ mod tests {
         assert_eq!((coordinators.len(), policy.backups.len()), (3, 2));
         assert_eq!(policy.isolation_allow.map(|allow| allow.len()), Some(2));
         assert!(policy.backups["local"].password_file.is_absolute());
+    }
+
+    #[test]
+    fn recorder_is_off_unless_it_is_enabled() {
+        let budget = |keys: &str| {
+            load(&format!("state_dir = 's'\n[recorder]\n{keys}")).map(|config| config.record_bytes_max)
+        };
+        assert_eq!(
+            load(include_str!("../../packaging/agent.toml"))
+                .unwrap()
+                .record_bytes_max,
+            None
+        );
+        assert_eq!(budget("size_bytes_max = '1 GiB'").unwrap(), None);
+        assert_eq!(budget("enabled = true").unwrap(), Some(256 << 20));
+        assert_eq!(
+            budget("enabled = true\nsize_bytes_max = '1 GiB'").unwrap(),
+            Some(1 << 30)
+        );
+        assert!(
+            budget("size_bytes_max = 256")
+                .unwrap_err()
+                .to_string()
+                .contains("must be between")
+        );
     }
 
     #[test]

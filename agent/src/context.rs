@@ -16,6 +16,7 @@ use crate::backup::Repository;
 use crate::cluster::enrolment::EnrolmentEndpoints;
 use crate::guard::Protected;
 use crate::peer::Peer;
+use crate::record::Record;
 use crate::status::HostStatus;
 
 /// The input to an action.
@@ -71,9 +72,16 @@ pub struct Environment {
     pub backups: BTreeMap<String, Repository>,
     /// The host status that is reported to the cluster.
     pub status: HostStatus,
+    /// The host's record.
+    pub record: Record,
 }
 
 impl Environment {
+    /// The folder of the record. None: tasks do not read it.
+    pub(crate) fn record_folder(&self) -> Option<PathBuf> {
+        self.record.folder(&self.state_dir)
+    }
+
     /// The surroundings of an action outside of the agent's process: no coordinators, no policy, and no firewall.
     pub(crate) fn without_policy(
         state_dir: PathBuf,
@@ -97,6 +105,7 @@ impl Environment {
             protected: Protected::default(),
             backups: BTreeMap::new(),
             status: HostStatus::default(),
+            record: Record::default(),
         }
     }
 }

@@ -4,6 +4,7 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use catalogue::recorder::Status;
 use serde::Serialize;
 
 use crate::abilities::Abilities;
@@ -36,21 +37,23 @@ struct HostFacts<'a> {
     mac_addresses: Vec<String>,
     connected: Vec<String>,
     agent_version: &'static str,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    recorder: Option<&'a Status>,
     #[serde(flatten)]
     abilities: &'a Abilities,
 }
 
 impl Facts {
     /// A JSON object of at most 16 KiB.
-    pub fn read(&self) -> String {
+    pub fn read(&self, recorder: Option<&Status>) -> String {
         match self {
-            Facts::Host(abilities) => host(abilities),
+            Facts::Host(abilities) => host(abilities, recorder),
             Facts::Fixed(facts) => facts.to_string(),
         }
     }
 }
 
-fn host(abilities: &Abilities) -> String {
+fn host(abilities: &Abilities, recorder: Option<&Status>) -> String {
     let memory =
         sysinfo::RefreshKind::nothing().with_memory(sysinfo::MemoryRefreshKind::nothing().with_ram());
     let networks = sysinfo::Networks::new_with_refreshed_list();
@@ -83,6 +86,7 @@ fn host(abilities: &Abilities) -> String {
         addresses: addresses.into_iter().take(ADDRESSES_MAX).collect(),
         mac_addresses: mac_addresses.into_iter().take(ADDRESSES_MAX).collect(),
         agent_version: program::version(),
+        recorder,
         abilities,
     };
     let text = serde_json::to_string(&facts).unwrap_or_else(|_| "{}".to_owned());

@@ -16,6 +16,7 @@
 //! | [`disk_reserve`] | disk space reserved for a full disk |
 //! | [`evidence`], [`probe`] | cluster services for actions: evidence transfer and reachability checks |
 //! | [`sources`], [`source_policy`] | log sources: follows files and the journal, and sends their lines |
+//! | [`record`] | keeps the recorder running, and reports the hashes of its pieces |
 //! | [`addresses`] | the coordinators' addresses, cached in case DNS fails |
 //! | [`enroll`], [`renew`] | obtaining and renewing the agent's identity |
 //! | [`cluster`] | stored cluster state: time, enrolment endpoints, machine identity |
@@ -66,6 +67,7 @@ mod local;
 pub mod measures;
 pub mod peer;
 pub mod probe;
+pub mod record;
 mod reload;
 pub mod renew;
 pub mod runner;

@@ -10,6 +10,7 @@ use tokio::sync::mpsc;
 use crate::abilities::Abilities;
 use crate::config::{Config, copy};
 use crate::facts::Facts;
+use crate::record::Record;
 use crate::self_test::{self, Results};
 use crate::session::driver::Reloaded;
 use crate::status::HostStatus;
@@ -25,6 +26,7 @@ pub(crate) async fn serve(
     file: PathBuf,
     started: Config,
     status: HostStatus,
+    record: Record,
     driver: mpsc::Sender<Reloaded>,
 ) {
     while requests.recv().await.is_some() {
@@ -43,6 +45,7 @@ pub(crate) async fn serve(
             }
         };
         status.clear(NOT_RELOADED);
+        record.configure(config.record_bytes_max);
         let keys = started.needs_restart(&config).join(", ");
         if keys.is_empty() {
             status.clear(RESTART_NEEDED);

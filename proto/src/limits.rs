@@ -27,3 +27,6 @@ pub const SOURCE_BATCH_LINES_MAX: usize = 500;
 pub const SOURCE_BATCH_BYTES_MAX: usize = 64 << 10;
 /// A longer line is shortened. A line over [`SOURCE_BATCH_BYTES_MAX`] is a batch of its own.
 pub const SOURCE_LINE_BYTES_MAX: usize = 192 << 10;
+
+/// The pieces in one call of `ReportPieces`.
+pub const PIECE_REPORTS_MAX: usize = 256;

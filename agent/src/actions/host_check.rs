@@ -140,6 +140,7 @@ fn test(parameters: &Parameters, own: &[u8], context: &Context) -> Result<Tested
     let query = Query {
         secrets: secret_paths.map(|_| &check_secret as SecretCheck<'_>),
         cancel: context.cancel.clone(),
+        record: context.environment.record_folder(),
         ..Query::new(fence.clone())
     };
     let checks = Vec::from_iter(by_name.into_values().filter(is_wanted));
@@ -238,8 +239,11 @@ pub(crate) fn test_without_cluster(
     let unseen = if is_running { &[][..] } else { &OF_A_RUNNING_SYSTEM };
     let mut checks = checks::library::all();
     checks.retain(|check| check.platform() == std::env::consts::OS && !unseen.contains(&check.table.name));
-    // An agent that is installed here is another program, and is listed like any other.
-    let own = Own::find("/".as_ref());
+    // An agent that is installed here is another program, and is listed like any other. Only its probes are known.
+    let mut own = Own::find("/".as_ref());
+    if is_running && let Ok(installed) = crate::config::Config::load(&host::layout::agent_config()) {
+        own.probe_ids = crate::record::files::probe_ids(&installed.state_dir);
+    }
     let tested = test_with_containers(&checks, query, &[], own, Vec::new())?;
     let unseen = unseen
         .iter()

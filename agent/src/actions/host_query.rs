@@ -81,6 +81,7 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
         changed_before_ms: parameters.changed_before.map(time_ms).transpose()?,
         repeats_max: parameters.repeats_max,
         is_own: Some(&is_own),
+        record: context.environment.record_folder(),
         equals: parameters.equals,
         sought: parameters.sought,
         secrets: secret_paths.map(|_| &check as SecretCheck<'_>),
@@ -109,6 +110,11 @@ fn read(parameters: Parameters, context: &Context) -> Result<(LongList<Value>, G
                 return Ok((rows, gaps));
             }
         }
+    }
+    #[cfg(target_os = "linux")]
+    if !query.fence.is_of_host() {
+        // A container could forge a record among its own files.
+        query.record = None;
     }
     let mut sink = Named {
         rows: &mut rows,

@@ -43,6 +43,7 @@ mod parameters;
 mod process_dump;
 mod process_kill;
 mod process_list;
+pub(crate) mod record;
 pub(crate) mod removal;
 mod rules;
 pub(crate) mod scan_indicators;

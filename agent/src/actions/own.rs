@@ -1,6 +1,7 @@
 //! What the agent itself brings to a host, which a check or a trace would otherwise take for an intruder's.
 //!
-//! An intruder can use any name or path. So files are known by their device and inode, and units by their whole text.
+//! An intruder can use any name or path. So files are known by their device and inode, units by their whole text,
+//! and the recorder's BPF programs by the ids that the kernel gave them.
 
 use std::io::Read as _;
 use std::path::Path;
@@ -17,6 +18,8 @@ pub struct Own {
     state_dir: Option<FileId>,
     /// The name and the text of each unit.
     units: Vec<(&'static str, String)>,
+    /// The recorder's BPF programs.
+    pub(super) probe_ids: Vec<u32>,
 }
 
 impl Own {
@@ -31,13 +34,20 @@ impl Own {
             #[cfg(windows)]
             state_dir: None,
             units: units.unwrap_or_default(),
+            #[cfg(target_os = "linux")]
+            probe_ids: crate::record::files::probe_ids(state_dir),
+            #[cfg(windows)]
+            probe_ids: Vec::new(),
         }
     }
 
-    /// Whether a row is about the program, one of its processes, one of the units, or a link that enables one.
+    /// Whether a row is about the program, one of its processes or probes, one of the units, or a link that enables one.
     ///
     /// Files of packages are not included, so that a change to them is found.
     pub fn has_row(&self, fence: &Fence, row: &Value) -> bool {
+        if row["kind"] == "bpf" {
+            return self.probe_ids.iter().any(|id| row["program_id"] == *id);
+        }
         // The program is `missing` if a process has started it by a path outside the agent's root folder.
         matches!(
             row["provenance"].as_str(),
@@ -163,6 +173,20 @@ mod tests {
         let row = json!({"path": path, "inode": own.program.unwrap().1, "provenance": "unowned"});
         assert!(own.has_row(&Fence::new(&[]), &row));
         assert!(!own.has_row(&Fence::beneath(disk.path()).unwrap(), &row));
+    }
+
+    #[test]
+    fn own_probes_are_known_by_their_ids_and_not_by_their_names() {
+        let folder = tempfile::tempdir().unwrap();
+        crate::record::files::save_probe_ids(folder.path(), vec![7]).unwrap();
+        let own = Own::find(folder.path());
+        let has = |id: u32| {
+            own.has_row(
+                &Fence::new(&[]),
+                &json!({"kind": "bpf", "name": "on_exec", "program_id": id}),
+            )
+        };
+        assert!(has(7) && !has(8));
     }
 
     #[test]

@@ -1,4 +1,4 @@
-//! `scan.indicators`: compares files, processes, sockets and logs with a set of indicators.
+//! `scan.indicators`: compares files, processes, sockets, logs and the host's record with a set of indicators.
 //!
 //! A file is read once for all kinds of hash. A place is searched only if the set has a kind that can occur there.
 
@@ -6,6 +6,8 @@ mod files;
 mod logs;
 pub(super) mod processes;
 mod profiles;
+#[cfg(target_os = "linux")]
+mod record;
 mod results;
 mod sockets;
 
@@ -31,6 +33,10 @@ const MATCHES_MAX: usize = 10_000;
 
 type Parameters = catalogue::indicators::Scan<FilePath>;
 
+fn is_chosen(parameters: &Parameters, place: Place) -> bool {
+    parameters.search.is_empty() || parameters.search.contains(&place)
+}
+
 fn can_hold(place: Place, kind: Kind) -> bool {
     match place {
         Place::Files => !kind.occurs_in_text(),
@@ -49,6 +55,7 @@ struct Search {
     fence: Fence,
     /// Text is never searched in these. Their names and hashes are compared.
     secrets: Secrets,
+    record_folder: Option<PathBuf>,
     file_bytes_max: u64,
     cancel: CancellationToken,
 }
@@ -120,6 +127,7 @@ pub async fn run(context: Context) -> Result<Scanned, ActionError> {
             set,
             secrets: Secrets::find(environment.secret_paths.as_deref(), &fence),
             fence,
+            record_folder: environment.record_folder(),
             file_bytes_max: parameters.max_file_bytes.0,
             cancel,
         };
@@ -176,6 +184,11 @@ impl Search {
                 .kinds_not_searched
                 .retain(|kind| !(was_searched && can_hold(place, *kind)));
         }
+        #[cfg(target_os = "linux")]
+        if is_chosen(parameters, Place::Logs) && parameters.logs.is_empty() && !results.is_stopped {
+            record::search(self, &mut results);
+            self.check_cancelled()?;
+        }
         for root in containers {
             results.roots.push(root.to_string_lossy().into_owned());
         }
@@ -207,8 +220,7 @@ impl Search {
     }
 
     fn searches(&self, parameters: &Parameters, place: Place) -> bool {
-        let is_chosen = parameters.search.is_empty() || parameters.search.contains(&place);
-        is_chosen && self.set.kinds().any(|kind| can_hold(place, kind))
+        is_chosen(parameters, place) && self.set.kinds().any(|kind| can_hold(place, kind))
     }
 
     /// The containers whose default folders are searched. One that cannot be entered is a gap.

@@ -1,8 +1,10 @@
-//! The Sigma part of `host.scan`: tests the running processes, the text logs and the journal with the rules.
+//! The Sigma part of `host.scan`: tests the running processes, the text logs, the journal and the record with the rules.
 
 mod live;
 mod logs;
 mod processes;
+#[cfg(target_os = "linux")]
+mod record;
 mod verdicts;
 
 use std::path::PathBuf;
@@ -35,7 +37,7 @@ pub(super) const ANSWER_BYTES_MAX: usize = NOT_EVALUATED_BYTES_MAX + SKIPPED_BYT
 
 /// What to search.
 pub(super) struct Order {
-    /// None: `/var/log` and the journal.
+    /// None: `/var/log`, the journal and the record.
     pub logs: Option<Vec<PathBuf>>,
     /// Without `logs`: also `/var/log` of each container.
     pub containers: bool,
@@ -49,6 +51,7 @@ pub(super) struct Searched {
     /// The highest level comes first.
     pub matches: Vec<Match>,
     pub records: u64,
+    pub record_since_ms: Option<u64>,
     pub skipped: Vec<Gap>,
     /// Matches or gaps were left out.
     pub is_cut: bool,
@@ -63,6 +66,8 @@ struct Search {
     skipped: Listing<Gap>,
     owners: Owners,
     since_ms: u64,
+    /// Set once the host's record was searched.
+    record_since_ms: Option<u64>,
     pace: Pace,
     cancel: CancellationToken,
 }
@@ -92,6 +97,7 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
             skipped: Listing::new(200, SKIPPED_BYTES_MAX),
             owners: Owners::read(),
             since_ms: program::now_ms().saturating_sub(order.within.as_millis() as u64),
+            record_since_ms: None,
             pace: Pace::new(order.cpu_percent),
             cancel,
         };
@@ -99,6 +105,10 @@ pub(super) async fn search(context: &Context, set: Set, order: Order) -> Result<
             processes::search(&mut search)?;
         }
         let secrets = Secrets::find(environment.secret_paths.as_deref(), &fence);
+        #[cfg(target_os = "linux")]
+        if order.logs.is_none() {
+            record::search(&mut search, environment.record_folder(), &fence, &secrets);
+        }
         let roots = order
             .logs
             .unwrap_or_else(|| default_logs(&mut search, &fence, order.containers));
@@ -181,6 +191,7 @@ impl Search {
         Ok(Searched {
             matches: judged.matches,
             records: judged.records,
+            record_since_ms: self.record_since_ms,
             has_tested: judged.has_tested,
             is_cut: is_cut || skipped.truncated() || rules.is_incomplete(),
             skipped: skipped.into_items(),

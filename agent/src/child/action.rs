@@ -51,6 +51,7 @@ struct ChildRequest {
     state_dir: PathBuf,
     roots: Vec<PathBuf>,
     secret_paths: Option<Vec<String>>,
+    cluster_level: u32,
     /// The size of the evidence that the task names. Its bytes follow the line of the order.
     evidence_bytes: usize,
 }
@@ -129,6 +130,7 @@ pub(crate) async fn run(
         state_dir: context.environment.state_dir.clone(),
         roots: context.environment.roots.clone(),
         secret_paths: context.environment.secret_paths.clone(),
+        cluster_level: context.environment.record.cluster_level(),
     };
     let broken = |error: io::Error| ActionError::io("talking to the action's child process", &error);
     let order = to_line(&order).map_err(broken)?;
@@ -156,7 +158,10 @@ pub(crate) async fn run(
         if is_healthy && reuse != Reuse::Never && !enters_containers(&context.parameters) {
             pool.keep(process, rights);
         }
-        answer
+        match HostAction::named(action) {
+            Some(HostAction::HostQuery) => Ok(actions::record::await_evictions(&context, answer?).await),
+            _ => answer,
+        }
     };
     let answer = context.cancel.run_until_cancelled(session).await;
     answer.ok_or_else(ActionError::cancelled)?
@@ -266,6 +271,7 @@ impl ChildRequest {
             roots: self.roots,
             ..Environment::without_policy(self.state_dir, agent.clone(), agent)
         };
+        environment.record.set_cluster_level(self.cluster_level);
         Context {
             key: AttemptKey {
                 run_id: String::new(),

@@ -39,6 +39,7 @@ use crate::guard::{Policy, SignatureGuard};
 use crate::journal::{Journal, JournalError, Record};
 use crate::killpoint::KillPoint;
 use crate::probe::Probe;
+use crate::record;
 use crate::renew::Renewal;
 use crate::runner::Executor;
 use crate::sources;
@@ -89,6 +90,8 @@ pub struct Parts {
     pub facts: Facts,
     /// The host status that is reported to the cluster.
     pub status: HostStatus,
+    /// The host's record.
+    pub record: record::Record,
     /// The seed for all jitter.
     pub seed: u64,
     /// New configurations; `None` for an agent without a file.
@@ -154,6 +157,8 @@ struct Driver {
     facts_sent: String,
     /// When the facts were read; `None` if they must be read again.
     facts_read: Option<Instant>,
+    /// The recorder's status when the facts were read.
+    recorder_read: Option<catalogue::recorder::Status>,
     status: HostStatus,
     /// The version of the status that was sent last.
     status_sent: u64,
@@ -163,6 +168,8 @@ struct Driver {
     recorded: Current,
     /// The task that follows the log sources.
     sources: AbortOnDropHandle<()>,
+    /// The task that reports the pieces of the record.
+    _piece_reports: AbortOnDropHandle<()>,
     reloads: Option<mpsc::Receiver<Reloaded>>,
 
     machine: Machine,
@@ -240,6 +247,7 @@ impl Driver {
             protected: parts.policy.protected.clone(),
             backups: parts.policy.backups.clone(),
             status: parts.status.clone(),
+            record: parts.record.clone(),
         };
         let recovered = journal.recovered()?;
         let writer = match journal.is_slow() {
@@ -275,10 +283,14 @@ impl Driver {
             facts: parts.facts,
             facts_sent: String::new(),
             facts_read: None,
+            recorder_read: None,
             status: parts.status,
             status_sent: 0,
             environment: Arc::new(environment),
             current,
+            _piece_reports: AbortOnDropHandle::new(tokio::spawn(
+                parts.record.report_pieces(recorded.clone()),
+            )),
             recorded,
             sources,
             reloads: parts.reloads,

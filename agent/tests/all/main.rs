@@ -16,6 +16,7 @@ mod process;
 mod process_dump;
 mod processes;
 mod programs;
+mod record;
 mod runner;
 mod scan_indicators;
 mod secrets;

@@ -181,6 +181,7 @@ impl Node {
                 max_chunk_bytes: 4 << 20,
                 enroll_endpoints: Vec::new(),
                 agent_endpoints: Vec::new(),
+                feature_level: catalogue::recorder::LEVEL,
             };
             tell(&say, Body::Welcome(welcome)).await;
             return (hello, say, key_sha256);
@@ -270,6 +271,7 @@ pub fn parts(
         status: agent::status::HostStatus::default(),
         seed: 1,
         reloads: None,
+        record: Default::default(),
         endpoints_file: None,
         roots_file: None,
     }
@@ -430,6 +432,13 @@ impl SourceService for Service {
         Ok(Response::new(
             lists.take_until(self.stop.clone().cancelled_owned()).boxed(),
         ))
+    }
+
+    async fn report_pieces(
+        &self,
+        _: Request<v1::ReportPiecesRequest>,
+    ) -> Result<Response<v1::ReportPiecesReply>, Status> {
+        Err(Status::unimplemented("these agents do not record"))
     }
 
     async fn send_lines(

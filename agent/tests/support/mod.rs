@@ -111,6 +111,7 @@ pub fn environment(roots: &[&Path], shelf: &Arc<Shelf>) -> Environment {
         isolation: IsolationMode::Enforce,
         isolation_allow: None,
         isolation_ttl_max: None,
+        record: Default::default(),
         secret_paths: None,
         agent_id: "web-1".to_owned(),
         protected_users: Vec::new(),

@@ -15,6 +15,8 @@ use super::Context;
 
 /// The most bytes of rows of one table that are read.
 const ROWS_BYTES_MAX: u64 = 128 << 20;
+/// The place of the gap for rows beyond that limit.
+pub(super) const REST_OF_ANSWER: &str = "the rest of a long answer";
 
 /// What came of one task of `host.query`.
 pub(super) struct Answer<'a, R> {
@@ -52,7 +54,7 @@ pub(super) async fn of_run<'a, R: Row>(
                     Some(left) => (room, answer.rows) = (left, read_rows(context, sha256).await?),
                     None => answer
                         .gaps
-                        .push(("the rest of a long answer".to_owned(), "too_large".to_owned())),
+                        .push((REST_OF_ANSWER.to_owned(), "too_large".to_owned())),
                 }
             }
             all.push(answer);

@@ -1,11 +1,11 @@
-//! The agents' API for log sources.
+//! The agents' API for log sources, and for the hashes of their records.
 
 use std::time::Duration;
 
 use engine::Refusal;
 use futures::StreamExt;
 use futures::stream::BoxStream;
-use proto::limits::{SOURCE_BATCH_BYTES_MAX, SOURCE_BATCH_LINES_MAX};
+use proto::limits::{PIECE_REPORTS_MAX, SOURCE_BATCH_BYTES_MAX, SOURCE_BATCH_LINES_MAX};
 use proto::v1;
 use proto::v1::source_service_server::SourceService;
 use tonic::{Request, Response, Status};
@@ -13,6 +13,8 @@ use tonic::{Request, Response, Status};
 use super::agents::enrolled;
 use crate::control::Control;
 use crate::error::{ApiError, invalid};
+use crate::events::Events;
+use crate::events::pieces::{Content, PieceReport};
 use crate::sources::definition::{Log, Start};
 use crate::sources::{Lines, Published, Sources};
 
@@ -20,11 +22,13 @@ use crate::sources::{Lines, Published, Sources};
 pub(crate) const MESSAGE_BYTES_MAX: usize = 4 * SOURCE_BATCH_BYTES_MAX;
 /// A path with wildcards has a position for each file.
 const CURSOR_BYTES_MAX: usize = 16 << 10;
+const PIECE_NAME_BYTES_MAX: usize = 128;
 /// How often a host's labels are compared with the sources.
 const LABELS_EVERY: Duration = Duration::from_secs(5);
 
 pub(crate) struct HostSources {
     pub control: Control,
+    pub events: Events,
     pub sources: Sources,
 }
 
@@ -63,6 +67,23 @@ impl SourceService for HostSources {
         Ok(Response::new(lists.boxed()))
     }
 
+    async fn report_pieces(
+        &self,
+        request: Request<v1::ReportPiecesRequest>,
+    ) -> Result<Response<v1::ReportPiecesReply>, Status> {
+        let host = enrolled(&self.control, &request).await?;
+        let pieces = request.into_inner().pieces;
+        if pieces.len() > PIECE_REPORTS_MAX {
+            return Err(invalid("pieces", format!("one call takes at most {PIECE_REPORTS_MAX}")).into());
+        }
+        let reports = pieces
+            .into_iter()
+            .map(piece_from_wire)
+            .collect::<Result<_, _>>()?;
+        self.events.keep_pieces(&host, reports).await?;
+        Ok(Response::new(v1::ReportPiecesReply {}))
+    }
+
     async fn send_lines(
         &self,
         request: Request<v1::SendLinesRequest>,
@@ -91,6 +112,29 @@ impl SourceService for HostSources {
             lines_max: lines_max.unwrap_or(0) as u32,
         }))
     }
+}
+
+fn piece_from_wire(piece: v1::PieceReport) -> Result<PieceReport, ApiError> {
+    if !(1..=PIECE_NAME_BYTES_MAX).contains(&piece.name.len()) {
+        return Err(invalid(
+            "name",
+            format!("it must have 1 to {PIECE_NAME_BYTES_MAX} bytes"),
+        ));
+    }
+    let content = match piece.sha256.as_str() {
+        "" => None,
+        hex => Some(Content {
+            sha256: hex
+                .parse()
+                .map_err(|_| invalid("sha256", "it must have 64 hex digits"))?,
+            from_ms: piece.from_ms,
+            to_ms: piece.to_ms,
+        }),
+    };
+    Ok(PieceReport {
+        name: piece.name,
+        content,
+    })
 }
 
 fn from_wire(batch: v1::LineBatch) -> Result<Lines, ApiError> {

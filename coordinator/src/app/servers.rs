@@ -110,6 +110,7 @@ fn agent_routes(node: &Node, credentials: &Credentials) -> Routes {
     let agents = AgentServiceServer::new(agents).max_decoding_message_size(protocol::CHUNK_MESSAGE_BYTES_MAX);
     let sources = SourceServiceServer::new(HostSources {
         control: node.control.clone(),
+        events: node.actions.events.clone(),
         sources: node.sources.clone(),
     });
     Routes::new(NamedLimit(agents)).add_service(sources.max_decoding_message_size(sources::MESSAGE_BYTES_MAX))

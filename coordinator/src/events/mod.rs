@@ -2,10 +2,12 @@
 //!
 //! `raft` appends each applied block to the store. `maintenance` writes, trims and repairs the store. `search` reads it, and
 //! `remote` asks other systems instead. `history` reads it for a backtest, and `alerts` for triage.
+//! `pieces` keeps the hashes of the hosts' records in it.
 
 pub(crate) mod alerts;
 mod history;
 mod maintenance;
+pub(crate) mod pieces;
 mod remote;
 mod search;
 #[cfg(test)]
@@ -37,6 +39,7 @@ pub(crate) struct Events {
     searching: Arc<Semaphore>,
     /// The store's size when the disk became nearly full. It stays there, to leave the rest to runs.
     frozen_bytes: Arc<parking_lot::Mutex<Option<u64>>>,
+    piece_limits: Arc<pieces::Limits>,
 }
 
 impl Events {
@@ -46,6 +49,7 @@ impl Events {
             config,
             searching: Arc::new(Semaphore::new(CONCURRENT_SEARCHES_MAX)),
             frozen_bytes: Arc::default(),
+            piece_limits: Arc::default(),
         }
     }
 

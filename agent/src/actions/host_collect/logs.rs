@@ -1,7 +1,9 @@
-//! Finds logs by their common names, in `/var/log` and in the journal.
+//! Finds logs by their common names, in `/var/log` and in the journal. The host's record is one of them.
 
 #[cfg(target_os = "linux")]
 mod journal;
+#[cfg(target_os = "linux")]
+mod record;
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -44,6 +46,10 @@ impl Logs {
     ) -> Result<(), ActionError> {
         let since_s = (now_ms() / 1000).saturating_sub(within.as_secs());
         let mut problem = Some("unsupported");
+        #[cfg(target_os = "linux")]
+        if name == record::NAME {
+            problem = self.pack_record(context, bytes_max).await?;
+        }
         if let Some(&(_, files, matches)) = layout::NAMED_LOGS.iter().find(|(known, ..)| *known == name) {
             let fence = Fence::new(&context.environment.roots);
             let environment = context.environment.clone();

@@ -40,6 +40,8 @@ pub(super) fn new_match(
         socket: None,
         line: None,
         times: None,
+        at_ms: None,
+        command: None,
     }
 }
 
@@ -61,6 +63,7 @@ pub(super) struct Results {
     pub(super) kinds_not_searched: Vec<Kind>,
     /// A limit has ended the search.
     pub(super) is_stopped: bool,
+    pub(super) record_since_ms: Option<u64>,
 }
 
 impl Results {
@@ -79,6 +82,7 @@ impl Results {
             searched: Counts::default(),
             kinds_not_searched: kinds,
             is_stopped: false,
+            record_since_ms: None,
         }
     }
 
@@ -170,6 +174,7 @@ impl Results {
             skipped_total: self.skipped_total,
             kinds_not_searched: kinds,
             stopped: self.is_stopped,
+            record_since_ms: self.record_since_ms,
             truncated: matches.truncated,
         };
         missing::end(missing, &unseen, output)

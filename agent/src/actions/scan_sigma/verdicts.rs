@@ -27,6 +27,8 @@ pub(super) enum Place<'a> {
     Process(&'a Process, &'a [u8]),
     File(&'a [u8]),
     Journal,
+    /// The host's record.
+    Record,
 }
 
 struct Kept {
@@ -107,7 +109,7 @@ impl Verdicts {
                 .into_iter()
                 .find(|name| event.sources.iter().any(|source| source == name));
             self.platforms.extend(platform);
-            let is_record = matches!(place, Place::Process(..)) || platform.is_some();
+            let is_record = matches!(place, Place::Process(..) | Place::Record) || platform.is_some();
             self.records += u64::from(is_record);
             for source in &event.sources {
                 self.test_rules_of(source, event, place);
@@ -237,6 +239,7 @@ impl Tested {
         let (path, process) = match place {
             Place::Process(process, program) => (program, Some(process)),
             Place::File(path) => (path, None),
+            Place::Record => (catalogue::recorder::PLACE.as_bytes(), None),
             Place::Journal => {
                 let mut known = self.matches.iter_mut();
                 if let Some(twin) = known.find(|known| known.fingerprint == Some(fingerprint)) {

@@ -65,6 +65,7 @@ pub async fn run(mut context: Context) -> Result<Scanned, ActionError> {
     }
 
     let has_tested = sigma.as_ref().is_some_and(|sigma| sigma.has_tested);
+    let record_since_ms = sigma.as_ref().and_then(|sigma| sigma.record_since_ms);
     let (mut records, mut rules) = (None, None);
     if let Some(sigma) = sigma {
         for found in sigma.matches {
@@ -85,6 +86,7 @@ pub async fn run(mut context: Context) -> Result<Scanned, ActionError> {
         whole_list: matches.whole,
         scanned: results.files_scanned,
         records,
+        record_since_ms,
         sigma: rules,
         skipped: results.skipped.into_items(),
     };

@@ -80,6 +80,7 @@ impl Driver {
         match &message.body {
             Some(CoordinatorBody::Welcome(welcome)) => {
                 self.is_identity_refused = false;
+                self.environment.record.set_cluster_level(welcome.feature_level);
                 self.cluster
                     .enrolment
                     .store_endpoints(welcome.enroll_endpoints.clone());
@@ -100,8 +101,7 @@ impl Driver {
     pub(super) fn send(&mut self, message: OutgoingMessage) {
         let body = match message {
             OutgoingMessage::Hello { running } => {
-                self.facts_sent = self.facts.read();
-                self.facts_read = Some(Instant::now());
+                self.facts_sent = self.read_facts();
                 // Read before the status: a change in between is sent again with the next heartbeat.
                 self.status_sent = self.status.version();
                 Body::Hello(v1::Hello {
@@ -159,14 +159,20 @@ impl Driver {
         }
     }
 
+    fn read_facts(&mut self) -> String {
+        (self.facts_read, self.recorder_read) = (Some(Instant::now()), self.environment.record.status());
+        self.facts.read(self.recorder_read.as_ref())
+    }
+
     /// Returns the facts if they changed since they were last sent, otherwise an empty string.
     fn changed_facts(&mut self) -> String {
-        if self.facts_read.is_some_and(|read| read.elapsed() < FACTS_EVERY) {
+        if self.facts_read.is_some_and(|read| read.elapsed() < FACTS_EVERY)
+            && self.recorder_read == self.environment.record.status()
+        {
             return String::new();
         }
-        self.facts_read = Some(Instant::now());
         self.addresses.refresh(&self.endpoints);
-        let facts = self.facts.read();
+        let facts = self.read_facts();
         if facts == self.facts_sent {
             return String::new();
         }

@@ -5,6 +5,7 @@ mod keep;
 mod leads;
 mod objects;
 mod removals;
+mod tampering;
 
 use std::collections::BTreeMap;
 
@@ -49,7 +50,8 @@ async fn gather(
     let run = run_of(&state, task)?;
     let view = state.view_of_step(run, task.assignment.key.task.step);
     let leads = leads::of_trace(context, &state, run, &view, parameters).await?;
-    let answers = answers::of_run::<Record>(context, &state, run).await?;
+    let mut answers = answers::of_run::<Record>(context, &state, run).await?;
+    tampering::add_rows(context, &state, run.created_at, &mut answers).await?;
     // The run's start is the same for every round and every leader.
     let now_ms = run.created_at.0;
     let mut fleet = Fleet::new(

@@ -28,7 +28,7 @@ const STARTS_MAX: usize = 8;
 const FORGET_EVERY: Duration = Duration::from_secs(10);
 
 /// These RPCs queue for a few places that all callers share. So nobody waits behind more than a few calls of another.
-const COSTLY: [&str; 18] = [
+const COSTLY: [&str; 19] = [
     "BacktestPlaybook",
     "CheckPlaybooks",
     "EvaluateExpression",
@@ -42,6 +42,7 @@ const COSTLY: [&str; 18] = [
     "PublishPlaybook",
     "PutUnchanged",
     "ReplayRun",
+    "ReportPieces",
     "SearchEvents",
     "SendLines",
     "TestEvents",

@@ -160,6 +160,7 @@ const TABLE: &[(&str, Allowed)] = &[
     ("/cordon.v1.AgentService/SyncRoots", Agent),
     ("/cordon.v1.SourceService/WatchSources", Agent),
     ("/cordon.v1.SourceService/SendLines", Agent),
+    ("/cordon.v1.SourceService/ReportPieces", Agent),
     ("/cordon.v1.EnrollService/Enroll", Anyone),
     ("/cordon.v1.EnrollService/Renew", Anyone),
     ("/cordon.v1.CredentialService/BeginLogin", Anyone),

@@ -97,6 +97,8 @@ pub struct Session {
     unknown_query_parameters: Vec<&'static str>,
     /// The members' agent listeners in the last Welcome.
     members_sent: Vec<String>,
+    /// The feature level in the last Welcome.
+    level_sent: u32,
     silent_until_ms: u64,
 }
 
@@ -126,6 +128,7 @@ impl Session {
             is_renewing: false,
             unknown_query_parameters: Vec::new(),
             members_sent: Vec::new(),
+            level_sent: 0,
             silent_until_ms: node.now().monotonic_ms + HELLO_WITHIN_MS,
         }
     }
@@ -345,6 +348,7 @@ impl Session {
     fn welcome(&mut self, node: &impl Node) {
         let settings = node.settings();
         self.members_sent = agent_endpoints(node);
+        self.level_sent = node.local(State::feature_level);
         self.send(Body::Welcome(v1::Welcome {
             heartbeat_ms: settings.heartbeat_ms as u32,
             lease_ms: settings.lease_ms as u32,
@@ -353,6 +357,7 @@ impl Session {
             max_message_bytes: CONTROL_MESSAGE_BYTES_MAX as u64,
             max_chunk_bytes: CHUNK_BYTES_MAX as u64,
             agent_endpoints: self.members_sent.clone(),
+            feature_level: self.level_sent,
             enroll_endpoints: node
                 .local(|state| state.nodes().map(|node| node.enroll_endpoint.clone()).collect()),
         }));
@@ -368,7 +373,9 @@ impl Session {
         match message.body {
             Some(AgentBody::Heartbeat(heartbeat)) => {
                 self.outputs.push_back(Output::Send(wire::heartbeat_reply()));
-                if agent_endpoints(node) != self.members_sent {
+                if agent_endpoints(node) != self.members_sent
+                    || node.local(State::feature_level) != self.level_sent
+                {
                     self.welcome(node);
                 }
                 if is_behind_rotation(node, &self.caller.agent) {

@@ -34,7 +34,7 @@ fn expected(path: &str) -> (&'static str, &'static str) {
         ) => {
             return ("agent", "agent-itself");
         }
-        ("SourceService", "WatchSources" | "SendLines")
+        ("SourceService", "WatchSources" | "SendLines" | "ReportPieces")
         | ("AgentService", "SyncRoots" | "ResolveMember" | "ListOwnOrders") => {
             return ("agent", "agent-itself other-agent");
         }

@@ -324,7 +324,7 @@ parameters! {
         sigma: Option<String> = None => ruleset(),
         /// Folders to scan with `yara`. Default: every local file system.
         paths: Option<Vec<File>> = None => some(path()),
-        /// Text logs, or folders of them, to search with `sigma`. Default: `/var/log` and the journal.
+        /// Text logs, or folders of them, to search with `sigma`. Default: `/var/log`, the journal and the host's record.
         logs: Option<Vec<File>> = None => some(path()),
         /// How far back in the logs. Default: `7d`.
         within: Span = Span(Duration::from_hours(7 * 24)) => duration(),
@@ -348,7 +348,7 @@ parameters! {
         roots: Option<Vec<File>> = None => some(path()),
         /// Also collect from running containers, unless `roots` is given. Otherwise `skipped` names them. Default: false.
         containers: bool = false => boolean(),
-        /// Logs by their common names, e.g. `security`, `system`, `audit`, `sysmon`, `journal`. `skipped` names those
+        /// Logs by their common names, e.g. `security`, `system`, `audit`, `sysmon`, `journal`, `record`. `skipped` names those
         /// that the host does not have.
         logs: BTreeSet<String> = BTreeSet::new() => list(name(), 64),
         /// Artifacts by their names in `definitions`, e.g. `LinuxScheduleFiles`. `skipped` names the sources that are
@@ -484,6 +484,8 @@ outputs! {
         scanned: u64,
         /// Records of logs, and processes.
         records: Option<u64>,
+        /// If Sigma rules searched the host's record: from when on.
+        record_since_ms: Option<u64>,
         /// Only if Sigma rules were loaded.
         sigma: Option<SigmaRules>,
         /// What was not searched, and why.
@@ -496,7 +498,7 @@ outputs! {
         by: Scanner,
         rule: String => text(256),
         tags: Vec<String> => list(text(128), 64),
-        /// The file, the log, `log:journal`, or the program of a process.
+        /// The file, the log, `log:journal`, `log:record`, or the program of a process.
         path: ExactPath,
         /// Of the file that a YARA rule matched.
         sha256: Option<String> => sha256(),

@@ -59,7 +59,7 @@ parameters! {
         /// Folders whose files are compared by hash and name. Default, and if empty: the usual folders of users,
         /// services and programs, also in containers, and the roots of the host's policy.
         roots: Vec<File> = Vec::new() => list(given_file(), FOLDERS_MAX),
-        /// Logs, or folders of logs. Default, and if empty: `/var/log`, also in containers.
+        /// Logs, or folders of logs. Default, and if empty: `/var/log`, also in containers, and the host's record.
         logs: Vec<File> = Vec::new() => list(given_file(), FOLDERS_MAX),
         /// Larger files are skipped, and logs are read up to this size. Default: `1GiB`.
         max_file_bytes: Size = Size(1 << 30) => size(),
@@ -91,6 +91,8 @@ outputs! {
         kinds_not_searched: Vec<String> => list(one_of(KINDS), KINDS.len() as u64),
         /// A limit on matches or files ended the search.
         stopped: bool,
+        /// If the host's record was searched: how far back it reaches.
+        record_since_ms: Option<u64>,
         truncated: bool => truncated(),
     }
 
@@ -99,7 +101,7 @@ outputs! {
         kind: String => one_of(KINDS),
         indicator: String => text(4096),
         found_in: FoundIn,
-        /// The file, the log, or the program of the process. Empty if it is not known.
+        /// The file, the log, `log:record`, or the program of the process. Empty if it is not known.
         path: ExactPath,
         pid: Option<i32> => pid(),
         start_ticks: Option<u64>,
@@ -109,6 +111,10 @@ outputs! {
         line: Option<u64>,
         /// How often the log has the indicator.
         times: Option<u64>,
+        /// In the record: when it last happened.
+        at_ms: Option<u64>,
+        /// In the record: the command line of the process that did it last.
+        command: Option<String> => text(4096),
     }
 
     /// How many places of each kind were searched.

@@ -70,6 +70,7 @@ mod placement;
 pub mod process;
 pub mod query;
 mod reach;
+pub mod recorder;
 pub mod removal;
 pub mod scan;
 pub mod schema;

@@ -19,6 +19,7 @@
 //! | 5 | playbooks that declare their settings, or have a form with an optional field |
 //! | 5 | the facts of an incident's timeline, the authors of its tasks, and which returns were refused logins |
 //! | 5 | `kind` and `root` in the steps of a story |
+//! | 5 | rows and matches from the records of hosts, and the hashes of their pieces |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 

@@ -81,6 +81,15 @@ impl Set {
             .map(|offset| self.entry(*offset))
     }
 
+    /// The single addresses, without the networks.
+    pub fn addresses(&self) -> impl Iterator<Item = IpAddr> {
+        self.offsets[Kind::Ip as usize].iter().filter_map(|offset| {
+            let key = self.entry(*offset);
+            let v4 = <[u8; 4]>::try_from(key).map(IpAddr::from);
+            v4.or_else(|_| <[u8; 16]>::try_from(key).map(IpAddr::from)).ok()
+        })
+    }
+
     /// The names of files.
     pub fn filenames(&self) -> impl Iterator<Item = &[u8]> {
         self.offsets[Kind::Filename as usize]

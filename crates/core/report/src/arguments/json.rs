@@ -82,6 +82,8 @@ fn content_of(name: &str, object: &Map<String, Value>) -> Content {
         "detail" if has("check") => Content::Lines,
         "options" if has("fingerprint") => Content::Lines,
         "why" if is("step", Step::Lines.name()) => Content::RemovedLine,
+        // A match of a Sigma rule in a host's record.
+        "record" if is("path", catalogue::recorder::PLACE) => Content::Lines,
         // An event repeats the line of its log in several places.
         "message" if has("class_uid") => Content::Lines,
         "url" if object[name].is_object() => Content::Lines,

@@ -23,6 +23,7 @@ pub mod path;
 pub mod place;
 pub mod privileges;
 pub mod process;
+mod record;
 mod resolve;
 pub mod restore;
 pub mod running;

@@ -321,6 +321,11 @@ impl Agent {
             .collect()
     }
 
+    /// The key of the machine that this one has replaced. It tells the installations of one host apart.
+    pub fn replaced_key(&self) -> Option<Digest> {
+        self.denied_keys.first().copied()
+    }
+
     /// Whether the agent has a session.
     pub fn is_online(&self) -> bool {
         self.session.is_some()

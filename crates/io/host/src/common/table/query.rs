@@ -39,6 +39,8 @@ pub struct Query<'a> {
     pub repeats_max: Option<usize>,
     /// For `timeline`: the files and folders that it leaves out, because they are Cordon's own.
     pub is_own: Option<OwnCheck<'a>>,
+    /// The folder of the host's record. None: it is not read.
+    pub record: Option<PathBuf>,
     /// The values that a row must have. [`super::Rows`] applies it.
     pub equals: BTreeMap<String, Vec<Value>>,
     /// For `files`: what the caller will look for in the paths.
@@ -65,6 +67,7 @@ impl Query<'_> {
             changed_before_ms: None,
             repeats_max: None,
             is_own: None,
+            record: Some(catalogue::recorder::USUAL_FOLDER.into()),
             equals: BTreeMap::new(),
             sought: None,
             secrets: None,
