@@ -15,6 +15,9 @@ agent:
   programDir: /opt/cordon
   # The text of agent.toml, without `state_dir`. It holds the policy of each node.
   config: ""
+  # Whether nodes keep a record of their programs, connections and files, in at most 256 MiB: true, false or new-nodes.
+  # With new-nodes, a node that has an agent stays as it is. A [recorder] in `config` takes precedence.
+  recorder: new-nodes
   # A Secret whose keys become files beside agent.toml, such as operators.pem.
   filesSecret: ""
   nodeSelector: {kubernetes.io/os: linux}

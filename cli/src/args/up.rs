@@ -56,6 +56,10 @@ pub struct Installer {
     /// on enrolled hosts. A host's own audit rules and settings stay.
     #[arg(long)]
     pub audit_rules: bool,
+    /// Leave the recorder off. Otherwise each Linux host that the script enrols keeps a record of its programs,
+    /// connections and files, in at most 256 MiB of its disk. A host that is enrolled or configured stays as it is.
+    #[arg(long)]
+    pub no_recorder: bool,
     /// A key of the hosts' restic repository, as in `[backup.NAME]` of agent.toml. Paths are those on the host, and
     /// `{host}` stands for its host name. Can be repeated. A host that names its own repository keeps it.
     #[arg(long, value_name = "KEY=VALUE")]

@@ -32,6 +32,7 @@ spec:
           env:
             - {name: NODE_NAME, valueFrom: {fieldRef: {fieldPath: spec.nodeName}}}
             - {name: PROGRAM_DIR, value: {{ quote .programDir }}}
+            - {name: RECORDER, value: {{ quote .recorder }}}
             - {name: AGENT_CONFIG, value: {{ .config | replace "$" "$$" | quote }}}
           volumeMounts:
             - {name: programs, mountPath: /node/programs}

@@ -8,9 +8,9 @@ use serde_json::{Value, json};
 use crate::support::executable;
 use crate::up::{Computer, until};
 
-/// A cluster with the host web-1, whose `agent.toml` the installer has written.
-pub fn cluster(approvers: u32) -> Computer {
-    let mut computer = Computer::new();
+/// A cluster, and a host on which [`install`] can run.
+fn before_installation(approvers: u32) -> Computer {
+    let computer = Computer::new();
     computer.up(&format!("--approvers {approvers}"));
     let home = computer.home.path().to_owned();
     let write = |name: &str, text: &str| std::fs::write(home.join(name), text).unwrap();
@@ -35,8 +35,16 @@ pub fn cluster(approvers: u32) -> Computer {
         std::fs::set_permissions(home.join(program), std::fs::Permissions::from_mode(0o755)).unwrap();
     }
     write("agent.deb", "!<arch>\ndebian-binary");
+    computer
+}
+
+/// A cluster with the host web-1, whose `agent.toml` the installer has written.
+pub fn cluster(approvers: u32) -> Computer {
+    let mut computer = before_installation(approvers);
+    let home = computer.home.path().to_owned();
     for _ in 0..2 {
-        let output = install(&computer, "");
+        // This agent has no PID namespace of its own, and would record the whole computer.
+        let output = install(&computer, "--no-recorder");
         assert!(output.status.success(), "{output:?}");
     }
     let config = std::fs::read_to_string(home.join("agent.toml")).unwrap();
@@ -299,4 +307,37 @@ fn installer_names_a_backup_repository_and_corrects_only_its_own() {
     );
     std::fs::write(&file, &own).unwrap();
     assert_eq!(after("/other"), own);
+}
+
+/// No agent is started here, so nothing is recorded.
+#[test]
+fn installer_turns_the_recorder_on_only_for_a_new_host() {
+    let computer = before_installation(0);
+    let path = |name: &str| computer.home.path().join(name);
+    let packaged = include_str!("../../../packaging/agent.toml").replace("/var/lib/cordon", "state");
+    let own = packaged.replace("#protected_users", "protected_users");
+    let wrapper = std::fs::read_to_string(path("cordon-agent")).unwrap();
+    // The second `plain` is enrolled already.
+    for (host, config, flags, records) in [
+        ("new", &packaged, "", true),
+        ("configured", &own, "", false),
+        ("plain", &packaged, "--no-recorder", false),
+        ("plain", &packaged, "", false),
+    ] {
+        std::fs::write(path("cordon-agent"), wrapper.replace("web-1", host)).unwrap();
+        std::fs::write(
+            path("agent.toml"),
+            config.replace("\"state\"", &format!("{host:?}")),
+        )
+        .unwrap();
+        let output = install(&computer, &format!("--signatures 0 {flags}"));
+        assert!(output.status.success(), "{output:?}");
+        let config = std::fs::read_to_string(path("agent.toml")).unwrap();
+        let says_so = String::from_utf8_lossy(&output.stderr).contains("this host records");
+        assert_eq!(
+            (config.contains("\n[recorder]\nenabled = true"), says_so),
+            (records, records),
+            "{host} {flags}"
+        );
+    }
 }

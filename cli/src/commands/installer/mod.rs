@@ -48,6 +48,7 @@ const BESIDE_PROGRAM: [(&str, &str); 2] = [
     ("config", include_str!("../../../../packaging/agent.toml")),
 ];
 const AUDIT_RULES: &str = include_str!("../../../../packaging/audit.rules");
+const RECORDER: &str = "\n[recorder]\nenabled = true\n";
 /// The keys of `[sources]` for `--allow-logs`. A host sends a log only when a log source asks for it.
 const USUAL_LOGS: &str = r#"journal = ["sshd", "sshd-session", "sshd-auth", "sudo", "su"]
 files = [
@@ -63,6 +64,7 @@ struct Written {
     uses: u32,
     expires_at_ms: u64,
     included: Vec<String>,
+    recorder: bool,
     signatures: u32,
     operator_root_sha256: Option<String>,
 }
@@ -77,6 +79,8 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     let mut included = read_included(if is_for_windows { &[] } else { &paths })?;
     included.extend(args.allow_logs.then(|| ("logs", USUAL_LOGS.into())));
     included.extend(args.audit_rules.then(|| ("audit", AUDIT_RULES.into())));
+    let records = !args.no_recorder && !is_for_windows;
+    included.extend(records.then(|| ("recorder", RECORDER.into())));
     if !args.backup.is_empty() {
         included.extend(backup_files(&args.backup)?);
     }
@@ -110,6 +114,7 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         uses: args.uses,
         expires_at_ms: token.expires_at_ms,
         included: paths.iter().map(|path| path.display().to_string()).collect(),
+        recorder: records,
         signatures: required,
         operator_root_sha256: root.map(|root| hex::encode(root.pin())),
     };
@@ -124,6 +129,12 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
         ),
         None => "New hosts demand no signatures, so a stolen coordinator could destroy on them.".to_owned(),
     };
+    let recording = match records {
+        true => {
+            "New hosts record their programs, connections and files, in at most 256 MiB each. `--no-recorder` leaves that off."
+        }
+        false => "New hosts keep no record of what runs, so a trace has only their logs.",
+    };
     let (how, command) = match is_for_windows {
         true => (
             "Copy it to each host and run it as an administrator",
@@ -137,6 +148,7 @@ pub async fn run(out: Output, client: &mut Client, args: Installer) -> Result<u8
     let text = format!(
         "Wrote {file}. {agent}\n\
          {demand}\n\
+         {recording}\n\
          Its token {id} enrols {uses} hosts until {until}: keep the file secret.\n\
          {how}, then confirm the hosts' names:\n\n  \
            {command}\n  cordon agent confirm --all\n",

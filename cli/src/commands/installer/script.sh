@@ -68,6 +68,20 @@ demand_signatures() {
   { sed 's/^#ttl_max = /ttl_max = /' $config && cat "$files/signatures"; } | replace_config signatures
 }
 
+# Only a host that nobody has configured begins to record: a package's file has no key but `state_dir`.
+# An older agent refuses the table, and is enrolled all the same.
+turn_recorder_on() {
+  [ -f "$files/recorder" ] || return 0
+  ! grep -Eq '^[[:space:]]*\[?[[:space:]]*recorder[[:space:]]*[].=]' $config || return 0
+  if grep -Evq '^[[:space:]]*(#|\[|state_dir[[:space:]]*=|$)' $config; then
+    say "$config has settings of its own, so this host does NOT record: add [recorder] with \`enabled = true\`"
+  elif (cat $config "$files/recorder" | replace_config recorder); then
+    say "this host records its programs, connections and files, in at most 256 MiB: see [recorder] in $config"
+  else
+    say "this host does NOT record"
+  fi
+}
+
 # A host's own lists stay, also empty ones.
 allow_logs() {
   [ -f "$files/logs" ] || return 0
@@ -176,6 +190,7 @@ main() {
       start=restart
     fi
   else
+    turn_recorder_on
     demand_signatures
     enrol "$@"
     # An agent that still runs has an older identity.

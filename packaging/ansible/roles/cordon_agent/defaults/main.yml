@@ -9,6 +9,8 @@ cordon_agent_wait_seconds: 120
 # These count when a host enrols.
 cordon_agent_labels: {}
 cordon_agent_allow_logs: true
+# New hosts keep a record of their programs, connections and files, in at most 256 MiB.
+cordon_agent_recorder: true
 # Let auditd record programs and connections on the hosts that this role enrols.
 cordon_agent_audit_rules: false
 # A host chooses its id from its host name. The role confirms that id only if it is this one.

@@ -15,6 +15,7 @@
           + ['agent', 'installer', '--no-agent', '--uses', '1', '--ttl', '1h', '--to', cordon_agent_folder.path ~ '/enrol.sh']
           + (['--audit-rules'] if cordon_agent_audit_rules | bool else [])
           + (['--allow-logs'] if cordon_agent_allow_logs | bool else [])
+          + ([] if cordon_agent_recorder | bool else ['--no-recorder'])
           + cordon_agent_labels.items() | map('join', '=') | map('regex_replace', '^', '--label=') | list }}
       delegate_to: localhost
       become: false
