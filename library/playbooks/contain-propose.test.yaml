@@ -1,6 +1,6 @@
 # Every branch of contain-propose.
 playbook: contain-propose
-fleet: {a1: , b2: }
+fleet: {a1: , b2: {facts: {recorder: {since_ms: 1}}}}
 inputs: {incident: INC-1}
 fakes:
   trace: {output: {}}
@@ -22,6 +22,16 @@ cases:
     expect:
       run: succeeded
       asked: [{step: check, times: 1}, {step: keys, times: 2}, {step: logins, host: b2, with: {equals: {user: [deploy]}}}, {step: propose}]
+
+  only a host with a record is asked for connections:
+    fakes:
+      ask: {output: {addresses: [203.0.113.5]}}
+      uses: {output: {table: timeline}}
+    expect:
+      run: succeeded
+      asked:
+        - {step: uses, host: a1, with: {equals: {kind: [login, request]}}}
+        - {step: uses, host: b2, with: {equals: {kind: [login, request, connection, incoming]}}}
 
   no host is asked about an empty story:
     fakes: {ask: {output: {}}}

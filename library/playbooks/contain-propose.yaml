@@ -47,7 +47,13 @@ steps:
     when: size(marks) > 0
     targets: all
     do: host.query
-    with: {table: timeline, changed_since: 30d, equals: {kind: [login, request], mentions: "${marks}"}, repeats_max: 10}
+    with:
+      table: timeline
+      changed_since: 30d
+      equals:                 # an agent without a record may not know the kind `incoming`
+        kind: "${['login', 'request'] + (coalesce(target.facts.recorder.since_ms) != null ? ['connection', 'incoming'] : [])}"
+        mentions: ${marks}
+      repeats_max: 10
   logins:                     # who else tries those accounts?
     needs: [keys]
     targets: opened

@@ -1,6 +1,6 @@
 # Every branch of contain.
 playbook: contain
-fleet: {a1: }
+fleet: {a1: {facts: {recorder: {since_ms: 1}}}, b2: }
 inputs:
   incident: INC-1
   proposal: &hash "5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e5e"
@@ -25,6 +25,7 @@ cases:
       keep_logs: &done {output: {}, after: 10s}
       keep_files: *done
       keep_programs: *done
+      keep_record: {output: {}, after: 30s}
       addresses: {output: {address: 203.0.113.5, blocked: true}, after: 10s}
       keys: *done
       accounts: {output: {user: sysmon, disabled: true}, after: 10s}
@@ -48,6 +49,7 @@ cases:
       keep_logs: &failed {error: io}
       keep_files: *failed
       keep_programs: *failed
+      keep_record: *failed
       addresses: *failed
       keys: *failed
       accounts: *failed
@@ -61,7 +63,7 @@ cases:
       verify: {output: {open: 9}}
     expect: {run: failed, asked: [{step: processes}, {step: verify}]}
 
-  without an access key, no connection is needed:
-    inputs: {items: []}
+  without an access key, no connection is needed, and a host without a record is not asked for it:
+    inputs: {items: [], hosts: [a1, b2], log_hosts: [b2]}
     fakes: {keep_logs: *done, keep_files: *done, verify: {output: {}}, look: {output: {returns: 0}}}
-    expect: {run: succeeded, steps: {access_keys: skipped}}
+    expect: {run: succeeded, steps: {access_keys: skipped}, asked: [{step: keep_record, times: 0}]}

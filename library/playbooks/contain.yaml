@@ -45,6 +45,13 @@ steps:
     do: file.collect
     with: {processes: "${given.processes}", max_bytes: 200MiB, missing: allow}
     timeout: *soon
+  keep_record:                # it can be large, so no removal waits for it
+    needs: [keep_logs.done, keep_files.done, keep_programs.done]
+    targets: reached
+    when: coalesce(target.facts.recorder.since_ms) != null
+    do: host.collect
+    with: {logs: [record], max_bytes: 300MiB}
+    timeout: {attempt: 30m}
   # People approve all stages at once. Each host first locks the intruder out, then removes what refers to a file,
   # then the files, and last the processes, which nothing can start again by then.
   addresses: &removal

@@ -64,7 +64,7 @@ pub struct Survey {
     pub findings: Vec<Finding>,
     /// Of all hosts.
     pub keys: Rows<SshKey>,
-    /// Of all hosts: the logins and requests of the last 30 days that name one of the keys or addresses.
+    /// Of all hosts: the logins, requests and recorded connections of the last 30 days that name one of the keys or addresses.
     pub uses: Rows<Record>,
     /// The logins and refused logins of the last week, for the accounts that the keys open.
     pub logins: Rows<Record>,

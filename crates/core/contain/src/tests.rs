@@ -129,6 +129,38 @@ fn propose_leaves_out_the_block_of_an_address_that_the_team_uses() {
 }
 
 #[test]
+fn propose_says_which_hosts_depend_on_an_address() {
+    let breaks = |kind: &str, port: u16, first_day: i64, day: i64| {
+        let at = |day: i64| time_ms(ENTRY) + day * DAY_MS.cast_signed();
+        let row = json!({
+            "kind": kind, "time_ms": at(day), "first_seen_ms": at(first_day), "count": 499, "remote_address": STRANGER,
+            "remote_port": port, "local_port": port, "lineage": ["7@1"], "programs": ["/opt/shop"],
+        });
+        let survey = Survey {
+            uses: table("app", &[row]),
+            ..survey()
+        };
+        let mut items = propose(&story(), &survey, 0).items.into_iter();
+        items
+            .find(|item| item.change.step() == Step::Addresses)
+            .unwrap()
+            .breaks
+    };
+    assert_eq!(
+        breaks("connection", 5432, -9, 0).unwrap(),
+        "app depends on it since before the intrusion: /opt/shop calls its port 5432, 500 times in the last 30 days. Such connections will fail."
+    );
+    assert!(
+        breaks("incoming", 443, -9, -3)
+            .unwrap()
+            .contains("/opt/shop serves it on port 443")
+    );
+    assert_eq!(breaks("connection", 443, 0, 1), None, "the intruder's own calls");
+    assert_eq!(breaks("incoming", 443, -9, -9), None, "one scan");
+    assert_eq!(breaks("incoming", 22, -9, -3), None, "guessed passwords");
+}
+
+#[test]
 fn propose_spares_another_process_with_the_same_pid() {
     for (host, start_time, is_ended) in [("web", 500, true), ("web", 900, false), ("app", 500, false)] {
         let processes = table(

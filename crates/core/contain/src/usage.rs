@@ -1,4 +1,4 @@
-//! The team's own logins and requests, from the hosts' history.
+//! The team's own logins, requests and connections, from the hosts' history.
 
 use std::collections::BTreeSet;
 
@@ -13,6 +13,8 @@ use crate::{DAY_MS, Rows, named, of_kinds, rows, rows_on, short, time_ms};
 const REGULAR_DAYS: usize = 3;
 /// The same for so many requests that succeeded.
 const REGULAR_REQUESTS: u64 = 1_000;
+/// An address that has connected so often, and on several days before the intrusion, is a client and no scanner.
+const REGULAR_CONNECTIONS: u64 = 100;
 /// The most addresses and hosts in the habits of one key, which the state keeps.
 const HABITS_MAX: usize = 500;
 
@@ -26,11 +28,7 @@ pub(crate) struct Usage {
 impl Usage {
     /// None: there was no such login.
     pub fn in_words(&self, start: &str, period: &str) -> Option<String> {
-        let often = if self.count == 1 {
-            "once".to_owned()
-        } else {
-            format!("{} times", self.count)
-        };
+        let often = how_often(self.count);
         (self.count > 0).then(|| {
             format!(
                 "{start} {often} in {period}, from {}. Such logins will fail.",
@@ -82,6 +80,47 @@ impl Draft<'_> {
         let is_regular = days >= REGULAR_DAYS || requests >= REGULAR_REQUESTS;
         (logins.in_words("Others logged in", "the last 30 days"))
             .or_else(|| is_regular.then(|| format!("Your web servers answered {requests} of its requests in the last 30 days. It may be a proxy.")))
+.or_else(|| self.dependants_of_address(address, began_ms))
+    }
+
+    /// The hosts whose recorders saw regular connections with the address well before the intrusion. None: there is no such host.
+    fn dependants_of_address(&self, address: &str, first_visit_ms: i64) -> Option<String> {
+        let day_ms = DAY_MS.cast_signed();
+        let steps = self.story.steps.iter().map(|step| time_ms(&step.time));
+        let before_ms = steps.fold(first_visit_ms, i64::min) - day_ms;
+        let peer = Some(Peer::from(address));
+        let (mut hosts, mut uses, mut connections) = (BTreeSet::new(), BTreeSet::new(), 0);
+        for (host, own) in &self.survey.uses {
+            // Of rows that repeat, a host sends the first and the latest. So the age is that of the pattern.
+            let usual = Vec::from_iter(
+                own.iter()
+                    .filter(|row| row.event.peer() == peer)
+                    .filter_map(|row| {
+                        let first_seen_ms = row.recorded.as_ref()?.first_seen_ms;
+                        Some((row, first_seen_ms, use_of_connection(row)?))
+                            .filter(|_| first_seen_ms < before_ms)
+                    }),
+            );
+            let total: u64 = usual.iter().map(|(row, ..)| count(row)).sum();
+            let times = usual
+                .iter()
+                .flat_map(|(row, first_seen_ms, _)| [*first_seen_ms, row.time_ms]);
+            let days = BTreeSet::from_iter(times.filter(|ms| *ms < before_ms).map(|ms| ms / day_ms)).len();
+            // Anybody can connect to a host, and an intruder's earlier scan must not keep their address unblocked.
+            let has_called = usual.iter().any(|(row, ..)| row.kind() == EventKind::Connection);
+            if has_called || (days > 1 && total >= REGULAR_CONNECTIONS) {
+                hosts.insert(host);
+                connections += total;
+                uses.extend(usual.into_iter().map(|(.., words)| words));
+            }
+        }
+        let verb = if hosts.len() == 1 { "depends" } else { "depend" };
+        (!hosts.is_empty()).then(|| {
+        format!(
+            "{} {verb} on it since before the intrusion: {}, {} in the last 30 days. Such connections will fail.",
+            named(&hosts), named(&uses), how_often(connections)
+        )
+    })
     }
 
     pub(crate) fn habits_of_key(&self, fingerprint: &str) -> KeyHabits {
@@ -144,4 +183,23 @@ pub(crate) fn address_of(row: &Record) -> Option<String> {
 /// A row stands for the equal ones that its host has left out.
 fn count(row: &Record) -> u64 {
     1 + u64::from(row.count.unwrap_or(0))
+}
+
+fn how_often(count: u64) -> String {
+    match count {
+        1 => "once".to_owned(),
+        _ => format!("{count} times"),
+    }
+}
+
+/// None: the row is not a connection, or the logins say better who uses it. Password guessers connect to SSH daily.
+fn use_of_connection(row: &Record) -> Option<String> {
+    let program = &row.recorded.as_ref()?.lineage.first()?.program;
+    match row.event {
+        Event::Connection { port, .. } => Some(format!("{program} calls its port {}", port?)),
+        Event::Incoming { local_port, .. } if !program.ends_with("/sshd") && local_port != 22 => {
+            Some(format!("{program} serves it on port {local_port}"))
+        }
+        _ => None,
+    }
 }
