@@ -1,6 +1,7 @@
 //! `agent list|show|label|isolate|release|confirm|revoke|split`.
 
 pub(super) use adhoc::hosts::agents as all;
+use catalogue::recorder;
 use client::{Api, Client, request_id, view};
 use program::now_ms;
 use proto::v1::{self, ConfirmAgentRequest, GetAgentRequest, SetAgentLabelsRequest, SplitAgentRequest};
@@ -289,6 +290,7 @@ pub(super) fn describe(out: Output, agent: &view::Agent, isolating: &[String]) -
         ("open tasks", agent.tasks_open.to_string()),
         ("key", agent.key_sha256.clone()),
         ("signatures", signatures(agent)),
+        ("recorder", recorder(agent)),
         ("alarm", agent.alarm.clone()),
         (
             "isolation",
@@ -322,12 +324,42 @@ pub(super) fn describe(out: Output, agent: &view::Agent, isolating: &[String]) -
     if let serde_json::Value::Object(facts) = agent.facts.value() {
         let facts: Vec<_> = facts
             .iter()
+            .filter(|(name, _)| *name != recorder::FACT)
             .map(|(name, value)| (name.as_str(), value.to_string()))
             .collect();
         text.push_str("\nReported by the agent:\n");
         text.push_str(&out.fields(&facts));
     }
     text
+}
+
+/// Whether the host records, what its kernel refuses, and how far back its record reaches. Empty: the agent has no recorder.
+fn recorder(agent: &view::Agent) -> String {
+    let facts = agent.facts.value();
+    let Some(fact) = facts.get(recorder::FACT) else {
+        return String::new();
+    };
+    let Ok(status) = serde_json::from_value::<recorder::Status>(fact.clone()) else {
+        return fact.to_string();
+    };
+    let reason = status.reason.unwrap_or_default();
+    let state = match status.state {
+        recorder::State::Off => "off; [recorder] in its agent.toml turns it on".to_owned(),
+        recorder::State::Starting => "starting".to_owned(),
+        recorder::State::Recording if status.missing.is_empty() => "recording".to_owned(),
+        recorder::State::Recording => {
+            format!("recording, but the kernel refuses: {}", status.missing.join(", "))
+        }
+        recorder::State::Refused => format!("REFUSED: {reason}"),
+        recorder::State::Failed => format!("FAILED, and will start again: {reason}"),
+    };
+    match status.since_ms {
+        Some(since_ms) => format!(
+            "{state}; the record reaches back to {}",
+            moment(since_ms.max(0).cast_unsigned())
+        ),
+        None => state,
+    }
 }
 
 /// A hint to confirm an id that the host chose itself. Empty for a confirmed id.
@@ -392,6 +424,27 @@ pub(super) async fn label(client: &mut Client, id: String, changes: &[String]) -
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn recorder_shows_what_the_kernel_refuses() {
+        for (facts, start) in [
+            (
+                r#"{"recorder": {"state": "refused", "reason": "no BTF"}}"#,
+                "REFUSED: no BTF",
+            ),
+            (
+                r#"{"recorder": {"state": "recording", "missing": ["rename"], "since_ms": 86400000}}"#,
+                "recording, but the kernel refuses: rename; the record reaches back to 1970-01-02",
+            ),
+        ] {
+            let agent = v1::Agent {
+                facts_json: facts.to_owned(),
+                ..Default::default()
+            };
+            let shown = recorder(&view::Agent::new(&agent));
+            assert!(shown.starts_with(start), "{shown}");
+        }
+    }
 
     #[test]
     fn an_isolation_shows_the_time_that_is_left() {

@@ -26,6 +26,7 @@ client::view! {
         agent_id: String = host.id.clone(), coverage: &'static str = coverage(host), found: u64 = host.found(),
         not_searched: Vec<String> = host.gaps.clone(),
         searched: Option<Counts> = host.output.as_ref().map(|output| output.searched.clone()),
+        record_since_ms: Option<u64> = host.output.as_ref().and_then(|output| output.record_since_ms),
         matches_not_listed: u64 = host.not_listed(), list_error: Option<String>,
         matches: Vec<Match> = host.matches().to_vec(),
         roots: Vec<String> = list(host, |output| &output.roots),

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::indicators::{Counts, Match};
 use client::{
     view,
-    words::{named, plural},
+    words::{moment, named, plural},
 };
 
 pub use self::host::{Host, load, load_all, search_step};
@@ -101,6 +101,11 @@ pub fn location(found: &Match) -> String {
             .times
             .filter(|times| *times > 1)
             .map(|times| format!("{times} times")),
+        found.at_ms.map(|at_ms| format!("last at {}", moment(at_ms))),
+        found
+            .command
+            .as_ref()
+            .map(|command| values::shorten(command, 200).into_owned()),
     ];
     parts.into_iter().flatten().collect::<Vec<_>>().join(", ")
 }
@@ -125,6 +130,15 @@ fn searched_lines(hosts: &[Host]) -> Vec<String> {
     )];
     if !roots.is_empty() {
         lines.push(format!("Folders: {}", named(&Vec::from_iter(roots))));
+    }
+    let reaches = Vec::from_iter(outputs().filter_map(|output| output.record_since_ms));
+    if let Some(shortest_ms) = reaches.iter().max() {
+        lines.push(format!(
+            "Records: on {} of {}, back to {} at least",
+            reaches.len(),
+            plural(hosts.len() as u32, "host"),
+            moment(*shortest_ms)
+        ));
     }
     lines
 }

@@ -2,7 +2,7 @@
 
 use adhoc::library::Library;
 use axum::extract::{Path, State};
-use catalogue::trace::{Certainty, Step};
+use catalogue::trace::{Certainty, Step, TreeProcess};
 use client::{Api, Client};
 use engine::Timestamp;
 use engine::command::attack::{AddedStep, Correction};
@@ -21,6 +21,9 @@ use crate::{
     state::Console,
     ui::{self, Tone, form},
 };
+
+/// Deeper processes are not indented further.
+const TREE_LEVELS_MAX: usize = 32;
 
 pub(super) async fn show(client: &mut Client, incident: &Overview, query: &Params) -> Result<Markup> {
     let path = link::incident(&incident.id);
@@ -81,10 +84,37 @@ fn describe(step: &Step, target: &str) -> Markup {
             pre tabindex="0" { (ui::short(&step.source, 400)) "\n" (ui::short(&step.record, 400)) }
             (form::button(target, "quiet", "Mark as innocent", &[("innocent", &step.id)]))
         }
+        @if let Some(processes) = step.processes.as_ref().filter(|processes| !processes.is_empty()) {
+            details { summary.muted { "Processes" } div.tree { (process_tree(processes, 0)) } }
+        }
         @if let Some(links) = step.why.as_ref().filter(|links| !links.is_empty()) {
             details {
                 summary.muted { "Why it is in the story" }
                 ol { @for link in links { li { (ui::prose(&ui::short(link, 400))) } } }
+            }
+        }
+    }
+}
+
+/// Nested lists. The descendants of a process are the deeper ones that follow it.
+fn process_tree(mut processes: &[TreeProcess], level: usize) -> Markup {
+    let branches = std::iter::from_fn(|| {
+        let (process, rest) = processes.split_first()?;
+        let deeper = rest
+            .iter()
+            .take_while(|other| other.depth > process.depth && level < TREE_LEVELS_MAX);
+        let descendants;
+        (descendants, processes) = rest.split_at(deeper.count());
+        Some((process, descendants))
+    });
+    html! {
+        ul {
+            @for (process, descendants) in branches {
+                li {
+                    code { (ui::short(&process.program, 200)) } " " span.muted { (process.pid) }
+                    @if process.is_actor { " " (ui::badge(Tone::Warn, "this step")) }
+                    @if !descendants.is_empty() { (process_tree(descendants, level + 1)) }
+                }
             }
         }
     }
@@ -179,4 +209,26 @@ pub(super) async fn trace(State(console): State<Console>, Path(id): Path<String>
         ..Proposal::of_job(format!("Trace {id}"), ui::shell(["cordon", "trace", &id]), &job)
     };
     start::observe(&console, proposal).await
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn process_tree_nests_by_depth_and_escapes_programs() {
+        let processes =
+            [(0, "nginx"), (1, "sh"), (2, "<id>"), (1, "curl")].map(|(depth, program)| TreeProcess {
+                depth,
+                pid: 7,
+                program: program.to_owned(),
+                is_actor: false,
+            });
+        let html = process_tree(&processes, 0).into_string();
+        assert_eq!(
+            html.replace("<code>", "")
+                .replace(r#"</code> <span class="muted">7</span>"#, ""),
+            "<ul><li>nginx<ul><li>sh<ul><li>&lt;id&gt;</li></ul></li><li>curl</li></ul></li></ul>"
+        );
+    }
 }
