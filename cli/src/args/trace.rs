@@ -60,7 +60,7 @@ pub(crate) struct Timeline {
     /// Up to this time.
     #[arg(long, value_name = "TIME", value_parser = super::time::moment_ms)]
     pub until: Option<u64>,
-    /// Only these kinds of rows [default: all but file_read]
+    /// Only these kinds of rows [default: all but file_read, and incoming only with --address]
     #[arg(long, value_name = "KIND", value_delimiter = ',', value_parser = EventKind::activities().map(EventKind::as_str).collect::<Vec<_>>())]
     pub kind: Vec<String>,
     /// Only rows that name this address.

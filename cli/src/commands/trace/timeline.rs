@@ -99,7 +99,11 @@ pub(in crate::commands) fn run(out: Output, global: &Global, args: &Timeline) ->
 }
 
 fn question(args: &Timeline) -> Question {
-    let usual = EventKind::activities().filter(|kind| *kind != EventKind::FileRead && args.kind.is_empty());
+    let usual = EventKind::activities().filter(|kind| {
+        *kind != EventKind::FileRead
+            && (*kind != EventKind::Incoming || args.address.is_some())
+            && args.kind.is_empty()
+    });
     let kinds = usual
         .chain([EventKind::Source])
         .map(|kind| kind.to_string())
@@ -154,6 +158,15 @@ fn of_hosts(out: Output, global: &Global, args: &Timeline, question: &Question) 
             {
                 kinds.push(EventKind::Process.as_str().into());
             }
+        }
+        // Earlier coordinators refuse the recorder's kinds.
+        if args.kind.is_empty()
+            && adhoc::feature_level(client).await? < catalogue::recorder::LEVEL
+            && let Some(kinds) = job.inputs["equals"]["kind"].as_array_mut()
+        {
+            kinds.retain(|kind| {
+                kind != EventKind::FileDeleted.as_str() && kind != EventKind::Incoming.as_str()
+            });
         }
         job.set_hosts(targets.hosts);
         let id = super::submit(client, job).await?;
@@ -216,6 +229,13 @@ fn words(row: &Record) -> String {
             }
         }
         Event::Connection { to, port, .. } => format!("{text} to {to}, port {}", port.unwrap_or(0)),
+        Event::Incoming { from, local_port, .. } => format!("{from} to port {local_port} of {text}"),
+        Event::FileChanged(_) | Event::FileCreated(_) | Event::FileDeleted(_) | Event::FileRead(_) => {
+            match row.recorded.as_ref().and_then(|seen| seen.lineage.first()) {
+                Some(process) => format!("{text} by {}", process.program),
+                None => text.clone(),
+            }
+        }
         Event::Sudo {
             target, is_refused, ..
         } => {

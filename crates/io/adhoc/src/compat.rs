@@ -33,7 +33,11 @@ pub(crate) fn is_extra(run: &Run, step: &Step) -> bool {
     )
 }
 
-pub(crate) async fn feature_level(client: &mut Client) -> Result<u32> {
+/// The cluster's feature level.
+///
+/// # Errors
+/// The call failed.
+pub async fn feature_level(client: &mut Client) -> Result<u32> {
     match client.call(Api::who_am_i, &WhoAmIRequest {}).await {
         Ok(reply) => Ok(reply.feature_level),
         // The first release does not know the call.

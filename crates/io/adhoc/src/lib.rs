@@ -72,6 +72,8 @@ mod embedded_library;
 
 use client::{Error, ErrorKind};
 
+pub use self::compat::feature_level;
+
 /// Cells by the names of their columns.
 pub type Row = serde_json::Map<String, serde_json::Value>;
 

@@ -10,3 +10,4 @@ mod startup;
 mod system;
 mod timeline;
 mod timeline_facts;
+mod timeline_record;

@@ -34,6 +34,7 @@ impl Row for Record {
             "session" => self.session.has(value),
             "service" => self.unit.has(value),
             "user" => self.user.has(value),
+            "source" => self.source.has(value),
             "path" => self.event.path().is_some_and(|path| value == path),
             "lineage" => value
                 .as_str()

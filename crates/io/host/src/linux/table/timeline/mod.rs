@@ -2,6 +2,7 @@
 //!
 //! | module | reads |
 //! |---|---|
+//! | `record` | what the host's recorder saw |
 //! | `messages` | the journal and the logs of syslog |
 //! | `senders` | tells forged messages from genuine ones |
 //! | `calendar` | finds the year and the hour of classic lines of syslog |
@@ -30,6 +31,7 @@ mod messages;
 mod output;
 mod packages;
 mod processes;
+mod record;
 mod requests;
 mod selection;
 mod senders;
@@ -37,7 +39,7 @@ mod state;
 mod unread;
 mod wtmp;
 
-use catalogue::table::timeline::{Event, Record};
+use catalogue::table::timeline::{Event, RECORD, Record};
 
 use self::selection::Selection;
 use super::{Query, Rows, Stop};
@@ -63,6 +65,13 @@ pub fn read_disk(
 ) -> Result<(), Stop> {
     let began_ms = jiff::Timestamp::now().as_millisecond();
     let mut selection = Selection::new(query, collection);
+    record::read(&mut selection, began_ms);
+    if selection
+        .sought("source")
+        .is_some_and(|sources| sources == [RECORD])
+    {
+        return selection.finish(rows);
+    }
     processes::read(&mut selection)?;
     state::read(&mut selection)?;
     containers::read(&mut selection);

@@ -88,9 +88,6 @@ fn read_destinations(
 }
 
 fn row_of(query: &Query<'_>, process: Process) -> Record {
-    let groups = || process.cgroup_path.rsplit('/');
-    let session = groups().find_map(|name| name.strip_prefix("session-")?.strip_suffix(".scope"));
-    let unit = groups().find(|name| name.ends_with(".service"));
     // An agent whose host is a container has that host's processes beside it. A pod's sandbox only holds its
     // namespaces.
     let is_of_host = query
@@ -111,16 +108,12 @@ fn row_of(query: &Query<'_>, process: Process) -> Record {
         },
     };
     let container_name = process.container_name.filter(|_| !is_of_host);
-    // Any other service or container has the id of whichever login started its manager.
-    let may_be_of_login = container_name.is_none()
-        && unit
-            .and_then(|unit| unit.split(['.', '@']).next())
-            .is_none_or(|name| OPENERS.contains(&name));
+    let (session, unit) = session_and_unit(&process.cgroup_path, container_name.is_some(), || {
+        audit_session(process.pid)
+    });
     Record {
-        session: session
-            .map(str::to_owned)
-            .or_else(|| may_be_of_login.then(|| audit_session(process.pid))?),
-        unit: unit.map(str::to_owned),
+        session,
+        unit,
         container: container_name.map(|name| Container {
             id: process.container,
             name,
@@ -131,6 +124,28 @@ fn row_of(query: &Query<'_>, process: Process) -> Record {
         text: process.cmdline,
         ..Record::new(process.start_time.cast_signed().saturating_mul(1000), event)
     }
+}
+
+/// The login session and the unit of a process in this cgroup.
+pub(super) fn session_and_unit(
+    cgroup: &str,
+    is_in_container: bool,
+    audit_session: impl FnOnce() -> Option<String>,
+) -> (Option<String>, Option<String>) {
+    let groups = || cgroup.rsplit('/');
+    let session = groups().find_map(|name| name.strip_prefix("session-")?.strip_suffix(".scope"));
+    let unit = groups().find(|name| name.ends_with(".service"));
+    // Any other service or container has the id of whichever login started its manager.
+    let may_be_of_login = !is_in_container
+        && unit
+            .and_then(|unit| unit.split(['.', '@']).next())
+            .is_none_or(|name| OPENERS.contains(&name));
+    (
+        session
+            .map(str::to_owned)
+            .or_else(|| may_be_of_login.then(audit_session)?),
+        unit.map(str::to_owned),
+    )
 }
 
 /// None also if the process has ended, or the kernel has no auditing.

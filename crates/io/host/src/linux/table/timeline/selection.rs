@@ -19,6 +19,8 @@ use crate::table::{Gaps, Query, Rows, Stop};
 const FAILURE_PERIOD_MS: i64 = 600_000;
 /// The first and the last failure of a period stay. With more, a few days of guessing would fill the table.
 const FAILURES_KEPT: usize = 2;
+/// What a service has been doing for so long is its routine.
+const ROUTINE_MS: i64 = 86_400_000;
 /// The most scripts of jobs that are read, and the largest.
 const SCRIPTS_MAX: usize = 200;
 const SCRIPT_BYTES_MAX: u64 = 64 << 10;
@@ -138,7 +140,7 @@ impl<'a> Selection<'a> {
         // The last two are only final after `finish`, and `Rows` tests them then.
         let mut tests =
             (self.query.equals.iter()).filter(|(column, _)| !matches!(column.as_str(), "text" | "behaviour"));
-        if row.kind() != EventKind::Source
+        if !matches!(row.kind(), EventKind::Gap | EventKind::Source)
             && !tests.all(|(column, values)| values.iter().any(|value| row.has(column, value)))
         {
             return;
@@ -179,7 +181,7 @@ impl<'a> Selection<'a> {
             .kept
             .values_mut()
             .flat_map(BTreeMap::values_mut)
-            .filter(|row| row.container.is_none());
+            .filter(|row| row.container.is_none() && row.recorded.is_none());
         contents::describe(
             self.query,
             of_host,
@@ -194,8 +196,8 @@ impl<'a> Selection<'a> {
             }
             row.text = values::redact(&row.text).into_owned();
             match row.kind() {
-                // Whatever is sought, the answer says how far back it was sought.
-                EventKind::Source => rows.push_unfiltered(row)?,
+                // Whatever is sought, the answer says how far back it was sought, and where it could not be.
+                EventKind::Gap | EventKind::Source => rows.push_unfiltered(row)?,
                 _ => rows.push(row)?,
             }
         }
@@ -264,10 +266,27 @@ impl<'a> Selection<'a> {
         }
     }
 
+    /// A busy service writes thousands of files and starts thousands of helpers that differ only in their names. The time at
+    /// which the recorder first saw such a pattern identifies it. A question about one process or file still gets each row.
+    fn routine_of(&self, row: &Record) -> Option<u64> {
+        let seen = row.recorded.as_ref().filter(|_| row.session.is_none())?;
+        let is_sought = ["lineage", "mentions", "path"]
+            .iter()
+            .any(|column| self.query.equals.contains_key(*column));
+        (!is_sought && row.time_ms.saturating_sub(seen.first_seen_ms) >= ROUTINE_MS).then(|| {
+            self.hasher
+                .hash_one((row.kind(), seen.first_seen_ms, &row.unit, &row.mentions))
+        })
+    }
+
     /// A hash of what equal rows have in common. None: the row is never folded.
     fn common(&self, row: &Record) -> Option<u64> {
         self.query.repeats_max?;
+        if let Some(pattern) = self.routine_of(row) {
+            return Some(pattern);
+        }
         let of_kind = match &row.event {
+            Event::Gap { .. } => return None,
             // Each interactive login has a history of its own, and its lines only make sense in their order.
             Event::History { .. } => return None,
             Event::Login(login) if login.tty.is_some() => return None,
