@@ -88,7 +88,13 @@ fn of_rows(rows: &[&Row], alerts: &Alerts) -> Vec<Lead> {
     };
     let on_each_node = |row: &Row| {
         // The replicas of a workload run on several nodes.
-        let (first, others) = (of_alert(row, first_object(row)), row.agents.iter().skip(1));
+        let (first, others) = (
+            Lead {
+                is_partial: alerts.is_unread,
+                ..of_alert(row, first_object(row))
+            },
+            row.agents.iter().skip(1),
+        );
         let others = others.filter(|_| matches!(row.subject, Some(Entity::Workload(_))));
         let others = Vec::from_iter(others.map(|node| Lead {
             host: Some(node.clone()),
@@ -125,5 +131,6 @@ fn of_alert(row: &Row, object: Object) -> Lead {
         containers: names("container"),
         pid: object.pid,
         path: object.path,
+        is_partial: false,
     }
 }

@@ -34,6 +34,8 @@ pub(super) struct Alerted {
 pub(super) struct Alerts {
     pub first: BTreeMap<u64, Alerted>,
     pub last: BTreeMap<u64, Alerted>,
+    /// The event store could not be read.
+    pub is_unread: bool,
 }
 
 /// A row's last alert is the last that arrived by `until`, so that all rounds of a trace get the same one.
@@ -48,7 +50,10 @@ pub(super) async fn read(context: &Context, state: &State, rows: &[&Row], until:
     // A containment needs a trace, and must not depend on the event store.
     found.unwrap_or_else(|error| {
         tracing::warn!(%error, "a trace starts without the files and processes that its alerts name");
-        Alerts::default()
+        Alerts {
+            is_unread: true,
+            ..Alerts::default()
+        }
     })
 }
 

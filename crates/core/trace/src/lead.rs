@@ -25,6 +25,8 @@ pub struct Lead {
     pub containers: Vec<String>,
     pub pid: Option<i32>,
     pub path: Option<String>,
+    /// The alert could not be read, so its file and its process are missing here.
+    pub is_partial: bool,
 }
 
 impl Lead {
@@ -56,6 +58,7 @@ impl Lead {
             containers: Vec::from_iter(parameters.container.clone()),
             pid: Some(parameters.pid).filter(|pid| *pid > 0),
             path: parameters.path.clone(),
+            is_partial: false,
         };
         match &lead.host {
             None if lead.pid.is_some() || lead.path.is_some() || !lead.accounts.is_empty() => {

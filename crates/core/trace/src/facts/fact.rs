@@ -1,9 +1,10 @@
 //! One row of one host.
 
 use std::cmp::Ordering;
+use std::net::SocketAddr;
 use std::ops::{Deref, RangeInclusive};
 
-use catalogue::table::timeline::{Event, EventKind, Execution, Failure, File, Method, Record};
+use catalogue::table::timeline::{Ancestor, Event, EventKind, Execution, Failure, File, Method, Record};
 use sha2::{Digest as _, Sha256};
 use values::script::is_script;
 
@@ -26,6 +27,11 @@ pub struct Fact {
     pub is_marked_innocent: bool,
     pub familiarity: Familiarity,
     pub signs: Vec<Sign>,
+}
+
+pub struct NewAccount<'a> {
+    pub is_root: bool,
+    pub home: Option<&'a str>,
 }
 
 impl Fact {
@@ -89,7 +95,7 @@ impl Fact {
 
     /// Whether it records that a client talked to a service.
     pub fn is_request(&self) -> bool {
-        self.kind == EventKind::Request || self.is_output()
+        matches!(self.kind, EventKind::Incoming | EventKind::Request) || self.is_output()
     }
 
     /// Whether it is a run of a cron job or of a unit.
@@ -114,6 +120,33 @@ impl Fact {
                 ..
             }
         )
+    }
+
+    /// Whether the recorder saw it.
+    pub fn is_recorded(&self) -> bool {
+        self.recorded.is_some()
+    }
+
+    /// The process that acted and its ancestors, the nearest first. Empty unless the recorder saw it.
+    pub fn processes(&self) -> &[Ancestor] {
+        self.recorded.as_ref().map_or(&[], |seen| &seen.lineage)
+    }
+
+    /// The client that its process was serving.
+    pub fn served(&self) -> Option<SocketAddr> {
+        self.recorded.as_ref()?.client
+    }
+
+    /// Whether its process runs a shell.
+    pub fn is_by_shell(&self) -> bool {
+        self.processes()
+            .first()
+            .is_some_and(|process| values::script::is_shell(&process.program))
+    }
+
+    /// Whether it has a sign that is more than daily work.
+    pub fn is_suspicious(&self) -> bool {
+        self.signs.iter().any(|sign| sign.weight() > 0)
     }
 
     pub fn has_terminal(&self) -> bool {
@@ -172,9 +205,14 @@ impl Fact {
         }
     }
 
-    /// Whether it is useradd's message about a new account.
-    pub fn creates_account(&self) -> bool {
-        self.kind == EventKind::Account && self.text.starts_with("new user")
+    /// The account that it creates. Agents of all versions pass the message of useradd on as it is.
+    pub fn new_account(&self) -> Option<NewAccount<'_>> {
+        let fields = self.changed_account().and(self.text.strip_prefix("new user"))?;
+        let field = |name| fields.split(", ").find_map(|field| field.strip_prefix(name));
+        Some(NewAccount {
+            is_root: field("UID=") == Some("0"),
+            home: field("home="),
+        })
     }
 
     pub fn login_method(&self) -> Option<&Method> {

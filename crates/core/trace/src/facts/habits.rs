@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::table::timeline::EventKind;
 
-use super::{ALWAYS, Fact, Facts, HostId, Log};
-use crate::{DAY, MINUTE, SECOND};
+use super::{ALWAYS, Fact, Facts, HostId, Log, shell};
+use crate::{DAY, HOUR, MINUTE, SECOND};
 
 /// A habit began so long before the alert, and has lasted so long. It came on so many days.
 const HABIT_AGE_MS: i64 = 7 * DAY;
@@ -80,6 +80,48 @@ pub(super) fn note(facts: &mut Facts) {
             .filter(|fact| fact.is_marked_innocent)
             .map(|fact| (fact.id, Familiarity::Usual)),
     );
+    for (id, familiarity) in found {
+        facts.all[id].familiarity = familiarity;
+    }
+}
+
+/// Gives each fact of the recorder its familiarity. The recorder's patterns have no arguments, so they say nothing about
+/// what a person types, or about a command with suspicious arguments.
+pub(super) fn note_recorded(facts: &mut Facts) {
+    let of_people = facts
+        .everywhere(EventKind::Login)
+        .filter(|login| login.session.is_some() && (login.has_terminal() || !login.is_usual()));
+    let of_people = BTreeSet::from_iter(of_people.map(|login| (login.host, &login.session)));
+    // The logs often reach further back than the record.
+    let routines = facts
+        .everywhere(EventKind::Job)
+        .chain(facts.everywhere(EventKind::Sudo))
+        .filter(|run| run.is_usual());
+    let routines = BTreeMap::from_iter(routines.filter_map(|run| Some(((run.host, run.pid?), run))));
+    let mut found = Vec::new();
+    for fact in facts.all.iter().filter(|fact| !fact.is_marked_innocent) {
+        let Some(seen) = &fact.recorded else { continue };
+        let mut runs = seen
+            .lineage
+            .iter()
+            .filter_map(|process| routines.get(&(fact.host, process.key.pid)));
+        let is_routine = runs.any(|run| {
+            run.around(SECOND, HOUR).contains(&fact.time_ms)
+                && run.signs.iter().any(|sign| fact.signs.contains(sign))
+                && !shell::is_opaque(&run.text)
+        });
+        let is_old = facts.alerted_ms - seen.first_seen_ms >= HABIT_AGE_MS
+            && fact.time_ms - seen.first_seen_ms >= HABIT_SPAN_MS;
+        let was_absent = facts.hosts[fact.host]
+            .reach_ms(&[Log::Record])
+            .is_some_and(|reach_ms| seen.first_seen_ms - reach_ms >= ABSENCE_MS);
+        let has_pattern = !of_people.contains(&(fact.host, &fact.session));
+        if (is_routine || (has_pattern && is_old)) && !fact.is_suspicious() {
+            found.push((fact.id, Familiarity::Usual));
+        } else if has_pattern && !is_old && was_absent {
+            found.push((fact.id, Familiarity::New));
+        }
+    }
     for (id, familiarity) in found {
         facts.all[id].familiarity = familiarity;
     }

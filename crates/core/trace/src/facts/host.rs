@@ -2,12 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use catalogue::recorder;
 use catalogue::table::timeline::{Event, EventKind, Record};
 use catalogue::trace::Question;
 use strum::EnumString;
 
 use super::WRITES;
-use super::files::is_modified_after;
+use super::files::{is_beneath, is_modified_after};
 use crate::{Answer, Removal, SECOND};
 
 /// A host's place in [`Facts::hosts`](super::Facts::hosts).
@@ -29,6 +30,8 @@ pub enum Log {
     Cron,
     #[strum(serialize = "journal")]
     Journal,
+    #[strum(serialize = "record")]
+    Record,
 }
 
 #[derive(Default)]
@@ -73,12 +76,22 @@ impl Host {
         }
         let mut rows = distinct(rows);
         forget_later_content(&mut rows);
+        let logs = rows.iter().filter(|row| {
+            row.event == Event::Source && matches!(row.text.parse(), Ok(Log::Auth | Log::Journal))
+        });
+        let logged_since_ms =
+            (!host.asked.is_empty()).then(|| logs.map(|log| log.time_ms).min().unwrap_or(i64::MAX));
+        let mut rows = super::record::join(rows, logged_since_ms);
         for row in &mut rows {
             row.time_ms -= host.clock_offset_ms;
+            if let Some(seen) = &mut row.recorded {
+                seen.first_seen_ms = (seen.first_seen_ms.max(0) - host.clock_offset_ms).min(row.time_ms);
+            }
             match &mut row.event {
                 Event::Login(login) => {
                     login.ended_ms = login.ended_ms.map(|ended_ms| ended_ms - host.clock_offset_ms);
                 }
+                Event::Gap { ended_ms, .. } => *ended_ms -= host.clock_offset_ms,
                 Event::Address(address) => host.aliases.extend([(row.text.clone(), address.to_string())]),
                 Event::Source => host
                     .logs
@@ -142,14 +155,27 @@ impl Host {
     fn add_answer(&mut self, answer: Answer, now_ms: i64, all: &mut Vec<Record>) {
         let is_search = answer.question.host.is_none();
         self.asked.extend((!is_search).then_some(answer.question));
-        self.gaps.extend(answer.gaps);
+        // Rows of the kind `gap` say the same with times, and most gaps lie far from the story.
+        self.gaps.extend(
+            answer
+                .gaps
+                .into_iter()
+                .filter(|(place, _)| !is_beneath(place, recorder::PLACE)),
+        );
         let mut rows = answer.rows.unwrap_or_else(|code| {
             self.failure.get_or_insert(code);
             Vec::new()
         });
         // A host chooses these numbers, and no sum of them may overflow.
         let is_sane = |time_ms: i64| (0..100 * now_ms).contains(&time_ms);
-        rows.retain(|row| is_sane(row.time_ms) && row.event.ended_ms().is_none_or(is_sane));
+        rows.retain(|row| {
+            row.recorded
+                .iter()
+                .flat_map(|seen| &seen.lineage)
+                .all(|process| is_sane(process.key.start_ms))
+                && is_sane(row.time_ms)
+                && row.event.ended_ms().is_none_or(is_sane)
+        });
         if let Some((clock, period_ms)) = rows
             .iter()
             .find(|row| row.kind() == EventKind::Clock)
@@ -178,7 +204,9 @@ impl Host {
 
 /// A host describes the content that a file has today. If it has changed since its birth, that is not its creator's work.
 fn forget_later_content(rows: &mut [Record]) {
-    let changes = rows.iter().filter(|row| row.kind() == EventKind::FileChanged);
+    let changes = rows
+        .iter()
+        .filter(|row| row.kind() == EventKind::FileChanged && row.recorded.is_none());
     let changed = BTreeSet::from_iter(changes.map(|row| row.text.clone()));
     for row in rows {
         if let Event::FileCreated(file) = &row.event
@@ -193,7 +221,7 @@ fn forget_later_content(rows: &mut [Record]) {
 fn distinct(mut rows: Vec<Record>) -> Vec<Record> {
     fn identity(row: &Record) -> impl Ord + use<'_> {
         // A secret file gets a new time whenever it is read, and the start of a process varies by a second.
-        let time_ms = (!row.kind().is_state()).then_some(row.time_ms);
+        let time_ms = (!row.kind().is_state() || row.kind() == EventKind::Gap).then_some(row.time_ms);
         (
             time_ms,
             row.kind(),

@@ -3,6 +3,7 @@
 //! | module | question |
 //! |---|---|
 //! | `host` | What has one host answered? |
+//! | `record` | Which rows of the recorder, the logs and the disks are one event? |
 //! | `fact` | What does one row say? |
 //! | `shell`, `files` | What does a command line do, and what is a file for? |
 //! | `signs` | Does a row speak for an intruder? |
@@ -12,6 +13,7 @@ mod fact;
 pub mod files;
 mod habits;
 mod host;
+mod record;
 pub mod shell;
 mod signs;
 
@@ -101,6 +103,7 @@ impl Facts {
         facts.mark_innocent();
         habits::note(&mut facts);
         signs::note(&mut facts);
+        habits::note_recorded(&mut facts);
         facts
     }
 
@@ -110,16 +113,26 @@ impl Facts {
             .ok()
     }
 
-    /// The host of the fleet that a login or a request came from.
+    /// The host of the fleet that a login or a request came from, or that a connection went to.
     pub fn source_of(&self, fact: &Fact) -> Option<HostId> {
-        let address = fact.peer.as_deref()?;
-        let is_own =
-            matches!(address, "127.0.0.1" | "::1") || self.hosts[fact.host].addresses.contains(address);
+        self.host_at(fact.host, fact.peer.as_deref()?)
+    }
+
+    /// The host of the fleet that has an address, as seen from the host `from`.
+    pub fn host_at(&self, from: HostId, address: &str) -> Option<HostId> {
+        let is_own = matches!(address, "127.0.0.1" | "::1") || self.hosts[from].addresses.contains(address);
         if is_own {
-            Some(fact.host)
+            Some(from)
         } else {
             *self.by_address.get(address)?
         }
+    }
+
+    /// The row that says that the file of a fact holds a credential.
+    pub fn secret_of(&self, fact: &Fact) -> Option<&Fact> {
+        let is_read_at_each_login = files::lists_accounts(&fact.text) || files::is_host_key(&fact.text);
+        self.on(fact.host, EventKind::SecretFile, ALWAYS)
+            .find(|secret| !is_read_at_each_login && secret.text == fact.text)
     }
 
     /// The further hosts whose addresses a lead names. An attack on one host may come from another.
@@ -208,7 +221,14 @@ impl Facts {
     }
 
     fn index(&mut self, mut rows: Vec<(HostId, Record)>) {
-        rows.sort_by_cached_key(|(_, row)| (row.time_ms, row.line, row.pid));
+        rows.sort_by_cached_key(|(_, row)| {
+            (
+                row.time_ms,
+                row.recorded.is_some() && row.kind() != EventKind::Command,
+                row.line,
+                row.pid,
+            )
+        });
         let processes = rows.iter().filter(|(_, row)| row.kind() == EventKind::Process);
         let running = BTreeSet::from_iter(processes.map(|(host, row)| (*host, row.pid)));
         for (id, (host, row)) in rows.into_iter().enumerate() {
@@ -269,7 +289,7 @@ impl Facts {
                 .filter(|other| (&other.user, &other.peer) == (&marked.user, &marked.peer));
             let is_first = alike.clone().next() == Some(marked);
             let alike = alike.filter(|other| match marked.kind {
-                EventKind::Request => is_first || other.text == marked.text,
+                EventKind::Incoming | EventKind::Request => is_first || other.text == marked.text,
                 EventKind::Job | EventKind::Service => other.text == marked.text,
                 _ => *other == marked,
             });

@@ -72,6 +72,27 @@ pub fn commands(line: &str) -> Vec<Command<'_>> {
         .collect()
 }
 
+/// Whether a program installs or builds software.
+pub fn is_builder(program: &str) -> bool {
+    BUILDERS.contains(&file_name(program))
+}
+
+/// Whether a program shows or copies any file that it is given.
+pub fn is_reader(program: &str) -> bool {
+    let name = file_name(program);
+    name == "tar" || READERS.contains(&name) || COPIERS.contains(&name)
+}
+
+/// Whether a program starts the command that follows its options.
+pub fn is_wrapper(program: &str) -> bool {
+    WRAPPERS.contains(&file_name(program))
+}
+
+/// Whether a command or a job can do things that its text does not show.
+pub fn is_opaque(line: &str) -> bool {
+    commands(line).iter().any(Command::is_opaque)
+}
+
 /// Whether a word is a file's path, or its end as a relative path.
 pub fn names_file(word: &str, path: &str) -> bool {
     let relative = word

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use catalogue::table::timeline::{Event, EventKind, File, Method, ProgramState};
 use strum::IntoStaticStr;
 use values::path::is_temporary;
-use values::script::Language;
+use values::script::{Language, is_shell};
 
 use super::files::{self, file_name};
 use super::shell::{self, Command, Write};
@@ -43,6 +43,7 @@ pub enum Sign {
     RunsDownload,
     PlantsBackdoor,
     EscapesSudo,
+    GainsRoot,
     FailsToLogIn,
     MisusesAccount,
     MisusesService,
@@ -92,6 +93,7 @@ impl Sign {
             Sign::RunsDownload => (2, "made a download run unattended"),
             Sign::PlantsBackdoor => (2, "left a backdoor"),
             Sign::EscapesSudo => (2, "got a shell out of a command of sudo"),
+            Sign::GainsRoot => (2, "became root without sudo or su"),
             Sign::FailsToLogIn => (2, "tried several passwords"),
             Sign::MisusesAccount => (2, "used the account of a program for other work"),
             Sign::MisusesService => (2, "used a service for other work"),
@@ -122,9 +124,14 @@ pub(super) fn note(facts: &mut Facts) {
         match &fact.event {
             Event::Account { .. } => {
                 signs.push(Sign::AddsAccess);
-                signs.extend(fact.text.contains("UID=0,").then_some(Sign::PlantsBackdoor));
+                signs.extend(
+                    fact.new_account()
+                        .is_some_and(|account| account.is_root)
+                        .then_some(Sign::PlantsBackdoor),
+                );
             }
             Event::FileChanged(file) | Event::FileCreated(file) => signs.extend(of_file(facts, fact, file)),
+            Event::FileRead(_) => signs.extend(of_read(facts, fact)),
             Event::LogCleared { .. } => signs.push(Sign::ClearsLogs),
             Event::Login(_) => signs.extend(of_login(facts, fact)),
             _ => signs.extend(of_execution(facts, fact)),
@@ -144,6 +151,15 @@ pub(super) fn note(facts: &mut Facts) {
                     .entry((fact.host, fact.kind, line, &fact.mentions))
                     .or_insert_with(of_line),
             );
+        }
+        // Installers build in temporary folders, and fill those of the system.
+        if fact.kind != EventKind::Connection
+            && fact
+                .processes()
+                .iter()
+                .any(|process| shell::is_builder(&process.program))
+        {
+            signs.retain(|sign| !matches!(sign, Sign::BringsProgram | Sign::RunsTemporary));
         }
         signs.sort();
         signs.dedup();
@@ -268,6 +284,23 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
     ])
 }
 
+/// A server reads its own settings, and a client of SSH its own key.
+fn of_read(facts: &Facts, read: &Fact) -> Option<Sign> {
+    let (secret, [reader, ancestors @ ..]) = (facts.secret_of(read)?, read.processes()) else {
+        return None;
+    };
+    let is_for_client = read.session.is_none() && read.served().is_some();
+    match secret.event.fingerprint() {
+        _ if file_name(&reader.program).starts_with("ssh") => None,
+        Some(_) if is_for_client => Some(Sign::StealsCredentials),
+        _ => (read.session.is_some()
+            || ancestors
+                .first()
+                .is_some_and(|parent| is_shell(&parent.program) && shell::is_reader(&reader.program)))
+        .then_some(Sign::ReadsSecrets),
+    }
+}
+
 fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
     let Some(execution) = fact.execution() else {
         return Vec::new();
@@ -282,8 +315,11 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
         _ => (None, false),
     };
     let is_connected = fact.kind != EventKind::Command && facts.outside_addresses(fact).next().is_some();
-    let is_shell =
-        || crate::only(shell::commands(&fact.text)).is_some_and(|command| command.is_interactive_shell());
+    // An admin tries a port with `/dev/tcp` in the shell of their login.
+    let is_shell = || {
+        (fact.kind == EventKind::Process || !fact.text.starts_with('-'))
+            && crate::only(shell::commands(&fact.text)).is_some_and(|command| command.is_interactive_shell())
+    };
     let is_volatile = is_temporary(program) || program.starts_with("/memfd:");
     // Version managers and editors keep interpreters and folders named `bin` in hidden places.
     let is_hidden = file_name(program).starts_with('.')

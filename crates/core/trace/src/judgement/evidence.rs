@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use catalogue::table::timeline::EventKind;
 
 use crate::DAY;
+use crate::facts::files::file_name;
 use crate::facts::{ALWAYS, Fact, Familiarity, Sign};
 use crate::links::{Graph, Node, Reason, Role, Service};
 use crate::walk::Trail;
@@ -19,6 +20,8 @@ const PROOF_OTHERWISE: usize = 5;
 const CHANGE_AGE_MS: i64 = 8 * DAY;
 /// What somebody does who sets a host up.
 const SETUP: &[Sign] = &[Sign::AddsAccess, Sign::AddsStartup];
+
+const ELEVATORS: [&str; 5] = ["doas", "ksu", "pkexec", "su", "sudo"];
 
 pub struct Evidence {
     /// Of the trail's least familiar beginning.
@@ -63,7 +66,8 @@ impl Evidence {
                         .iter()
                         .copied()
                         .chain(misuse(graph, fact))
-                        .chain(controls_service(graph, fact)),
+                        .chain(controls_service(graph, fact))
+                        .chain(gains_root(graph, fact)),
                 );
             }
         }
@@ -186,11 +190,8 @@ fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> Fam
 
 /// Whether the signs of a fact count against whoever caused it.
 fn counts<'a>(graph: &Graph<'a>, fact: &'a Fact) -> bool {
-    let cause = graph.cause(fact, Role::Actor).and_then(|link| link.cause.fact());
     // useradd copies a profile into each new home, and packages bring jobs and units.
-    let is_by_product = cause
-        .is_some_and(|cause| matches!(cause.kind, EventKind::Account | EventKind::Package))
-        && !fact.is_hostile();
+    let is_by_product = graph.is_part_of_change(fact) && !fact.is_hostile();
     (!fact.is_usual() || fact.is_request())
         && !fact.is_unconfirmed
         && !is_by_product
@@ -276,12 +277,54 @@ fn controls_service<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
     if is_called && fact.is_hostile() && graph.actor(fact).is_service() {
         return Some(Sign::ControlsService);
     }
-    match graph.cause(fact, Role::Request)?.reason {
+    let request = [fact]
+        .into_iter()
+        .chain(graph.commands_above(fact))
+        .find_map(|act| graph.cause(act, Role::Request))?;
+    // Applications call other servers and start scripts for their clients, but they know under which account they run.
+    let looks_around =
+        || fact.kind == EventKind::Command && matches!(fact.text.as_str(), "id" | "uname -a" | "whoami");
+    match request.reason {
         _ if is_called => Some(Sign::ControlsService),
+        Reason::Serves if graph.has_usual_origin(request.cause) => None,
+        Reason::Serves if fact.kind != EventKind::FileCreated && (fact.is_hostile() || looks_around()) => {
+            Some(Sign::ControlsService)
+        }
+        Reason::Serves
+            if request
+                .cause
+                .fact()
+                .is_some_and(|call| graph.cause(call, Role::Means).is_some()) =>
+        {
+            Some(Sign::ControlsService)
+        }
+        Reason::Serves
+            if !fact.is_new()
+                && fact
+                    .signs
+                    .iter()
+                    .all(|sign| matches!(sign, Sign::CallsOutside | Sign::CollectsData)) =>
+        {
+            None
+        }
         Reason::CallsPlantedPage | Reason::LooksLikeExploit => Some(Sign::ControlsService),
         Reason::Uploads => None,
         _ => (!fact.signs.is_empty() || fact.kind == EventKind::Login).then_some(Sign::MisusesService),
     }
+}
+
+/// A process of root comes from one of another account, which ran no program that is meant for that.
+fn gains_root<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
+    let is_root = |fact: &Fact| fact.user.as_deref() == Some("root");
+    let parent = graph
+        .commands_above(fact)
+        .next()
+        .filter(|parent| is_root(fact) && !is_root(parent))?;
+    let mut programs = fact.processes().iter().chain(parent.processes());
+    (fact.kind == EventKind::Command
+        && fact.is_by_shell()
+        && !programs.any(|process| ELEVATORS.contains(&file_name(&process.program))))
+    .then_some(Sign::GainsRoot)
 }
 
 /// Whether a login uses a key that a stranger has added to the account of root or of a program.

@@ -147,7 +147,10 @@ impl<'a> Search<'_, 'a> {
                     let is_new_work = |act: &Fact| act.is_new() && !act.signs.is_empty();
                     let goes_on = self.evidence.is_intrusion()
                         && twin.around(0, HOUR).contains(&other.time_ms)
-                        && graph.acts(other.into()).any(is_new_work);
+                        && graph
+                            .acts(other.into())
+                            .chain(graph.signed_acts(other.into()))
+                            .any(is_new_work);
                     let is_beyond_work = |evidence: &Evidence| {
                         evidence.is_hostile()
                             || evidence.signs.contains(&Sign::CallsHome)
@@ -202,7 +205,7 @@ impl<'a> Search<'_, 'a> {
                     // Each run of a job mentions what its script names today, so only the last one counts.
                     EventKind::Job if !jobs.insert((other.host, &other.text)) => {}
                     _ if trail.has(other) || other.is_unconfirmed => {}
-                    EventKind::FailedLogin | EventKind::Request => self.edges.extend(
+                    EventKind::FailedLogin | EventKind::Incoming | EventKind::Request => self.edges.extend(
                         (!other.is_usual() && other.peer.as_deref() == Some(address)).then_some(edge),
                     ),
                     _ if !self.evidence.is_hostile() => {}

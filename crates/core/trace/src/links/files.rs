@@ -56,12 +56,33 @@ pub fn how_written(line: &str, path: &str) -> Option<Write> {
 }
 
 impl<'a> Graph<'a> {
+    /// Whether a file is one of those that a new account or a package brings.
+    pub fn is_part_of_change(&self, file: &Fact) -> bool {
+        let tool = file
+            .processes()
+            .first()
+            .filter(|_| file.execution().is_none())
+            .map(|process| file_name(&process.program));
+        tool.is_some_and(|tool| ACCOUNT_TOOLS.contains(&tool) || PACKAGE_TOOLS.contains(&tool))
+            || self
+                .causes(file)
+                .iter()
+                .any(|link| link.reason == Reason::PartOfChange)
+    }
+
     /// Whether somebody has only edited a file or changed its mode, as a responder does with an implant. Its content is
     /// then not theirs.
     pub fn is_touched_up(&self, file: &'a Fact) -> bool {
+        let is_edit = |link: &Link<'a>| {
+            link.cause.fact().is_some_and(|editor| {
+                !editor.is_by_shell() && how_written(&editor.text, &file.text).is_some()
+            })
+        };
         let command = self
             .cause(file, super::Role::Actor)
-            .filter(|link| link.reason == Reason::NamesIt)
+            .filter(|link| {
+                link.reason == Reason::NamesIt || (link.reason == Reason::Process && is_edit(link))
+            })
             .and_then(|link| link.cause.fact());
         let is_by_person = self
             .origin(file)
@@ -195,9 +216,11 @@ pub fn by_change<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>>
         .on(fact.host, EventKind::Account, fact.around(2 * SECOND, 2 * SECOND));
     let accounts = accounts.filter(|change| {
         files::lists_accounts(path)
-            || path
-                .rsplit_once('/')
-                .is_some_and(|(folder, _)| change.text.contains(&format!("home={folder},")))
+            || path.rsplit_once('/').is_some_and(|(folder, _)| {
+                change
+                    .new_account()
+                    .is_some_and(|account| account.home == Some(folder))
+            })
             || path.split('/').any(|name| change.changed_account() == Some(name))
     });
     let is_installed = fact.user.as_deref() == Some("root") && files::is_packaged(path) && !fact.is_hostile();

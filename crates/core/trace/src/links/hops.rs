@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::table::timeline::{Event, EventKind};
+use catalogue::table::timeline::{Event, EventKind, RECORD};
 
 use super::presence::{AT_ONCE_MS, is_opaque};
 use super::{Graph, Link, Node, Reason, Role};
@@ -143,7 +143,7 @@ pub fn by_erased_login<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link
     };
     let erasure = facts
         .on(host, EventKind::LogCleared, fact.time_ms..=i64::MAX)
-        .find(|cleared| cleared.user.is_none())?;
+        .find(|cleared| cleared.user.is_none() && cleared.source != RECORD)?;
     let commands = CALLERS
         .into_iter()
         .flat_map(|kind| facts.everywhere(kind))

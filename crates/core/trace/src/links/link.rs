@@ -47,6 +47,8 @@ pub enum Reason {
     Session,
     Terminal,
     Parent,
+    Process,
+    Ports,
     Cgroup,
     OnlyOneAble,
     WasThere,
@@ -63,6 +65,7 @@ pub enum Reason {
     Erased,
     Proxied,
     // The reasons for a request, the strongest first.
+    Serves,
     Uploads,
     CallsPlantedPage,
     CallsItFirst,
@@ -142,7 +145,7 @@ impl Reason {
     pub fn role(self) -> Role {
         match self {
             Reason::RunsIt | Reason::OpensIt => Role::Means,
-            _ if (Reason::Uploads..=Reason::NearRequest).contains(&self) => Role::Request,
+            _ if (Reason::Serves..=Reason::NearRequest).contains(&self) => Role::Request,
             _ => Role::Actor,
         }
     }
@@ -153,6 +156,9 @@ impl Reason {
             Reason::Session => "both have the same session id",
             Reason::Terminal => "both have the same terminal at that time",
             Reason::Parent => "one process started the other",
+            Reason::Process => "the recorder saw that process do it",
+            Reason::Ports => "both ends of the connection have the same addresses and ports",
+            Reason::Serves => "the service was serving that connection, and no other",
             Reason::Cgroup => "both are in the same unit or container",
             Reason::OnlyOneAble => "nothing else is known to have had that account's rights then",
             Reason::WasThere => "it had the rights for it at that time",
@@ -181,7 +187,7 @@ impl Reason {
             Reason::OnlyRequest => "only one request sent data when the page appeared, and its client is new",
             Reason::NearRequest => "the request came at that moment",
             Reason::RunsIt => "the file that was written is what runs",
-            Reason::OpensIt => "the login used the key or the account that was just added",
+            Reason::OpensIt => "the login used the key or the account that was just added or read",
             Reason::Alert => "the trace starts from something that it names",
             Reason::NearAlert => "it was there at the time, and behaves like an intruder",
             Reason::SameVisitor => "both logins have the same account and address",

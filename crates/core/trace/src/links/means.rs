@@ -20,7 +20,24 @@ const CALLERS_MAX: usize = 3;
 /// An update brings more scripts at once.
 const PLANTED_AT_ONCE_MAX: usize = 5;
 
-impl Graph<'_> {
+impl<'a> Graph<'a> {
+    /// The profiles and scripts that a shell has read just before it started a command with a sign.
+    pub fn sourced_before(&self, command: &'a Fact) -> impl Iterator<Item = &'a str> + use<'a> {
+        let shells = command
+            .processes()
+            .get(1..)
+            .filter(|_| !command.signs.is_empty())
+            .unwrap_or_default();
+        let reads = self
+            .facts
+            .on(command.host, EventKind::FileRead, command.around(SECOND, 0));
+        let reads = reads
+            .filter(|read| read.is_by_shell() && shells.iter().any(|shell| read.pid == Some(shell.key.pid)));
+        reads
+            .map(|read| read.text.as_str())
+            .filter(|path| files::is_startup(path) || is_script(path))
+    }
+
     /// Whether a request calls a script that a check has found with high severity, or that Cordon has removed.
     pub fn calls_reported_page(&self, request: &Fact) -> bool {
         let host = &self.facts.hosts[request.host];
@@ -144,6 +161,27 @@ pub fn by_credential<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Link<
     Some(Reason::OpensIt.links([change], is_followed.then_some(Inferred)))
 }
 
+/// A stranger logs in with a private key that a service or another stranger has read before.
+pub fn by_read_key<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Link<'a>>> {
+    let facts = graph.facts;
+    let key = login
+        .event
+        .fingerprint()
+        .filter(|_| login.is_new() && facts.source_of(login).is_none())?;
+    let reads = facts.everywhere(EventKind::FileRead).filter(|read| {
+        *read < login
+            && graph.is_unusual(read)
+            && has_odd_writer(graph, read)
+            && !graph.has_usual_origin(*read)
+            && facts
+                .secret_of(read)
+                .is_some_and(|secret| secret.event.fingerprint() == Some(key))
+    });
+    let readers = graph.one_of_each_actor(reads.map(Node::Fact).collect());
+    let certainty = (readers.len() == 1).then_some(Inferred);
+    Some(Reason::OpensIt.links(readers, certainty))
+}
+
 /// Links each run, command and process to the last changes of its program, its unit's file and its table of cron.
 pub fn link_programs(graph: &mut Graph<'_>) {
     let facts = graph.facts;
@@ -210,6 +248,11 @@ pub fn link_programs(graph: &mut Graph<'_>) {
                 .chain(unit_files.clone()),
         );
         used.extend(&of_unit);
+        used.extend(
+            graph
+                .sourced_before(fact)
+                .flat_map(|path| earlier(path).filter(move |file| file.text == path)),
+        );
         if fact.kind == EventKind::Job && !fact.is_usual() {
             used.extend(earlier("cron").filter(|table| has_job(graph, table, fact)));
         }

@@ -5,12 +5,14 @@
 //! To add a kind of link, write its rule and its [`Reason`], list it in [`PASSES`], and test it in `tests/links.rs`.
 
 mod commands;
+mod connections;
 mod files;
 mod history;
 mod hops;
 mod link;
 mod means;
 mod presence;
+mod processes;
 mod requests;
 mod services;
 
@@ -19,6 +21,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use catalogue::table::timeline::EventKind::{self, *};
 use catalogue::trace::Certainty;
 
+pub use self::connections::Sender;
 pub use self::files::how_written;
 pub use self::link::{Link, Node, Reason, Role, Service};
 pub use self::means::has_odd_writer;
@@ -32,32 +35,40 @@ const DEPTH_MAX: usize = 100;
 type Rule = for<'a> fn(&Graph<'a>, &'a Fact) -> Option<Vec<Link<'a>>>;
 
 enum Pass {
-    /// Rules for each fact of these kinds.
+    /// Rules for each fact that the recorder saw.
+    Recorded(&'static [Rule]),
+    /// Rules for each other fact of these kinds.
     Each(&'static [EventKind], &'static [Rule]),
     /// A rule that must see many facts together.
     Together(fn(&mut Graph<'_>)),
 }
 
 #[rustfmt::skip]
-const PASSES: [Pass; 14] = [
+const PASSES: [Pass; 16] = [
+    Pass::Recorded(&[processes::by_lineage]),
     Pass::Each(&[Command, Connection, History, Process, Su, Sudo], &[
-        commands::by_container, commands::by_session, commands::by_terminal, commands::by_parent, commands::by_audit,
+        processes::by_process_id, commands::by_container, commands::by_session, commands::by_terminal, commands::by_parent, commands::by_audit,
         commands::by_unit, commands::by_account,
     ]),
     Pass::Together(history::link),
     Pass::Together(files::index_writers),
-    Pass::Each(&[Account, Package], &[commands::by_session, commands::by_unit, files::by_tool, files::by_automatic_upgrade,  files::by_rights]),
-    Pass::Each(&[FileChanged, FileCreated, LogCleared], &[
-        commands::by_container, files::by_command, files::by_start, files::by_change, hops::by_erased_login, files::by_rights,
+    Pass::Each(&[Account, Package], &[
+        processes::by_process_id, commands::by_session, commands::by_unit, files::by_tool, files::by_automatic_upgrade,
+        files::by_rights,
     ]),
-    Pass::Each(&[SecretFile], &[files::by_read]),
+    Pass::Each(&[FileChanged, FileCreated, LogCleared], &[
+        processes::by_recorded_file, commands::by_container, files::by_command, files::by_start, files::by_change,
+        hops::by_erased_login, files::by_rights,
+    ]),
+    Pass::Each(&[SecretFile], &[processes::by_recorded_file, files::by_read]),
     Pass::Each(&[Request], &[requests::by_proxy, hops::by_command]),
-    Pass::Each(&[Login], &[hops::by_command]),
+    Pass::Each(&[Login], &[connections::by_ports, hops::by_command]),
     Pass::Together(hops::note_unscheduled),
     Pass::Each(&[Login], &[ hops::by_typed_line, hops::by_erased_login, hops::by_circumstances]),
     Pass::Together(means::link_pages),
+    Pass::Recorded(&[connections::by_client]),
     Pass::Together(requests::link),
-    Pass::Each(&[Login], &[means::by_credential]),
+    Pass::Each(&[Login], &[means::by_credential, means::by_read_key]),
     Pass::Together(means::link_programs),
 ];
 
@@ -73,7 +84,9 @@ pub struct Graph<'a> {
     /// The commands and processes with each process id.
     by_pid: BTreeMap<(HostId, i32), Vec<&'a Fact>>,
     /// What each service has done that services have no need for. Written files are not listed.
-    misconduct: BTreeMap<Node<'a>, Vec<&'a Fact>>,
+    misconduct: BTreeMap<Node<'a>, BTreeSet<&'a Fact>>,
+    /// See [`Graph::signed_acts`].
+    signed: BTreeMap<Node<'a>, BTreeSet<&'a Fact>>,
     /// The logins that look like those of a job, and that no run of that job has made.
     unscheduled: BTreeSet<&'a Fact>,
 }
@@ -88,6 +101,7 @@ impl<'a> Graph<'a> {
             writers: BTreeMap::new(),
             by_pid: BTreeMap::new(),
             misconduct: BTreeMap::new(),
+            signed: BTreeMap::new(),
             unscheduled: BTreeSet::new(),
         };
         for fact in facts
@@ -102,12 +116,19 @@ impl<'a> Graph<'a> {
         for pass in PASSES {
             match pass {
                 Pass::Together(rule) => rule(&mut graph),
-                Pass::Each(kinds, rules) => {
+                Pass::Recorded(rules) => {
                     for fact in facts
                         .all
                         .iter()
-                        .filter(|fact| kinds.contains(&fact.kind) && !fact.is_untimed())
+                        .filter(|fact| fact.is_recorded() && !fact.is_request())
                     {
+                        graph.apply(rules, fact);
+                    }
+                }
+                Pass::Each(kinds, rules) => {
+                    for fact in facts.all.iter().filter(|fact| {
+                        kinds.contains(&fact.kind) && !fact.is_untimed() && !fact.is_recorded()
+                    }) {
                         graph.apply(rules, fact);
                     }
                 }
@@ -198,7 +219,9 @@ impl<'a> Graph<'a> {
 
     /// A person's mark on a step covers all that the step did.
     pub fn is_innocent(&self, fact: &'a Fact) -> bool {
-        let request = self.cause(fact, Role::Request).map(|link| link.cause);
+        let request = self
+            .lineage(fact.into())
+            .filter_map(|node| Some(self.cause(node.fact()?, Role::Request)?.cause));
         !self.facts.innocent.is_empty()
             && self
                 .lineage(fact.into())
@@ -247,7 +270,10 @@ impl<'a> Graph<'a> {
             self.effects.entry(link.cause).or_default().push((fact, link));
         }
         if fact.kind.has_command_line() && self.actor(fact).is_service() && self.is_unusual(fact) {
-            self.misconduct.entry(self.actor(fact)).or_default().push(fact);
+            self.misconduct.entry(self.actor(fact)).or_default().insert(fact);
+        }
+        if fact.is_recorded() && !fact.signs.is_empty() && !fact.is_usual() {
+            self.signed.entry(self.actor(fact)).or_default().insert(fact);
         }
     }
 }

@@ -12,7 +12,7 @@ pub const AT_ONCE_MS: i64 = 5 * SECOND;
 
 /// Whether a command or a job can do things that its text does not show.
 pub fn is_opaque(fact: &Fact) -> bool {
-    shell::commands(&fact.text).iter().any(shell::Command::is_opaque)
+    shell::is_opaque(&fact.text)
 }
 
 impl<'a> Graph<'a> {

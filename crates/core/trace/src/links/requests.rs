@@ -65,8 +65,15 @@ impl<'a> Graph<'a> {
             _ => fact.host,
         };
         let is_of_service = self.cause(fact, Role::Actor).is_none_or(|link| {
-            link.cause.is_service() || (link.reason == Reason::Parent && self.actor(fact).is_service())
+            link.cause.is_service()
+                || (matches!(link.reason, Reason::Parent | Reason::Process) && self.actor(fact).is_service())
         });
+        // A shell that stays takes its commands from elsewhere.
+        let is_of_service = is_of_service
+            && self
+                .commands_above(fact)
+                .all(|above| fact.time_ms - above.time_ms <= NEAR_MS)
+            && (!fact.is_recorded() || self.actor(fact).is_service());
         (is_of_service && !fact.is_unconfirmed && self.is_unusual(fact)).then_some(host)
     }
 }
@@ -74,7 +81,17 @@ impl<'a> Graph<'a> {
 pub fn link<'a>(graph: &mut Graph<'a>) {
     let mut by_host = BTreeMap::<_, Vec<_>>::new();
     for fact in &graph.facts.all {
-        if let Some(host) = graph.may_be_requested_on(fact) {
+        // The recorder has named the client, so nobody else is a candidate.
+        let is_settled = || {
+            graph
+                .commands_above(fact)
+                .chain([fact])
+                .flat_map(|act| graph.causes(act))
+                .any(|link| link.reason.role() == Role::Request)
+        };
+        if let Some(host) = graph.may_be_requested_on(fact)
+            && !is_settled()
+        {
             by_host.entry(host).or_default().push(fact);
         }
     }

@@ -79,6 +79,7 @@ impl<'a> Graph<'a> {
                 fact.signs.iter().any(|sign| *sign != Sign::CallsOutside)
                     || shell::commands(&fact.text).iter().any(is_by_hand)
             }
+            Event::FileRead(_) => !fact.signs.is_empty(),
             Event::History { .. } => !fact.signs.is_empty() || !fact.mentions.is_empty(),
             Event::SecretFile { was_read, .. } => {
                 *was_read && !files::lists_accounts(&fact.text) && !files::is_host_key(&fact.text)
@@ -102,25 +103,31 @@ impl<'a> Graph<'a> {
                 && (act.is_new()
                     || (!act.signs.is_empty() && !act.is_usual() && act.kind != EventKind::Command)
                     || act.is_hostile())
-        }) || is_by_hand()
+        }) || self
+            .signed_acts(login.into())
+            .any(|act| act.is_new() || act.is_suspicious() || act.written_file().is_some())
+            || is_by_hand()
     }
 
     /// The facts that show that somebody has taken a service over. A new script alone may be an update.
     pub fn takeover_signs(&self, service: Node<'a>) -> impl Iterator<Item = &'a Fact> + use<'_, 'a> {
-        let files = self.acts(service).filter(|fact| {
-            let is_called = || {
-                self.effects(*fact)
-                    .iter()
-                    .any(|(effect, link)| effect.is_request() && link.certainty.is_some())
-            };
-            let is_dropped = |file| files::is_program(file) && values::path::is_temporary(&fact.text);
-            fact.written_file().is_some_and(|file| {
-                fact.signs.iter().any(|sign| *sign != Sign::BringsProgram)
-                    || is_dropped(file)
-                    || is_called()
-                    || self.cause(fact, Role::Request).is_some()
-            })
-        });
+        let files = self
+            .acts(service)
+            .chain(self.signed_acts(service))
+            .filter(|fact| {
+                let is_called = || {
+                    self.effects(*fact)
+                        .iter()
+                        .any(|(effect, link)| effect.is_request() && link.certainty.is_some())
+                };
+                let is_dropped = |file| files::is_program(file) && values::path::is_temporary(&fact.text);
+                fact.written_file().is_some_and(|file| {
+                    fact.signs.iter().any(|sign| *sign != Sign::BringsProgram)
+                        || is_dropped(file)
+                        || is_called()
+                        || self.cause(fact, Role::Request).is_some()
+                })
+            });
         files.chain(self.misconduct.get(&service).into_iter().flatten().copied())
     }
 

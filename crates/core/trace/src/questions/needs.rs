@@ -4,12 +4,13 @@ use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
 use catalogue::table::timeline::EventKind;
+use values::script::is_shell;
 
 use super::{Need, Topic};
 use crate::facts::{ALWAYS, Fact, HostId, Log, Sign, files};
 use crate::judgement::Judgement;
 use crate::lead::DELAY_MS;
-use crate::links::{Graph, Node, Role, Service, own_unit};
+use crate::links::{Graph, Node, Role, Sender, Service, own_unit};
 use crate::{DAY, HOUR, Lead, MINUTE, SECOND};
 
 /// If more clients were there at one moment, their pasts would not single one out.
@@ -44,7 +45,9 @@ pub(super) fn of<'a>(
         for node in in_order {
             match node {
                 Node::Service(host, service) => needs.add_service(host, service),
-                Node::Fact(fact) if fact.is_run() && !seen.insert((fact.host, &fact.text)) => {}
+                Node::Fact(fact)
+                    if (fact.is_run() || fact.is_recorded())
+                        && !seen.insert((fact.host, fact.kind, &fact.peer, &fact.text)) => {}
                 Node::Fact(fact) => needs.add_fact(fact),
             }
         }
@@ -66,8 +69,16 @@ impl<'a> Needs<'_, 'a> {
                 facts.hosts[host].reach_ms(&[Log::Audit]).is_some()
             }
             Topic::Output => facts.hosts[host].reach_ms(&[Log::Journal]).is_some(),
-            _ => true,
+            _ => {
+                !topic.is_of_record()
+                    || facts.hosts[host]
+                        .reach_ms(&[Log::Record])
+                        .is_some_and(|since_ms| since_ms <= *period.end())
+            }
         };
+        if topic == Topic::Past {
+            self.add(host, Topic::Record, ALWAYS, None);
+        }
         let period_ms = (
             facts.since_ms.max(*period.start()),
             facts.now_ms.min(*period.end()),
@@ -86,6 +97,7 @@ impl<'a> Needs<'_, 'a> {
     fn add_period(&mut self, host: HostId, period: RangeInclusive<i64>) {
         self.add(host, Topic::Past, ALWAYS, None);
         self.add(host, Topic::Files, period.clone(), None);
+        self.add(host, Topic::Events, period.clone(), None);
         self.add(host, Topic::Commands, period, None);
     }
 
@@ -108,7 +120,8 @@ impl<'a> Needs<'_, 'a> {
         let Some(host) = host else { return };
         self.add(host, Topic::Past, ALWAYS, None);
         if !lead.containers.is_empty() {
-            return;
+            let time_ms = lead.time_ms.unwrap_or(facts.now_ms);
+            return self.add(host, Topic::Events, time_ms - DELAY_MS..=time_ms, None);
         }
         if let Some(time_ms) = lead.time_ms {
             self.add_period(host, time_ms - DELAY_MS..=time_ms);
@@ -160,14 +173,24 @@ impl<'a> Needs<'_, 'a> {
             EventKind::FailedLogin => return,
             EventKind::Login => self.add_login(fact),
             _ if fact.is_request() => return self.add_request(fact),
-            _ if fact.container.is_some() && !fact.signs.contains(&Sign::LeavesContainer) => return,
+            _ if fact.is_recorded() && graph.actor(fact).login().is_some() => {}
+            _ if !fact.is_recorded()
+                && fact.container.is_some()
+                && !fact.signs.contains(&Sign::LeavesContainer) =>
+            {
+                return;
+            }
             // The questions about a login cover its commands.
             _ if fact.kind.has_command_line() && graph.actor(fact).login().is_some() => {}
             _ => self.add_period(host, graph.time_ms(fact) - MINUTE..=graph.time_ms(fact) + MINUTE),
         }
-        if graph.actor(fact).login().is_none() || fact.kind == EventKind::Sudo {
+        if graph.actor(fact).login().is_none()
+            || fact.kind == EventKind::Sudo
+            || (fact.is_recorded() && fact.kind == EventKind::Command)
+        {
             self.add_means(fact);
         }
+        self.add_recorded(fact);
         if let Some(file) = fact.written_file() {
             // crontab logs its own calls, also without auditd.
             self.add(
@@ -212,6 +235,46 @@ impl<'a> Needs<'_, 'a> {
         }
     }
 
+    /// The ancestors and the descendants of a recorded fact, and the other end of its connection.
+    fn add_recorded(&mut self, fact: &'a Fact) {
+        let (graph, facts, host) = (self.graph, self.graph.facts, fact.host);
+        let Some(seen) = &fact.recorded else { return };
+        if graph.commands_above(fact).next().is_none() && graph.actor(fact).login().is_none() {
+            // A shell may have waited for days.
+            for generation in (0..seen.lineage.len())
+                .filter(|generation| *generation == 0 || is_shell(&seen.lineage[*generation].program))
+            {
+                let start_ms = graph.start_ms(fact, generation);
+                self.add(host, Topic::Events, start_ms..=start_ms, None);
+            }
+        }
+        let may_last = fact.is_suspicious() || (graph.is_unusual(fact) && graph.actor(fact).is_service());
+        if fact.kind == EventKind::Command && may_last {
+            self.add(
+                host,
+                Topic::EventsOfProcess,
+                fact.time_ms..=i64::MAX,
+                Some(&seen.lineage[0].key.to_string()),
+            );
+        }
+        if fact.is_new() && graph.is_unusual(fact) {
+            self.add_period(host, seen.first_seen_ms..=seen.first_seen_ms);
+        }
+        if let Some(target) = facts.source_of(fact).filter(|_| !fact.is_usual()) {
+            self.add_period(target, fact.around(0, 0));
+        }
+        match graph.sender(fact) {
+            Some(Sender::Host(source)) => self.add_period(source, fact.around(0, 0)),
+            Some(Sender::Outside(edge, client)) => {
+                let address = client.ip().to_string();
+                self.add(edge, Topic::Arrivals, fact.around(DAY, DAY), Some(&address));
+                self.add(edge, Topic::Visits, ALWAYS, Some(&address));
+                self.add(host, Topic::Requests, fact.around(0, 0), None);
+            }
+            Some(Sender::Connection(_)) | None => {}
+        }
+    }
+
     fn add_login(&mut self, login: &'a Fact) {
         let (facts, host) = (self.graph.facts, login.host);
         self.add(host, Topic::Past, ALWAYS, None);
@@ -222,7 +285,14 @@ impl<'a> Needs<'_, 'a> {
             login.time_ms..=login.until_ms + HOUR,
             login.session.as_deref(),
         );
+        self.add(
+            host,
+            Topic::EventsOfSession,
+            login.time_ms..=login.until_ms + HOUR,
+            login.session.as_deref(),
+        );
         if login.session.is_none() {
+            self.add(host, Topic::Events, login.around(0, 0), None);
             self.add(
                 host,
                 Topic::Commands,
@@ -241,6 +311,14 @@ impl<'a> Needs<'_, 'a> {
         }
         if !login.is_usual() {
             self.terms.extend(login.mentions.iter().map(String::as_str));
+            let holders = login
+                .event
+                .fingerprint()
+                .into_iter()
+                .flat_map(|key| facts.mentioning(key));
+            for secret in holders.filter(|holder| holder.kind == EventKind::SecretFile) {
+                self.add(secret.host, Topic::Reads, ALWAYS, secret.event.path());
+            }
             let keys = facts.on(host, EventKind::AuthorizedKey, facts.since_ms..=i64::MAX);
             for key in keys
                 .filter(|key| key.user == login.user && key.event.fingerprint() == login.event.fingerprint())
@@ -286,6 +364,7 @@ impl<'a> Needs<'_, 'a> {
             .programs()
             .into_iter()
             .chain(started)
+            .chain(self.graph.sourced_before(fact))
             .filter(|path| !files::is_packaged(path))
             .map(str::to_owned);
         for path in programs.chain(unit_files) {
@@ -319,8 +398,13 @@ impl<'a> Needs<'_, 'a> {
 
     fn add_request(&mut self, request: &'a Fact) {
         let (graph, host) = (self.graph, request.host);
-        let may_act =
-            request.is_write_request() || request.text.contains('?') || request.requested_script().is_some();
+        let may_act = graph.facts.hosts[host].reach_ms(&[Log::Record]).is_some()
+            || request.is_write_request()
+            || request.text.contains('?')
+            || request.requested_script().is_some();
+        if !request.is_refused() && !request.is_usual() {
+            self.add(host, Topic::Past, ALWAYS, None);
+        }
         if !request.is_refused() && (may_act || !graph.effects(request).is_empty()) {
             self.add_period(host, request.around(0, 0));
             self.add_client(request);

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use catalogue::table::timeline::EventKind::{self, *};
+use catalogue::table::timeline::RECORD;
 
 use crate::MINUTE;
 
@@ -27,6 +28,18 @@ pub enum Topic {
     Container,
     /// The requests of a client, or for a script.
     Visits,
+    /// The gaps and the pieces of the record.
+    Record,
+    /// All that the recorder saw processes do.
+    Events,
+    /// The same for one login.
+    EventsOfSession,
+    /// The same for one process and all that it started.
+    EventsOfProcess,
+    /// The recorded reads of one file.
+    Reads,
+    /// The connections that a client has opened to a host.
+    Arrivals,
     /// What a unit has printed.
     Output,
     /// Everything that mentions an address, a host or a key, and needs no walk over the disks.
@@ -37,12 +50,18 @@ impl Topic {
     /// The column in which a question of this topic looks for values.
     pub fn column(self) -> Option<&'static str> {
         match self {
-            Topic::Past | Topic::Files | Topic::Commands | Topic::Requests => None,
-            Topic::Session => Some("session"),
+            Topic::Past
+            | Topic::Files
+            | Topic::Commands
+            | Topic::Requests
+            | Topic::Record
+            | Topic::Events => None,
+            Topic::EventsOfProcess => Some("lineage"),
+            Topic::Session | Topic::EventsOfSession => Some("session"),
             Topic::CommandsOfAccount | Topic::FilesOfAccount => Some("user"),
-            Topic::Path => Some("path"),
+            Topic::Path | Topic::Reads => Some("path"),
             Topic::Container => Some("container_name"),
-            Topic::Visits | Topic::Search => Some("mentions"),
+            Topic::Arrivals | Topic::Visits | Topic::Search => Some("mentions"),
             Topic::Output => Some("service"),
         }
     }
@@ -51,18 +70,26 @@ impl Topic {
     pub fn margin_ms(self) -> i64 {
         match self {
             Topic::Requests | Topic::Output => MINUTE / 2,
-            Topic::Commands => MINUTE,
+            Topic::Commands | Topic::Events => MINUTE,
             _ => 10 * MINUTE,
         }
+    }
+
+    /// Whether only a host with a record can answer it.
+    pub fn is_of_record(self) -> bool {
+        (Topic::Record..=Topic::Arrivals).contains(&self)
     }
 
     /// The parameter `equals` of a question.
     pub fn equals(self, values: Vec<String>) -> BTreeMap<String, Vec<String>> {
         let kinds = ("kind", self.kinds().iter().map(ToString::to_string).collect());
         let status = (self == Topic::Output).then(|| ("status", vec!["output".to_owned()]));
+        let source =
+            (self.is_of_record() && self != Topic::Record).then(|| ("source", vec![RECORD.to_owned()]));
         let columns = [kinds]
             .into_iter()
             .chain(status)
+            .chain(source)
             .chain(self.column().map(|column| (column, values)));
         columns
             .map(|(column, values)| (column.to_owned(), values))
@@ -82,6 +109,12 @@ impl Topic {
             Topic::Path => &[Command, FileChanged, FileCreated],
             Topic::FilesOfAccount => &[FileCreated],
             Topic::Container => &[FileChanged, FileCreated, SecretFile],
+            Topic::Record => &[Gap, Piece],
+            Topic::Events | Topic::EventsOfSession | Topic::EventsOfProcess => {
+                &[Command, Connection, FileChanged, FileCreated, FileDeleted, FileRead, Gap]
+            }
+            Topic::Reads => &[FileRead],
+            Topic::Arrivals => &[Incoming],
             Topic::Output => &[Service],
             Topic::Search => &[AuthorizedKey, Connection, FailedLogin, History, Job, Login, Process, Request, Sudo],
         }

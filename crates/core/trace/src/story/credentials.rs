@@ -127,10 +127,11 @@ impl<'a> Story<'_, 'a> {
             .max_by_key(|login| self.certainty(*login));
         let read = own
             .filter(|fact| {
-                !fact.is_refused()
+                (!fact.is_refused()
                     && fact
                         .command_line()
-                        .is_some_and(|line| shell::reads(line, &secret.text))
+                        .is_some_and(|line| shell::reads(line, &secret.text)))
+                    || (fact.kind == EventKind::FileRead && self.facts.secret_of(fact) == Some(secret))
             })
             .max_by_key(|fact| self.is_logged(fact));
         let (exposure, proof, last_link) = match (login, read) {

@@ -2,11 +2,12 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::EventKind;
+use catalogue::table::timeline::{Event, EventKind};
 use catalogue::trace::{CANDIDATES, TrailEnd};
 
 use super::{Story, sentence};
 use crate::facts::{ALWAYS, Fact, Facts, Host, HostId};
+use crate::lead::DELAY_MS;
 use crate::links::{Node, Reason, Role, Service};
 use crate::questions::knows_client;
 use crate::{Lead, moment};
@@ -97,6 +98,49 @@ impl<'a> Story<'_, 'a> {
         ends
     }
 
+    /// The gaps in a host's record between the first and the last moment of the story.
+    pub(super) fn gaps_of_record(&self, host: HostId, leads: &[Lead]) -> Vec<TrailEnd> {
+        let acts = self
+            .actors
+            .iter()
+            .flat_map(|actor| &actor.facts)
+            .map(|fact| self.graph.time_ms(fact));
+        let moments = BTreeSet::from_iter(acts.chain(leads.iter().filter_map(|lead| lead.time_ms)));
+        let (from_ms, to_ms) = (
+            moments
+                .first()
+                .map_or(self.facts.since_ms, |first_ms| first_ms - DELAY_MS),
+            *moments.last().unwrap_or(&self.facts.now_ms),
+        );
+        let (name, gaps) = (
+            &self.facts.hosts[host].name,
+            self.facts.on(host, EventKind::Gap, i64::MIN..=to_ms),
+        );
+        let mut by_cause = BTreeMap::new();
+        for gap in gaps.filter(|gap| gap.until_ms >= from_ms) {
+            if let Event::Gap { code, .. } = &gap.event {
+                let (_, until_ms) = by_cause.entry(code).or_insert((gap, 0));
+                *until_ms = gap.until_ms.max(*until_ms);
+            }
+        }
+        let ends = by_cause
+            .into_iter()
+            .take(NAMED_MAX)
+            .map(|(code, (first, until_ms))| {
+                end(
+                    Some(name),
+                    code,
+                    &format!(
+                        "The record of {name} lacks events between {} and {}: {}.",
+                        moment(first.time_ms),
+                        moment(until_ms),
+                        first.text
+                    ),
+                )
+            });
+        ends.collect()
+    }
+
     /// The clients that were there at the time of a fact and never before, if they are few.
     pub(super) fn new_clients_near(&self, fact: &'a Fact) -> Vec<&'a str> {
         let requests = self
@@ -162,7 +206,7 @@ impl<'a> Story<'_, 'a> {
     }
 }
 
-pub(super) fn hosts_without_agent(facts: &Facts, leads: &[Lead]) -> Vec<TrailEnd> {
+fn hosts_without_agent(facts: &Facts, leads: &[Lead]) -> Vec<TrailEnd> {
     let unknown = leads
         .iter()
         .filter_map(|lead| lead.host.as_ref())
@@ -177,6 +221,53 @@ pub(super) fn hosts_without_agent(facts: &Facts, leads: &[Lead]) -> Vec<TrailEnd
             )
         })
         .collect()
+}
+
+/// What is missing of the leads themselves. A mistyped name must not look like a name that did nothing.
+pub(super) fn of_leads(facts: &Facts, leads: &[Lead]) -> Vec<TrailEnd> {
+    let mut ends = hosts_without_agent(facts, leads);
+    if leads.iter().any(|lead| lead.is_partial) {
+        ends.push(end(
+            None,
+            UNREAD,
+            "The stored alerts could not be read, so their files and processes were not followed.",
+        ));
+    }
+    for lead in leads.iter().filter(|lead| lead.title.is_none()) {
+        let Some(host) = lead.host.as_deref().and_then(|name| facts.host_named(name)) else {
+            continue;
+        };
+        let lacks =
+            |names: &dyn Fn(&Fact) -> bool| !facts.all.iter().any(|fact| fact.host == host && names(fact));
+        let accounts = lead.accounts.iter().filter(|name| {
+            lacks(&|fact| {
+                [fact.user.as_deref(), fact.acts_as(), fact.changed_account()].contains(&Some(name))
+            })
+        });
+        let mut missing = Vec::from_iter(accounts.map(|name| format!("the account {name}")));
+        missing.extend(
+            lead.paths()
+                .filter(|path| lacks(&|fact| fact.text.contains(path) || fact.event.path() == Some(path)))
+                .map(|path| format!("the file {path}")),
+        );
+        missing.extend(
+            lead.pid
+                .filter(|_| lacks(&|fact| fact.pid == lead.pid))
+                .map(|pid| format!("the process {pid}")),
+        );
+        let name = &facts.hosts[host].name;
+        ends.extend((!missing.is_empty()).then(|| {
+            end(
+                Some(name),
+                "not_found",
+                &format!(
+                    "Nothing that was read on {name} names {}. Check the spelling and the period.",
+                    list(missing)
+                ),
+            )
+        }));
+    }
+    ends
 }
 
 /// Whether a host has left rows out, or may have had logins that the trace has not seen.

@@ -89,7 +89,7 @@ impl<'a> Story<'_, 'a> {
         let is_new = actor
             .facts
             .iter()
-            .any(|other| other.creates_account() && other.changed_account() == Some(name));
+            .any(|other| other.new_account().is_some() && other.changed_account() == Some(name));
         let kind = if is_new {
             IndicatorKind::Account
         } else {
@@ -102,12 +102,13 @@ impl<'a> Story<'_, 'a> {
     /// A file that runs, starts something or gives rights. Keys and accounts are followed one by one instead.
     fn file(&self, fact: &'a Fact) -> Option<Indicator> {
         let path = &fact.written_file()?.path;
-        let is_of_new_home = self
-            .graph
-            .cause(fact, Role::Actor)
-            .is_some_and(|link| link.reason == Reason::PartOfChange)
-            && path.contains("/.");
-        let is_way_back = self.graph.is_unusual(fact)
+        let is_of_new_home = self.graph.is_part_of_change(fact) && path.contains("/.");
+        let is_gone = self
+            .facts
+            .on(fact.host, EventKind::FileDeleted, fact.time_ms + 1..=i64::MAX)
+            .any(|deleted| deleted.text == *path);
+        let is_way_back = !is_gone
+            && self.graph.is_unusual(fact)
             && !is_of_new_home
             && !path.contains("/authorized_keys")
             && !files::lists_accounts(path);
@@ -146,7 +147,8 @@ impl<'a> Story<'_, 'a> {
             .is_some_and(|command| how_written(&command.text, &file.text) == Some(Write::Fills));
         let is_uploaded = self.graph.cause(file, Role::Request).is_some()
             && self.graph.effects(file).iter().any(|(call, _)| call.is_request());
-        file.kind == EventKind::FileCreated && (is_filled || is_uploaded)
+        let is_redirected = file.is_by_shell() && self.is_logged(file);
+        file.kind == EventKind::FileCreated && (is_filled || is_uploaded || is_redirected)
     }
 
     /// The logged command of the story that names what has changed.
@@ -154,7 +156,7 @@ impl<'a> Story<'_, 'a> {
         let link = self
             .graph
             .cause(change, Role::Actor)
-            .filter(|link| link.reason == Reason::NamesIt)?;
+            .filter(|link| matches!(link.reason, Reason::NamesIt | Reason::Process))?;
         link.cause.fact().filter(|command| self.is_logged(command))
     }
 

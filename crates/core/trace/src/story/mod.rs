@@ -4,6 +4,7 @@ mod credentials;
 mod ends;
 mod indicators;
 mod merge;
+mod recorded;
 mod steps;
 mod visits;
 mod wording;
@@ -84,6 +85,14 @@ pub fn tell<'a>(
         told.indicators = story.indicators();
         told.credentials = story.credentials();
     }
+    let of_leads = leads
+        .iter()
+        .filter_map(|lead| facts.host_named(lead.host.as_deref()?));
+    let sources = trail.logins().filter_map(|login| facts.source_of(login));
+    let concerned = BTreeSet::from_iter(trail.nodes().map(Node::host).chain(of_leads).chain(sources));
+    let tampering = Vec::from_iter(concerned.iter().flat_map(|host| story.tampering(*host)));
+    let is_tampered = !tampering.is_empty();
+    told.steps.extend(tampering);
     told.steps
         .sort_by_key(|step| step.signs.is_empty() && step.address.is_none() && step.kind.is_some());
     limits.extend(cut(&mut told.steps, STEPS_MAX, "steps"));
@@ -93,13 +102,14 @@ pub fn tell<'a>(
     limits.extend(cut(&mut told.visits, LISTED_MAX, "visits"));
     limits.extend(cut(&mut told.indicators, LISTED_MAX, "indicators"));
 
-    let of_leads = leads
-        .iter()
-        .filter_map(|lead| facts.host_named(lead.host.as_deref()?));
-    let sources = trail.logins().filter_map(|login| facts.source_of(login));
-    let concerned = BTreeSet::from_iter(trail.nodes().map(Node::host).chain(of_leads).chain(sources));
-    told.trail_ends = ends::hosts_without_agent(facts, leads);
-    let is_blind = !told.trail_ends.is_empty()
+    told.trail_ends = ends::of_leads(facts, leads);
+    told.trail_ends.extend(
+        concerned
+            .iter()
+            .flat_map(|host| story.gaps_of_record(*host, leads)),
+    );
+    let is_blind = is_tampered
+        || !told.trail_ends.is_empty()
         || !limits.is_empty()
         || concerned
             .iter()

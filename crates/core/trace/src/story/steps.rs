@@ -7,7 +7,7 @@ use catalogue::trace::{Certainty, Step, becomes_root};
 
 use super::wording::quoted;
 use super::{Actor, Story, sentence};
-use crate::facts::{Fact, files, shell, step_id};
+use crate::facts::{Fact, WRITES, files, shell, step_id};
 use crate::links::{Reason, Role};
 use crate::{Lead, MINUTE, SECOND, moment};
 
@@ -34,19 +34,27 @@ impl<'a> Story<'_, 'a> {
                     .copied()
                     .filter(|fact| self.is_worth_telling(actor, fact)),
             );
-            let is_plain_file = |fact: &&'a Fact| {
-                fact.written_file().is_some() && fact.signs.is_empty() && self.graph.effects(*fact).is_empty()
-            };
-            let plain = Vec::from_iter(told.iter().copied().filter(is_plain_file));
-            if plain.len() > PLAIN_FILES_MAX {
-                told.retain(|fact| !is_plain_file(fact));
-                steps.push(Step {
-                    account: actor.account(),
-                    ..self.folded(
-                        &plain,
-                        &format!("wrote {} files: {}", plain.len(), examples(&plain)),
-                    )
-                });
+            for (kinds, verb, count_max) in [
+                (&WRITES[..], "wrote", PLAIN_FILES_MAX),
+                (&[EventKind::FileRead], "read", UNFOLDED_MAX),
+                (&[EventKind::FileDeleted], "deleted", UNFOLDED_MAX),
+            ] {
+                let is_plain_file = |fact: &&'a Fact| {
+                    kinds.contains(&fact.kind)
+                        && fact.signs.is_empty()
+                        && self.graph.effects(*fact).is_empty()
+                };
+                let plain = Vec::from_iter(told.iter().copied().filter(is_plain_file));
+                if plain.len() > count_max {
+                    told.retain(|fact| !is_plain_file(fact));
+                    steps.push(Step {
+                        account: actor.account(),
+                        ..self.folded(
+                            &plain,
+                            &format!("{verb} {} files: {}", plain.len(), examples(&plain)),
+                        )
+                    });
+                }
             }
             for fact in told {
                 equal
@@ -68,6 +76,8 @@ impl<'a> Story<'_, 'a> {
             match effects.clone().any(|(_, link)| link.reason == Reason::Proxied) {
                 true => {}
                 false if has_acted => steps.push(self.step(fact, &self.words(fact))),
+                // A login or a request says more than its connection.
+                false if fact.kind == EventKind::Incoming => {}
                 false
                     if self.graph.cause(fact, Role::Means).is_some()
                         || (fact.is_write_request() && !fact.is_refused()) =>
@@ -85,7 +95,10 @@ impl<'a> Story<'_, 'a> {
         }
         for ((_, account, words), facts) in equal {
             let own = match occurrences(&facts) {
-                count if count > UNFOLDED_MAX as u64 || (count > 1 && facts[0].is_run()) => {
+                count
+                    if count > UNFOLDED_MAX as u64
+                        || (count > 1 && self.graph.actor(facts[0]).fact().is_some_and(Fact::is_run)) =>
+                {
                     vec![self.folded(&facts, &format!("{words}, {count} times"))]
                 }
                 _ => facts.iter().map(|fact| self.step(fact, &words)).collect(),
@@ -154,7 +167,7 @@ impl<'a> Story<'_, 'a> {
             command: typed.unwrap_or(fact).command_line().map(sentence),
             count: None,
             why: Some(self.why(fact)),
-            processes: None,
+            processes: self.process_tree(fact),
         }
     }
 
@@ -220,12 +233,13 @@ impl<'a> Story<'_, 'a> {
             })
         };
         match fact.kind {
+            _ if fact.is_recorded() => self.is_notable(fact),
             EventKind::Login => actor.node == fact.into(),
             EventKind::History => {
                 let is_logged = link.is_some_and(|link| link.reason == Reason::SameCommand)
                     || (!fact.is_untimed()
                         && near(EventKind::Sudo).any(|sudo| shell::is_same_command(&fact.text, &sudo.text)));
-                !is_logged && !is_trivial()
+                !is_logged && !is_trivial() && !self.is_recorded_line(&actor.facts, fact)
             }
             // auditd also records sudo itself, the shell of a login, and all that their scripts start.
             EventKind::Command => {
@@ -246,7 +260,8 @@ impl<'a> Story<'_, 'a> {
                 !is_of_sudo && (!fact.signs.is_empty() || !(is_trivial() || is_child || is_of_login))
             }
             EventKind::Account => {
-                fact.creates_account() || !is_told_by_command(fact.changed_account().unwrap_or_default())
+                fact.new_account().is_some()
+                    || !is_told_by_command(fact.changed_account().unwrap_or_default())
             }
             EventKind::Connection => !near(EventKind::Command).any(|command| {
                 command

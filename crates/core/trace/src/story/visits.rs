@@ -63,7 +63,10 @@ pub(super) fn actors<'a>(graph: &Graph<'a>, trail: &Trail<'a>) -> Vec<Actor<'a>>
                     .iter()
                     .filter(|link| link.reason.role() == Role::Request)
                     .filter_map(|link| link.cause.fact());
-                Some((requests.rfind(|request| trail.has(*request))?, *effect))
+                Some((
+                    requests.rfind(|request| request.is_request() && trail.has(*request))?,
+                    *effect,
+                ))
             };
             Actor {
                 node,
@@ -107,7 +110,12 @@ impl Actor<'_> {
             Node::Service(_, Service::Container(name)) => Some(sentence(&format!("container {name}"))),
             Node::Service(_, Service::Account(account)) => Some(sentence(account)),
             // The owner of a file need not be who has read or changed it.
-            Node::Fact(file) if matches!(file.kind, EventKind::FileChanged | EventKind::SecretFile) => None,
+            Node::Fact(file)
+                if matches!(file.kind, EventKind::FileChanged | EventKind::SecretFile)
+                    && !file.is_recorded() =>
+            {
+                None
+            }
             _ => self
                 .facts
                 .iter()
@@ -132,7 +140,10 @@ impl<'a> Story<'_, 'a> {
             .actors
             .first()
             .filter(|first| first.node.login().is_some_and(Fact::is_usual))?;
-        let is_harmful = |fact: &Fact| fact.signs.iter().any(|sign| sign.weight() > 0);
+        if self.graph.signed_acts(first.node).any(Fact::is_suspicious) {
+            return self.graph.carrier(first.node.login()?);
+        }
+        let is_harmful = Fact::is_suspicious;
         let commands = first
             .facts
             .iter()
@@ -164,10 +175,28 @@ impl<'a> Story<'_, 'a> {
     pub(super) fn entry(&self) -> Option<Step> {
         let first = self.actors.first()?;
         if let Some(request) = self.entry_request() {
-            let through = Some(first.node)
-                .filter(|node| node.is_service())
-                .map(|service| format!(" from {}", self.name(service)));
-            return Some(self.step(request, &(self.words(request) + &through.unwrap_or_default())));
+            let through = Some(first.node).filter(|node| node.is_service()).map(|service| {
+                format!(
+                    " {} {}",
+                    if request.kind == EventKind::Incoming {
+                        "of"
+                    } else {
+                        "from"
+                    },
+                    self.name(service)
+                )
+            });
+            let (step, host) = (
+                self.step(request, &(self.words(request) + &through.unwrap_or_default())),
+                self.host_name(first.node),
+            );
+            // Only a proxy may have logged the request.
+            let source = if step.host == host {
+                step.source.clone()
+            } else {
+                sentence(&format!("{} on {}", step.source, step.host))
+            };
+            return Some(Step { host, source, ..step });
         }
         if let Some(command) = self.poisoned_command() {
             let text = format!(

@@ -32,7 +32,7 @@ impl<'a> Story<'_, 'a> {
         let (text, peer, pid) = (quoted(&fact.text), self.peer_words(fact), fact.pid.unwrap_or(0));
         let target = fact.acts_as().unwrap_or("root");
         let words = match &fact.event {
-            Event::Account { target } if fact.creates_account() => {
+            Event::Account { target } if fact.new_account().is_some() => {
                 format!("created the account {target}: {text}")
             }
             Event::Account { target } => format!("changed the account {target}: {text}"),
@@ -58,6 +58,9 @@ impl<'a> Story<'_, 'a> {
                     self.addresses_after(". It names", fact)
                 )
             }
+            Event::FileDeleted(_) => format!("deleted {text}"),
+            Event::FileRead(_) => format!("read {text}"),
+            Event::Incoming { local_port, .. } => format!("{peer} connected to port {local_port}"),
             Event::History { .. } => format!("typed {text}"),
             Event::Job => format!("cron ran {text}"),
             Event::LogCleared { .. } => format!("cleared a log: {}", fact.text),
@@ -275,6 +278,9 @@ fn noun(node: Node<'_>) -> &'static str {
         Some(EventKind::Account) => "change of an account",
         Some(EventKind::FailedLogin) => "failed login",
         Some(EventKind::FileChanged | EventKind::FileCreated) => "written file",
+        Some(EventKind::FileDeleted) => "deleted file",
+        Some(EventKind::FileRead) => "read of a file",
+        Some(EventKind::Incoming) => "connection",
         Some(EventKind::History) => "typed line",
         Some(EventKind::LogCleared) => "cleared log",
         Some(EventKind::SecretFile) => "read of a secret",

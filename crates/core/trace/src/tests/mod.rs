@@ -4,6 +4,7 @@
 mod examples;
 mod judgement;
 mod links;
+mod recorded;
 mod stories;
 
 use std::collections::BTreeMap;

@@ -453,3 +453,24 @@ fn trace_agrees_with_the_shared_examples() {
         );
     }
 }
+
+#[test]
+fn unread_alert_and_mistyped_account_are_named() {
+    let lead = |account: &str, is_partial| Lead {
+        host: Some("web".to_owned()),
+        accounts: vec![account.to_owned()],
+        is_partial,
+        ..Lead::default()
+    };
+    assert_eq!(
+        Site::new().trace_from(lead("ann", false)).verdict,
+        Verdict::Explained
+    );
+    for (lead, code) in [(lead("ann", true), "unread"), (lead("an", false), "not_found")] {
+        let traced = Site::new().trace_from(lead);
+        assert_eq!(
+            (traced.verdict, traced.trail_ends[0].code.as_str()),
+            (Verdict::Unknown, code)
+        );
+    }
+}

@@ -2,14 +2,14 @@
 
 mod start;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{self, Inferred, Recorded};
 
 pub use self::start::{Start, Tie, starts};
 use crate::SECOND;
-use crate::facts::{Fact, files};
+use crate::facts::{Fact, Sign, files};
 use crate::links::{Graph, Node, Reason, Role, has_odd_writer};
 
 /// The nodes that belong together.
@@ -197,30 +197,13 @@ fn edges_forward<'a>(graph: &Graph<'a>, arrival: Edge<'a>) -> Vec<Edge<'a>> {
         ))
     });
     if let Some(fact) = node.fact() {
-        // A colleague's login that has run poisoned code also does that colleague's own work.
-        let may_be_owners = |effect: &Fact| {
-            node.login().is_some_and(|login| !login.is_new())
-                && graph.facts.source_of(fact).is_none()
-                && effect.kind == EventKind::Sudo
-                && effect.signs.is_empty()
-        };
-        let is_shared = fact.is_run() && !fact.is_new();
-        let is_hijacked = is_shared && graph.acts(node).any(|act| graph.is_unusual(act));
-        return effects
-            .filter(|(effect, _)| {
-                !is_shared || graph.is_unusual(effect) || (effect.kind == EventKind::Command && is_hijacked)
+        let passed = effects.filter_map(|(effect, edge)| {
+            Some(Edge {
+                certainty: edge.certainty.min(passed_on(graph, fact, effect)?),
+                ..edge
             })
-            .map(|(effect, edge)| {
-                if may_be_owners(effect) {
-                    Edge {
-                        certainty: Inferred,
-                        ..edge
-                    }
-                } else {
-                    edge
-                }
-            })
-            .collect();
+        });
+        return passed.collect();
     }
     let signs = graph
         .takeover_signs(node)
@@ -241,4 +224,65 @@ fn edges_forward<'a>(graph: &Graph<'a>, arrival: Edge<'a>) -> Vec<Edge<'a>> {
                 .map(|fact| Edge::inferred(node, fact, Reason::Cgroup)),
         )
         .collect()
+}
+
+/// How certainly an effect shares the suspicion of its cause. None: it is the own work of a job, or of a colleague who
+/// has run poisoned code.
+fn passed_on<'a>(graph: &Graph<'a>, cause: &'a Fact, effect: &'a Fact) -> Option<Certainty> {
+    let actor = if cause.kind == EventKind::Command {
+        graph.actor(cause).fact()
+    } else {
+        Some(cause)
+    };
+    let Some(actor) = actor.filter(|actor| !actor.is_new()) else {
+        return Some(Recorded);
+    };
+    let is_beneath =
+        |fact: &'a Fact, above: &'a Fact| graph.lineage(fact.into()).any(|node| node == above.into());
+    if actor.is_run() {
+        let is_hijacked = || {
+            graph
+                .acts(actor.into())
+                .chain(graph.signed_acts(actor.into()))
+                .any(|act| graph.is_unusual(act))
+        };
+        let is_old_hop = graph.facts.source_of(effect).is_some()
+            && effect
+                .recorded
+                .as_ref()
+                .is_some_and(|seen| seen.first_seen_ms < actor.time_ms)
+            && !leads_to(graph, effect, Fact::is_suspicious);
+        let is_passed = if actor == cause {
+            graph.is_unusual(effect) || (effect.kind == EventKind::Command && is_hijacked())
+        } else {
+            !is_old_hop
+        };
+        return is_passed.then_some(Recorded);
+    }
+    if actor.kind != EventKind::Login || graph.facts.source_of(actor).is_some() {
+        return Some(Recorded);
+    }
+    if let Some(carrier) = graph.carrier(actor)
+        && !is_beneath(effect, carrier)
+        && !is_beneath(carrier, effect)
+        && !leads_to(graph, effect, |act| {
+            act.is_suspicious() || act.signs.contains(&Sign::CallsOutside)
+        })
+    {
+        return None;
+    }
+    let may_be_owners = actor == cause && effect.kind == EventKind::Sudo && effect.signs.is_empty();
+    Some(if may_be_owners { Inferred } else { Recorded })
+}
+
+/// Whether a fact, or anything that it did, passes a test.
+fn leads_to<'a>(graph: &Graph<'a>, fact: &'a Fact, passes: fn(&Fact) -> bool) -> bool {
+    let (mut open, mut seen) = (vec![fact], BTreeSet::from([fact]));
+    while let Some(fact) = open.pop() {
+        if passes(fact) {
+            return true;
+        }
+        open.extend(graph.acts(fact.into()).filter(|act| seen.insert(*act)));
+    }
+    false
 }

@@ -199,6 +199,14 @@ impl<'a> Search<'_, 'a> {
         });
         let read = secret.filter(|secret| self.graph.is_unusual(secret) && self.is_timely(secret, DELAY_MS));
         let version = version.filter(|_| read.is_none());
+        // The recorder knows who has read a secret, or has deleted the file.
+        let seen = self.on_host(host, DELAY_MS, |fact| {
+            fact.text == path
+                && version.is_none_or(|version| version < fact)
+                && (fact.kind == EventKind::FileDeleted
+                    || (fact.kind == EventKind::FileRead && is_secret && !files::lists_accounts(path)))
+        });
+        self.add(Tie::Named, seen);
         self.add(Tie::Named, read);
         let writes = self.on_host(host, facts.now_ms, |fact| {
             naming(fact).is_some_and(|line| how_written(line, path).is_some())
@@ -237,6 +245,13 @@ impl<'a> Search<'_, 'a> {
                     birth.filter(|birth| self.graph.is_of_stranger(*birth)),
                 );
                 self.add(Tie::Object, [version]);
+                // The recorder has each write, and the alert may be about any of the last ones.
+                self.add(
+                    Tie::Named,
+                    versions.iter().copied().filter(|other| {
+                        other.is_recorded() && *other < version && version.time_ms - other.time_ms <= DELAY_MS
+                    }),
+                );
                 !(is_of_stranger || (keeps_content && birth.is_some()))
             }
             // Without its process id or an address, nothing says which run of a common program is meant.
@@ -267,7 +282,7 @@ impl<'a> Search<'_, 'a> {
             };
             let can_explain = match fact.kind {
                 EventKind::Login => !has_named_login || is_named_account(fact),
-                EventKind::FailedLogin | EventKind::Request => false,
+                EventKind::FailedLogin | EventKind::Incoming | EventKind::Request => false,
                 // Each run of a job mentions what its script names today.
                 EventKind::Job if !seen.insert((fact.host, is_here, &fact.text)) => continue,
                 _ if connects() => fact.written_file().is_none(),

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use catalogue::table::Row as _;
-use catalogue::table::timeline::{Event, EventKind, Record};
+use catalogue::table::timeline::{Event, EventKind, RECORD, Record};
 use catalogue::trace::{Question, Step, Traced};
 use trace::{Answer, Fleet, Lead, REPEATS_MAX, ROUNDS_MAX};
 
@@ -18,6 +18,8 @@ pub enum Loss {
     Rotated(i64),
     Source(Host, Store),
     Offline(Host),
+    /// The recorder has lost its events between these times.
+    Events(Host, i64, i64),
 }
 
 #[derive(Clone, Copy)]
@@ -63,9 +65,14 @@ impl<'a> Hosts<'a> {
             Some((source, line)) => (source, Some(line.parse().ok()?)),
             None => (place, None),
         };
-        let rows = self.records[host as usize].by_kind.get(&step.kind?)?;
+        // The trace makes a login that no log has from the row of its shell.
+        let kinds = self.records[host as usize]
+            .by_kind
+            .iter()
+            .filter(|(kind, _)| source == RECORD || step.kind == Some(**kind));
         Some(
-            rows.iter()
+            kinds
+                .flat_map(|(_, rows)| rows)
                 .find(|row| row.record.line == line && row.record.source == source)?
                 .event,
         )
@@ -82,8 +89,9 @@ impl<'a> Hosts<'a> {
                 self.oldest_ms(host, store)
                     .is_some_and(|oldest_ms| self.world.events[row.event].by.time_ms >= oldest_ms)
             };
-            // A login that both sshd's log and wtmp have is one row.
-            is_in(row.store) && !(row.store == Store::Wtmp && is_in(Store::System))
+            let is_lost = matches!(self.loss, Loss::Events(of, from_ms, to_ms) if of == host && row.store == Store::Record && (from_ms..to_ms).contains(&row.record.time_ms));
+// A login that both sshd's log and wtmp have is one row.
+            !is_lost && is_in(row.store) && !(row.store == Store::Wtmp && is_in(Store::System))
         })
     }
 
@@ -105,6 +113,7 @@ impl<'a> Hosts<'a> {
                 .then_some(rotated_ms),
             Store::Audit => self.world.setup(host).has_audit.then_some(rotated_ms),
             Store::Packages => Some(rotated_ms),
+            Store::Record => self.world.setup(host).recorded_since_ms,
         }
     }
 
@@ -146,6 +155,7 @@ impl<'a> Hosts<'a> {
                     .iter()
                     .all(|(column, values)| match column.as_str() {
                         "kind" => true,
+                        "source" => values.contains(&record.source),
                         "mentions" => record.mentions.iter().any(|mention| values.contains(mention)),
                         "path" => values.iter().any(|path| record.event.path() == Some(path)),
                         _ => values
@@ -178,6 +188,7 @@ impl<'a> Hosts<'a> {
             ("wtmp", "wtmp", Store::Wtmp, true),
             ("access log", "nginx/access.log", Store::Access, true),
             ("audit log", "audit/audit.log", Store::Audit, true),
+            (RECORD, RECORD, Store::Record, true),
             ("package log", "dpkg.log", Store::Packages, true),
         ];
         let sources = logs.into_iter().filter_map(|(name, file, store, is_written)| {
@@ -192,8 +203,20 @@ impl<'a> Hosts<'a> {
             mentions: vec![other.address().to_string()],
             ..bare(0, Event::Address(other.address()), other.name())
         });
+        let gap = match self.loss {
+            Loss::Events(of, from_ms, ended_ms) if of == host => Some(bare(
+                from_ms,
+                Event::Gap {
+                    ended_ms,
+                    code: "lost_events".to_owned(),
+                },
+                "events were lost",
+            )),
+            _ => None,
+        };
         sources
             .chain(names)
+            .chain(gap)
             .chain([Record::new(now_ms, Event::Clock { ended_ms: now_ms })])
             .collect()
     }

@@ -3,7 +3,7 @@
 //! | stage | modules |
 //! |---|---|
 //! | invent what truly happened | `scenario`, `life`, `intrusion`, `actor`, `world`, `dice` |
-//! | keep what hosts would record, and answer questions | `records`, `hosts` |
+//! | keep what hosts would record, and answer questions | `records`, `recorder`, `hosts` |
 //! | compare the story with the truth | `story`, `properties`, `score` |
 //!
 //! `CORDON_TRACE_SEEDS=A..B` chooses the seeds. A single seed also prints the truth, the story, and the story of each
@@ -15,6 +15,7 @@ mod hosts;
 mod intrusion;
 mod life;
 mod properties;
+mod recorder;
 mod records;
 mod scenario;
 mod score;
@@ -32,28 +33,32 @@ use self::records::Store;
 use self::scenario::{DELAY_MS_MAX, Scenario};
 use self::score::Score;
 use self::story::Story;
-use self::world::{DAY, HOUR, Host, MINUTE, Object, TrueEvent};
+use self::world::{DAY, HOUR, Host, MINUTE, Object, SECOND, TrueEvent};
 
 /// The default number of seeds. The shares of fewer seeds vary too much for the floors.
 const SEEDS: u64 = 60;
 
 #[test]
 fn simulated_intrusions_are_found_and_no_innocent_is_blamed() {
-    let (seeds, mut score, mut failures) = (seeds(), Score::default(), Vec::new());
+    let (seeds, mut scores, mut failures) = (seeds(), <[Score; 2]>::default(), Vec::new());
     assert!(!seeds.is_empty(), "CORDON_TRACE_SEEDS names no seed");
     let count = seeds.end - seeds.start;
     for seed in seeds {
         let mut scenario = Scenario::new(seed);
-        let violations = catch_unwind(AssertUnwindSafe(|| check(&mut scenario, &mut score, count == 1)));
+        let score = &mut scores[usize::from(scenario::has_recorder(seed))];
+        let violations = catch_unwind(AssertUnwindSafe(|| check(&mut scenario, score, count == 1)));
         let violations = violations.unwrap_or_else(|_| vec!["panicked, see above".to_owned()]);
         if !violations.is_empty() {
             failures.push(format!("seed {seed}: {} | {scenario}", violations.join("; ")));
         }
     }
     println!("The properties fail for {} of {count} seeds.", failures.len());
-    let too_low = score.report();
-    if count >= SEEDS {
-        failures.extend(too_low);
+    for (score, title) in scores.iter().zip(["By logs alone", "With the recorder"]) {
+        println!("{title}");
+        let too_low = score.report();
+        if count >= SEEDS {
+            failures.extend(too_low);
+        }
     }
     assert!(
         failures.is_empty(),
@@ -128,7 +133,7 @@ fn check(scenario: &mut Scenario, score: &mut Score, is_verbose: bool) -> Vec<St
             Story::trace(Hosts { loss, ..hosts }, alert.to_lead(0)),
         );
         note(4, &variant, &poorer, is_not_surer(&whole, &poorer));
-        if matches!(loss, Loss::Rotated(_)) {
+        if matches!(loss, Loss::Rotated(_) | Loss::Events(..)) {
             note(2, &variant, &poorer, verdict_is_not_wrong(&poorer, has_intruder));
             note(3, &variant, &poorer, blame_stays(&whole, &poorer));
         }
@@ -149,7 +154,7 @@ fn check(scenario: &mut Scenario, score: &mut Score, is_verbose: bool) -> Vec<St
     violations
 }
 
-fn draw_losses(dice: &mut Dice, scenario: &Scenario, hosts: Hosts<'_>) -> [Loss; 3] {
+fn draw_losses(dice: &mut Dice, scenario: &Scenario, hosts: Hosts<'_>) -> Vec<Loss> {
     let alerted = scenario.alert.by.host;
     let host = scenario
         .intrusion
@@ -159,11 +164,21 @@ fn draw_losses(dice: &mut Dice, scenario: &Scenario, hosts: Hosts<'_>) -> [Loss;
     stores.retain(|store| hosts.oldest_ms(host, *store).is_some());
     let others = Vec::from_iter(Host::ALL.into_iter().filter(|other| *other != alerted));
     let rotation = dice.pick(&[-5 * DAY..-DAY, -DAY..0, 0..HOUR]);
-    [
+    let mut losses = vec![
         Loss::Rotated(scenario.began_ms + dice.roll(rotation)),
         Loss::Source(host, dice.pick(&stores)),
         Loss::Offline(if host == alerted { dice.pick(&others) } else { host }),
-    ]
+    ];
+    if hosts.oldest_ms(host, Store::Record).is_some() {
+        let from_ms =
+            dice.pick(&[scenario.began_ms, scenario.alert.by.time_ms]) + dice.roll(-MINUTE..10 * SECOND);
+        losses.push(Loss::Events(
+            host,
+            from_ms,
+            from_ms + dice.pick(&[5 * SECOND, 2 * MINUTE, HOUR]),
+        ));
+    }
+    losses
 }
 
 /// Prints the intruder's events, and all others near the alert. A star marks those that left a record.

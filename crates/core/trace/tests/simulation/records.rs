@@ -5,9 +5,10 @@ use std::net::IpAddr;
 
 use behaviour::{Language, Seen};
 use catalogue::table::timeline::{
-    Event, EventKind, Execution, Failure, File, Login, Method, Peer, ProgramState, Record,
+    Event, EventKind, Execution, Failure, File, Login, Method, Peer, ProgramState, RECORD, Record,
 };
 
+use crate::recorder::Kernel;
 use crate::world::*;
 
 /// Where a host keeps a row.
@@ -18,6 +19,7 @@ pub enum Store {
     Wtmp,
     Access,
     Audit,
+    Record,
     Packages,
     History,
     /// Files and live processes.
@@ -46,7 +48,7 @@ struct Inode<'a> {
     read: Option<EventId>,
 }
 
-struct Recorder<'a> {
+struct Keeper<'a> {
     world: &'a World,
     host: Host,
     setup: Setup,
@@ -66,7 +68,7 @@ struct Recorder<'a> {
 }
 
 pub fn keep(world: &World, host: Host) -> Records {
-    let mut recorder = Recorder {
+    let mut keeper = Keeper {
         world,
         host,
         setup: world.setup(host),
@@ -80,22 +82,31 @@ pub fn keep(world: &World, host: Host) -> Records {
         busy_until_ms: Vec::new(),
         histories: BTreeMap::new(),
     };
+    let mut kernel = Kernel::default();
     let own = world
         .events
         .iter()
         .enumerate()
         .filter(|(_, event)| event.by.host == host && event.by.time_ms < world.now_ms);
     for (_, id) in BTreeSet::from_iter(own.map(|(id, event)| (event.by.time_ms, id))) {
-        recorder.observe(id);
+        keeper.observe(id);
+        for row in keeper
+            .setup
+            .recorded_since_ms
+            .into_iter()
+            .flat_map(|since_ms| kernel.observe(world, id, since_ms))
+        {
+            keeper.add_line(id, Store::Record, RECORD, row);
+        }
     }
-    recorder.list_histories();
-    recorder.list_processes();
-    recorder.add_mentions();
-    recorder.list_files();
-    recorder.records
+    keeper.list_histories();
+    keeper.list_processes();
+    keeper.add_mentions();
+    keeper.list_files();
+    keeper.records
 }
 
-impl Recorder<'_> {
+impl Keeper<'_> {
     fn observe(&mut self, id: EventId) {
         let world = self.world;
         let TrueEvent { by, action, .. } = &world.events[id];
@@ -134,13 +145,13 @@ impl Recorder<'_> {
                 let method = key.map_or(Method::Password, |_| Method::PublicKey);
                 let text = method.to_string();
                 (login.port, login.method, login.fingerprint) =
-                    (Some(port(by)), Some(method), key.map(fingerprint));
+                    (Some(world.client_port(id)), Some(method), key.map(fingerprint));
                 self.log(id, row(Event::Login(login), &text));
             }
             Action::FailLogin { from } => {
                 let event = Event::FailedLogin {
                     from: Peer::Address(*from),
-                    port: Some(port(by)),
+                    port: Some(port_of(by)),
                     failure: Some(Failure::Rejected(Method::Password)),
                     fingerprint: None,
                 };
@@ -609,10 +620,6 @@ fn names(seen: Seen) -> Vec<String> {
 
 fn fingerprint(key: &str) -> String {
     format!("SHA256:{key:A<43}")
-}
-
-fn port(by: &Context) -> u16 {
-    32_768 + (by.time_ms % 28_000) as u16
 }
 
 fn whole_seconds(time_ms: i64) -> i64 {

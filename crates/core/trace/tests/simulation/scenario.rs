@@ -30,6 +30,18 @@ impl Scenario {
         let plan = (!dice.one_in(4)).then(|| Plan::draw(&mut dice));
         let (novelty, novelty_ms) = (dice.pick(&Novelty::ALL), began_ms + dice.roll(0..5 * MINUTE));
         let mut world = World::new(dice, now_ms);
+        if has_recorder(seed) {
+            for setup in &mut world.setups {
+                setup.recorded_since_ms = world.dice.pick(&[
+                    Some(START_MS),
+                    Some(START_MS),
+                    Some(START_MS),
+                    Some(began_ms - HOUR),
+                    Some(began_ms - HOUR),
+                    None,
+                ]);
+            }
+        }
         life::install(&mut world);
         let intrusion = plan.map(|plan| Intrusion::carry_out(&mut world, plan, began_ms));
         let harmless = life::innovate(&mut world, novelty, novelty_ms);
@@ -86,6 +98,11 @@ impl Scenario {
             life::crowd(&mut self.world, moment);
         }
     }
+}
+
+/// Whether most hosts of this seed have a recorder. Some of these records are weeks old, and some an hour.
+pub fn has_recorder(seed: u64) -> bool {
+    seed % 2 == 1
 }
 
 impl fmt::Display for Scenario {

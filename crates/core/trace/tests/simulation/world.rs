@@ -67,6 +67,8 @@ pub struct Setup {
     pub logging: Logging,
     pub histories: Histories,
     pub has_audit: bool,
+    /// When its recorder was turned on.
+    pub recorded_since_ms: Option<i64>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -195,6 +197,7 @@ impl World {
                     Histories::Off,
                 ]),
                 has_audit: dice.one_in(3),
+                recorded_since_ms: None,
             }),
             proxy: dice.pick(&[Proxy::Absent, Proxy::Forwarding, Proxy::Hiding]),
             dice,
@@ -208,6 +211,16 @@ impl World {
 
     pub fn setup(&self, host: Host) -> Setup {
         self.setups[host as usize]
+    }
+
+    /// The port from which a login came.
+    pub fn client_port(&self, login: EventId) -> u16 {
+        let by = &self.events[login].by;
+        let connection = by
+            .cause
+            .map(|cause| &self.events[cause])
+            .filter(|cause| matches!(cause.action, Action::Connect { .. }));
+        port_of(connection.map_or(by, |connection| &connection.by))
     }
 
     /// An unused id of a process or a session. Ids grow with time, so they do not betray the order of invention.
@@ -277,4 +290,9 @@ pub fn resolve(command: &str) -> String {
         true => command.to_owned(),
         false => format!("/usr/bin/{}", command.trim_start_matches('-')),
     }
+}
+
+/// The port from which an event connects.
+pub fn port_of(by: &Context) -> u16 {
+    32_768 + (by.time_ms % 28_000) as u16
 }

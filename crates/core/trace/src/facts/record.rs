@@ -1,0 +1,158 @@
+//! Joins the rows of a host's recorder with those of its logs and disks, so that each event is one fact.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use catalogue::table::timeline::{Event, EventKind, Login, Peer, Record};
+
+use super::WRITES;
+use super::files::file_name;
+use crate::{MINUTE, SECOND};
+
+/// How far the time of a file on disk may be from the moment at which it was opened.
+const WRITING_MS: i64 = 5 * SECOND;
+/// Resolvers connect to these ports to look names up and to sort addresses.
+const LOOKUP_PORTS: [u16; 3] = [0, 53, u16::MAX];
+
+/// `logged_since_ms` is how far back the host's log of logins reaches. None: the host was not asked yet.
+pub(super) fn join(rows: Vec<Record>, logged_since_ms: Option<i64>) -> Vec<Record> {
+    let (mut recorded, mut logged): (Vec<_>, Vec<_>) =
+        rows.into_iter().partition(|row| row.recorded.is_some());
+    if !recorded.is_empty() {
+        recorded.retain(|row| !matches!(row.event, Event::Connection { port: Some(port), .. } if LOOKUP_PORTS.contains(&port)));
+        drop_scratch_files(&mut recorded);
+        drop_audited(&recorded, &mut logged);
+        take_file_contents(&mut recorded, &mut logged);
+        complete_logins(&recorded, &mut logged, logged_since_ms);
+    }
+    logged.extend(recorded);
+    logged
+}
+
+/// Editors, package managers and servers write a file under another name first.
+fn drop_scratch_files(recorded: &mut Vec<Record>) {
+    let identity = |row: &Record| (row.pid, row.text.clone());
+    let created = recorded.iter().filter(|row| row.kind() == EventKind::FileCreated);
+    let created = BTreeMap::from_iter(created.rev().map(|row| (identity(row), row.time_ms)));
+    let deleted = recorded.iter().filter(|row| row.kind() == EventKind::FileDeleted);
+    let mut scratch = BTreeMap::from_iter(deleted.map(|row| (identity(row), row.time_ms)));
+    scratch.retain(|file, deleted_ms| {
+        created
+            .get(file)
+            .is_some_and(|created_ms| created_ms <= deleted_ms)
+    });
+    // A file that was run in between is no scratch file.
+    let programs = BTreeSet::from_iter(
+        recorded
+            .iter()
+            .filter(|row| row.kind() == EventKind::Command)
+            .filter_map(|row| row.event.path()),
+    );
+    scratch.retain(|(_, path), _| !programs.contains(path.as_str()));
+    recorded.retain(|row| {
+        scratch
+            .get(&identity(row))
+            .is_none_or(|deleted_ms| *deleted_ms < row.time_ms)
+    });
+}
+
+/// auditd records programs and connections too, and knows less about them.
+fn drop_audited(recorded: &[Record], logged: &mut Vec<Record>) {
+    let known = BTreeSet::from_iter(recorded.iter().map(|row| (row.kind(), row.pid, row.time_ms)));
+    logged.retain(|row| {
+        let [first, last] = [-SECOND, SECOND].map(|shift_ms| (row.kind(), row.pid, row.time_ms + shift_ms));
+        known.range(first..=last).next().is_none()
+    });
+}
+
+/// The disk says what a file contains, and the recorder says who wrote it.
+fn take_file_contents(recorded: &mut [Record], logged: &mut Vec<Record>) {
+    let mut writes = BTreeMap::<_, Vec<_>>::new();
+    for row in recorded.iter_mut().filter(|row| WRITES.contains(&row.kind())) {
+        writes.entry(row.text.clone()).or_default().push(row);
+    }
+    logged.retain(|on_disk| {
+        let (Event::FileChanged(file) | Event::FileCreated(file)) = &on_disk.event else {
+            return true;
+        };
+        let near = writes
+            .get_mut(&on_disk.text)
+            .into_iter()
+            .flatten()
+            .filter(|write| (write.time_ms - on_disk.time_ms).abs() <= WRITING_MS);
+        let Some(write) = near.min_by_key(|write| write.time_ms.abs_diff(on_disk.time_ms)) else {
+            return true;
+        };
+        match &mut write.event {
+            // A rename has no mode, and does not say whether the name is new.
+            Event::FileChanged(own) if own.mode.is_none() => write.event = on_disk.event.clone(),
+            Event::FileChanged(own) | Event::FileCreated(own) => own.clone_from(file),
+            _ => {}
+        }
+        write.mentions.extend_from_slice(&on_disk.mentions);
+        write.behaviour.extend_from_slice(&on_disk.behaviour);
+        false
+    });
+}
+
+/// The processes that sshd starts have the session, the address and the port of their login. wtmp lacks two of these,
+/// and a log that was erased lacks the whole login.
+fn complete_logins(recorded: &[Record], logged: &mut Vec<Record>, logged_since_ms: Option<i64>) {
+    let is_sshd = |program: &str| matches!(file_name(program), "dropbear" | "sshd" | "sshd-session");
+    let (mut shells, mut last_ms) = (BTreeMap::new(), BTreeMap::new());
+    for row in recorded {
+        let Some((session, seen)) = row.session.as_ref().zip(row.recorded.as_ref()) else {
+            continue;
+        };
+        let Some(client) = seen.client else { continue };
+        last_ms.insert((session, client), row.time_ms);
+        // PAM's own programs come first, and run as root.
+        if row.kind() == EventKind::Command
+            && seen.lineage.get(1).is_some_and(|parent| is_sshd(&parent.program))
+        {
+            let known = shells.entry((session, client)).or_insert((row, seen));
+            if known.0.user.as_deref() == Some("root") && known.0.pid != row.pid {
+                *known = (row, seen);
+            }
+        }
+    }
+    for ((session, client), (shell, seen)) in shells {
+        let from = Some(Peer::Address(client.ip()));
+        let is_same = |row: &&mut Record| {
+            let is_ancestor = || {
+                seen.lineage.iter().any(|process| {
+                    row.pid == Some(process.key.pid)
+                        && process.key.start_ms.abs_diff(row.time_ms) <= 3 * MINUTE as u64
+                })
+            };
+            row.kind() == EventKind::Login
+                && (is_ancestor() || (row.session == shell.session && row.event.peer() == from))
+        };
+        match logged.iter_mut().find(is_same) {
+            Some(Record {
+                event: Event::Login(login),
+                session: own,
+                ..
+            }) => {
+                own.get_or_insert_with(|| session.clone());
+                login.port.get_or_insert(client.port());
+            }
+            _ if logged_since_ms.is_some_and(|since_ms| shell.time_ms < since_ms) => {
+                let login = Login {
+                    from,
+                    port: Some(client.port()),
+                    ended_ms: Some(last_ms[&(session, client)]),
+                    ..Login::default()
+                };
+                logged.push(Record {
+                    user: shell.user.clone(),
+                    session: shell.session.clone(),
+                    mentions: vec![client.ip().to_string()],
+                    source: shell.source.clone(),
+                    line: shell.line,
+                    ..Record::new(shell.time_ms - 1, Event::Login(login))
+                });
+            }
+            _ => {}
+        }
+    }
+}
