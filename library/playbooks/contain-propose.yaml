@@ -1,7 +1,7 @@
 # Works out what would end an incident's intrusion, and gives that proposal to the incident. It only observes.
 # `cordon incident contain` runs it first.
 playbook: contain-propose
-version: 1
+version: 2
 info: {category: triage, impact: 10, owner: soc, description: Propose what ends an intrusion}
 inputs:
   incident: {type: string, min: 1}

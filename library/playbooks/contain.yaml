@@ -1,7 +1,7 @@
 # Ends an intrusion on all its hosts together: keeps evidence, closes each way back, and verifies that on the hosts.
 # `cordon incident contain` fills its inputs from the incident's proposal.
 playbook: contain
-version: 1
+version: 2
 info: {category: containment, impact: 80, owner: soc, description: Close every way back of an intruder}
 inputs:
   incident:  {type: string, min: 1}

@@ -28,6 +28,19 @@ cases:
       outputs: {verdict: nothing_striking, look_closer_at: [], strange_processes: [], incomplete: []}
       notified: [{to: "log:soc", severity: low}]
 
+  the record of a host that has one is kept:
+    fleet: {a1: &recording {facts: {recorder: {since_ms: 1}}}, b2: }
+    fakes: {keep_record: {output: {skipped: [{path: "log:record", code: over_limit}]}}}
+    expect:
+      run: succeeded
+      steps: {keep_record: {hosts: {a1: succeeded, b2: skipped}}}
+      outputs: {verdict: nothing_striking, not_kept: [{host: a1, files: ["log:record"]}]}
+
+  a record that cannot be kept makes the triage incomplete:
+    fleet: {a1: *recording, b2: *recording}
+    fakes: {keep_record: {error: no_space}}
+    expect: {run: succeeded, outputs: {verdict: incomplete, incomplete: [a1, b2]}}
+
   what runs from a folder that all may write to is striking:
     fakes:
       processes: [{host: a1, output: {processes: [{pid: 42, start_ticks: 7, exe: /dev/shm/x}, {pid: 43, exe: "/tmp/y"}, {pid: 44, exe: "/memfd:x"}]}}]

@@ -1,7 +1,7 @@
 # A first look at Linux hosts: what runs, and what changed lately in the places where attackers stay. Copies the logs and
 # the files that it names into evidence. It changes nothing on any host.
 playbook: linux-triage
-version: 8
+version: 9
 info: {attack: [T1053, T1098, T1543], category: triage, impact: 10, owner: soc, description: First look at Linux hosts with evidence}
 inputs:
   hosts: {type: list<host>, min: 1, max: 300, distinct: true}
@@ -38,11 +38,11 @@ let:
     + steps.find_temp_files.missed(inputs.accept_gaps + ["nothing_read"])
   unanswered: >-
     (steps.host.gaps + steps.keep_logs.gaps + steps.keep_programs.gaps + steps.keep_persistence.gaps + steps.keep_dropped.gaps
-    + steps.keep_changed.gaps).filter(g, g.code == "no_answer")
+    + steps.keep_changed.gaps + steps.keep_record.gaps).filter(g, g.code == "no_answer")
   incomplete: (missed + missed_temp_files + unanswered).hosts()
   copies: steps.keep_programs.ok + steps.keep_persistence.ok + steps.keep_dropped.ok + steps.keep_changed.ok
   not_copied: >-
-    (copies + steps.keep_logs.ok).map(i, i.output.truncated || size(i.output.skipped) > 0,
+    (copies + steps.keep_logs.ok + steps.keep_record.ok).map(i, i.output.truncated || size(i.output.skipped) > 0,
     {"host": i.target.id, "files": i.output.skipped.map(s, s.path)})
   secret_files: >-
     [steps.startup.all.rows.filter(r, !has(r.sha256) && !has(r.target)), steps.temp_files.all.rows.filter(r, coalesce(r.secret, true))]
@@ -126,9 +126,17 @@ steps:
     with: {roots: [/var/log], globs: "${inputs.logs}", max_bytes: 256MiB, max_files: 200}
     strategy: {max_parallel: 20}
     timeout: {attempt: 30m}
+  keep_record:
+    needs: [processes.done]
+    targets: all
+    when: inputs.collect && coalesce(target.facts.recorder.since_ms) != null
+    do: host.collect
+    with: {logs: [record], max_bytes: 300MiB}
+    strategy: {max_parallel: 20}
+    timeout: {attempt: 30m}
   verdict:                    # says what deserves a second look, not what is bad
     needs: [host.done, check.done, sockets.done, logins.done, find_temp_files.done,
-      keep_programs.done, keep_persistence.done, keep_dropped.done, keep_changed.done, keep_logs.done]
+      keep_programs.done, keep_persistence.done, keep_dropped.done, keep_changed.done, keep_logs.done, keep_record.done]
     decide:
       - {when: size(look_closer_at) > 0, set: {verdict: look_closer, severity: high}}
       - {when: size(incomplete) > 0, set: {verdict: incomplete, severity: medium}}
