@@ -151,5 +151,10 @@ embed!(
     Collection::FrozenPlaybooks { level_max: 4 },
     "../compat/level-4",
     "yaml",
-    ["login-response", "phishing-response", "ransomware-response"]
+    [
+        "contain",
+        "login-response",
+        "phishing-response",
+        "ransomware-response"
+    ]
 );

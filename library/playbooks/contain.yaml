@@ -51,7 +51,7 @@ steps:
     when: coalesce(target.facts.recorder.since_ms) != null
     do: host.collect
     with: {logs: [record], max_bytes: 300MiB}
-    timeout: {attempt: 30m}
+    timeout: *soon
   # People approve all stages at once. Each host first locks the intruder out, then removes what refers to a file,
   # then the files, and last the processes, which nothing can start again by then.
   addresses: &removal
@@ -118,7 +118,7 @@ steps:
     strategy: {fail_when: "total > 0 && failed + unknown == total"}
     on_failure: continue
   verify:
-    needs: [access_keys.done, addresses.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done]
+    needs: [keep_record.done, access_keys.done, addresses.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done]
     do: contain.verify
     with: {incident: "${inputs.incident}", proposal: "${inputs.proposal}", items: "${inputs.items.map(i, i.id)}", watch: "${inputs.watch}"}
     retry: {max: 2, initial: 5s, when: 'error.code == "unavailable"'}

@@ -86,6 +86,7 @@ async fn run(action: &str, impact: Impact, timeout_ms: u64, cancel: &Cancellatio
         isolation: IsolationMode::Check,
         isolation_allow: None,
         isolation_ttl_max: None,
+        record: Default::default(),
         secret_paths: None,
         agent_id: "web-1".to_owned(),
         protected_users: Vec::new(),

@@ -161,7 +161,8 @@ fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
 fn lost_evidence(state: &State, run: &Run) -> Option<String> {
     let tasks = (0..run.manifest().step_count()).flat_map(|step| state.tasks(&run.id, step, 0));
     let failed = tasks.filter(|task| {
-        task.impact == catalogue::Impact::Collect && task.task.status != TaskStatus::Succeeded
+        task.impact == catalogue::Impact::Collect
+            && !matches!(task.task.status, TaskStatus::Succeeded | TaskStatus::Skipped)
     });
     let hosts = Vec::from_iter(BTreeSet::from_iter(
         failed.filter_map(|task| Some(task.agent?.as_str())),
