@@ -3,6 +3,7 @@
 use std::{collections::BTreeSet, path::Path};
 
 use adhoc::hosts::{LabelTest, Selection};
+use adhoc::sent_problems::TargetProblem;
 use client::{Client, view};
 use playbook::manifest::{Manifest, Type};
 use serde_json::{Map, Value};
@@ -14,9 +15,6 @@ use crate::{
     exit_codes,
     output::{clean, plural, print_stderr},
 };
-
-const UNKNOWN_HOST: &str = "E0511";
-const EMPTY_TARGET_SET: &str = "E0512";
 
 /// A choice of hosts, with its files read.
 #[derive(Clone, Debug, Default)]
@@ -205,10 +203,9 @@ pub(super) fn only(hosts: Vec<String>, what: &str) -> Result<String> {
 
 /// Rewords the problems of target sets, for a playbook that the user has not written.
 pub(super) fn explain_targets(error: CliError) -> CliError {
-    let unknown = error.what.lines().find(|line| line.contains(UNKNOWN_HOST));
-    let what = match unknown.and_then(|line| line.split_once("`: ")) {
-        Some((_, why)) => why.to_owned(),
-        None if error.what.contains(EMPTY_TARGET_SET) => "there is no host".to_owned(),
+    let what = match TargetProblem::parse(&error.what) {
+        Some(TargetProblem::Unresolved(why)) => why.to_owned(),
+        Some(TargetProblem::Empty) => "there is no host".to_owned(),
         None => return error,
     };
     CliError::new(exit_codes::NOT_FOUND, what)

@@ -11,16 +11,30 @@ use serde_json::Value;
 
 use super::notify;
 
+/// A call or a message of a step that is certain to fail.
+#[derive(PartialEq)]
+pub(crate) struct StepWarning {
+    step: String,
+    pub cause: String,
+}
+
+impl std::fmt::Display for StepWarning {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "step {}: {}", self.step, self.cause)
+    }
+}
+
 /// Returns warnings about a plan's calls and messages. Values known only at run time are not checked.
 pub(crate) fn warnings(connections: &Connections, plan: &Plan) -> Vec<String> {
     let declared = plan.manifest.steps.iter().chain(&plan.manifest.finally);
     let active = declared.zip(&plan.steps).filter(|(_, planned)| !planned.is_idle);
-    let mut all = warnings_of_steps(
+    let of_steps = warnings_of_steps(
         connections,
         active.clone().map(|(step, _)| step),
         &plan.inputs,
         &plan.config,
     );
+    let mut all: Vec<_> = of_steps.iter().map(StepWarning::to_string).collect();
     for (_, step) in active {
         let routes = step.routes.iter().filter_map(|one| one.call.as_ref().ok());
         let names = BTreeSet::from_iter(routes.map(|(route, _)| &route.connection));
@@ -59,7 +73,7 @@ pub(crate) fn warnings_of(
     manifest: &Manifest,
     inputs: &Value,
     config: &Value,
-) -> Vec<String> {
+) -> Vec<StepWarning> {
     let steps = manifest.steps.iter().chain(&manifest.finally);
     warnings_of_steps(connections, steps, inputs, config)
 }
@@ -69,7 +83,7 @@ fn warnings_of_steps<'a>(
     steps: impl Iterator<Item = &'a Step>,
     inputs: &Value,
     config: &Value,
-) -> Vec<String> {
+) -> Vec<StepWarning> {
     let mut scope = Scope::new();
     scope.bind("inputs", inputs);
     scope.bind("config", config);
@@ -123,7 +137,10 @@ fn warnings_of_steps<'a>(
         });
         let messages = messages(step).filter_map(|to| notify::route(connections, &recipient(to)?).err());
         for CallError { code, message, .. } in calls.chain(helpers).chain(inverse).chain(messages) {
-            let warning = format!("step {}: {code}: {message}", step.name);
+            let warning = StepWarning {
+                step: step.name.clone(),
+                cause: format!("{code}: {message}"),
+            };
             if !all.contains(&warning) {
                 all.push(warning);
             }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use catalogue::container::Restart;
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, Subject};
 use catalogue::process::Killed;
 use host::confined::Fence;
 use host::containers::{self, Known};
@@ -42,9 +42,11 @@ impl Instance {
             .parse()
             .ok()
             .filter(|pid| kind == Kind::Process && is_in_container(*pid));
-        let file = Path::new(subject.split(": ").next()?)
-            .strip_prefix(CONTAINERS)
-            .ok();
+        let path = match kind.parse_subject(subject) {
+            Subject::Whole(path) | Subject::Line { path, .. } | Subject::Trait { path } => path,
+            Subject::Key { .. } => return None,
+        };
+        let file = Path::new(path).strip_prefix(CONTAINERS).ok();
         let fence = (pid.is_some() || file.is_some()).then(|| Fence::new(&[]))?;
         let known = match pid {
             Some(pid) => fence

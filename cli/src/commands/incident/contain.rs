@@ -1,6 +1,6 @@
 //! `incident contain`: gets a proposal, lets the person choose and confirm, runs it, and prints what the hosts verify.
 
-use adhoc::{contain, job::NO_UNDO_WARNING, library::Library};
+use adhoc::{contain, library::Library, sent_problems::remove_undo_advice};
 use catalogue::contain::{Change, FilePath, Item, Proposal, Step};
 use catalogue::trace::Certainty;
 use client::{Client, view::RunStatus, words::named};
@@ -71,7 +71,7 @@ pub(super) async fn run(out: Output, client: &mut Client, args: ContainIncident)
         plan::Request::new(client, job.yaml(), checked, Inputs::from(job.inputs.clone())).await?;
     (request.run.incident_id, request.run.wait_offline_ms) = (id.clone(), args.wait_offline);
     let mut plan = (request.run.plan(client).await).map_err(|error| hosts::explain_targets(error.into()))?;
-    plan.warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
+    remove_undo_advice(&mut plan.warnings);
     contain::trim_plan(&mut plan, &job.inputs);
     if out.wide {
         text += &request.in_words(out, &plan);

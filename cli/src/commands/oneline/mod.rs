@@ -160,8 +160,7 @@ async fn carry_out(
         .map_err(|error| hosts::explain_targets(error.into()))?;
     adhoc::plan::check_routes(&plan)?;
     // The plan itself says what cannot be undone.
-    plan.warnings
-        .retain(|warning| !warning.contains(adhoc::job::NO_UNDO_WARNING));
+    adhoc::sent_problems::remove_undo_advice(&mut plan.warnings);
     if flags.dry_run {
         return out.one(&request.in_words(out, &plan), &plan).map(|()| None);
     }

@@ -115,8 +115,8 @@ impl Operators {
         let mut all = lacks.settings;
         // Several steps often lack the same connection. The first one stands for all.
         let mut seen = BTreeSet::new();
-        let is_new = |call: &&String| seen.insert(call.split_once(": ").map(|(_, why)| why.to_owned()));
-        all.extend(calls.iter().filter(is_new).cloned());
+        let distinct = calls.iter().filter(|call| seen.insert(call.cause.as_str()));
+        all.extend(distinct.map(ToString::to_string));
         self.control.local(|state: &State| {
             for (step, parameters) in &lacks.parameters {
                 // A name with an expression is known only in the run.

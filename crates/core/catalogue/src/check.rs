@@ -14,7 +14,7 @@ use crate::schema::{
     BASE64_PATTERN, CONTAINER_PATTERN, DURATION_PATTERN, HOST_PATTERN, NAME_PATTERN, PATH_PATTERN,
     PERCENT_PATTERN, REQUEST_PATH_PATTERN, RULESET_PATTERN, SHA256_PATTERN, SIZE_PATTERN, TIMESTAMP_PATTERN,
 };
-use crate::typed::is_integer;
+use crate::typed::{is_integer, with_cause};
 use crate::units::{parse_duration, parse_size};
 
 /// Further errors would say nothing new.
@@ -40,7 +40,9 @@ impl Schemas {
     }
 
     pub(crate) fn check_parameters(&self, parameters: &Value) -> Vec<String> {
-        let mut findings = findings(&self.parameters_validator, parameters);
+        let mut findings = findings(&self.parameters_validator, parameters, &|error| {
+            self.describe_parameter(error)
+        });
         // A pattern cannot find an overflow, the 30th of February, or a bracket that is not closed.
         if findings.is_empty() {
             check_types(&self.parameters, parameters, "", &mut findings);
@@ -52,7 +54,11 @@ impl Schemas {
     pub(crate) fn check_known_parameters(&self, parameters: &Value) -> Vec<String> {
         let errors = self.parameters_validator.iter_errors(parameters);
         let known = errors.filter(|error| !error.instance().is_null());
-        let mut findings = Vec::from_iter(known.take(FINDINGS_MAX).map(|error| describe(&error)));
+        let mut findings = Vec::from_iter(
+            known
+                .take(FINDINGS_MAX)
+                .map(|error| self.describe_parameter(&error)),
+        );
         findings.sort();
         check_types(&self.parameters, parameters, "", &mut findings);
         findings
@@ -67,14 +73,22 @@ impl Schemas {
         let mut errors = self.parameters_validator.iter_errors(parameters).peekable();
         errors.peek()?;
         let wanted = errors.filter(is_wanted).take(FINDINGS_MAX);
-        let mut findings: Vec<_> = wanted.map(|error| describe(&error)).collect();
+        let mut findings: Vec<_> = wanted.map(|error| self.describe_parameter(&error)).collect();
         findings.sort();
-        crate::typed::add_causes(&self.parameters, parameters, &mut findings);
         Some(findings)
     }
 
     pub(crate) fn check_output(&self, output: &Value) -> Vec<String> {
-        findings(&self.output_validator, output)
+        findings(&self.output_validator, output, &describe)
+    }
+
+    fn describe_parameter(&self, error: &ValidationError<'_>) -> String {
+        let path = error.instance_path().as_str().split('/').skip(1);
+        let schema = path.fold(&self.parameters, |schema, part| match part.parse::<usize>() {
+            Ok(_) => &schema["items"],
+            Err(_) => &schema["properties"][part],
+        });
+        with_cause(describe(error), schema, error.instance())
     }
 }
 
@@ -103,7 +117,11 @@ fn compile(schema: &Value) -> Validator {
         .expect("every schema of the catalogue compiles")
 }
 
-fn findings(validator: &Validator, value: &Value) -> Vec<String> {
+fn findings(
+    validator: &Validator,
+    value: &Value,
+    describe: &dyn Fn(&ValidationError<'_>) -> String,
+) -> Vec<String> {
     if validator.is_valid(value) {
         return Vec::new();
     }
@@ -242,7 +260,9 @@ fn check_types(schema: &Value, value: &Value, pointer: &str, findings: &mut Vec<
         }
         _ => {
             let error = parse(schema, value).err();
-            findings.extend(error.map(|error| format!("`{}`: {error}", place_of(pointer))));
+            findings.extend(
+                error.map(|error| with_cause(format!("`{}`: {error}", place_of(pointer)), schema, value)),
+            );
         }
     }
 }

@@ -256,7 +256,6 @@ impl Action {
     /// Checks parameters and returns an error text for each problem. Empty: they are valid.
     pub fn check_parameters(&self, parameters: &Value) -> Vec<String> {
         let mut findings = self.schemas().check_parameters(parameters);
-        typed::add_causes(self.parameters_schema(), parameters, &mut findings);
         if findings.is_empty()
             && let Some(check) = self.check
         {
@@ -285,7 +284,6 @@ impl Action {
     /// The text about a parameter begins with its name in backticks. Its first text is the most useful one.
     pub fn check_known_parameters(&self, parameters: &Value) -> Vec<String> {
         let mut findings = self.schemas().check_known_parameters(parameters);
-        typed::add_causes(self.parameters_schema(), parameters, &mut findings);
         if findings.is_empty()
             && let Some(check) = self.check
         {

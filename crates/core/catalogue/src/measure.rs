@@ -45,6 +45,32 @@ pub enum Kind {
     Resource,
 }
 
+/// The parts of a measure's subject. Agents and coordinators store and send a subject as one text.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Subject<'a> {
+    /// A name, an address, a process id or a path.
+    Whole(&'a str),
+    /// A line that was removed from a file.
+    Line {
+        /// The file.
+        path: &'a str,
+        /// The line, which may hold secrets.
+        text: &'a str,
+    },
+    /// A file that has lost only one trait, such as its setuid bit.
+    Trait {
+        /// The file.
+        path: &'a str,
+    },
+    /// An SSH key.
+    Key {
+        /// The account that accepted the key.
+        user: &'a str,
+        /// As `ssh-keygen -l` prints it.
+        fingerprint: &'a str,
+    },
+}
+
 impl Kind {
     /// Every kind.
     pub const ALL: [Kind; 9] = [
@@ -114,6 +140,21 @@ impl Kind {
         vec![values::first_chars(&subject, SUBJECT_CHARS_MAX).to_owned()]
     }
 
+    /// Takes apart what [`Kind::subjects`] has joined. A path that contains `: ` is cut there.
+    pub fn parse_subject(self, subject: &str) -> Subject<'_> {
+        let parts = match self {
+            Kind::Service => subject
+                .split_once(": ")
+                .map(|(path, text)| Subject::Line { path, text }),
+            Kind::File => subject.split_once(": ").map(|(path, _)| Subject::Trait { path }),
+            Kind::Key => subject
+                .rsplit_once(' ')
+                .map(|(user, fingerprint)| Subject::Key { user, fingerprint }),
+            _ => None,
+        };
+        parts.unwrap_or(Subject::Whole(subject))
+    }
+
     /// The action that ends a measure of this kind. None: each custom action has its own.
     pub fn inverse(self) -> Option<&'static Action> {
         let is_own = |action: &&&Action| action.containment().is_some_and(|it| it.measure == Some(self));
@@ -137,12 +178,12 @@ impl Kind {
             Kind::Container => json!({"container": subject}),
             Kind::Account => json!({"user": subject}),
             Kind::Block => json!({"address": subject}),
-            Kind::Service if !subject.contains(": ") => json!({"unit": subject}),
-            Kind::Key => {
-                let (user, fingerprint) = subject.rsplit_once(' ')?;
-                json!({"user": user, "fingerprint": fingerprint})
-            }
-            Kind::Service | Kind::File | Kind::Process | Kind::Resource => return None,
+            Kind::Service | Kind::Key => match self.parse_subject(subject) {
+                Subject::Whole(unit) if self == Kind::Service => json!({"unit": unit}),
+                Subject::Key { user, fingerprint } => json!({"user": user, "fingerprint": fingerprint}),
+                _ => return None,
+            },
+            Kind::File | Kind::Process | Kind::Resource => return None,
         })
     }
 }
@@ -163,5 +204,41 @@ impl Action {
             || kind.subjects(parameters),
             |custom| vec![custom.subject_in(parameters)],
         )
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn parse_subject_finds_the_parameters_again() {
+        let (path, text, user, fingerprint) = ("/etc/crontab", "curl -H 'a: b'", "ann lee", "SHA256:x");
+        for (kind, parameters, expected) in [
+            (
+                Kind::Service,
+                json!({"unit": "a.service"}),
+                Subject::Whole("a.service"),
+            ),
+            (
+                Kind::Service,
+                json!({"path": path, "text": text}),
+                Subject::Line { path, text },
+            ),
+            (Kind::File, json!({"path": path}), Subject::Whole(path)),
+            (
+                Kind::File,
+                json!({"path": path, "only": "setuid"}),
+                Subject::Trait { path },
+            ),
+            (
+                Kind::Key,
+                json!({"user": user, "fingerprint": fingerprint}),
+                Subject::Key { user, fingerprint },
+            ),
+            (Kind::Account, json!({"user": user}), Subject::Whole(user)),
+        ] {
+            assert_eq!(kind.parse_subject(&kind.subjects(&parameters)[0]), expected);
+        }
     }
 }

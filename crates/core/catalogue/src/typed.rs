@@ -112,26 +112,17 @@ fn kind_of_observable(name: &str) -> Option<Kind> {
     }
 }
 
-/// Adds the cause to each finding about a typed parameter. A schema only says that a pattern does not match.
-pub(crate) fn add_causes(schema: &Value, parameters: &Value, findings: &mut [String]) {
-    for finding in findings {
-        if let Some(error) = error_at(schema, parameters, finding)
-            && let Some(cause) = error.specific_cause()
-            && !finding.contains(cause)
-        {
-            finding.push_str(&format!(" ({cause})"));
-        }
+/// Adds the cause to a finding about a typed value. A schema only says that a pattern does not match.
+pub(crate) fn with_cause(finding: String, schema: &Value, value: &Value) -> String {
+    match parse_error(schema, value)
+        .as_ref()
+        .and_then(|error| error.specific_cause())
+    {
+        Some(cause) if !finding.contains(cause) => format!("{finding} ({cause})"),
+        _ => finding,
     }
 }
 
-/// Parses the value at the place with which a finding begins, such as `sha256[2]` in backticks.
-fn error_at(mut schema: &Value, mut value: &Value, finding: &str) -> Option<values::ValueError> {
-    let (place, _) = finding.strip_prefix('`')?.split_once("`: ")?;
-    for part in place.split(['.', '[']) {
-        (schema, value) = match part.strip_suffix(']') {
-            Some(index) => (&schema["items"], value.get(index.parse::<usize>().ok()?)?),
-            None => (&schema["properties"][part], value.get(part)?),
-        };
-    }
+fn parse_error(schema: &Value, value: &Value) -> Option<values::ValueError> {
     values::parse(kind_of(schema)?, value.as_str()?).err()
 }

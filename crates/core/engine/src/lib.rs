@@ -20,6 +20,7 @@
 //!   against the run's current state.
 //! - [`planner::evaluate()`] evaluates an operator's expression in the scope of a run.
 //! - [`replay::replay`] recomputes a run's decisions and compares them with the log.
+//! - [`stored_reasons`] has the reasons of runs and steps whose wording is a stored format.
 //! - `compat` holds what only older versions and their data need.
 //! - [`state`] is split by noun; [`limits`] has every limit; [`snapshot`] serialises the whole state.
 //!
@@ -63,6 +64,7 @@ pub mod route;
 pub mod snapshot;
 mod sources;
 pub mod state;
+pub mod stored_reasons;
 pub mod time;
 mod two_people;
 

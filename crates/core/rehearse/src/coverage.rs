@@ -7,8 +7,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use engine::planner::{ALL_RULED_OUT, RULED_OUT, decided_by};
+use engine::planner::decided_by;
 use engine::state::{Approval, ApprovalStatus, Run, StepState, StepStatus, TaskStatus};
+use engine::stored_reasons::{ALL_RULED_OUT, RULED_OUT};
 use playbook::manifest::{Kind, Manifest, NeedState, OnExpiry, OnFailure, Step};
 use playbook::{Loops, Place};
 use serde_json::Value;

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, Subject};
 use engine::State;
 use engine::active::{Filter, Observation, Place, active};
 use engine::state::Run;
@@ -119,8 +119,10 @@ pub(crate) fn sentences<'a>(lines: impl Iterator<Item = &'a MeasureLine>) -> Vec
     let mut by_places = BTreeMap::<_, (Names, BTreeSet<Option<u64>>)>::new();
     for ((status, kind, subject), (places, ends)) in by_subject {
         let (subjects, all_ends) = by_places.entry((status, kind, places)).or_default();
-        let account = subject.rsplit_once(' ').filter(|_| kind == Kind::Key);
-        let subject = account.map_or(subject.as_str(), |(account, _)| account);
+        let subject = match kind.parse_subject(subject) {
+            Subject::Key { user, .. } => user,
+            _ => subject.as_str(),
+        };
         subjects.insert(crate::arguments::hide_in_measure(kind, subject));
         all_ends.extend(ends);
     }

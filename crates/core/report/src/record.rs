@@ -9,6 +9,7 @@ use catalogue::custom::Custom;
 use engine::command::TaskError;
 use engine::id::{AgentId, Digest, RunId};
 use engine::state::{Approval, AuditRecord, Run, RunStatus, StepStatus, TaskCounts, TaskStatus};
+use engine::stored_reasons::{WAIT_EXPIRED, is_failure_of};
 use engine::{State, Timestamp};
 use playbook::manifest::{Kind, ScoreRule};
 use serde::{Deserialize, Serialize};
@@ -182,8 +183,7 @@ impl RunRecord {
 
     /// Whether the step waited for an event that never came, and the run went on. That leaves nothing open.
     pub(crate) fn waited_in_vain(&self, step: &StepRecord) -> bool {
-        let has_failed_run = self.reason.starts_with(&format!("step {}:", step.name));
-        step.action == "wait_event" && step.reason.starts_with("expired") && !has_failed_run
+        step.action == "wait_event" && step.reason == WAIT_EXPIRED && !is_failure_of(&step.name, &self.reason)
     }
 
     /// The record of a run as the state has it now.

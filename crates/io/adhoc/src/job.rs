@@ -28,8 +28,6 @@ use crate::{
 pub const WAIT_MS_DEFAULT: u64 = 60_000;
 /// The name of a job's target set.
 pub const TARGETS: &str = "all";
-/// The only warning of the compiler that a job can get. It advises the author of a playbook to add an undo.
-pub const NO_UNDO_WARNING: &str = "W0401";
 /// The input that keeps a query's [`View`], so that its result reads the same later.
 pub(crate) const VIEW_INPUT: &str = "view";
 /// From so many hosts on, a query packs its rows.
@@ -401,7 +399,7 @@ mod tests {
         let compiled =
             playbook::compile(&job.yaml()).unwrap_or_else(|problems| panic!("{problems}\n{}", job.yaml()));
         let mut warnings: Vec<_> = compiled.warnings.iter().map(playbook::Problem::in_line).collect();
-        warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
+        crate::sent_problems::remove_undo_advice(&mut warnings);
         assert!(warnings.is_empty(), "{warnings:?}\n{}", job.yaml());
         compiled.manifest
     }

@@ -10,6 +10,7 @@
 //! | [`start`] | the plan and the start of a run |
 //! | [`lift`] | the run that ends one measure |
 //! | [`plan`] | a plan in words, and how it is confirmed |
+//! | [`sent_problems`] | the compiler's problems, read from a coordinator's answer |
 //! | [`snapshots`] | the snapshots that a restore would take, as its hosts name them |
 //! | [`results`] | what the tasks of any run answered, and who did not answer |
 //! | [`output`] | the parts of one task's output: rows and long lists |
@@ -59,6 +60,7 @@ pub mod packed;
 pub mod parameters;
 pub mod plan;
 pub mod results;
+pub mod sent_problems;
 pub mod snapshots;
 pub mod start;
 pub mod trace;

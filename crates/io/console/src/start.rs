@@ -5,7 +5,7 @@
 
 use std::{collections::VecDeque, sync::Arc};
 
-use adhoc::{inputs::Inputs, job::NO_UNDO_WARNING, plan as words, snapshots, start::Request};
+use adhoc::{inputs::Inputs, plan as words, sent_problems::remove_undo_advice, snapshots, start::Request};
 use axum::{
     Router,
     extract::{Path, State},
@@ -111,7 +111,7 @@ async fn plan(console: &Console, proposal: Proposal, break_glass: Option<String>
     };
     let mut plan = request.plan(&mut console.client()).await?;
     // The plan itself says what cannot be undone.
-    plan.warnings.retain(|warning| !warning.contains(NO_UNDO_WARNING));
+    remove_undo_advice(&mut plan.warnings);
     Box::pin(snapshots::add_to_plan(
         &mut console.client(),
         &mut plan,

@@ -5,9 +5,9 @@ use std::collections::BTreeMap;
 use playbook::manifest::{FanOut, NeedState};
 
 use crate::id::AgentId;
-use crate::planner::NO_HOSTS;
 use crate::state::runs::tasks::TaskStatus;
 use crate::state::{Run, StepStatus};
+use crate::stored_reasons::NO_HOSTS;
 
 /// Hosts that a step leaves out for the same reason.
 #[derive(Clone, Debug, PartialEq, Eq)]

@@ -6,11 +6,10 @@ use super::Explainer;
 use super::format::{ago, escape_for_terminal, plural, span, within};
 use super::left_out::{LeftOut, left_out};
 use crate::lists::{is_list_name, refusals};
-use crate::planner::{ALL_RULED_OUT, RULED_OUT};
 use crate::state::RunStatus;
-use crate::state::runs::running::OUT_OF_TIME;
 use crate::state::runs::steps::StepStatus;
 use crate::state::runs::tasks::TaskStatus;
+use crate::stored_reasons::{ALL_RULED_OUT, OUT_OF_TIME, RULED_OUT, is_unmet_needs};
 
 /// Steps that are named on the way to a cause; longer chains say how many they leave out.
 const CHAIN_SHOWN: usize = 6;
@@ -451,7 +450,7 @@ impl Explainer<'_> {
                     NeedState::Failed => status != StepStatus::Failed,
                 }
         });
-        if let Some(need) = unmet.filter(|_| reason.starts_with("it needs ")) {
+        if let Some(need) = unmet.filter(|_| is_unmet_needs(reason)) {
             let to = match need.state {
                 NeedState::Failed => " to fail",
                 _ => "",

@@ -6,12 +6,12 @@ use catalogue::coverage::{Coverage, NO_ANSWER};
 use expr::eval::Shared;
 use playbook::manifest::{FanOut, NeedState};
 
-use super::RULED_OUT;
 use super::lists::collect_all;
 use super::run::RunPlanner;
 use crate::plan_hash::set_of;
 use crate::sources::{Sources, parsed};
 use crate::state::{StepStatus, TaskStatus};
+use crate::stored_reasons::{ALL_RULED_OUT, DONE_BY_OTHERS, NO_HOSTS, RULED_OUT};
 
 /// The code for a host that the frozen set lacks, although a narrowed set names it or `select` could not judge it.
 const OUTSIDE_PLAN: &str = "outside_plan";
@@ -112,14 +112,10 @@ impl RunPlanner<'_> {
                 (None, _) if !is_skipped => continue,
                 (_, Some(_)) => true,
                 (Some(host), None) if state.chosen().is_some_and(|chosen| !chosen.contains(host)) => true,
-                (Some(_), None) => is_skipped && [RULED_OUT, super::NO_HOSTS].contains(&self.reason(step)),
-                (None, _) => [
-                    RULED_OUT,
-                    super::ALL_RULED_OUT,
-                    super::DONE_BY_OTHERS,
-                    super::NO_HOSTS,
-                ]
-                .contains(&self.reason(step)),
+                (Some(_), None) => is_skipped && [RULED_OUT, NO_HOSTS].contains(&self.reason(step)),
+                (None, _) => {
+                    [RULED_OUT, ALL_RULED_OUT, DONE_BY_OTHERS, NO_HOSTS].contains(&self.reason(step))
+                }
             };
             if is_meant {
                 return true;

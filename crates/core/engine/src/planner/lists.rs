@@ -20,9 +20,6 @@ use crate::lists::{
 use crate::sources::{Sources, parsed};
 use crate::state::TaskStatus;
 
-/// Only the preview of a rollback meets this error. The leader proposes nothing that waits for a list.
-pub(super) const NOT_LOADED: &str = "it reads a long list, and is evaluated when the step begins";
-
 /// Looks a list up for the planner.
 pub(crate) type Lookup<'a> = &'a dyn Fn(&ListRequest, Reader) -> ListState;
 
@@ -92,6 +89,17 @@ impl<'a> Lists<'a> {
         let outer = self.enter(reader);
         let result = evaluate();
         (!self.leave(outer)).then_some(result)
+    }
+
+    /// Evaluates a part of the current reader's work. True: that part has met a list that is still loading.
+    pub fn read_part<T>(&self, evaluate: impl FnOnce() -> T) -> (T, bool) {
+        let outer = self.enter(self.reading.get().0);
+        let result = evaluate();
+        let waits = self.leave(outer);
+        if waits {
+            self.wait();
+        }
+        (result, waits)
     }
 
     /// Evaluates with only the start of every list.
@@ -271,7 +279,7 @@ impl RunPlanner<'_> {
             ListState::Unavailable => Err(unavailable(&sha256)),
             ListState::Loading => {
                 self.lists.wait();
-                Err(NOT_LOADED.to_owned())
+                Err("it reads a long list, and is evaluated when the step begins".to_owned())
             }
         }
     }

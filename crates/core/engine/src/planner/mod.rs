@@ -38,15 +38,6 @@ pub(crate) use lists::{ListState, Lookup, Reader};
 pub(crate) use scope::{here_skipped, target_value};
 pub use undo::{ROLLBACK, UndoTask, UndoView, rolled_back, undo_plan};
 
-/// Why a step is skipped whose `when` is false.
-pub const RULED_OUT: &str = "its condition was false";
-/// Why a step is skipped whose `when` is false for each of its tasks.
-pub const ALL_RULED_OUT: &str = "every task's condition was false";
-/// The reason of a step with `dedupe` whose tasks were all skipped.
-const DONE_BY_OTHERS: &str = "other runs have done it";
-/// Why a step is skipped whose narrowed target set has no hosts.
-pub const NO_HOSTS: &str = "its target set has no hosts";
-
 /// The index of the rule that matched in a finished `decide`. None: it did not succeed, or is not a `decide`.
 pub fn decided_by(state: &State, run: &RunId, step: u16) -> Option<usize> {
     run::decided_by(state, state.run(run)?, step)

@@ -12,7 +12,6 @@ use serde_json::{Map, Value};
 use super::notify::Message;
 use super::run::{Needs, RunPlanner};
 use super::task_action::TaskWork;
-use super::{NO_HOSTS, RULED_OUT};
 use crate::command::{Decision, Gated, InitialOutcome, NewTask, NewTasks, TaskError};
 use crate::id::AgentId;
 use crate::limits::{
@@ -24,6 +23,7 @@ use crate::state::runs::chosen::ChosenHosts;
 use crate::state::runs::steps::Shared;
 use crate::state::runs::tasks::Task;
 use crate::state::{State, StepStatus};
+use crate::stored_reasons::{NO_HOSTS, RULED_OUT};
 
 /// A step that can be opened.
 pub(super) struct Opening {

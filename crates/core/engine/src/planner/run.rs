@@ -20,9 +20,7 @@ use crate::host_set::HostSet;
 use crate::limits::PASS_EVAL_STEPS_MAX;
 use crate::state::runs::tasks::{TaskCounts, TaskStatus};
 use crate::state::{Run, State, StepStatus};
-
-/// Why a step fails that waited for an event.
-const WAIT_EXPIRED: &str = "expired: no event came in time";
+use crate::stored_reasons::{WAIT_EXPIRED, unmet_needs};
 
 /// A run with the decisions made in this planning pass.
 pub(super) struct RunPlanner<'a> {
@@ -292,7 +290,7 @@ impl<'a> RunPlanner<'a> {
                 NeedState::Failed => status == StepStatus::Failed,
             };
             if !holds {
-                return Needs::Never(format!("it needs {name}, which {}", how_it_ended(status)));
+                return Needs::Never(unmet_needs(&format!("{name}, which {}", how_it_ended(status))));
             }
         }
         all
@@ -318,7 +316,7 @@ impl<'a> RunPlanner<'a> {
                 (NeedState::Done, false) => format!("{name}, which has ended"),
             }
         });
-        format!("it needs {}", needs.collect::<Vec<_>>().join(", and "))
+        unmet_needs(&needs.collect::<Vec<_>>().join(", and "))
     }
 
     fn look_at_running(&mut self, step: u16) -> bool {

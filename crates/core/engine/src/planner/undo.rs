@@ -26,6 +26,10 @@ use crate::state::{Run, State, StepStatus};
 /// The undo action of a `playbook` step, which rolls back each child run.
 pub const ROLLBACK: &str = "run rollback";
 
+/// The error code of parameters that read a list that is not loaded. Only a preview meets it, because the leader
+/// proposes nothing that waits for a list.
+const NOT_LOADED: &str = "not_loaded";
+
 /// The most steps of child runs listed in one task's rollback preview.
 const UNDONE_SHOWN_MAX: usize = 100;
 /// The most hosts or items listed for each of those steps.
@@ -112,7 +116,7 @@ pub fn undo_plan(state: &State, run: &Run) -> Vec<UndoView> {
                         parameters: match parameters {
                             // The task's output is not known until it ends.
                             Err(_) if goes_on && undone => Ok(String::new()),
-                            Err(why) if why.message.ends_with(super::lists::NOT_LOADED) => Ok(String::new()),
+                            Err(why) if why.code == NOT_LOADED => Ok(String::new()),
                             parameters => {
                                 parameters.map(|text| plan.as_routed(of, item, with.as_ref(), &text))
                             }
@@ -574,7 +578,7 @@ impl RunPlanner<'_> {
         }
         let mut sources = Sources::default();
         with.with.values().for_each(|t| sources.add_template(t));
-        let base = self.scope(&sources);
+        let (base, all_wait) = self.lists.read_part(|| self.scope(&sources));
         let of_item = |&item: &u32| {
             let undone = self.run.task(of, item);
             let mut scope = base.child();
@@ -590,7 +594,13 @@ impl RunPlanner<'_> {
         let begun_at = steps_taken();
         let mut all = Vec::with_capacity(items.len());
         for item in items {
-            all.push(of_item(item));
+            let (mut parameters, waits) = self.lists.read_part(|| of_item(item));
+            if let Err(why) = &mut parameters
+                && (waits || all_wait)
+            {
+                why.code = NOT_LOADED.into();
+            }
+            all.push(parameters);
             if steps_taken() - begun_at >= enough {
                 break;
             }

@@ -392,6 +392,9 @@ impl Compiler {
                 Context::Targets if name == "steps" => {
                     "a set that a result narrows needs `within`, the frozen set that contains it".to_owned()
                 }
+                Context::Outputs if self.is_standalone && name == "target" => {
+                    super::standalone::CHOOSE_HOST.to_owned()
+                }
                 _ => super::habits::instead_of_name(name)
                     .unwrap_or_else(|| nearest::hint(name, named.chain(known.iter().copied()))),
             };

@@ -174,6 +174,8 @@ pub fn compile_with(text: &str, actions: &CustomActions) -> Result<Compiled, Pro
 #[derive(Default)]
 struct Compiler {
     found: Vec<Problem>,
+    /// It compiles one expression that somebody tries on a run, and no playbook.
+    is_standalone: bool,
     actions: CustomActions,
     /// See [`Manifest::integrations`].
     integrations: BTreeMap<String, std::sync::Arc<str>>,

@@ -17,6 +17,8 @@ const READER: &str = "the expression";
 const MAY_BE_MISSING: &str = "E0311";
 /// The problem that `steps.NAME.here` is read where it has no value.
 const NOT_HERE: &str = "E0309";
+/// The hint for an expression that reads what only a task on a host has.
+pub(super) const CHOOSE_HOST: &str = "choose a host with `--host`";
 
 /// An expression that is not part of its playbook.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -42,6 +44,7 @@ pub fn compile_standalone(manifest: &Manifest, source: &str, for_host: bool) -> 
     };
     let mut compiler = Compiler {
         source: Source::of(source),
+        is_standalone: true,
         ..Compiler::default()
     };
     compiler.adopt_definitions(&manifest.named, node.place);
@@ -65,9 +68,7 @@ pub fn compile_standalone(manifest: &Manifest, source: &str, for_host: bool) -> 
     for problem in errors.iter_mut().filter(|_| !for_host) {
         if problem.code == NOT_HERE {
             "`here` is the result on one host, but no host is chosen".clone_into(&mut problem.message);
-        }
-        if problem.code == NOT_HERE || problem.message.starts_with("`target` ") {
-            "choose a host with `--host`".clone_into(&mut problem.hint);
+            CHOOSE_HOST.clone_into(&mut problem.hint);
         }
     }
     // As in a playbook, a second pass puts in the canonical form of the literals.

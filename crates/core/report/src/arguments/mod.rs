@@ -8,7 +8,7 @@ mod json;
 #[cfg(test)]
 mod tests;
 
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, Subject};
 use catalogue::trace::arguments::hide_in_line;
 pub use catalogue::trace::arguments::hide_in_sentence;
 use engine::State;
@@ -23,8 +23,8 @@ pub fn are_hidden_from(state: &State, reader: &str) -> bool {
 
 /// The subject or the text of a measure. That of a removed line ends with `PATH: LINE`.
 pub fn hide_in_measure(kind: Kind, text: &str) -> String {
-    match text.split_once(": ") {
-        Some((file, line)) if kind == Kind::Service => format!("{file}: {}", hide_in_line(line)),
+    match kind.parse_subject(text) {
+        Subject::Line { path, text } => format!("{path}: {}", hide_in_line(text)),
         _ => text.to_owned(),
     }
 }

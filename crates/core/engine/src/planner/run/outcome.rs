@@ -7,11 +7,10 @@ use serde_json::Value;
 use values::shorten;
 
 use super::RunPlanner;
-use crate::planner::{ALL_RULED_OUT, DONE_BY_OTHERS, NO_HOSTS};
 use crate::sources::Sources;
-use crate::state::runs::running::OUT_OF_TIME;
 use crate::state::runs::tasks::{TaskCounts, TaskStatus};
 use crate::state::{RunStatus, StepStatus};
+use crate::stored_reasons::{ALL_RULED_OUT, DONE_BY_OTHERS, NO_HOSTS, OUT_OF_TIME};
 
 /// The prefix of a reason that concerns a step's first group.
 const CANARY: &str = "the canary: ";

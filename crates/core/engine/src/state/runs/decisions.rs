@@ -9,7 +9,7 @@ use serde_json::json;
 use super::duplicates::Duplicates;
 use super::steps::{Shared, StepStatus};
 use super::tasks::{Task, TaskStatus};
-use super::{Run, RunStatus, failure_of};
+use super::{Run, RunStatus};
 use crate::command::{Decision, Gated, InitialOutcome, NewTasks, Verdict};
 use crate::effect::Reply;
 use crate::id::RunId;
@@ -17,6 +17,7 @@ use crate::limits::STEP_TASKS_MAX;
 use crate::state::outbox::RunContext;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
+use crate::stored_reasons::failure_of;
 
 impl State {
     pub(in crate::state) fn decide(

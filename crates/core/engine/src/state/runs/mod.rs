@@ -38,7 +38,7 @@ use serde_json::Value;
 
 use self::children::Parent;
 use self::claims::Claims;
-use self::steps::{StepState, StepStatus};
+use self::steps::{StepState};
 use self::tasks::Task;
 use self::undo::Undo;
 use crate::access::Scope;
@@ -623,13 +623,5 @@ impl Runs {
             .filter_map(|id| self.get(id))
             .map(Run::task_bytes)
             .sum();
-    }
-}
-
-/// Formats the failure reason of a run from the step that failed it.
-pub(crate) fn failure_of(name: &str, status: StepStatus, reason: &str) -> String {
-    match reason {
-        "" => format!("step {name}: {}", status.as_str()),
-        reason => format!("step {name}: {}: {reason}", status.as_str()),
     }
 }

@@ -17,7 +17,6 @@ use catalogue::Impact;
 use serde_json::json;
 
 use super::children::Cascade;
-use super::running::RUN_TIMED_OUT;
 use super::steps::{StepState, StepStatus};
 use super::task_lifecycle::error;
 use super::tasks::{Task, TaskStatus};
@@ -34,6 +33,7 @@ use crate::state::fleet::enrolment::{not_found, within};
 use crate::state::outbox::RunContext;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
+use crate::stored_reasons::RUN_TIMED_OUT;
 use playbook::manifest::FanOut;
 
 impl State {

@@ -24,13 +24,9 @@ use crate::state::outbox::RunContext;
 use crate::state::people::approvals::ApprovalStatus;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, State};
+use crate::stored_reasons::{OUT_OF_TIME, RUN_TIMED_OUT};
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
-
-/// The failure reason of a step that was running when its run timed out.
-pub(crate) const OUT_OF_TIME: &str = "timeout: the run took longer than its limit";
-/// The cancellation reason of a run that timed out.
-pub(super) const RUN_TIMED_OUT: &str = "it took longer than its limit";
 
 impl State {
     pub(in crate::state) fn start_run(

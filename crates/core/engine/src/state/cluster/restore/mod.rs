@@ -21,14 +21,12 @@ use crate::state::runs::tasks::TaskStatus;
 use crate::state::runs::{Run, RunStatus};
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, Signing, State};
+use crate::stored_reasons::INTERRUPTED;
 use crate::time::Timestamp;
 
 pub(crate) use rejoin::Rejoin;
 
-/// The reason of a run that was active in the backup.
-const INTERRUPTED: &str =
-    "the cluster was restored from a backup, and what this run did after the backup is not known";
-/// The same for its steps, tasks and the firings of triggers.
+/// Like [`INTERRUPTED`], for steps, tasks and the firings of triggers.
 const MAY_BE_DONE: &str = "it may have been carried out after the backup";
 /// No cluster commits this many entries in a millisecond. So an index that is taken from the clock is above every
 /// fencing token of the lost cluster, and of every earlier restore.
