@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::table::timeline::{Event, EventKind, Login, Peer, Record};
+use catalogue::table::timeline::{Event, EventKind, File, Login, Peer, Record};
 
 use super::WRITES;
 use super::files::file_name;
@@ -31,7 +31,12 @@ pub(super) fn join(rows: Vec<Record>, logged_since_ms: Option<i64>) -> Vec<Recor
 /// Editors, package managers and servers write a file under another name first.
 fn drop_scratch_files(recorded: &mut Vec<Record>) {
     let identity = |row: &Record| (row.pid, row.text.clone());
-    let created = recorded.iter().filter(|row| row.kind() == EventKind::FileCreated);
+    let created = recorded.iter().filter(|row| {
+        matches!(
+            row.event,
+            Event::FileCreated(_) | Event::FileChanged(File { mode: None, .. })
+        )
+    });
     let created = BTreeMap::from_iter(created.rev().map(|row| (identity(row), row.time_ms)));
     let deleted = recorded.iter().filter(|row| row.kind() == EventKind::FileDeleted);
     let mut scratch = BTreeMap::from_iter(deleted.map(|row| (identity(row), row.time_ms)));

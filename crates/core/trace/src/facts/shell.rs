@@ -83,11 +83,6 @@ pub fn is_reader(program: &str) -> bool {
     name == "tar" || READERS.contains(&name) || COPIERS.contains(&name)
 }
 
-/// Whether a program starts the command that follows its options.
-pub fn is_wrapper(program: &str) -> bool {
-    WRAPPERS.contains(&file_name(program))
-}
-
 /// Whether a command or a job can do things that its text does not show.
 pub fn is_opaque(line: &str) -> bool {
     commands(line).iter().any(Command::is_opaque)

@@ -245,11 +245,9 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
         .filter(|_| !is_superseded() && !files::is_modified_after(file, fact.time_ms + host.clock_offset_ms));
     let calls_outside = facts.outside_addresses(fact).next().is_some();
     let is_shared = || {
-        !path.starts_with("/home/")
-            || fact
-                .user
-                .as_deref()
-                .is_some_and(|owner| facts.is_program_account(fact.host, owner))
+        path.strip_prefix("/home/")
+            .and_then(|rest| rest.split('/').next())
+            .is_none_or(|owner| facts.is_program_account(fact.host, owner))
     };
     holding([
         (Sign::AddsAccess, files::grants_access(path)),

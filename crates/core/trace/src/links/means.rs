@@ -12,7 +12,7 @@ use values::script::is_script;
 use super::services::own_unit;
 use super::{Graph, Link, Node, Reason, Role};
 use crate::facts::files::{self, file_name};
-use crate::facts::{ALWAYS, Fact, Sign, WRITES};
+use crate::facts::{ALWAYS, Fact, Sign, WRITES, shell};
 use crate::{DAY, MINUTE, SECOND};
 
 /// More clients than these know a page that belongs to the application.
@@ -21,8 +21,9 @@ const CALLERS_MAX: usize = 3;
 const PLANTED_AT_ONCE_MAX: usize = 5;
 
 impl<'a> Graph<'a> {
-    /// The profiles and scripts that a shell has read just before it started a command with a sign.
-    pub fn sourced_before(&self, command: &'a Fact) -> impl Iterator<Item = &'a str> + use<'a> {
+    /// The script of a shell, whatever its relative name, and the profiles that a shell has read just before it started a
+    /// command with a sign.
+    pub fn sourced_by(&self, command: &'a Fact) -> impl Iterator<Item = &'a str> + use<'a> {
         let shells = command
             .processes()
             .get(1..)
@@ -30,12 +31,22 @@ impl<'a> Graph<'a> {
             .unwrap_or_default();
         let reads = self
             .facts
-            .on(command.host, EventKind::FileRead, command.around(SECOND, 0));
-        let reads = reads
-            .filter(|read| read.is_by_shell() && shells.iter().any(|shell| read.pid == Some(shell.key.pid)));
+            .on(command.host, EventKind::FileRead, command.around(SECOND, SECOND));
+        let is_sourced = move |read: &&Fact| match read.pid == command.pid {
+            true => shell::commands(&command.text)
+                .iter()
+                .filter_map(shell::Command::script)
+                .any(|script| shell::names_file(script, &read.text)),
+            false => {
+                *read < command
+                    && (files::is_startup(&read.text) || is_script(&read.text))
+                    && shells.iter().any(|shell| read.pid == Some(shell.key.pid))
+            }
+        };
         reads
+            .filter(|read| read.is_by_shell())
+            .filter(is_sourced)
             .map(|read| read.text.as_str())
-            .filter(|path| files::is_startup(path) || is_script(path))
     }
 
     /// Whether a request calls a script that a check has found with high severity, or that Cordon has removed.
@@ -250,7 +261,7 @@ pub fn link_programs(graph: &mut Graph<'_>) {
         used.extend(&of_unit);
         used.extend(
             graph
-                .sourced_before(fact)
+                .sourced_by(fact)
                 .flat_map(|path| earlier(path).filter(move |file| file.text == path)),
         );
         if fact.kind == EventKind::Job && !fact.is_usual() {
@@ -280,9 +291,10 @@ fn has_job<'a>(graph: &Graph<'a>, table: &'a Fact, job: &Fact) -> bool {
     let is_of_other =
         table.text.starts_with("/var/spool/") && job.user.as_deref() != Some(file_name(&table.text));
     let first = facts.runs_like(job).next().unwrap_or(job);
+    // cron reads its tables at the start of each minute.
     let precedes_first = first.is_new()
         && first
-            .around(facts.period_ms(job).unwrap_or(10 * MINUTE) + MINUTE, 0)
+            .around(facts.period_ms(job).unwrap_or(10 * MINUTE) + MINUTE, -SECOND)
             .contains(&table.time_ms);
     !is_of_other
         && (table.mentions.iter().any(|word| job.mentions.contains(word))

@@ -45,7 +45,7 @@ enum Pass {
 
 #[rustfmt::skip]
 const PASSES: [Pass; 16] = [
-    Pass::Recorded(&[processes::by_lineage]),
+    Pass::Recorded(&[processes::by_launcher, processes::by_lineage]),
     Pass::Each(&[Command, Connection, History, Process, Su, Sudo], &[
         processes::by_process_id, commands::by_container, commands::by_session, commands::by_terminal, commands::by_parent, commands::by_audit,
         commands::by_unit, commands::by_account,
@@ -232,7 +232,17 @@ impl<'a> Graph<'a> {
 
     /// When a fact happened. For a line of a history without a time, the earliest time that fits.
     pub fn time_ms(&self, fact: &'a Fact) -> i64 {
-        self.typed_ms.get(fact).copied().unwrap_or(fact.time_ms)
+        // The start of a running process is known only to the second, unless the recorder saw it.
+        let recorded = self
+            .causes(fact)
+            .iter()
+            .find(|link| fact.kind == Process && link.reason == Reason::Process)
+            .and_then(|link| link.cause.fact());
+        self.typed_ms
+            .get(fact)
+            .copied()
+            .or(recorded.map(|command| command.time_ms + 1))
+            .unwrap_or(fact.time_ms)
     }
 
     /// The latest time at which a fact may have happened, or until which it lasted.

@@ -63,6 +63,23 @@ pub fn by_process_id<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'
     Some(Reason::Process.recorded(commands.rfind(is_same)?))
 }
 
+/// systemd starts the command of `systemd-run` as its own child.
+pub fn by_launcher<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>> {
+    fact.processes()
+        .get(1)
+        .filter(|parent| fact.kind == EventKind::Command && files::file_name(&parent.program) == "systemd")?;
+    let (program, arguments) = fact.text.split_once(' ').unwrap_or((&fact.text, ""));
+    let end = format!("{} {arguments}", files::file_name(program));
+    let mut earlier = graph
+        .facts
+        .on(fact.host, EventKind::Command, i64::MIN..=fact.time_ms);
+    let launcher = earlier.rfind(|other| {
+        other.event.path().map(files::file_name) == Some("systemd-run")
+            && other.text.ends_with(end.trim_end())
+    })?;
+    Some(Reason::SameCommand.inferred(launcher))
+}
+
 /// The recorder saw who emptied a log, or who gave a secret its time of access.
 pub fn by_recorded_file<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Vec<Link<'a>>> {
     let (kinds, period) = match fact.kind {
@@ -131,7 +148,8 @@ impl<'a> Graph<'a> {
         };
         let carrier = self.commands_above(first).filter(is_installer).last()?;
         let has_all = harm.all(|act| self.commands_above(act).any(|above| above == carrier));
-        (has_all && !is_own_code(carrier)).then_some(carrier)
+        let is_implant = first.pid == carrier.pid && first.kind == EventKind::Connection;
+        (has_all && !is_implant && !is_own_code(carrier)).then_some(carrier)
     }
 }
 

@@ -364,7 +364,7 @@ impl<'a> Needs<'_, 'a> {
             .programs()
             .into_iter()
             .chain(started)
-            .chain(self.graph.sourced_before(fact))
+            .chain(self.graph.sourced_by(fact))
             .filter(|path| !files::is_packaged(path))
             .map(str::to_owned);
         for path in programs.chain(unit_files) {

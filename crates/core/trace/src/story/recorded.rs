@@ -54,19 +54,21 @@ impl<'a> Story<'_, 'a> {
             {
                 false
             }
-            // Each program reads its settings.
+            // Each program reads its settings, and each interpreter its script.
             EventKind::FileRead
                 if is_plain
                     && (fact.text.starts_with("/etc/")
                         || fact.text.contains("/.")
-                        || files::is_startup(&fact.text)) =>
+                        || files::is_startup(&fact.text)
+                        || self.is_run_script(fact)) =>
             {
                 false
             }
             EventKind::FileRead | EventKind::FileDeleted => !is_named(file_name(&fact.text)),
             // A file that runs or gives rights is a step besides the download or the script that made it.
             _ => {
-                !is_named(file_name(&fact.text))
+                fact.is_suspicious()
+                    || !is_named(file_name(&fact.text))
                     || (!is_plain && command.is_some_and(|command| self.logged_by_sudo(command).is_none()))
             }
         }
@@ -121,6 +123,20 @@ impl<'a> Story<'_, 'a> {
         Some(tree)
     }
 
+    /// The outside address to which a shell above a fact is connected. Its commands may come from there.
+    pub(super) fn controller(&self, fact: &'a Fact) -> Option<&'a str> {
+        let shells = self
+            .graph
+            .commands_above(fact)
+            .filter(|above| above.is_by_shell() && !above.text.starts_with('-'));
+        let mut connections = shells.flat_map(|shell| {
+            self.graph
+                .acts(shell.into())
+                .filter(move |act| act.kind == EventKind::Connection && act.pid == shell.pid && *act < fact)
+        });
+        connections.find_map(|connection| self.facts.outside_addresses(connection).next())
+    }
+
     /// That a host's record was edited or deleted is a step, whoever did it.
     pub(super) fn tampering(&self, host: HostId) -> impl Iterator<Item = Step> {
         let all = self
@@ -133,13 +149,7 @@ impl<'a> Story<'_, 'a> {
 
     fn is_notable_command(&self, command: &'a Fact, parent: Option<&'a Fact>) -> bool {
         let login = self.graph.actor(command).login();
-        let has_child = self
-            .graph
-            .acts(command.into())
-            .any(|act| act.kind == EventKind::Command);
-        if self.logged_by_sudo(command).is_some()
-            || (has_child && command.event.path().is_some_and(shell::is_wrapper))
-        {
+        if self.logged_by_sudo(command).is_some() || self.is_wrapper(command) {
             return false;
         }
         let Some(parent) = parent else {
@@ -153,7 +163,7 @@ impl<'a> Story<'_, 'a> {
         };
         let is_at_once = command.time_ms - parent.time_ms <= 3 * SECOND;
         let is_repeated = is_at_once
-            && !parent.event.path().is_some_and(shell::is_wrapper)
+            && !self.is_wrapper(parent)
             && shell::words(&command.text)
                 .next()
                 .is_some_and(|name| shell::words(&parent.text).any(|word| word == name));
@@ -177,11 +187,17 @@ impl<'a> Story<'_, 'a> {
         let is_helper = self.graph.commands_above(command).any(|above| {
             let is_tool = above.event.path().is_some_and(|path| {
                 files::is_packaged(path)
-                    && !shell::is_wrapper(path)
+                    && !self.is_wrapper(above)
+                    && file_name(path) != "sudo"
                     && file_name(path) != "su"
                     && values::script::Language::of_interpreter(path).is_none()
             });
-            let is_profile = above.text.starts_with('-') && command.time_ms - above.time_ms <= PROFILE_MS;
+            let is_profile = above.text.starts_with('-')
+                && (command.time_ms - above.time_ms <= PROFILE_MS
+                    || self
+                        .facts
+                        .on(command.host, EventKind::FileRead, command.around(PROFILE_MS, 0))
+                        .any(|read| read.pid == above.pid && read.text.ends_with("logout")));
             (is_tool && command.time_ms - above.time_ms <= 3 * SECOND && !above.is_suspicious())
                 || is_profile
                 || above.event.path().is_some_and(shell::is_builder)
@@ -190,6 +206,27 @@ impl<'a> Story<'_, 'a> {
             .zip(self.graph.commands_above(command).last())
             .is_some_and(|(login, top)| login.user != top.user);
         !command.signs.is_empty() || !(is_helper || is_of_pam || command.is_usual())
+    }
+
+    fn is_run_script(&self, read: &Fact) -> bool {
+        let mut near = self
+            .facts
+            .on(read.host, EventKind::Command, read.around(SECOND, 0));
+        near.any(|command| command.programs().contains(&read.text.as_str()))
+    }
+
+    /// Whether a command, such as `env` or `bash -c`, only starts the command at its end.
+    fn is_wrapper(&self, command: &'a Fact) -> bool {
+        let mut children = self
+            .graph
+            .acts(command.into())
+            .filter(|act| act.kind == EventKind::Command);
+        children.any(|child| {
+            command
+                .text
+                .strip_suffix(&child.text)
+                .is_some_and(|start| start.ends_with(' ') && !start.contains([';', '|', '&', '>']))
+        })
     }
 
     /// The step of sudo that tells the same command.

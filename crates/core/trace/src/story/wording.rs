@@ -162,6 +162,10 @@ impl<'a> Story<'_, 'a> {
             let left_out = lines.len() - LINKS_MAX;
             lines.splice(1..=left_out, [format!("{left_out} further links")]);
         }
+        lines.extend(
+            self.controller(fact)
+                .map(|address| format!("it happened beneath a shell that had connected to {address}")),
+        );
         lines
     }
 

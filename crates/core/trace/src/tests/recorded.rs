@@ -86,6 +86,7 @@ impl Site {
     /// Both ports are 4000.
     fn socket(&mut self, task: &Task, second: i64, kind: EventKind, address: &str) {
         let row = self.act(task, second, kind, "");
+        row.path = task.1.programs.as_ref().map(|programs| programs[0].clone());
         (row.remote_address, row.mentions) = (Some(address.to_owned()), Some(vec![address.to_owned()]));
         (row.remote_port, row.local_port) = (Some(4000), Some(4000));
     }
@@ -227,5 +228,18 @@ fn gap_or_edit_of_the_record_reaches_the_verdict() {
     assert_eq!(
         (traced.verdict, traced.steps[0].clears_logs()),
         (Verdict::Unknown, true)
+    );
+}
+
+#[test]
+fn command_of_systemd_run_goes_back_to_its_caller() {
+    let mut site = Site::recording();
+    let session = site.login("web", (-100, 100), "ann", STRANGER, "ann");
+    let shell = site.shell("web", -100, "ann", &session, STRANGER);
+    site.run(&shell, -1, "/usr/bin/systemd-run --quiet /tmp/.x");
+    site.implant(&Site::server("web", "systemd.service", "root", ""));
+    assert_eq!(
+        outcome(&site.trace("web", DROP)),
+        (Verdict::Intrusion, Some(STRANGER), "web".to_owned())
     );
 }
