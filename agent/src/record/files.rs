@@ -101,3 +101,50 @@ fn open(state_dir: &Path) -> Result<Option<Reader>> {
         .open_record()
         .map_err(|code| anyhow!("cannot open the record ({code})"))
 }
+
+#[cfg(test)]
+mod tests {
+    use recording::{Action, Event, Process, Writer};
+    use sha2::{Digest as _, Sha256};
+
+    use super::*;
+
+    #[test]
+    fn piece_reports_outlast_the_agent_and_include_what_was_finished_without_it() {
+        let state = tempfile::tempdir().unwrap();
+        save_reports(
+            state.path(),
+            Reports::from([("old".to_owned(), PieceState::Evicted)]),
+        )
+        .unwrap();
+        let process = Process {
+            pid: 7,
+            start_ms: 1,
+            parent: None,
+            program: "/bin/id".into(),
+            script: None,
+            arguments: "id".into(),
+            uid: 0,
+            session: None,
+            cgroup: "/".into(),
+        };
+        let event = Event {
+            time_ms: 1,
+            process: process.into(),
+            action: Action::Execute,
+            client: None,
+            first_seen_ms: 1,
+            repeats: 0,
+        };
+        let folder = state.path().join(recording::FOLDER);
+        let mut writer = Writer::open(&folder, 16 << 20, 1).unwrap();
+        writer.add(&event).unwrap();
+        writer.finish(2).unwrap();
+
+        let mut reports = load_reports(state.path()).unwrap();
+        assert_eq!(reports.remove("old"), Some(PieceState::Evicted));
+        let (name, report) = reports.pop_first().unwrap();
+        let expected = hex::encode(Sha256::digest(std::fs::read(folder.join(name)).unwrap()));
+        assert!(matches!(report, PieceState::Finished { sha256, .. } if sha256 == expected));
+    }
+}

@@ -223,6 +223,11 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
 
         let done = site.answer("incident contain INC-1 --confirm")?;
         assert!(!keys()?.contains("deploy@shop"), "{done:#}");
+        let incident = site.answer("incident show INC-1")?.to_string();
+        assert!(
+            !incident.contains("Not all evidence"),
+            "a host without a record has lost none: {incident}"
+        );
         let tasks = done["proposal"]["tasks"].to_string();
         assert!(
             tasks.contains("Replace the SSH key") && !tasks.contains("tokens in /etc/shop/app.env"),

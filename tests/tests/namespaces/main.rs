@@ -19,6 +19,7 @@ mod library_runs;
 mod oneline;
 mod outbreak;
 mod pods;
+mod recorder;
 mod restore;
 mod rollback;
 mod routes;
@@ -46,6 +47,7 @@ fn main() -> std::process::ExitCode {
         oneline::TESTS,
         outbreak::TESTS,
         pods::TESTS,
+        recorder::TESTS,
         restore::TESTS,
         rollback::TESTS,
         routes::TESTS,
