@@ -39,16 +39,20 @@ use crate::args::Cli;
 pub fn main() -> ExitCode {
     hidden()
         .or_else(commands::complete_if_asked)
-        .unwrap_or_else(|| run(&Vec::from_iter(std::env::args_os())).into())
+        .unwrap_or_else(|| run(&mut command(), &Vec::from_iter(std::env::args_os())).into())
 }
 
 /// Runs a command line, whose first word is the program's name, and returns the exit code.
-pub fn run(words: &[OsString]) -> u8 {
-    let given = help::with_first_page(command())
-        .try_get_matches_from(words)
+///
+/// `grammar` is [`command`]. Building it takes longer than many commands do, so a caller with several lines keeps it.
+pub fn run(grammar: &mut clap::Command, words: &[OsString]) -> u8 {
+    let given = grammar
+        .try_get_matches_from_mut(words)
+        // Help arrives as an error. Only then is the first page worth rendering.
+        .or_else(|_| help::with_first_page(command()).try_get_matches_from(words))
         .inspect(|given| compat::warn_of_until(given, words));
-    let cli = match given.and_then(|given| Cli::from_arg_matches(&given)) {
-        Ok(cli) => cli,
+    let (cli, given) = match given.and_then(|given| Ok((Cli::from_arg_matches(&given)?, given))) {
+        Ok(parsed) => parsed,
         Err(problem) => {
             // clap prints help to standard output and errors to standard error. If that fails, the exit code remains.
             let _ = problem.print();
@@ -61,9 +65,7 @@ pub fn run(words: &[OsString]) -> u8 {
     match commands::run(cli) {
         Ok(code) => code,
         Err(mut error) => {
-            if let Ok(given) = command().try_get_matches_from(words) {
-                flags::name_in(&mut error, &command(), &given);
-            }
+            flags::name_in(&mut error, grammar, &given);
             output::print_stderr(&error);
             error.exit_code
         }

@@ -23,7 +23,7 @@ impl Line {
         if words.first().is_none_or(|first| first != "cordon") {
             words.insert(0, "cordon".to_owned());
         }
-        let mut arguments = relaxed(crate::command())
+        let mut arguments = relaxed(crate::command(), &words)
             .try_get_matches_from(&words)
             .map_err(|error| not_understood(&error))?;
         let mut names = Vec::new();
@@ -90,8 +90,8 @@ impl Line {
     }
 }
 
-/// Makes every argument and every group of arguments optional.
-fn relaxed(mut command: Command) -> Command {
+/// Makes every argument and every group of arguments optional, in the commands that `words` can name.
+fn relaxed(mut command: Command, words: &[String]) -> Command {
     let groups: Vec<_> = command.get_groups().map(|group| group.get_id().clone()).collect();
     for id in groups {
         command = command.mut_group(id, |group| group.required(false));
@@ -103,7 +103,11 @@ fn relaxed(mut command: Command) -> Command {
                 .required(false)
                 .required_unless_present(Resettable::<clap::Id>::Reset)
         })
-        .mut_subcommands(relaxed)
+        .mut_subcommands(|inner| {
+            let is_typed = |name: &str| words.iter().any(|word| word == name);
+            let is_named = is_typed(inner.get_name()) || inner.get_all_aliases().any(is_typed);
+            if is_named { relaxed(inner, words) } else { inner }
+        })
 }
 
 /// Keeps clap's problem and its nearest name, without the usage of the relaxed grammar.

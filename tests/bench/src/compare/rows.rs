@@ -26,7 +26,7 @@ const LIMIT_MIB: u64 = 200;
 /// Runs `cordon` if the first argument says so. The last line on standard error is then its peak memory in KiB.
 pub fn run_if_command() -> Option<ExitCode> {
     let words = Vec::from_iter(std::env::args_os().skip(1));
-    let code = (words.first()? == COMMAND).then(|| cordon::run(&words))?;
+    let code = (words.first()? == COMMAND).then(|| cordon::run(&mut cordon::command(), &words))?;
     match procfs::process::Process::myself().and_then(|process| process.status()) {
         Ok(status) => eprintln!("{}", status.vmhwm.unwrap_or_default()),
         Err(error) => eprintln!("cannot read the peak memory: {error}"),
