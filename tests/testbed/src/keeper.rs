@@ -30,8 +30,9 @@ use crate::{mounts, namespace};
 pub(crate) const KEEPER_ARGUMENT: &str = "__demo-keeper";
 /// `__demo-child PROGRAM ARGS..`: sets the parent-death signal, then executes the program.
 pub const CHILD_ARGUMENT: &str = "__demo-child";
-/// `__demo-keeper inside HOSTNAME`: process 1 of an isolated machine.
+/// `__demo-keeper inside HOSTNAME PID_MAX`: process 1 of an isolated machine.
 const INSIDE: &str = "inside";
+const PID_MAX: &str = "/proc/sys/kernel/pid_max";
 
 /// The limit on a command's captured output.
 const OUTPUT_BYTES_MAX: u64 = 16 << 20;
@@ -47,7 +48,12 @@ pub fn main(args: &[String]) -> ExitCode {
             Err(problem) => refuse(problem),
         },
         Some(INSIDE) => match namespace::set_up_machine(hostname) {
-            Ok(()) => serve(true),
+            Ok(()) => {
+                if let Some(outer) = args.get(2) {
+                    inherit_pid_max(outer);
+                }
+                serve(true)
+            }
             Err(error) => refuse(error.to_string()),
         },
         _ => serve(false),
@@ -82,9 +88,11 @@ pub(crate) fn become_child(args: &[String]) -> ExitCode {
 /// Creates an isolated machine's namespaces and waits for its first process. It starts no threads, which is impossible
 /// after unsharing the PID namespace.
 fn outside(hostname: &str) -> Result<ExitCode, String> {
+    let pid_max = std::fs::read_to_string(PID_MAX).ok();
     namespace::enter_machine().map_err(|error| error.to_string())?;
     let status = std::process::Command::new("/proc/self/exe")
         .args([KEEPER_ARGUMENT, INSIDE, hostname])
+        .args(pid_max.as_deref().map(str::trim))
         .status()
         .map_err(|error| format!("cannot start the machine's first process: {error}"))?;
     Ok(if status.success() {
@@ -92,6 +100,15 @@ fn outside(hostname: &str) -> Result<ExitCode, String> {
     } else {
         ExitCode::FAILURE
     })
+}
+
+/// A check tries every process id to find hidden processes, and newer kernels give each PID namespace four million.
+/// Older kernels have one limit for the whole computer. There both values are equal, and nothing is written.
+fn inherit_pid_max(outer: &str) {
+    if std::fs::read_to_string(PID_MAX).is_ok_and(|own| own.trim() != outer) {
+        // A refusal only makes checks slower.
+        let _refused = std::fs::write(PID_MAX, outer);
+    }
 }
 
 fn refuse(problem: String) -> ExitCode {

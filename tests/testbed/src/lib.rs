@@ -328,8 +328,13 @@ pub async fn level<T>(
                     seen,
                 });
             }
-            // A look often starts a process. The pause grows, so that a long wait leaves the cores to other tests.
-            Err(_) => tokio::time::sleep((began.elapsed() / 8).clamp(PAUSE_MIN, PAUSE_MAX)).await,
+            Err(_) => tokio::time::sleep(poll_pause(began.elapsed())).await,
         }
     }
+}
+
+/// The pause before the next look. A look often starts a process, so the pause grows with the wait, and leaves the cores
+/// to other tests.
+pub fn poll_pause(waited: Duration) -> Duration {
+    (waited / 8).clamp(PAUSE_MIN, PAUSE_MAX)
 }

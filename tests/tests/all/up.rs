@@ -86,10 +86,10 @@ impl Drop for Computer {
 
 #[track_caller]
 pub fn until(what: &str, holds: impl Fn() -> bool) {
-    let give_up = Instant::now() + Duration::from_secs(90);
+    let began = Instant::now();
     while !holds() {
-        assert!(Instant::now() < give_up, "never: {what}");
-        std::thread::sleep(Duration::from_millis(200));
+        assert!(began.elapsed() < Duration::from_secs(90), "never: {what}");
+        std::thread::sleep(testbed::poll_pause(began.elapsed()));
     }
 }
 

@@ -167,12 +167,12 @@ impl Finished {
 
 /// Repeats `check` until it succeeds. After [`WAIT_MAX`], returns its last error.
 pub async fn eventually<T>(what: &str, mut check: impl AsyncFnMut() -> Result<T>) -> Result<T> {
-    let deadline = Instant::now() + WAIT_MAX;
+    let began = Instant::now();
     loop {
         let result = check().await;
-        if result.is_ok() || Instant::now() >= deadline {
+        if result.is_ok() || began.elapsed() >= WAIT_MAX {
             return result.with_context(|| format!("timed out waiting for {what}"));
         }
-        tokio::time::sleep(Duration::from_millis(100)).await;
+        tokio::time::sleep(testbed::poll_pause(began.elapsed())).await;
     }
 }
