@@ -12,11 +12,15 @@ use serde_json::{Value, json};
 /// How long the browser or a page may take on a busy machine.
 const WAIT_MAX: Duration = Duration::from_secs(60);
 /// Chromium reads commands from descriptor 3, and answers on 4.
+///
+/// Its headless shell is preferred, because the full browser also draws its own window. `RenderDocument` would set up a
+/// new frame for each page. Together they nearly double the processor time of a test.
 const LAUNCH: &str = r#"
-program=$(command -v chromium || command -v chromium-browser) || { echo "Chromium is not on PATH: run tests/testbed/servers/install" >&2; exit 1; }
+program=$(command -v chromium-headless-shell || command -v chromium || command -v chromium-browser) ||
+  { echo "Chromium is not on PATH: run tests/testbed/servers/install" >&2; exit 1; }
 exec "$program" --headless --no-sandbox --disable-gpu --disable-dev-shm-usage --no-first-run --no-proxy-server \
   --disable-background-networking --disable-component-update --disable-extensions --hide-scrollbars \
-  --disable-features=BackForwardCache --remote-debugging-pipe --user-data-dir="$0/chromium" about:blank \
+  --disable-features=BackForwardCache,RenderDocument --remote-debugging-pipe --user-data-dir="$0/chromium" about:blank \
   3<&0 4>&1 </dev/null >"$0/logs/chromium.log" 2>&1
 "#;
 
