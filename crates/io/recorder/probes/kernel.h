@@ -14,7 +14,7 @@ struct mount { struct mount *mnt_parent; struct dentry *mnt_mountpoint; struct v
 struct path { struct vfsmount *mnt; struct dentry *dentry; };
 struct super_block { u64 s_magic; };
 struct inode { u16 i_mode; u64 i_ino; u32 i_generation; struct super_block *i_sb; };
-struct file { struct path f_path; struct inode *f_inode; u32 f_flags, f_mode; void *private_data; };
+struct file { struct path f_path; struct inode *f_inode; u32 f_flags, f_mode; void *private_data, *f_cred; };
 struct fdtable { u32 max_fds; struct file **fd; };
 struct files_struct { struct fdtable *fdt; };
 struct fs_struct { struct path root, pwd; };
@@ -93,12 +93,16 @@ static long (*const read_user)(void *to, u32 size, const void *from) = (void *)1
 static long (*const read_kernel)(void *to, u32 size, const void *from) = (void *)113;
 static long (*const read_user_text)(void *to, u32 size, const void *from) = (void *)114;
 static long (*const read_kernel_text)(void *to, u32 size, const void *from) = (void *)115;
+static u64 (*const jiffies)(void) = (void *)118;
 static u64 (*const boot_ns)(void) = (void *)125;
 static long (*const ring_output)(void *ring, void *data, u64 size, u64 flags) = (void *)130;
 static u64 (*const ring_query)(void *ring, u64 flags) = (void *)134;
 
 // The value at a place in the kernel's memory, or zero if the address is invalid.
 #define READ(place) ({ __auto_type from = &(place); typeof(*from) value; read_kernel(&value, sizeof value, from); value; })
+// The verifier knows the types of a hook's arguments, and allows plain loads through them. Those are many times faster.
+#define LOAD(is_typed, place) (is_typed ? (place) : READ(place))
+enum { UNTYPED, TYPED };
 #define OFFSET(type, field) __builtin_preserve_field_info(((type *)0)->field, 0)
 // Keeps the compiler from checking the bounds of one copy of a value and using another, which the verifier rejects.
 #define PIN(variable) asm volatile("" : "+r"(variable))

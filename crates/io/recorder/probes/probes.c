@@ -11,7 +11,7 @@ char licence[] SECTION("license") = "Dual MIT/GPL";
 #define READ_AGAIN_NS (600 * SECOND_NS)
 #define NO_SESSION 0xffffffff
 enum { RING_BYTES = 4 << 20, NAME_BYTES = 256, PATH_BYTES = 1024, TEXTS_BYTES = 5120, ARGUMENTS_BYTES = 3072 };
-enum { PATH_STEPS_MAX = 40, CGROUP_DEPTH_MAX = 16, AGENT_DEPTH_MAX = 8, DRAFTS = 3 };
+enum { PATH_STEPS_MAX = 40, CGROUP_DEPTH_MAX = 16, AGENT_DEPTH_MAX = 8, DRAFTS = 3, RECENT_READS = 256 };
 
 enum kind { DESCRIBED, EXECUTED, FORKED, EXITED, CONNECTED, ACCEPTED, OPENED, RENAMED, DELETED, CONCLUDED };
 enum flag { HAS_SERVED = 1, IS_SERVING = 2, IS_WRITE = 4, IS_NEW = 8, IS_FIRST_READ = 16, IS_ATTEMPT = 32 };
@@ -38,6 +38,8 @@ struct process { u64 cgroup_id; struct inode *program; u32 pid, is_agent; };
 struct contact { struct sock *sock; u64 time_ns; u32 port, is_read; };
 // The last two accepted connections that a thread has used.
 struct thread { struct contact latest, other; struct endpoint client; };
+// A process gets new credentials with each execution and each change of its account.
+struct recent_read { void *inode, *credentials; u32 generation, process; u64 period; };
 
 struct { int (*type)[RINGBUF], (*max_entries)[RING_BYTES]; } ring SECTION(".maps");
 MAP(shared, ARRAY, u32, struct shared, 1, BPF_F_MMAPABLE);
@@ -46,6 +48,7 @@ MAP(drafts, PERCPU_ARRAY, u32, struct draft, DRAFTS, 0);
 MAP(processes, LRU_HASH, u32, struct process, 8192, 0);
 MAP(threads, LRU_HASH, u32, struct thread, 8192, 0);
 MAP(reads, LRU_HASH, u64, u64, 16384, 0);
+MAP(recent_reads, PERCPU_ARRAY, u32, struct recent_read, RECENT_READS, 0);
 
 INLINE void *find(void *map, u32 key) { return map_lookup(map, &key); }
 INLINE void forget(void *map, u32 key) { map_delete(map, &key); }
@@ -89,11 +92,11 @@ INLINE int is_below_agent(struct shared *state, struct task_struct *task) {
 
 // ---- Clients
 
-INLINE void read_address(struct endpoint *to, u16 family, u32 *v4, struct in6_addr *v6) {
-    *to = (struct endpoint){.address[2] = 0xffff0000};
-    if (family == AF_INET) read_kernel(&to->address[3], 4, v4);
-    else read_kernel(to->address, 16, v6);
-}
+#define LOAD_ADDRESS(is_typed, to, family, v4, v6) ({ \
+    u32 *words = (to).address; \
+    if (family == AF_INET) words[0] = words[1] = 0, words[2] = 0xffff0000, words[3] = LOAD(is_typed, v4); \
+    else read_kernel(words, 16, &v6); \
+})
 
 // The socket may have been freed and used again, which its port reveals.
 INLINE int is_open(struct contact *contact, u64 now_ns, u64 age_ns_max) {
@@ -102,20 +105,18 @@ INLINE int is_open(struct contact *contact, u64 now_ns, u64 age_ns_max) {
            READ(sock->__sk_common.skc_dport) == contact->port;
 }
 
-INLINE void note_contact(struct sock *sock, u16 port, u64 now_ns, u32 is_read) {
+INLINE struct thread *own_thread(void) {
     u32 id = current_pid_tgid();
     struct thread *thread = find(&threads, id);
-    if (!thread) {
-        map_update(&threads, &id, &(struct thread){}, 0);
-        if (!(thread = find(&threads, id))) return;
-    }
-    if (thread->latest.sock != sock || thread->latest.port != port) {
-        if (thread->latest.is_read && is_open(&thread->latest, now_ns, INTERLEAVED_NS)) thread->other = thread->latest;
-        struct sock_common *common = &sock->__sk_common;
-        read_address(&thread->client, READ(common->skc_family), &common->skc_daddr, &common->skc_v6_daddr);
-        thread->client.port = port;
-    }
-    thread->latest = (struct contact){sock, now_ns, port, is_read};
+    if (thread) return thread;
+    map_update(&threads, &id, &(struct thread){}, 0);
+    return find(&threads, id);
+}
+
+INLINE void note_contact(struct thread *thread, struct contact contact) {
+    struct contact *latest = &thread->latest;
+    if (latest->sock != contact.sock && latest->is_read && READ(latest->sock->sk_socket)) thread->other = *latest;
+    *latest = contact;
 }
 
 INLINE void name_client(struct head *head) {
@@ -333,24 +334,27 @@ SECTION("raw_tp") int cordon_exit(u64 *arguments) {
 // ---- Connections and files
 
 // `asked_port` stands in for the remote port, which a socket forgets when its connection fails.
-GLOBAL report_connection(u32 kind, u64 sock_address, u32 asked_port) {
+INLINE int report_connection(int is_typed, enum kind kind, struct sock *sock, u16 asked_port) {
     struct process *process = recorded_process();
     if (!process) return 0;
-    struct sock *sock = (void *)sock_address;
     struct sock_common *common = &sock->__sk_common;
-    u16 family = READ(common->skc_family);
+    u16 family = LOAD(is_typed, common->skc_family);
     if (family != AF_INET && family != AF_INET6) return 0;
-    u16 protocol = READ(sock->sk_protocol), port = READ(common->skc_dport) ?: asked_port;
+    u16 protocol = LOAD(is_typed, sock->sk_protocol), port = LOAD(is_typed, common->skc_dport) ?: asked_port;
     if (!port || (protocol != IPPROTO_TCP && protocol != IPPROTO_MPTCP && protocol != IPPROTO_UDP)) return 0;
     struct draft *draft = begin(kind, process);
     if (!draft) return 0;
-    read_address(&draft->local, family, &common->skc_rcv_saddr, &common->skc_v6_rcv_saddr);
-    read_address(&draft->remote, family, &common->skc_daddr, &common->skc_v6_daddr);
+    LOAD_ADDRESS(is_typed, draft->local, family, common->skc_rcv_saddr, common->skc_v6_rcv_saddr);
+    LOAD_ADDRESS(is_typed, draft->remote, family, common->skc_daddr, common->skc_v6_daddr);
     draft->local.port = READ(((struct inet_sock *)sock)->inet_sport);
     draft->remote.port = port;
     draft->head.number = protocol;
     draft->length = 2 * sizeof(struct endpoint);
-    if (kind == ACCEPTED) note_contact(sock, port, draft->head.time_ns, 0);
+    struct thread *thread = kind == ACCEPTED ? own_thread() : 0;
+    if (thread) {
+        thread->client = draft->remote;
+        note_contact(thread, (struct contact){sock, draft->head.time_ns, port, .is_read = 0});
+    }
     send(draft);
     return 0;
 }
@@ -358,13 +362,19 @@ GLOBAL report_connection(u32 kind, u64 sock_address, u32 asked_port) {
 // This fires in the thread that reads from a TCP socket. Only an accepted socket has a backlog, which is its listener's.
 SECTION("tp_btf") int cordon_receive(u64 *arguments) {
     struct sock *sock = (void *)arguments[0];
-    if (sock->sk_max_ack_backlog && recorded_process())
-        note_contact((void *)READ(arguments[0]), sock->__sk_common.skc_dport, boot_ns(), 1);
+    struct sock_common *common = &sock->__sk_common;
+    if (!sock->sk_max_ack_backlog) return 0;
+    struct thread *thread = find(&threads, current_pid_tgid());
+    if (!thread && !(recorded_process() && (thread = own_thread()))) return 0;
+    LOAD_ADDRESS(TYPED, thread->client, common->skc_family, common->skc_daddr, common->skc_v6_daddr);
+    thread->client.port = common->skc_dport;
+    note_contact(thread, (struct contact){sock, boot_ns(), thread->client.port, .is_read = 1});
     return 0;
 }
 
 INLINE u64 mix(u64 hash, u64 value) { return (hash ^ hash >> 29 ^ value) * 0x9e3779b97f4a7c15; }
 
+// Returns 1 if the open only repeats a read that the recorder knows.
 GLOBAL report_open(u64 file_address) {
     struct process *process = recorded_process();
     if (!process) return 0;
@@ -380,7 +390,7 @@ GLOBAL report_open(u64 file_address) {
         u64 *read_ns = map_lookup(&reads, &key);
         if (!read_ns || now_ns > *read_ns + READ_AGAIN_NS) flags |= IS_FIRST_READ;
     }
-    if (!flags) return 0;
+    if (!flags) return key != 0;
     u16 mode = READ(inode->i_mode);
     if ((mode & S_IFMT) != S_IFREG || READ(file->f_flags) & FMODE_EXEC) return 0;
     u64 magic = READ(READ(inode->i_sb)->s_magic);
@@ -396,19 +406,27 @@ GLOBAL report_open(u64 file_address) {
 
 // ---- Hooks on functions. READ turns an argument from a pointer into a number.
 
-SECTION("fentry") int cordon_connect(u64 *arguments) { return report_connection(CONNECTED, READ(arguments[0]), 0); }
+SECTION("fentry") int cordon_connect(u64 *arguments) { return report_connection(TYPED, CONNECTED, (void *)arguments[0], 0); }
 
-SECTION("fentry") int cordon_accept(u64 *arguments) { return report_connection(ACCEPTED, READ(arguments[0]), 0); }
+SECTION("fentry") int cordon_accept(u64 *arguments) { return report_connection(TYPED, ACCEPTED, (void *)arguments[0], 0); }
 
 SECTION("fexit") int cordon_udp(u64 *arguments) {
-    struct socket *socket = (void *)READ(arguments[0]);
-    if (!(int)arguments[4]) report_connection(CONNECTED, (u64)READ(socket->sk), 0);
-    return 0;
+    return (int)arguments[4] ? 0 : report_connection(TYPED, CONNECTED, ((struct socket *)arguments[0])->sk, 0);
 }
 
+// A web server opens the same files for each request. For about a second, such a repeat is recognised by plain loads.
 SECTION("fexit") int cordon_open(u64 *arguments) {
-    u64 file = READ(arguments[3]);
-    if (file < (u64)-MAX_ERRNO) report_open(file);
+    struct file *file = (void *)arguments[3];
+    if ((u64)file >= (u64)-MAX_ERRNO) return 0;
+    struct inode *inode = file->f_inode;
+    struct recent_read read = {inode, file->f_cred, inode->i_generation, current_pid_tgid() >> 32, jiffies() / 256};
+    struct recent_read *recent = find(&recent_reads, inode->i_ino % RECENT_READS);
+    if (!recent) return 0;
+    if (!(file->f_mode & (FMODE_WRITE | FMODE_CREATED)) && recent->inode == read.inode &&
+        recent->credentials == read.credentials && recent->generation == read.generation &&
+        recent->process == read.process && recent->period == read.period)
+        return 0;
+    if (report_open(READ(arguments[3]))) *recent = read;
     return 0;
 }
 
@@ -448,7 +466,10 @@ INLINE struct file *file_of(u32 descriptor) {
     return descriptor < READ(table->max_fds) ? READ(READ(table->fd)[descriptor]) : 0;
 }
 
-INLINE u64 sock_of(u32 descriptor) { return (u64)READ(((struct socket *)READ(file_of(descriptor)->private_data))->sk); }
+GLOBAL report_socket(u32 kind, u32 descriptor, u32 asked_port) {
+    struct socket *socket = READ(file_of(descriptor)->private_data);
+    return report_connection(UNTYPED, kind, READ(socket->sk), asked_port);
+}
 
 INLINE void append_user_entry(struct draft *draft, int folder, u64 name) {
     append(draft, read_user_text, (char *)name, PATH_BYTES);
@@ -488,12 +509,13 @@ SECTION("tp_btf") int cordon_call(u64 *arguments) {
     switch (call) {
     case CONNECT:
         read_user(&port, sizeof port, (u16 *)given[1] + 1);
-        return report_connection(CONNECTED, sock_of(given[0]), port);
-    case ACCEPT: case ACCEPT4: return report_connection(ACCEPTED, sock_of(result), 0);
+        return report_socket(CONNECTED, given[0], port);
+    case ACCEPT: case ACCEPT4: return report_socket(ACCEPTED, result, 0);
     case UNLINK: return report_change(DELETED, AT_FDCWD, given[0], 0, 0);
     case UNLINKAT: return given[2] & AT_REMOVEDIR ? 0 : report_change(DELETED, given[0], given[1], 0, 0);
     case RENAME: return report_change(RENAMED, AT_FDCWD, given[0], AT_FDCWD, given[1]);
     case RENAMEAT: case RENAMEAT2: return report_change(RENAMED, given[0], given[1], given[2], given[3]);
-    default: return report_open((u64)file_of(result));
     }
+    report_open((u64)file_of(result));
+    return 0;
 }

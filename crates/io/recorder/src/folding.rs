@@ -15,7 +15,7 @@ const GROUPS_MAX: usize = 2048;
 #[derive(Default)]
 pub(crate) struct Folding {
     began_ms: i64,
-    groups: HashMap<u64, Group>,
+    groups: HashMap<u64, Group, foldhash::quality::RandomState>,
 }
 
 #[derive(Default)]

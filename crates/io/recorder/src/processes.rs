@@ -24,7 +24,7 @@ const ATTEMPTS_MAX: usize = 1024;
 pub(crate) struct Processes {
     boot_ms: i64,
     redact: fn(&str) -> Cow<'_, str>,
-    living: HashMap<i32, Entry>,
+    living: HashMap<i32, Entry, foldhash::fast::RandomState>,
 }
 
 struct Entry {
@@ -46,7 +46,7 @@ impl Processes {
         let mut table = Processes {
             boot_ms,
             redact,
-            living: HashMap::new(),
+            living: HashMap::default(),
         };
         if procfs::process::Process::myself()?
             .status()?
@@ -157,12 +157,15 @@ impl Processes {
                 // Cutting first could separate a secret from the words that reveal it.
                 let arguments = (self.redact)(&description.arguments);
                 // `#!/usr/bin/env python3` takes two executions to start one script.
-                let script_of_env = || {
+                // Its name is in the arguments, because the executable may be BusyBox.
+                let is_env = |before: &&Process| {
                     before
-                        .filter(|before| before.program.ends_with("/env"))?
-                        .script
-                        .clone()
+                        .arguments
+                        .split(' ')
+                        .next()
+                        .is_some_and(|name| name.ends_with("/env"))
                 };
+                let script_of_env = || before.filter(is_env)?.script.clone();
                 Process {
                     pid,
                     start_ms,

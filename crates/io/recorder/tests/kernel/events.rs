@@ -7,7 +7,7 @@ use std::os::unix::process::CommandExt as _;
 use std::time::Duration;
 
 use recorder::Report;
-use recording::{Action, ActionKind, Connection, LINEAGE_MAX, Protocol};
+use recording::{Action, ActionKind, Connection, LINEAGE_MAX, Process, Protocol};
 
 use crate::host::{Host, absolute, command, execution_of, now_ms, reader, shell, touch, write_of};
 use crate::needs::Test;
@@ -15,6 +15,8 @@ use crate::needs::Test;
 pub const TESTS: &[Test] = isolated![
     executions_have_their_ancestors_script_and_account,
     files_have_absolute_paths_and_failures_leave_nothing,
+    process_that_moves_has_its_new_cgroup,
+    repeated_reads_hide_neither_a_write_nor_another_program,
     connections_have_both_ends_and_repeats_become_counts,
     client_is_named_only_while_it_is_the_only_one,
 ];
@@ -139,6 +141,39 @@ fn files_have_absolute_paths_and_failures_leave_nothing(host: &Host) {
     // The test's own reads of the record may follow.
     actions.truncate(expected.len());
     assert_eq!(actions, expected);
+}
+
+fn repeated_reads_hide_neither_a_write_nor_another_program(host: &Host) {
+    shell(": >key; mkdir bin; cp /bin/cat bin/");
+    let mut recorder = host.record();
+    shell(": <key; : <key; : <key; : >>key; exec bin/cat key");
+    let events = recorder.events();
+    let on_key = events
+        .iter()
+        .filter(|event| event.paths().any(|path| path.ends_with("/key")));
+    assert_eq!(
+        Vec::from_iter(on_key.map(|event| event.action.kind())),
+        [ActionKind::Read, ActionKind::Write, ActionKind::Read]
+    );
+}
+
+fn process_that_moves_has_its_new_cgroup(host: &Host) {
+    let (mut recorder, name) = (host.record(), format!("cordon-test-{}", now_ms()));
+    shell(&format!(
+        "groups=$(grep -m1 ' cgroup2 ' /proc/mounts | cut -d' ' -f2)
+        new=${{groups:?}}$(sed -n s/^0:://p /proc/self/cgroup)/{name}; mkdir $new
+        (: >before; echo 0 >$new/cgroup.procs; : >after); rmdir $new"
+    ));
+    let events = recorder.events();
+    let [before, after] = ["before", "after"].map(|file| &write_of(&events, file).unwrap().process);
+    let cgroup = format!("{}/{name}", before.cgroup.trim_end_matches('/')).into();
+    assert_eq!(
+        **after,
+        Process {
+            cgroup,
+            ..(**before).clone()
+        }
+    );
 }
 
 fn connections_have_both_ends_and_repeats_become_counts(host: &Host) {

@@ -38,6 +38,12 @@ pub fn isolate(path: &str, test: fn(&Host)) {
         command(&OWN_PIDS).arg("true").output().unwrap().status.success(),
         "root with namespaces",
     );
+    needs::require(
+        std::fs::read_to_string("/proc/mounts")
+            .unwrap()
+            .contains(" cgroup2 rw"),
+        "cgroup v2",
+    );
     let (folder, name) = (tempfile::tempdir().unwrap(), path.split_once("::").unwrap().1);
     let output = command(&OWN_PIDS)
         .arg("--net")
