@@ -16,6 +16,7 @@ mod outbreak;
 mod peers;
 mod processor;
 mod reconnect;
+mod recorder;
 mod search;
 mod steps;
 mod swarm;
@@ -53,6 +54,8 @@ enum Bench {
     },
     /// A trace of one disk with many logs, against reading them once with journalctl and zgrep.
     Logs(logs::Options),
+    /// What the recorder costs, beside no recorder and beside auditd. It needs root.
+    Recorder(recorder::Options),
     /// A trace of three hosts in a swarm, beside one task on every agent.
     Trace {
         #[arg(long, default_value_t = 10_000, value_parser = clap::value_parser!(u32).range(3..))]
@@ -92,6 +95,9 @@ fn main() -> anyhow::Result<ExitCode> {
     if let Some(code) = cordon::hidden().or_else(compare::rows::run_if_command) {
         return Ok(code);
     }
+    if let Some(ended) = recorder::run_if_role() {
+        return ended;
+    }
     let bench = Args::parse().bench;
     raise_open_file_limit()?;
     let runtime = tokio::runtime::Runtime::new()?;
@@ -100,6 +106,7 @@ fn main() -> anyhow::Result<ExitCode> {
             Bench::Compare(options) => Box::pin(compare::run(options)).await,
             Bench::Fanout { agents, rounds } => Box::pin(fanout::run(&agents, rounds)).await,
             Bench::Logs(options) => logs::run(&options),
+            Bench::Recorder(options) => recorder::run(options).await,
             Bench::Memory { settle_s, agent } => {
                 Box::pin(memory::run(Duration::from_secs(settle_s), agent)).await
             }
