@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Makes the first inputs of the targets rpm, sqlite, journal and records. It needs sqlite3, zstd and perl.
+# Makes the first inputs of the targets rpm, sqlite, journal, recording and records. It needs sqlite3, zstd and perl.
 set -euo pipefail
 cd "$(dirname "$0")/.."
 mkdir -p corpus/{rpm,sqlite,journal}
@@ -44,6 +44,9 @@ for flags in 0 16; do
     print pack(q(a12 V @88 Q< @136 Q< @240), "LPKSHHRH", $flags, 240, 240 + length $plain), $plain, field 4, $_
   ' -- -flags=$flags >journal/seed-$flags
 done
+
+# An open piece, a finished piece and the status of a record.
+install -D -m644 -t recording ../../../crates/io/recording/tests/version-1/*
 
 # One line of each log that the table `timeline` reads.
 mkdir -p records
