@@ -459,7 +459,7 @@ SECTION("fexit") int cordon_renamed(u64 *arguments) { return report_result(argum
 SECTION("fentry") int cordon_delete(u64 *arguments) { return report_attempt(DELETED, arguments); }
 SECTION("fexit") int cordon_deleted(u64 *arguments) { return report_result(arguments[2]); }
 
-// ---- The hook on system calls, for kernels that refuse hooks on functions.
+// ---- The hook on system calls, where hooks on functions are refused or unsafe.
 
 INLINE struct file *file_of(u32 descriptor) {
     struct fdtable *table = READ(READ(current_task()->files)->fdt);

@@ -49,6 +49,8 @@ const OBJECT: Option<&[u8]> = if cfg!(target_arch = "x86_64") {
     None
 };
 
+/// The kernel gives its first PID namespace this number.
+const FIRST_NAMESPACE_INODE: u64 = 0xEFFF_FFFC;
 const REASON_CHARS_MAX: usize = 400;
 
 pub(crate) struct Probes {
@@ -116,6 +118,12 @@ impl Probes {
                 Program::FExit(program) => program.load(place, btf).and_then(|()| program.attach()).map(drop),
                 _ => Err(ProgramError::UnexpectedProgramType),
             })
+    }
+
+    /// Whether [`FUNCTIONS`] are safe here. When process 1 of a PID namespace ends, it waits for all others. If one of
+    /// them holds such a hook, Debian's Linux 6.1 deadlocks: removing the hook waits for every process that is ending.
+    pub fn may_hook_functions(&self) -> bool {
+        self.shared().namespace_inode.load(SeqCst) == FIRST_NAMESPACE_INODE
     }
 
     /// Removes those of [`FUNCTIONS`] that are loaded.

@@ -45,7 +45,10 @@ pub(crate) fn load_tested_probes(settings: &Settings) -> Result<(Probes, Vec<Act
         .mode(0o700)
         .create(&settings.folder)
         .map_err(failed("create the record's folder"))?;
-    if probes.attach(FUNCTIONS, &btf).is_ok() && find_missing(&mut probes, settings)?.is_empty() {
+    if probes.may_hook_functions()
+        && probes.attach(FUNCTIONS, &btf).is_ok()
+        && find_missing(&mut probes, settings)?.is_empty()
+    {
         return Ok((probes, Vec::new()));
     }
     probes.detach_functions().map_err(failed("detach the probes"))?;

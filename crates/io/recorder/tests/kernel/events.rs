@@ -53,7 +53,12 @@ fn executions_have_their_ancestors_script_and_account(host: &Host) {
         Some(fs::read_to_string("session").unwrap().parse().unwrap())
     );
     // The subshell is a fork without an execution.
-    let scripts = Vec::from_iter(echo.process.lineage().map(|process| process.script.clone()));
+    let scripts = Vec::from_iter(
+        echo.process
+            .lineage()
+            .take(5)
+            .map(|process| process.script.clone()),
+    );
     assert_eq!(
         scripts,
         [None, Some(absolute("job")), Some(absolute("job")), None, None]

@@ -74,7 +74,9 @@ fn killed_recorder_is_a_gap_and_processes_keep_their_identity(host: &Host) {
     );
 
     // This one has nobody to report to, and stores its last events when it is terminated.
-    let mut child = host.record().close_output();
+    let mut recorder = host.record();
+    recorder.close_output();
+    let child = &mut recorder.child;
     let mut input = child.stdin.take().unwrap();
     writeln!(input).unwrap();
     wait_until(|| reader().pieces()[0].is_finished);

@@ -22,12 +22,13 @@ pub struct Host(());
 
 pub struct Recorder {
     pub child: Child,
-    reports: BufReader<ChildStdout>,
+    reports: Option<BufReader<ChildStdout>>,
+    pub probes: usize,
 }
 
 /// Runs this program again in new namespaces, and the test in there.
 pub fn isolate(path: &str, test: fn(&Host)) {
-    if std::process::id() == 1 && std::env::var_os(IS_INSIDE).is_some() {
+    if (std::process::id() == 1 || is_test_machine()) && std::env::var_os(IS_INSIDE).is_some() {
         shell("ip link set lo up; mkdir disk; mount -t tmpfs -o size=32m disk disk");
         std::env::set_current_dir("disk").unwrap();
         return test(&Host(()));
@@ -45,7 +46,12 @@ pub fn isolate(path: &str, test: fn(&Host)) {
         "cgroup v2",
     );
     let (folder, name) = (tempfile::tempdir().unwrap(), path.split_once("::").unwrap().1);
-    let output = command(&OWN_PIDS)
+    let unshare: &[&str] = if is_test_machine() {
+        &["unshare", "--mount"]
+    } else {
+        &OWN_PIDS
+    };
+    let output = command(unshare)
         .arg("--net")
         .arg(this_program())
         .args(["--exact", name])
@@ -57,10 +63,24 @@ pub fn isolate(path: &str, test: fn(&Host)) {
     assert!(output.status.success() && said.contains(" 1 passed"), "{said}");
 }
 
+/// Whether this is an emulated machine that exists only for these tests. That is recorded whole, like a real host.
+fn is_test_machine() -> bool {
+    std::fs::read_to_string("/proc/cmdline")
+        .unwrap()
+        .split_whitespace()
+        .any(|word| word == "cordon.test")
+}
+
 impl Host {
     /// Starts a recorder that also records the test's own process.
     pub fn record(&self) -> Recorder {
-        self.spawn(&["env"], "none").started()
+        let recorder = self.spawn(&["env"], "none").started();
+        // The number shows which hooks are in use.
+        assert_eq!(
+            recorder.probes.to_string(),
+            std::env::var("CORDON_PROBES").as_deref().unwrap_or("5")
+        );
+        recorder
     }
 
     /// Starts a recorder through another program.
@@ -73,7 +93,8 @@ impl Host {
             .spawn()
             .unwrap();
         Recorder {
-            reports: BufReader::new(child.stdout.take().unwrap()),
+            reports: child.stdout.take().map(BufReader::new),
+            probes: 0,
             child,
         }
     }
@@ -81,26 +102,18 @@ impl Host {
 
 impl Recorder {
     pub fn report(&mut self) -> Report {
-        serde_json::from_str(
-            &(&mut self.reports)
-                .lines()
-                .next()
-                .expect("the recorder has ended")
-                .unwrap(),
-        )
-        .unwrap()
+        let line = self.reports.as_mut().unwrap().lines().next();
+        serde_json::from_str(&line.expect("the recorder has ended").unwrap()).unwrap()
     }
 
-    /// Waits for a start with all kinds. `CORDON_PROBES` can say how many probes this kernel must accept.
+    /// Waits for a start with all kinds.
     pub fn started(mut self) -> Recorder {
         let report = self.report();
         let Report::Started { missing, program_ids } = report else {
             panic!("{report:?}")
         };
         assert_eq!(missing, []);
-        if let Ok(expected) = std::env::var("CORDON_PROBES") {
-            assert_eq!(program_ids.len().to_string(), expected);
-        }
+        self.probes = program_ids.len();
         self
     }
 
@@ -130,8 +143,17 @@ impl Recorder {
             .unwrap()
     }
 
-    pub fn close_output(self) -> Child {
-        self.child
+    pub fn close_output(&mut self) {
+        self.reports = None;
+    }
+}
+
+/// On a test machine, the next test would record a recorder that is still ending.
+impl Drop for Recorder {
+    fn drop(&mut self) {
+        if !std::thread::panicking() {
+            self.child.wait().unwrap();
+        }
     }
 }
 

@@ -14,6 +14,10 @@ pub const TESTS: &[Test] = isolated![
 
 fn only_the_own_pid_namespace_and_those_below_are_recorded(host: &Host) {
     let mut recorder = host.spawn(&OWN_PIDS, "none").started();
+    assert_eq!(
+        recorder.probes, 5,
+        "hooks on functions can deadlock the end of a namespace"
+    );
     let enter = format!("nsenter --pid=/proc/{}/ns/pid_for_children", recorder.child.id());
     shell(&format!(
         ": >above; unshare -pf /bin/sh -c ': >beside'; {enter} /bin/sh -c 'echo $$ >inside'; {enter} unshare -pf /bin/sh -c ': >below'"
@@ -38,7 +42,7 @@ fn agent_is_left_out_by_identity_and_the_recorder_has_no_rights(host: &Host) {
     let copy = format!("copy/{}", this_program().file_name().unwrap().display());
     shell("mkdir copy; mount -t tmpfs copy copy");
     fs::copy(this_program(), &copy).unwrap();
-    let mut recorder = host.spawn(&["env"], "1").started();
+    let mut recorder = host.spawn(&["env"], &std::process::id().to_string()).started();
     touch("by-agent");
     for program in [this_program().to_str().unwrap(), &copy] {
         assert!(command(&[program, "--cause-events"]).status().unwrap().success());
@@ -60,7 +64,10 @@ fn agent_is_left_out_by_identity_and_the_recorder_has_no_rights(host: &Host) {
         );
     }
     let tool = &execution_of(&events, "/bin/sh -ec : a tool").unwrap().process;
-    assert_eq!(tool.parent.as_ref().unwrap().pid, 1);
+    assert_eq!(
+        tool.parent.as_ref().unwrap().pid.unsigned_abs(),
+        std::process::id()
+    );
     assert!(
         fs::read_to_string("/proc/self/cgroup")
             .unwrap()
