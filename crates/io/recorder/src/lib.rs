@@ -1,6 +1,6 @@
 //! Records processes, connections and files with eBPF, into the format of [`recording`].
 //!
-//! [`run`] is the whole life of a process. It loads the [`probes`], proves them with a [`self_test`], and gives up its
+//! [`run()`] is the whole life of a process. It loads the [`probes`], proves them with a [`self_test`], and gives up its
 //! [`rights`]. Then each [`message`] of the kernel becomes an event by the table of [`processes`], [`folding`] turns
 //! repeats into counts, and [`patterns`] says since when such events are known. The agent is at the other end of the
 //! [`channel`].
@@ -31,7 +31,7 @@ use serde::{Deserialize, Serialize};
 pub use run::run;
 pub use self_test::cause_test_events;
 
-/// What [`run`] needs.
+/// What [`run()`] needs.
 pub struct Settings {
     /// The record's folder. It is created if it is missing.
     pub folder: PathBuf,

@@ -137,7 +137,7 @@ fn pattern(event: &Event) -> i64 {
         }
         Action::Connect(connection) => hash.add(connection.remote.to_string()),
         Action::Accept(connection) => {
-            hash.add(format!("{} {}", connection.remote.ip(), connection.local.port()))
+            hash.add(format!("{} {}", connection.remote.ip(), connection.local.port()));
         }
         Action::Write { path, .. } | Action::Rename { to: path, .. } | Action::Delete { path } => {
             let (folder, extension) = folder_and_extension(path);
