@@ -94,13 +94,13 @@ fn play(role: &[&str]) -> anyhow::Result<()> {
     let is_in_namespaces = std::process::id() == 1;
     match role {
         ["recorder", agent_pid] if is_test_machine || *agent_pid == "1" => {
-            recorder::run(recorder::Settings {;
+            recorder::run(recorder::Settings {
                 folder: recording::FOLDER.into(),
                 budget_bytes: search::BUDGET_BYTES,
                 agent_pid: Some(agent_pid.parse()?),
                 redact: values::redact,
                 self_test_arguments: vec![ROLE.into(), "self-test".into()],
-            })?
+            })?;
         }
         ["self-test"] => recorder::cause_test_events()?,
         ["connections", count] => work::connect(count.parse()?)?,
