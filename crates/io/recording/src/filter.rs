@@ -1,6 +1,6 @@
 //! Selects events, and the pieces that can hold them.
 
-use std::collections::{BTreeSet, HashSet};
+use std::collections::BTreeSet;
 use std::net::IpAddr;
 
 use crate::{ActionKind, Event};
@@ -25,7 +25,7 @@ pub(crate) struct Search<'a> {
     filter: &'a Filter,
     addresses: BTreeSet<IpAddr>,
     paths: BTreeSet<&'a str>,
-    keys: HashSet<Key>,
+    keys: BTreeSet<Key>,
 }
 
 /// An entry of a piece's index: the checksum of an address, or of the last part of a path.
@@ -60,8 +60,13 @@ impl<'a> Search<'a> {
         }
     }
 
+    /// `index` is sorted. The shorter of the two lists is looked up in the longer.
     pub fn can_match(&self, index: &[Key]) -> bool {
-        self.keys.is_empty() || index.iter().any(|key| self.keys.contains(key))
+        match self.keys.len() {
+            0 => true,
+            count if count < index.len() => self.keys.iter().any(|key| index.binary_search(key).is_ok()),
+            _ => index.iter().any(|key| self.keys.contains(key)),
+        }
     }
 
     pub fn matches(&self, event: &Event) -> bool {

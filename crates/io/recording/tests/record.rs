@@ -60,6 +60,13 @@ fn filter_selects_the_same_with_and_without_an_index() {
         for (filter, times) in [
             (path("/etc/passwd+"), vec![3, 4]),
             (path("passwd"), vec![4]),
+            (
+                Filter {
+                    paths: "a b c d e f g h i j wtmp".split(' ').map(String::from).collect(),
+                    ..Filter::default()
+                },
+                vec![5],
+            ),
             (path("/tmp/passwd"), vec![]),
             (address("::ffff:192.0.2.9"), vec![1, 6]),
             (address("2001:db8::9"), vec![2, 6]),
