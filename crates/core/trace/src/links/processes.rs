@@ -163,13 +163,17 @@ fn nearest_command<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<&'a Fact> {
             let latest_ms = generation
                 .checked_sub(1)
                 .map_or(fact.time_ms, |child| graph.start_ms(fact, child) + TICK_MS);
-            commands.rev().find(|command| {
-                let is_same = command
-                    .processes()
-                    .first()
-                    .is_some_and(|own| own == process || (generation == 0 && own.key == process.key));
-                is_same && *command < fact && command.time_ms <= latest_ms
-            })
+            let mut same = commands.rev().filter(|command| {
+                *command < fact
+                    && command
+                        .processes()
+                        .first()
+                        .is_some_and(|own| own == process || (generation == 0 && own.key == process.key))
+            });
+            // The starts of processes do not follow a clock that was set after the boot.
+            same.clone()
+                .find(|command| command.time_ms <= latest_ms)
+                .or_else(|| same.next())
         })
 }
 
