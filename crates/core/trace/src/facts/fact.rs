@@ -144,6 +144,11 @@ impl Fact {
             .is_some_and(|process| values::script::is_shell(&process.program))
     }
 
+    /// Whether it is what people run first on a strange host. A service knows where it is.
+    pub fn looks_around(&self) -> bool {
+        self.kind == EventKind::Command && matches!(self.text.as_str(), "id" | "uname -a" | "whoami")
+    }
+
     /// Whether it has a sign that is more than daily work.
     pub fn is_suspicious(&self) -> bool {
         self.signs.iter().any(|sign| sign.weight() > 0)

@@ -365,11 +365,19 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
             .any(|(word, write)| *write != Write::Possibly && is_wanted(word))
     };
     let is_key = |word: &str| file_name(word).starts_with("id_") && !word.ends_with(".pub");
+    let is_known_key = |word: &str| {
+        shell::is_reader(command.name)
+            && facts
+                .on(fact.host, EventKind::SecretFile, ALWAYS)
+                .any(|secret| secret.event.fingerprint().is_some() && shell::names_file(word, &secret.text))
+    };
     let steals = match command.name {
         "find" | "locate" => command.operands().any(is_key),
         name if name.starts_with("ssh") || command.is_ssh_client() => false,
         _ => command.read_words().any(|word| {
-            word.ends_with("/etc/shadow") || word == "PRIVATE" || (word.contains(".ssh/") && is_key(word))
+            word.ends_with("/etc/shadow")
+                || word == "PRIVATE"
+                || (word.contains(".ssh/") && (is_key(word) || is_known_key(word)))
         }),
     };
     let packs = command.name == "tar"

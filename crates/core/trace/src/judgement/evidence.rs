@@ -281,13 +281,12 @@ fn controls_service<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
         .into_iter()
         .chain(graph.commands_above(fact))
         .find_map(|act| graph.cause(act, Role::Request))?;
-    // Applications call other servers and start scripts for their clients, but they know under which account they run.
-    let looks_around =
-        || fact.kind == EventKind::Command && matches!(fact.text.as_str(), "id" | "uname -a" | "whoami");
     match request.reason {
         _ if is_called => Some(Sign::ControlsService),
         Reason::Serves if graph.has_usual_origin(request.cause) => None,
-        Reason::Serves if fact.kind != EventKind::FileCreated && (fact.is_hostile() || looks_around()) => {
+        Reason::Serves
+            if fact.kind != EventKind::FileCreated && (fact.is_hostile() || fact.looks_around()) =>
+        {
             Some(Sign::ControlsService)
         }
         Reason::Serves
@@ -298,6 +297,7 @@ fn controls_service<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
         {
             Some(Sign::ControlsService)
         }
+        // Applications call other servers and pack files for their clients.
         Reason::Serves
             if !fact.is_new()
                 && fact

@@ -91,6 +91,14 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
             }
             continue;
         }
+        if start.tie != Tie::Object && graph.is_ownerless(start.node) {
+            inquiry.nodes.extend(trail.nodes());
+            is_explained &= !evidence.is_hostile();
+            inquiry
+                .bystanders
+                .extend(evidence.is_hostile().then_some(start.node));
+            continue;
+        }
         evidence = related::add_to(graph, &mut trail, &mut inquiry);
         weighed.merge(&trail);
         is_explained &= start.tie != Tie::Object && !evidence.is_hostile();

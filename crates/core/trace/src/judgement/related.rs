@@ -54,7 +54,7 @@ impl<'a> Search<'_, 'a> {
     fn add_if(&mut self, edge: Edge<'a>, passes: impl Fn(&Evidence) -> bool) {
         let other = Trail::of(self.graph, edge);
         let evidence = Evidence::of(self.graph, &other);
-        if passes(&evidence) {
+        if passes(&evidence) && !self.graph.is_ownerless(edge.to) {
             self.edges.push(edge);
         } else if edge.to.login().is_some_and(Fact::is_new) {
             self.inquiry.bystanders.insert(edge.to);
@@ -169,6 +169,7 @@ impl<'a> Search<'_, 'a> {
                             .as_deref()
                             .is_some_and(|account| facts.is_program_account(other.host, account));
                         evidence.is_hostile()
+                            || has_stolen_key(graph, trail, other)
                             || (is_of_program
                                 && !evidence.signs.is_empty()
                                 && own.iter().any(|login| *login < other && login.user == other.user))
@@ -272,7 +273,10 @@ impl<'a> Search<'_, 'a> {
                         effect.is_run() || (graph.is_unusual(effect) && !graph.has_usual_origin(*effect))
                     }
                     Role::Actor | Role::Request => {
-                        is_actor_open && graph.is_unusual(effect) && (!has_rival || stands_out())
+                        is_actor_open
+                            && graph.is_unusual(effect)
+                            && graph.is_telling(effect)
+                            && (!has_rival || stands_out())
                     }
                 };
                 self.edges.extend(belongs.then(|| {
@@ -295,6 +299,21 @@ impl<'a> Search<'_, 'a> {
             }
         }
     }
+}
+
+/// Whether the intruder has read the private key of a login before it.
+fn has_stolen_key<'a>(graph: &Graph<'a>, trail: &Trail<'a>, login: &Fact) -> bool {
+    let mut reads = trail
+        .facts()
+        .filter(|fact| fact.kind == EventKind::FileRead && !fact.signs.is_empty() && *fact < login);
+    login.event.fingerprint().is_some_and(|key| {
+        reads.any(|read| {
+            graph
+                .facts
+                .secret_of(read)
+                .is_some_and(|secret| secret.event.fingerprint() == Some(key))
+        })
+    })
 }
 
 /// Whether the shell history of a rival shows that they did not cause an effect.

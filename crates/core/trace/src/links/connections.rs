@@ -153,6 +153,10 @@ fn may_be_bystander<'a>(graph: &Graph<'a>, request: &'a Fact, effect: &'a Fact) 
         _ => None,
     });
     !sends_data
+        || request
+            .peer
+            .as_deref()
+            .is_some_and(|address| facts.is_of_team(address))
         || graph.at_edge(request).unwrap_or(request).is_usual()
         || BTreeSet::from_iter(clients).len() > CLIENTS_MAX
 }

@@ -163,7 +163,10 @@ pub fn by_credential<'a>(graph: &Graph<'a>, login: &'a Fact) -> Option<Vec<Link<
     {
         return None;
     }
-    let is_backdoor = change.signs.contains(&Sign::OpensSharedAccount)
+    // An intruder who comes from another host has probably found the key there.
+    let is_backdoor = facts.source_of(login).is_none()
+        && !graph.is_ownerless(change)
+        && change.signs.contains(&Sign::OpensSharedAccount)
         && first_use.is_new()
         && first_use.time_ms - change.time_ms < DAY;
     let is_followed = !login.is_hostile()
@@ -276,8 +279,9 @@ pub fn link_programs(graph: &mut Graph<'_>) {
             let stands_out = file.is_hostile()
                 || shares_address
                 || (fact.is_hostile() && fact.event.path() == file.event.path());
-            let is_followed =
-                stands_out || (has_odd_writer(graph, file) && !(is_server_work && of_unit.contains(&file)));
+            // A stranger also uses what the team has left, such as a setuid program.
+            let is_followed = (stands_out && !graph.is_of_stranger(fact) && !graph.is_ownerless(file))
+                || (has_odd_writer(graph, file) && !(is_server_work && of_unit.contains(&file)));
             Reason::RunsIt.links([file], is_followed.then_some(Inferred))
         });
         let links = Vec::from_iter(links);

@@ -121,6 +121,14 @@ impl<'a> Graph<'a> {
         })
     }
 
+    /// Whether the recorder saw a fact, and no login, job or service is known to be behind it. Such a process may be older
+    /// than the logs, or may have entered the host from outside, as with `lxc exec`. Only a link makes it an intruder's.
+    pub fn is_ownerless(&self, node: impl Into<Node<'a>>) -> bool {
+        self.actor(node)
+            .fact()
+            .is_some_and(|top| top.is_recorded() && !top.is_request() && top.session.is_none())
+    }
+
     /// The recorded facts with a sign, however deep beneath a login, a run or a service.
     pub fn signed_acts(&self, actor: Node<'a>) -> impl Iterator<Item = &'a Fact> + Clone + use<'_, 'a> {
         self.signed.get(&actor).into_iter().flatten().copied()

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use catalogue::table::timeline::{Event, EventKind};
 
 use super::presence::AT_ONCE_MS;
-use super::{Graph, Node, Role, Service};
+use super::{Graph, Node, Reason, Role, Service};
 use crate::facts::{ALWAYS, Fact, HostId, Sign, files, shell};
 use crate::{DAY, SECOND, only};
 
@@ -89,6 +89,30 @@ impl<'a> Graph<'a> {
         }
     }
 
+    /// Whether an unusual fact of a service speaks for a takeover by itself. The recorder also sees each `curl` and `chmod`
+    /// of a service's own work, and a young record cannot tell that they are usual.
+    pub fn is_telling(&self, fact: &'a Fact) -> bool {
+        let mut requests = self
+            .commands_above(fact)
+            .chain([fact])
+            .flat_map(|act| self.causes(act))
+            .filter(|link| link.reason.role() == Role::Request);
+        let is_for_bystander = fact.served().is_some()
+            && requests.any(|link| link.certainty.is_none() || self.has_usual_origin(link.cause));
+        let oversteps = fact
+            .signs
+            .iter()
+            .any(|sign| matches!(sign, Sign::AddsAccess | Sign::AddsStartup | Sign::ReadsSecrets));
+        !fact.is_recorded()
+            || fact.is_hostile()
+            || (!is_for_bystander
+                && (fact.is_new()
+                    || fact.is_suspicious()
+                    || fact.looks_around()
+                    || oversteps
+                    || fact.written_file().is_some()))
+    }
+
     /// Whether a usual login did something that its like never did.
     pub fn departs_from_routine(&self, login: &'a Fact) -> bool {
         let is_by_hand = || {
@@ -125,10 +149,14 @@ impl<'a> Graph<'a> {
                     fact.signs.iter().any(|sign| *sign != Sign::BringsProgram)
                         || is_dropped(file)
                         || is_called()
-                        || self.cause(fact, Role::Request).is_some()
+                        || self
+                            .cause(fact, Role::Request)
+                            .is_some_and(|link| link.reason != Reason::Serves)
                 })
             });
-        files.chain(self.misconduct.get(&service).into_iter().flatten().copied())
+        files
+            .chain(self.misconduct.get(&service).into_iter().flatten().copied())
+            .filter(|fact| self.is_telling(fact))
     }
 
     /// The services of a host that showed signs of a takeover in the day before a time, or that still run such a process.

@@ -68,6 +68,7 @@ impl<'a> Story<'_, 'a> {
             // A file that runs or gives rights is a step besides the download or the script that made it.
             _ => {
                 fact.is_suspicious()
+                    || fact.is_by_shell()
                     || !is_named(file_name(&fact.text))
                     || (!is_plain && command.is_some_and(|command| self.logged_by_sudo(command).is_none()))
             }
@@ -149,7 +150,15 @@ impl<'a> Story<'_, 'a> {
 
     fn is_notable_command(&self, command: &'a Fact, parent: Option<&'a Fact>) -> bool {
         let login = self.graph.actor(command).login();
-        if self.logged_by_sudo(command).is_some() || self.is_wrapper(command) {
+        let is_greeting = self
+            .graph
+            .commands_above(command)
+            .chain([command])
+            .any(|above| above.text.contains("/etc/update-motd.d >"));
+        if (command.signs.is_empty() && (is_greeting || command.text.starts_with('-')))
+            || self.logged_by_sudo(command).is_some()
+            || self.is_wrapper(command)
+        {
             return false;
         }
         let Some(parent) = parent else {
@@ -221,12 +230,13 @@ impl<'a> Story<'_, 'a> {
             .graph
             .acts(command.into())
             .filter(|act| act.kind == EventKind::Command);
-        children.any(|child| {
-            command
-                .text
-                .strip_suffix(&child.text)
-                .is_some_and(|start| start.ends_with(' ') && !start.contains([';', '|', '&', '>']))
-        })
+        command.event.path().is_some_and(files::is_packaged)
+            && children.any(|child| {
+                command
+                    .text
+                    .strip_suffix(&child.text)
+                    .is_some_and(|start| start.ends_with(' ') && !start.contains([';', '|', '&', '>']))
+            })
     }
 
     /// The step of sudo that tells the same command.

@@ -243,3 +243,45 @@ fn command_of_systemd_run_goes_back_to_its_caller() {
         (Verdict::Intrusion, Some(STRANGER), "web".to_owned())
     );
 }
+
+#[test]
+fn earlier_work_of_a_service_and_of_the_team_is_not_the_entry() {
+    let mut site = Site::recording();
+    site.rows
+        .iter_mut()
+        .filter(|(_, row)| row.text == RECORD)
+        .for_each(|(_, row)| row.time_ms = ALERT_MS - HOUR);
+    let mut operator = Site::server("web", "", "root", "");
+    operator.1.service = None;
+    site.run(&operator, -90, "/tmp/.setup /etc/shadow");
+    for (second, client) in [(-30, CUSTOMER), (0, STRANGER), (9, CUSTOMER)] {
+        let server = Site::server("web", "shop.service", "www", &format!("{client}:4000"));
+        site.socket(&server, second, Incoming, client);
+        if client == STRANGER {
+            site.implant(&server);
+        } else {
+            site.run(&server, second, "/usr/bin/curl rates");
+        }
+    }
+    let traced = site.trace("web", DROP);
+    assert_eq!(
+        outcome(&traced),
+        (Verdict::Intrusion, Some(STRANGER), "web".to_owned())
+    );
+    assert!(!steps(&traced).concat().contains("rates"));
+    assert!(candidates(&traced).contains("the command of root"));
+}
+
+#[test]
+fn login_with_a_key_that_the_intruder_has_read_is_theirs() {
+    let mut site = Site::recording();
+    site.add("web", -86_400, SecretFile, "ann", "/srv/key")
+        .fingerprint = Some("SHA256:orders".to_owned());
+    let session = site.login("web", (-100, 100), "ann", LAPTOP, "ann");
+    let shell = site.shell("web", -100, "ann", &session, LAPTOP);
+    site.implant(&shell);
+    site.login("db", (50, 51), "orders", STRANGER, "orders");
+    assert_eq!(outcome(&site.trace("web", DROP)).2, "web");
+    site.act(&shell, 1, FileRead, "/srv/key");
+    assert_eq!(outcome(&site.trace("web", DROP)).2, "web db");
+}

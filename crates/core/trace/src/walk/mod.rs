@@ -212,7 +212,16 @@ fn edges_forward<'a>(graph: &Graph<'a>, arrival: Edge<'a>) -> Vec<Edge<'a>> {
         .map(|fact| fact.time_ms - 3 * SECOND)
         .min()
         .unwrap_or(i64::MAX);
-    let later = effects.filter(|(effect, _)| effect.time_ms >= onset_ms && graph.is_unusual(effect));
+    // Work for a client belongs to that client, and what the service did before the takeover stays its own.
+    let is_unaccounted = |effect: &Fact| {
+        effect
+            .recorded
+            .as_ref()
+            .is_none_or(|seen| seen.client.is_none() && seen.first_seen_ms >= onset_ms)
+    };
+    let later = effects.filter(|(effect, _)| {
+        effect.time_ms >= onset_ms && graph.is_unusual(effect) && is_unaccounted(effect)
+    });
     let later = later.map(|(_, edge)| Edge {
         certainty: Inferred,
         ..edge
