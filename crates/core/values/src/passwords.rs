@@ -17,13 +17,17 @@ static SECRET: LazyLock<Regex> = LazyLock::new(|| {
         format!(r"(?i:\s--(?:[\w-]*-)?(?:pass(?:word|wd|phrase)?|secret|token|api-key))[ \t]+{VALUE}"),
         format!(r"\b(?:mysql\w*|mariadb[\w-]*)\b[^|;&\n]*?\s-p{VALUE}"),
         format!(r"\b(?:sshpass[ \t]+-p|redis-cli\b[^|;&\n]*?\s-a|mongo\w*\b[^|;&\n]*?\s-p|ldap\w+\b[^|;&\n]*?\s-w)[ \t]*{VALUE}"),
-        r#"\bcurl\b[^|;&\n]*?\s(?:-u|--user)[ \t]*["']?[^\s:"']+:([^\s"'$`;&|]+)"#.to_owned(),
+        r#"\bcurl\b[^|;&\n]*?\s(?:-[fiksvILS]*u|--user)[ \t]*["']?[^\s:"']+:([^\s"'$`;&|]+)"#.to_owned(),
         r#"://[^\s/:@"']*:([^\s/@"'$`]+)@"#.to_owned(),
         r#"(?i:\b(?:Bearer|Authorization["':\s]+(?:Basic|token)|[\w-]*(?:api-key|-token):))[ \t]+([\w.~+/=-]{6,})"#.to_owned(),
         format!(r"\b(?:echo|printf)[ \t]+(?:-\w+[ \t]+)?{VALUE}[ \t]*\|[ \t]*(?:sudo[ \t]+-S|(?:sudo[ \t]+)?(?:ch)?passwd)\b"),
         format!(r"\buser(?:add|mod)\b[^|;&\n]*?\s-p[ \t]*{VALUE}"),
         format!(r"\b(?:(?:un)?zip\b[^|;&\n]*?\s-P[ \t]*|(?:7z\w?|(?:un)?rar)\b[^|;&\n]*?\s-p|openssl\b[^|;&\n]*?\s-k[ \t]+){VALUE}"),
         format!(r#"\s-pass(?:in|out|word)?[ \t]+["']?pass:{VALUE}"#),
+        r#"(?i:"\w*(?:password|secret|token)")[ \t]*:[ \t]*"([^"$`\n]+)""#.to_owned(),
+        format!(r"\b(?:(?:docker|podman)[ \t]+login\b[^|;&\n]*?\s-p|sqlcmd\b[^|;&\n]*?\s-P|set[ \t]+aws_se\w+)[ \t]+{VALUE}"),
+        r"(?i:\b(?:identified[ \t]+by|password))[ \t]+'([^'$`\n]+)'".to_owned(),
+        format!(r"\b(?:smbclient\b[^|;&\n]*?\s-U[ \t]*[^\s%]+%|htpasswd[ \t]+-[cB]*b[cB]*[ \t]+\S+[ \t]+\S+[ \t]+){VALUE}"),
         r"hooks\.slack\.com/services/([\w/]+)".to_owned(),
     ].join("|");
     let built = RegexBuilder::new(&source).unicode(false).build();

@@ -88,6 +88,10 @@ fn redact_hides_passwords_and_no_code() {
         "a --api-token=SWORD --password SWORD",
         "curl -u ann:SWORD -H 'Authorization: Bearer SWORDFISH' redis://:SWORD@db/0",
         "sshpass -p SWORD ssh a",
+        r#"curl -su ann:SWORD -d '{"password": "SWORD a"}'"#,
+        "docker login -u ann -p SWORD; aws configure set aws_secret_access_key SWORD",
+        "mysql -e create user ann identified by 'SWORD'; sqlcmd -P SWORD",
+        "smbclient -U ann%SWORD; htpasswd -bc users ann SWORD",
         "zip -r -P SWORD a.zip b; 7z a -pSWORD a.7z b",
         "openssl enc -pass pass:SWORD -in a; openssl enc -k SWORD -in a",
     ] {
