@@ -21,6 +21,12 @@ fn by_host<R>(answers: Vec<Answer<'_, R>>, what: &str, gaps: &mut Gaps) -> Rows<
             .gaps
             .iter()
             .filter(|(_, code)| answer.is_search || code != "not_found");
+        // The record only shows habits here, which a pause does not hide. The story names the pauses during the intrusion.
+        let unread = unread.filter(|(place, _)| {
+            !place
+                .strip_prefix(catalogue::recorder::PLACE)
+                .is_some_and(|period| period.starts_with('/'))
+        });
         unread.for_each(|(_, code)| gaps.add(what, code, host));
         match answer.rows {
             Ok(rows) => all.entry(host.to_owned()).or_default().extend(rows),
