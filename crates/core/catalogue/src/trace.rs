@@ -253,7 +253,7 @@ outputs! {
         signs: Vec<String> => list(code(), 16),
         /// The `kind` of its row of `timeline`. Missing for an alert, and in stories of earlier versions.
         kind: Option<EventKind>,
-        /// Set if the step became root with sudo or su. It is `inferred` if only a shell history says so.
+        /// Set if the step became root with sudo or su, or ran as root beneath a command of another account. It is `inferred` if only a shell history says so.
         root: Option<Certainty>,
         /// The command line that the step ran, without the passwords that can be recognised.
         command: Option<String> => sentence(),

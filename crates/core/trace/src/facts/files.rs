@@ -55,6 +55,15 @@ pub fn lists_accounts(path: &str) -> bool {
         .is_some_and(|name| ACCOUNTS.contains(&name.trim_end_matches('-')))
 }
 
+/// Whether it is a database or a dump of one.
+pub fn is_database(path: &str) -> bool {
+    [
+        ".db", ".dump", ".ibd", ".rdb", ".sql", ".sql.gz", ".sqlite", ".sqlite3",
+    ]
+    .iter()
+    .any(|end| path.ends_with(end))
+}
+
 pub fn is_by_product(path: &str) -> bool {
     BY_PRODUCTS.iter().any(|end| path.ends_with(end))
 }

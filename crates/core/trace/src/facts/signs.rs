@@ -282,20 +282,25 @@ fn of_file(facts: &Facts, fact: &Fact, file: &File) -> Vec<Sign> {
     ])
 }
 
-/// A server reads its own settings, and a client of SSH its own key.
+/// A server reads its own settings and data, and a client of SSH its own key.
 fn of_read(facts: &Facts, read: &Fact) -> Option<Sign> {
-    let (secret, [reader, ancestors @ ..]) = (facts.secret_of(read)?, read.processes()) else {
+    let [reader, ancestors @ ..] = read.processes() else {
         return None;
     };
-    let is_for_client = read.session.is_none() && read.served().is_some();
+    let is_by_hand = read.session.is_some()
+        || ancestors.first().is_some_and(|parent| {
+            is_shell(&parent.program) && (read.is_by_shell() || shell::is_reader(&reader.program))
+        });
+    let Some(secret) = facts.secret_of(read) else {
+        let is_copied = read.is_by_shell()
+            || shell::is_reader(&reader.program)
+            || matches!(file_name(&reader.program), "curl" | "gzip" | "sftp-server");
+        return (is_by_hand && is_copied && files::is_database(&read.text)).then_some(Sign::CollectsData);
+    };
     match secret.event.fingerprint() {
         _ if file_name(&reader.program).starts_with("ssh") => None,
-        Some(_) if is_for_client => Some(Sign::StealsCredentials),
-        _ => (read.session.is_some()
-            || ancestors
-                .first()
-                .is_some_and(|parent| is_shell(&parent.program) && shell::is_reader(&reader.program)))
-        .then_some(Sign::ReadsSecrets),
+        Some(_) if read.session.is_none() && read.served().is_some() => Some(Sign::StealsCredentials),
+        _ => is_by_hand.then_some(Sign::ReadsSecrets),
     }
 }
 
@@ -315,7 +320,7 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
     let is_connected = fact.kind != EventKind::Command && facts.outside_addresses(fact).next().is_some();
     // An admin tries a port with `/dev/tcp` in the shell of their login.
     let is_shell = || {
-        (fact.kind == EventKind::Process || !fact.text.starts_with('-'))
+        !(fact.is_recorded() && fact.session.is_some())
             && crate::only(shell::commands(&fact.text)).is_some_and(|command| command.is_interactive_shell())
     };
     let is_volatile = is_temporary(program) || program.starts_with("/memfd:");

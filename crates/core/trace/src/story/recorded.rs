@@ -7,11 +7,19 @@ use catalogue::trace::{Step, TreeProcess};
 use super::{Story, sentence};
 use crate::SECOND;
 use crate::facts::files::{self, file_name};
-use crate::facts::{ALWAYS, Fact, HostId, shell};
+use crate::facts::{ALWAYS, Fact, HostId, Sign, shell};
 use crate::links::Role;
 
-/// A shell has read its profiles after this time.
-const PROFILE_MS: i64 = SECOND / 2;
+/// What the profiles of distributions run at each login and logout.
+const OF_PROFILES: [&str; 7] = [
+    "clear_console",
+    "dircolors",
+    "grepconf.sh",
+    "id -u",
+    "lesspipe",
+    "locale-check",
+    "mesg n",
+];
 /// The most ancestors and descendants that a tree shows.
 const ANCESTORS_MAX: usize = 12;
 const DESCENDANTS_MAX: usize = 12;
@@ -64,7 +72,9 @@ impl<'a> Story<'_, 'a> {
             {
                 false
             }
-            EventKind::FileRead | EventKind::FileDeleted => !is_named(file_name(&fact.text)),
+            EventKind::FileRead | EventKind::FileDeleted => {
+                fact.signs.contains(&Sign::CollectsData) || !is_named(file_name(&fact.text))
+            }
             // A file that runs or gives rights is a step besides the download or the script that made it.
             _ => {
                 fact.is_suspicious()
@@ -150,11 +160,12 @@ impl<'a> Story<'_, 'a> {
 
     fn is_notable_command(&self, command: &'a Fact, parent: Option<&'a Fact>) -> bool {
         let login = self.graph.actor(command).login();
-        let is_greeting = self
-            .graph
-            .commands_above(command)
-            .chain([command])
-            .any(|above| above.text.contains("/etc/update-motd.d >"));
+        let is_greeting = self.graph.commands_above(command).chain([command]).any(|above| {
+            above.text.contains("/etc/update-motd.d >")
+                || OF_PROFILES
+                    .iter()
+                    .any(|start| file_name(&above.text).starts_with(start))
+        });
         if (command.signs.is_empty() && (is_greeting || command.text.starts_with('-')))
             || self.logged_by_sudo(command).is_some()
             || self.is_wrapper(command)
@@ -192,7 +203,7 @@ impl<'a> Story<'_, 'a> {
                     .fact()
                     .is_none_or(|actor| !actor.is_run());
         }
-        // Whatever a packaged program or a profile starts is a part of that program.
+        // Whatever a packaged program starts is a part of that program.
         let is_helper = self.graph.commands_above(command).any(|above| {
             let is_tool = above.event.path().is_some_and(|path| {
                 files::is_packaged(path)
@@ -201,14 +212,7 @@ impl<'a> Story<'_, 'a> {
                     && file_name(path) != "su"
                     && values::script::Language::of_interpreter(path).is_none()
             });
-            let is_profile = above.text.starts_with('-')
-                && (command.time_ms - above.time_ms <= PROFILE_MS
-                    || self
-                        .facts
-                        .on(command.host, EventKind::FileRead, command.around(PROFILE_MS, 0))
-                        .any(|read| read.pid == above.pid && read.text.ends_with("logout")));
             (is_tool && command.time_ms - above.time_ms <= 3 * SECOND && !above.is_suspicious())
-                || is_profile
                 || above.event.path().is_some_and(shell::is_builder)
         });
         let is_of_pam = login

@@ -14,6 +14,8 @@ use crate::{Lead, MINUTE, SECOND, moment};
 /// Up to so many equal facts are steps of their own, and up to so many plain files of one actor.
 const UNFOLDED_MAX: usize = 3;
 const PLAIN_FILES_MAX: usize = 10;
+/// More runs of one program without a sign are a loop, and become one step.
+const PLAIN_RUNS_MAX: usize = 30;
 /// The most requests that one step names.
 const NAMED_MAX: usize = 5;
 /// So many failed logins are not worth a step.
@@ -43,6 +45,7 @@ impl<'a> Story<'_, 'a> {
                     kinds.contains(&fact.kind)
                         && fact.signs.is_empty()
                         && self.graph.effects(*fact).is_empty()
+                        && !self.is_start(fact)
                 };
                 let plain = Vec::from_iter(told.iter().copied().filter(is_plain_file));
                 if plain.len() > count_max {
@@ -56,9 +59,33 @@ impl<'a> Story<'_, 'a> {
                     });
                 }
             }
+            let mut by_program = BTreeMap::<_, Vec<_>>::new();
+            for command in told.iter().copied().filter(|fact| {
+                fact.kind == EventKind::Command && fact.signs.is_empty() && !self.is_start(fact)
+            }) {
+                by_program.entry(command.event.path()).or_default().push(command);
+            }
+            for runs in by_program.values().filter(|runs| runs.len() > PLAIN_RUNS_MAX) {
+                told.retain(|fact| runs.binary_search(fact).is_err());
+                steps.push(Step {
+                    account: actor.account(),
+                    ..self.folded(
+                        runs,
+                        &format!("ran one program {} times: {}", occurrences(runs), examples(runs)),
+                    )
+                });
+            }
             for fact in told {
                 equal
-                    .entry((fact.host, actor.account(), self.words(fact)))
+                    .entry((
+                        fact.host,
+                        fact.user
+                            .as_deref()
+                            .filter(|_| fact.is_recorded() && fact.container.is_none())
+                            .map(sentence)
+                            .or_else(|| actor.account()),
+                        self.words(fact),
+                    ))
                     .or_default()
                     .push(fact);
             }
@@ -163,7 +190,14 @@ impl<'a> Story<'_, 'a> {
                 .map(|sign| <&str>::from(sign).to_owned())
                 .collect(),
             kind: Some(fact.kind),
-            root: becomes_root(fact),
+            root: becomes_root(fact).or((fact.is_recorded()
+                && fact.kind == EventKind::Command
+                && fact.user.as_deref() == Some("root")
+                && self
+                    .graph
+                    .commands_above(fact)
+                    .any(|above| above.user != fact.user))
+            .then_some(Certainty::Recorded)),
             command: typed.unwrap_or(fact).command_line().map(sentence),
             count: None,
             why: Some(self.why(fact)),
@@ -176,6 +210,11 @@ impl<'a> Story<'_, 'a> {
         self.graph
             .acts(sudo.into())
             .find(|line| line.is_untimed() && sudo.kind == EventKind::Sudo)
+    }
+
+    /// Whether the trace starts from this fact.
+    fn is_start(&self, fact: &'a Fact) -> bool {
+        self.trail.path_to(fact.into()).len() == 1
     }
 
     /// The step has the time, the certainty and the links of the first fact.
@@ -233,7 +272,9 @@ impl<'a> Story<'_, 'a> {
             })
         };
         match fact.kind {
-            _ if fact.is_recorded() => self.is_notable(fact),
+            _ if fact.is_recorded() => {
+                (fact.written_file().is_some() && self.is_start(fact)) || self.is_notable(fact)
+            }
             EventKind::Login => actor.node == fact.into(),
             EventKind::History => {
                 let is_logged = link.is_some_and(|link| link.reason == Reason::SameCommand)
@@ -276,7 +317,7 @@ impl<'a> Story<'_, 'a> {
                         .node
                         .login()
                         .is_none_or(|login| login.until_ms < fact.until_ms)
-                    || self.trail.path_to(fact.into()).len() == 1
+                    || self.is_start(fact)
             }
             EventKind::SecretFile => cause.is_none(),
             EventKind::FileChanged | EventKind::FileCreated => {

@@ -177,11 +177,11 @@ impl<'a> Story<'_, 'a> {
         if let Some(request) = self.entry_request() {
             let through = Some(first.node).filter(|node| node.is_service()).map(|service| {
                 format!(
-                    " {} {}",
+                    "{} {}",
                     if request.kind == EventKind::Incoming {
-                        "of"
+                        ", and reached"
                     } else {
-                        "from"
+                        " from"
                     },
                     self.name(service)
                 )

@@ -5,6 +5,7 @@ use catalogue::table::timeline::{Event, EventKind, Login, Method};
 use catalogue::trace::{Certainty, Verdict};
 
 use super::{Story, sentence};
+use crate::facts::files::file_name;
 use crate::facts::{ALWAYS, Fact, Familiarity, shell};
 use crate::judgement::Evidence;
 use crate::links::{Node, Reason, Service};
@@ -150,8 +151,14 @@ impl<'a> Story<'_, 'a> {
                 .fact()
                 .map(|fact| format!(" at {}", &moment(self.graph.time_ms(fact))[11..19]))
                 .unwrap_or_default();
+            let process = edge
+                .to
+                .fact()
+                .and_then(|fact| fact.processes().first())
+                .map(|own| format!(" of {}[{}]", file_name(&own.program), own.key.pid))
+                .unwrap_or_default();
             sentence(&format!(
-                "{} on {}{time} ({}): {}",
+                "{}{process} on {}{time} ({}): {}",
                 noun(edge.to),
                 self.host_name(edge.to),
                 edge.certainty.as_str(),

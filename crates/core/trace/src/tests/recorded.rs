@@ -285,3 +285,23 @@ fn login_with_a_key_that_the_intruder_has_read_is_theirs() {
     site.act(&shell, 1, FileRead, "/srv/key");
     assert_eq!(outcome(&site.trace("web", DROP)).2, "web db");
 }
+
+#[test]
+fn loop_is_one_step_and_a_copied_database_is_collected_data() {
+    let mut site = Site::recording();
+    let session = site.login("web", (-100, 100), "ann", STRANGER, "ann");
+    let mut shell = site.shell("web", -100, "ann", &session, STRANGER);
+    for number in 0..40 {
+        site.run(&shell, -100, &format!("/bin/echo {number}"));
+    }
+    shell.1.user = Some("root".to_owned());
+    site.act(&shell, -5, FileRead, "/srv/shop.db");
+    site.implant(&shell);
+    let traced = site.trace("web", DROP);
+    assert_eq!(traced.steps.iter().find_map(|step| step.count), Some(40));
+    let read = traced.steps.iter().find(|step| step.collects_data()).unwrap();
+    assert_eq!(
+        (read.text.as_str(), read.account.as_deref()),
+        ("read `/srv/shop.db`", Some("root"))
+    );
+}

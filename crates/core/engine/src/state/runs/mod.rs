@@ -38,7 +38,7 @@ use serde_json::Value;
 
 use self::children::Parent;
 use self::claims::Claims;
-use self::steps::{StepState};
+use self::steps::StepState;
 use self::tasks::Task;
 use self::undo::Undo;
 use crate::access::Scope;

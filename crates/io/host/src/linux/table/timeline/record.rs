@@ -48,7 +48,11 @@ pub(super) fn read(selection: &mut Selection<'_>, now_ms: i64) {
     }
     let gaps = match filter_of(selection) {
         Some(filter) => add_events(selection, &reader, &filter, now_ms),
-        None if selection.wants(EventKind::Gap) => reader.gaps(now_ms),
+        // Only its hash or its events show that a piece is damaged.
+        None if selection.wants(EventKind::Piece) => reader.gaps(now_ms),
+        None if selection.wants(EventKind::Gap) => {
+            reader.read(&Filter::default(), now_ms, &mut |_| ControlFlow::Continue(()))
+        }
         None => Vec::new(),
     };
     for gap in gaps {
