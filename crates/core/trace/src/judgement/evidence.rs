@@ -10,7 +10,7 @@ use catalogue::table::timeline::EventKind;
 use crate::DAY;
 use crate::facts::files::file_name;
 use crate::facts::{ALWAYS, Fact, Familiarity, Sign};
-use crate::links::{Graph, Node, Reason, Role, Service};
+use crate::links::{Graph, Node, Reason, Role, Sender, Service};
 use crate::walk::Trail;
 
 /// The weight of signs that shows an intruder after a new login or through a service, and from any other origin.
@@ -162,6 +162,7 @@ fn is_from_outside(graph: &Graph<'_>, login: &Fact) -> bool {
 fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> Familiarity {
     let facts = graph.facts;
     let is_new = match root {
+        Node::Service(..) if may_be_own_work(graph, trail, root) => false,
         // Without a process, it may be the account of a person whose login is not recorded.
         Node::Service(host, Service::Account(account)) => facts
             .on(host, EventKind::Process, ALWAYS)
@@ -186,6 +187,32 @@ fn weigh_origin<'a>(graph: &Graph<'a>, trail: &Trail<'a>, root: Node<'a>) -> Fam
         (_, true) => Familiarity::Usual,
         _ => Familiarity::Unknown,
     }
+}
+
+/// Whether a service did something for a client from which the team logs in.
+fn is_for_team<'a>(graph: &Graph<'a>, fact: &'a Fact) -> bool {
+    match graph.sender(graph.commands_above(fact).last().unwrap_or(fact)) {
+        Some(Sender::Outside(_, client)) => graph.facts.is_of_team(&client.ip().to_string()),
+        Some(Sender::Connection(connection)) => graph.has_usual_origin(connection),
+        _ => false,
+    }
+}
+
+/// Whether a service's part of a trail may be an update or a build. The team has asked for it, or nobody has, it has
+/// left nothing hostile behind, and the record is too young to call it new.
+fn may_be_own_work<'a>(graph: &Graph<'a>, trail: &Trail<'a>, service: Node<'a>) -> bool {
+    let has_left_implant = trail
+        .facts()
+        .any(|fact| fact.is_hostile() && (!fact.is_recorded() || fact.written_file().is_some()));
+    let mut acts = graph
+        .acts(service)
+        .filter(|act| trail.has(*act) && act.is_recorded())
+        .peekable();
+    acts.peek().is_some()
+        && acts.all(|act| {
+            is_for_team(graph, act)
+                || !(has_left_implant || act.is_new() || graph.cause(act, Role::Request).is_some())
+        })
 }
 
 /// Whether the signs of a fact count against whoever caused it.
@@ -261,9 +288,13 @@ fn misuse<'a>(graph: &Graph<'a>, fact: &'a Fact) -> Option<Sign> {
                 .user
                 .as_deref()
                 .is_none_or(|account| account == "root" || graph.facts.is_program_account(host, account));
-            let oversteps = has(SETUP) || (fact.kind == EventKind::Sudo && fact.is_new());
-            ((oversteps && !is_manager) || (fact.kind == EventKind::Login && fact.is_new()))
-                .then_some(Sign::MisusesService)
+            // Applications schedule their own jobs, so a job must also do something suspicious.
+            let oversteps = has(&[Sign::AddsAccess])
+                || (has(SETUP) && fact.is_suspicious())
+                || (fact.kind == EventKind::Sudo && fact.is_new());
+            ((oversteps && !is_manager && !is_for_team(graph, fact))
+                || (fact.kind == EventKind::Login && fact.is_new()))
+            .then_some(Sign::MisusesService)
         }
     }
 }

@@ -49,9 +49,16 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
     let mut done = BTreeMap::new();
     while let Some(mut start) = starts.pop_first() {
         // A service's ordinary work must not join the story because the service was taken over later.
-        if start.tie == Tie::Near && graph.actor(start.node).is_service() {
+        let plain_hop = start
+            .node
+            .login()
+            .filter(|login| !graph.departs_from_routine(login))
+            .and_then(|login| graph.cause(login, Role::Actor))
+            .filter(|link| link.reason == Reason::Ports);
+        let actor = graph.actor(plain_hop.map_or(start.node, |link| link.cause));
+        if start.tie == Tie::Near && actor.is_service() {
             inquiry.nodes.insert(start.node);
-            start.node = graph.actor(start.node);
+            start.node = actor;
         }
         if done.contains_key(&start.node) {
             continue;

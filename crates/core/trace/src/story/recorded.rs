@@ -65,6 +65,7 @@ impl<'a> Story<'_, 'a> {
             // Each program reads its settings, and each interpreter its script.
             EventKind::FileRead
                 if is_plain
+                    && !fact.processes()[0].program.ends_with("/sftp-server")
                     && (fact.text.starts_with("/etc/")
                         || fact.text.contains("/.")
                         || files::is_startup(&fact.text)

@@ -15,7 +15,7 @@ use crate::{Lead, MINUTE, SECOND, moment};
 const UNFOLDED_MAX: usize = 3;
 const PLAIN_FILES_MAX: usize = 10;
 /// More runs of one program without a sign are a loop, and become one step.
-const PLAIN_RUNS_MAX: usize = 30;
+const PLAIN_RUNS_MAX: usize = 15;
 /// The most requests that one step names.
 const NAMED_MAX: usize = 5;
 /// So many failed logins are not worth a step.

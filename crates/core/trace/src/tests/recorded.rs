@@ -305,3 +305,19 @@ fn loop_is_one_step_and_a_copied_database_is_collected_data() {
         ("read `/srv/shop.db`", Some("root"))
     );
 }
+
+#[test]
+fn update_that_the_team_asks_of_a_service_is_no_intrusion() {
+    for (client, verdict) in [(LAPTOP, Verdict::Unknown), (STRANGER, Verdict::Intrusion)] {
+        let mut site = Site::recording();
+        let server = Site::server("web", "shop.service", "www", &format!("{client}:4000"));
+        site.socket(&server, -1, Incoming, client);
+        let update = site.run(&server, -1, "/tmp/update");
+        site.act(&update, 0, FileCreated, "/var/spool/cron/www");
+        let traced = site.trace_file("/var/spool/cron/www", 0);
+        assert_eq!(
+            (traced.verdict, traced.entry.is_some()),
+            (verdict, client == STRANGER)
+        );
+    }
+}
