@@ -35,8 +35,8 @@ use self::score::Score;
 use self::story::Story;
 use self::world::{DAY, HOUR, Host, MINUTE, Object, SECOND, TrueEvent};
 
-/// The default number of seeds. The shares of fewer seeds vary too much for the floors.
-const SEEDS: u64 = 60;
+/// The default number of seeds, half of them with recorders. The shares of fewer seeds vary too much for the floors.
+const SEEDS: u64 = 120;
 
 #[test]
 fn simulated_intrusions_are_found_and_no_innocent_is_blamed() {
