@@ -183,9 +183,11 @@ fn sockets_agree_with_ss() {
         lines(&internet, "protocol state address port remote_port"),
         by_ss.collect()
     );
-    assert_eq!(namespace.command("ss", "-Hanwx0").lines().count(), others.len());
-    // The namespace's runtime has a pair of Unix sockets.
+    // The namespace's runtime has a pair of Unix sockets, and starting `ss` opens another one for a moment.
     others.retain(|row| row["state"] != "established");
+    let by_ss = namespace.command("ss", "-Hanwx0");
+    let unconnected = by_ss.lines().filter(|line| !line.contains("ESTAB"));
+    assert_eq!(unconnected.count(), others.len(), "{by_ss}");
     let expected = [
         "packet listen  3".to_owned(),
         "raw listen 0.0.0.0 1".to_owned(),
