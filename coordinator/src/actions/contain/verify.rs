@@ -144,10 +144,7 @@ fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
     Way {
         id: item.id.clone(),
         // Alarms repeat this text, in chat and in tickets.
-        text: kind.map_or_else(
-            || item.text.clone(),
-            |kind| report::arguments::hide_in_measure(kind, &item.text),
-        ),
+        text: report::arguments::hide_in_item(item),
         hosts,
         measure: kind.zip(subjects(&planned).pop()),
         until: ends_ms.pop_first().map(Timestamp),

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::contain::Proposal;
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, Subject};
 use catalogue::table::timeline::EventKind;
 use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict, derived};
 use engine::State;
@@ -212,9 +212,13 @@ impl Return {
 
 impl WayLine {
     pub(crate) fn text_without_arguments(&self) -> String {
-        match self.measure {
-            Some((kind, _)) => arguments::hide_in_measure(kind, &self.text),
-            None => self.text.clone(),
+        match self
+            .measure
+            .as_ref()
+            .map(|(kind, subject)| kind.parse_subject(subject))
+        {
+            Some(Subject::Line { path, text }) => arguments::describe_line_removal(path, text),
+            _ => self.text.clone(),
         }
     }
 

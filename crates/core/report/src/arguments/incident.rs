@@ -3,11 +3,10 @@
 use std::sync::Arc;
 
 use catalogue::contain::{Change, Proposal};
-use catalogue::measure::Kind;
 use catalogue::trace::Step;
 
 use super::json::{hide_in_json, hide_in_value};
-use super::{hide_in_line, hide_in_measure, hide_in_sentence};
+use super::{hide_in_item, hide_in_line, hide_in_measure, hide_in_sentence};
 use crate::overview::TimelineLine;
 use crate::{Attack, Overview, Report, RunRecord};
 
@@ -91,9 +90,9 @@ fn hide_in_step(step: &mut Step) {
 fn hide_in_proposal(proposal: &mut Proposal) {
     hide_in_sentences(proposal.tasks.iter_mut().chain(&mut proposal.gaps));
     for item in &mut proposal.items {
+        item.text = hide_in_item(item);
         if let Change::Lines { text, .. } = &mut item.change {
             *text = hide_in_line(text);
-            item.text = hide_in_measure(Kind::Service, &item.text);
         }
     }
 }

@@ -4,11 +4,10 @@
 //! at any depth, and not by the action that returned them.
 
 use catalogue::contain::Step;
-use catalogue::measure::Kind;
 use catalogue::table::timeline::EventKind;
 use serde_json::{Map, Value};
 
-use super::{hide_in_line, hide_in_measure, hide_in_sentence};
+use super::{hide_in_line, hide_in_sentence};
 use crate::record::LEFT_OUT;
 
 /// What a field holds.
@@ -46,7 +45,7 @@ fn hide(value: &mut Value, content: Content) {
     match (value, content) {
         (value, Content::Unknown) => *value = Value::Null,
         (Value::String(text), Content::Sentences) => *text = hide_in_sentence(text),
-        (Value::String(text), Content::RemovedLine) => *text = hide_in_measure(Kind::Service, text),
+        (Value::String(text), Content::RemovedLine) => "Take a line out of a file".clone_into(text),
         (Value::String(text), _) => *text = hide_in_line(text),
         (Value::Array(items), _) => {
             if matches!(content, Content::Command) {

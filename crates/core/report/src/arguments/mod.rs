@@ -8,6 +8,7 @@ mod json;
 #[cfg(test)]
 mod tests;
 
+use catalogue::contain::{Change, FilePath, Item};
 use catalogue::measure::{Kind, Subject};
 use catalogue::trace::arguments::hide_in_line;
 pub use catalogue::trace::arguments::hide_in_sentence;
@@ -21,7 +22,24 @@ pub fn are_hidden_from(state: &State, reader: &str) -> bool {
     state.permits(reader, Permission::Respond).is_err()
 }
 
-/// The subject or the text of a measure. That of a removed line ends with `PATH: LINE`.
+/// Replaces the text of an item that removes a line, because that text quotes the line.
+pub(crate) fn describe_line_removal(path: &str, line: &str) -> String {
+    format!("Take the line out of {path}: {}", hide_in_line(line))
+}
+
+/// The text of an item of a plan.
+pub fn hide_in_item(item: &Item) -> String {
+    match &item.change {
+        Change::Lines {
+            path: FilePath::Text(path) | FilePath::Bytes { path, .. },
+            text,
+            ..
+        } => describe_line_removal(path, text),
+        _ => item.text.clone(),
+    }
+}
+
+/// The subject of a measure.
 pub fn hide_in_measure(kind: Kind, text: &str) -> String {
     match kind.parse_subject(text) {
         Subject::Line { path, text } => format!("{path}: {}", hide_in_line(text)),

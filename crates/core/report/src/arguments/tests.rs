@@ -36,7 +36,7 @@ fn json_loses_arguments_at_any_depth() {
         json!({"cmdline": ["mysql", "SECRET"], "environment": ["KEY=SECRET"]}),
         json!({"certainty": "recorded", "text": format!("ran `{line}`"), "record": format!("sudo: {line}")}),
         json!({"check": "a", "detail": line}),
-        json!({"step": "lines", "why": format!("Take the line out of /a: {line}")}),
+        json!({"step": "lines", "why": format!("Remove {line} from /a"), "parameters": {"path": "/a", "text": line}}),
         json!({"class_uid": 2004, "message": line, "unmapped": {"a1": "SECRET"}, "url": {"path": "/?SECRET"}}),
     ] {
         let hidden = hide_in_json(&json!({"copied": [part]}).to_string());
