@@ -323,7 +323,9 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
         !(fact.is_recorded() && fact.session.is_some())
             && crate::only(shell::commands(&fact.text)).is_some_and(|command| command.is_interactive_shell())
     };
-    let is_volatile = is_temporary(program) || program.starts_with("/memfd:");
+    let is_in_memory = program.starts_with("/memfd:");
+    // People delete their temporary files, so it is no second sign if such a program is gone.
+    let is_volatile = is_temporary(program) || is_in_memory;
     // Version managers and editors keep interpreters and folders named `bin` in hidden places.
     let is_hidden = file_name(program).starts_with('.')
         || (program.contains("/.")
@@ -353,7 +355,7 @@ fn of_execution(facts: &Facts, fact: &Fact) -> Vec<Sign> {
             Sign::Hides,
             files::is_hidden_temporary(program)
                 || (is_hidden && is_connected)
-                || (is_volatile && state == Some(&ProgramState::Deleted)),
+                || (is_in_memory && state == Some(&ProgramState::Deleted)),
         ),
         (Sign::LeavesContainer, has_escaped),
         (Sign::RunsImplant, is_found || (is_connected && is_shell())),

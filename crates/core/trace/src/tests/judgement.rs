@@ -194,3 +194,13 @@ fn second_root_or_a_setuid_shell_is_no_ordinary_work() {
         );
     }
 }
+
+#[test]
+fn one_temporary_program_of_a_usual_admin_is_no_intrusion() {
+    let mut site = Site::new();
+    let session = site.login("web", (-60, 60), "ann", LAPTOP, "ann");
+    let process = site.process(0, "ann", "", "/tmp/profiler");
+    (process.service, process.session) = (None, Some(session));
+    (process.status, process.mentions) = (Some("deleted".to_owned()), Some(vec![STRANGER.to_owned()]));
+    assert_eq!(site.trace("web", STRANGER).verdict, Verdict::Unknown);
+}
