@@ -195,6 +195,8 @@ outputs! {
         host: String => host(),
         account: Option<String> => sentence(),
         access: Access,
+        /// The unit of systemd whose service they took over, if it is known.
+        unit: Option<String> => sentence(),
         /// The address that they came from. Missing for a job or a service.
         address: Option<String> => sentence(),
         /// The host that they came from, if it is one of the fleet.
@@ -326,6 +328,9 @@ impl Traced {
                 step.why,
                 step.processes,
             ) = Default::default();
+        }
+        for visit in &mut self.visits {
+            visit.unit = None;
         }
         for indicator in &mut self.indicators {
             indicator.last_link = None;

@@ -75,6 +75,15 @@ impl Sign {
         self.weight() >= 2
     }
 
+    /// Whether it gets or keeps control of a host in a way that the team has no need of.
+    pub fn takes_control(self) -> bool {
+        self.weight() > 2
+            || matches!(
+                self,
+                Sign::EscapesSudo | Sign::GainsRoot | Sign::PlantsBackdoor | Sign::RunsDownload
+            )
+    }
+
     /// What somebody did, to follow "they".
     pub fn words(self) -> &'static str {
         self.describe().1
@@ -379,6 +388,7 @@ fn of_command(facts: &Facts, fact: &Fact, command: &Command<'_>) -> Vec<Sign> {
                 .any(|secret| secret.event.fingerprint().is_some() && shell::names_file(word, &secret.text))
     };
     let steals = match command.name {
+        "shred" => false,
         "find" | "locate" => command.operands().any(is_key),
         name if name.starts_with("ssh") || command.is_ssh_client() => false,
         _ => command.read_words().any(|word| {

@@ -27,7 +27,8 @@ pub struct Evidence {
     /// Of the trail's least familiar beginning.
     pub origin: Familiarity,
     pub signs: BTreeSet<Sign>,
-
+    /// It has a new login from the internet, even if that is not its origin.
+    has_outsider: bool,
     /// Something keeps it from being ordinary, and is no sign.
     has_doubt: bool,
 }
@@ -37,7 +38,9 @@ impl Evidence {
         let mut evidence = Evidence {
             origin: Familiarity::Usual,
             signs: BTreeSet::new(),
-
+            has_outsider: trail
+                .logins()
+                .any(|login| login.is_new() && is_from_outside(graph, login) && !graph.is_innocent(login)),
             has_doubt: false,
         };
         let roots = trail.roots(graph);
@@ -110,7 +113,7 @@ impl Evidence {
 
     /// Whether it did what admins rarely do.
     pub fn is_hostile(&self) -> bool {
-        self.signs.iter().any(|sign| sign.is_hostile()) || self.is_intrusion()
+        self.signs.iter().any(|sign| sign.is_hostile()) || self.is_grave()
     }
 
     /// Whether it came a new way, and did what admins rarely do.
@@ -118,7 +121,19 @@ impl Evidence {
         self.is_intrusion() || (self.is_hostile() && self.origin == Familiarity::New)
     }
 
+    /// The team may handle keys, logs and data in any way, so no number of such deeds shows an intruder. Something must
+    /// also show that a stranger was in control, or that somebody has taken rights which they were not given.
     pub fn is_intrusion(&self) -> bool {
+        let has = |sign| self.signs.contains(&sign);
+        let is_of_program = has(Sign::CallsHome) || has(Sign::MisusesAccount) || has(Sign::MisusesService);
+        let has_foreign_code = (has(Sign::RunsTemporary) && has(Sign::CallsHome))
+            || (has(Sign::StealsCredentials) && is_of_program);
+        let is_foreign = self.origin == Familiarity::New || self.has_outsider || has_foreign_code;
+        self.is_grave() && (is_foreign || self.signs.iter().any(|sign| sign.takes_control()))
+    }
+
+    /// Whether its deeds add up to those of an intruder.
+    pub fn is_grave(&self) -> bool {
         // Sending files is counted as the connection that it is.
         let daily = self
             .signs

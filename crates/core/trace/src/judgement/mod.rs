@@ -122,6 +122,7 @@ pub fn judge<'a>(graph: &Graph<'a>, leads: &'a [Lead]) -> Judgement<'a> {
         } else if evidence.is_suspect() {
             suspect.merge(&trail);
         } else if start.tie != Tie::Near
+            || evidence.is_grave()
             || (!has_object && has_new_login && evidence.origin != Familiarity::Usual)
         {
             doubtful.merge(&trail);

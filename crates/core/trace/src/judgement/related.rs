@@ -28,7 +28,7 @@ pub fn add_to<'a>(graph: &Graph<'a>, trail: &mut Trail<'a>, inquiry: &mut Inquir
         };
         search.add_logins();
         search.add_by_address();
-        if evidence.is_suspect() {
+        if evidence.is_suspect() || evidence.is_grave() {
             search.add_candidates();
         }
         let changes = search.edges.into_iter().filter(|edge| {
@@ -145,7 +145,7 @@ impl<'a> Search<'_, 'a> {
                         || graph.departs_from_routine(other) =>
                 {
                     let is_new_work = |act: &Fact| act.is_new() && !act.signs.is_empty();
-                    let goes_on = self.evidence.is_intrusion()
+                    let goes_on = self.evidence.is_grave()
                         && twin.around(0, HOUR).contains(&other.time_ms)
                         && graph
                             .acts(other.into())
@@ -209,6 +209,15 @@ impl<'a> Search<'_, 'a> {
                     EventKind::FailedLogin | EventKind::Incoming | EventKind::Request => self.edges.extend(
                         (!other.is_usual() && other.peer.as_deref() == Some(address)).then_some(edge),
                     ),
+                    // The alert may be about the least of their deeds. The address and the key are two things in common.
+                    EventKind::Login if other.is_new() && !self.evidence.is_hostile() => {
+                        let mut holders =
+                            (known.event.fingerprint().into_iter()).flat_map(|key| facts.mentioning(key));
+                        let had_key = other < known
+                            && holders
+                                .any(|file| file.kind == EventKind::SecretFile && file.host == other.host);
+                        self.add_if(edge, |_| had_key);
+                    }
                     _ if !self.evidence.is_hostile() => {}
                     // Nobody else logs in from a server that the intruder's programs call.
                     EventKind::Login => {

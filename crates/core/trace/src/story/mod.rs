@@ -77,7 +77,8 @@ pub fn tell<'a>(
         ..ask(Vec::new(), None)
     };
     let is_intrusion = judgement.verdict == Verdict::Intrusion;
-    if is_intrusion || evidence.origin != Familiarity::Usual {
+    // If a colleague disowns grave deeds, the plan must be able to offer their removal.
+    if is_intrusion || evidence.is_grave() || evidence.origin != Familiarity::Usual {
         // To name somebody as the entry is to blame them.
         told.entry = story.entry().filter(|_| judgement.is_accused);
         told.hosts = story.hosts(is_intrusion);

@@ -297,6 +297,10 @@ impl<'a> Story<'_, 'a> {
                 host,
                 account: actor.account(),
                 access,
+                unit: match actor.node {
+                    Node::Service(_, Service::Unit(unit)) => Some(sentence(unit)),
+                    _ => None,
+                },
                 address: address.map(sentence),
                 from_host: source
                     .filter(|source| *source != actor.node.host())

@@ -204,3 +204,32 @@ fn one_temporary_program_of_a_usual_admin_is_no_intrusion() {
     (process.status, process.mentions) = (Some("deleted".to_owned()), Some(vec![STRANGER.to_owned()]));
     assert_eq!(site.trace("web", STRANGER).verdict, Verdict::Unknown);
 }
+
+#[test]
+fn grave_deeds_are_an_intrusion_only_with_a_stranger_or_a_backdoor() {
+    for (address, last, verdict) in [
+        (LAPTOP, "/usr/bin/id", Verdict::Unknown),
+        (STRANGER, "/usr/bin/id", Verdict::Intrusion),
+        (LAPTOP, "/usr/bin/chmod u+s /opt/sh", Verdict::Intrusion),
+    ] {
+        let script = format!("/bin/sh -c cat /etc/shadow; tar czf /tmp/.a /srv; {last}");
+        let traced = with_job(address, &script).trace_file(JOB, 0);
+        assert_eq!(
+            (traced.verdict, traced.entry.is_some()),
+            (verdict, verdict == Verdict::Intrusion),
+            "{address} {last}"
+        );
+        assert!(traced.indicators.iter().any(|file| file.value == JOB));
+    }
+}
+
+#[test]
+fn harmless_login_leads_to_the_host_from_which_its_address_took_the_key() {
+    let mut site = with_job(STRANGER, "/usr/bin/id");
+    let session = site.login("app", (-22_000, -21_900), "sam", STRANGER, "sam");
+    site.sudo("app", -21_950, "sam", &session, "/usr/bin/cat /etc/shadow");
+    assert_eq!(site.trace_file(JOB, 0).hosts, ["web"]);
+    let key = site.add("app", -90_000, EventKind::SecretFile, "root", "/root/.ssh/id_a");
+    (key.fingerprint, key.mentions) = (Some("SHA256:ann".to_owned()), Some(vec!["SHA256:ann".to_owned()]));
+    assert_eq!(site.trace_file(JOB, 0).hosts, ["app", "web"]);
+}

@@ -321,3 +321,15 @@ fn update_that_the_team_asks_of_a_service_is_no_intrusion() {
         );
     }
 }
+
+#[test]
+fn login_that_tunnels_to_a_service_is_the_entry() {
+    let mut site = Site::recording();
+    let session = site.login("web", (-1, 5), "ann", STRANGER, "ann");
+    let tunnel = site.shell("web", -1, "ann", &session, STRANGER);
+    site.socket(&tunnel, 0, Connection, "10.0.0.12");
+    site.implant(&Site::server("app", "wiki.service", "wiki", "10.0.0.11:4000"));
+    let traced = site.trace("app", DROP);
+    assert_eq!(traced.entry.unwrap().address.as_deref(), Some(STRANGER));
+    assert_eq!(traced.hosts, ["web", "app"]);
+}

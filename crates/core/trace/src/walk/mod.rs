@@ -132,8 +132,20 @@ impl<'a> Trail<'a> {
                         .is_some_and(|file| files::is_startup(&file.text))
             })
         };
+        // Nor is a service that they have called from another host.
+        let is_called = |service: Node<'a>| {
+            let first = graph.acts(service).filter(|act| self.has(*act)).min();
+            let call = first.and_then(|first| graph.cause(first, Role::Request)?.cause.fact());
+            call.is_some_and(|call| {
+                call.kind == EventKind::Connection && call.host != service.host() && self.has(call)
+            })
+        };
         self.nodes()
-            .filter(|node| !node.fact().map_or_else(|| is_installed(*node), has_cause))
+            .filter(|node| {
+                !node
+                    .fact()
+                    .map_or_else(|| is_installed(*node) || is_called(*node), has_cause)
+            })
             .collect()
     }
 

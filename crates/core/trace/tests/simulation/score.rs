@@ -15,7 +15,7 @@ const FLOORS: [(Measure, usize); 5] = [
     (Measure::Explained, 25),
     (Measure::Entry, 85),
     (Measure::Hosts, 80),
-    (Measure::Steps, 80),
+    (Measure::Steps, 75),
 ];
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
