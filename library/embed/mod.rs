@@ -153,6 +153,7 @@ embed!(
     "yaml",
     [
         "contain",
+        "contain-watch",
         "login-response",
         "phishing-response",
         "ransomware-response"

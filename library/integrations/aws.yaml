@@ -470,3 +470,23 @@ examples:
             NextToken: n1
       - {request: {method: POST, json: {StartTime: 1766620800, NextToken: n1}}, response: *page}
     output: {events: [{name: CreateUser, address: 203.0.113.9}], truncated: true}
+# Runs do not carry the rest of this file.
+  a key is still disabled: {action: read_back/aws.disable_key, with: *key, exchanges: [*owner, *inactive], output: {state: in_force}}
+  somebody has enabled a key: {action: read_back/aws.disable_key, with: *key, exchanges: [*owner, *active], output: {state: absent}}
+  a key was deleted: {action: read_back/aws.disable_key, with: *key, exchanges: [*none], output: {state: gone}}
+  somebody has connected an instance: {action: read_back/host.isolate, with: *instance, exchanges: [*connected], output: {state: absent}}
+  an instance is still isolated: {action: read_back/host.isolate, with: *instance, exchanges: [*isolated], output: {state: in_force}}
+
+read_back:
+  aws.disable_key:
+    steps:
+      user:
+        <<: *key_user
+        accept: *no_entity
+        result: "${response.status == 404 ? null : response.json.GetAccessKeyLastUsedResponse.GetAccessKeyLastUsedResult.UserName}"
+      status: {<<: *key_status, when: steps.user != null}
+    output: {state: '${steps.user == null ? "gone" : steps.status == "Active" ? "absent" : "in_force"}'}
+  host.isolate:  # Responders may have added groups beside ours.
+    steps:
+      interfaces: {<<: *interfaces, errors: [{when: "response.status == 200 && !has(response.json.DescribeNetworkInterfacesResponse)", code: bad_answer, message: this is not EC2}]}
+    output: {state: '${size(steps.interfaces) == 0 ? "gone" : steps.interfaces.all(i, i.has_group) ? "in_force" : "absent"}'}

@@ -9,7 +9,7 @@ fakes:
 cases:
   only the affected hosts are examined, and all are asked for the keys:
     fakes:
-      ask: {output: {hosts: [a1], files: [{host: a1, paths: [/tmp/a]}], keys: ["SHA256:a"]}}
+      ask: {output: {hosts: [a1], files: [{host: a1, paths: [/tmp/a]}], keys: ["SHA256:a"], addresses: [203.0.113.5]}}
       check: {output: {}}
       judge: {output: {verdict: clean}}
       accounts: {error: io}
@@ -19,6 +19,11 @@ cases:
       keys: [{host: b2, output: {table: ssh_keys, rows: [{user: deploy}]}}, {output: {table: ssh_keys}}]
       uses: {output: {table: timeline}}
       logins: {output: {table: timeline}}
+      all_keys: {output: {table: ssh_keys}}
+      opened_accounts: {output: {table: accounts}}
+      opened_keys: {output: {table: ssh_keys}}
+      sockets: {output: {table: sockets}}
+      resolvers: {output: {table: network}}
     expect:
       run: succeeded
       asked: [{step: check, times: 1}, {step: keys, times: 2}, {step: logins, host: b2, with: {equals: {user: [deploy]}}}, {step: propose}]

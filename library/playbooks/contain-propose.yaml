@@ -25,7 +25,8 @@ steps:
   ask: {needs: [trace], do: contain.propose, with: {incident: "${inputs.incident}"}}
   check: {needs: [ask], targets: affected, do: host.check, with: {brief: true}}
   judge: {needs: [check], do: check.judge, with: {step: check}}
-  accounts: {needs: [ask], targets: affected, do: host.query, with: {table: accounts, equals: {kind: [user]}}}
+  accounts: {needs: [ask], targets: affected, do: host.query, with: &users {table: accounts, equals: {kind: [user, sudo]}}}
+  all_keys: {needs: [ask], targets: affected, do: host.query, with: {table: ssh_keys}}
   processes: {needs: [ask], targets: affected, do: host.query, with: {table: processes, include: [provenance]}}
   files: &written
     needs: [ask]
@@ -63,7 +64,20 @@ steps:
       changed_since: 7d
       equals: {kind: [login, failed_login], user: "${steps.keys.here.output.rows.map(r, coalesce(r.user, ''))}"}
       repeats_max: 2
+  # Would an admin still be able to log in where the keys are removed?
+  opened_accounts: {needs: [keys], targets: opened, do: host.query, with: *users}
+  opened_keys: {needs: [keys], targets: opened, do: host.query, with: {table: ssh_keys}}
+  sockets: &of_addresses      # who depends on the addresses now?
+    needs: [ask]
+    when: size(steps.ask.output.addresses) > 0
+    targets: affected
+    do: host.query
+    with: {table: sockets, equals: {remote_address: "${steps.ask.output.addresses}"}}
+  resolvers:
+    <<: *of_addresses
+    with: {table: network, equals: {kind: [resolver]}}
   propose:
-    needs: [ask, judge.done, accounts.done, processes.done, files.done, startup.done, uses.done, logins.done]
+    needs: [ask, judge.done, accounts.done, processes.done, files.done, startup.done, uses.done, logins.done,
+            all_keys.done, opened_accounts.done, opened_keys.done, sockets.done, resolvers.done]
     do: contain.propose
     with: {incident: "${inputs.incident}", finish: true}

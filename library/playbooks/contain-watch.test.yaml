@@ -18,3 +18,23 @@ cases:
   no host is asked if no key or address is watched:
     fakes: {ask: {output: {since: 600s}}, judge: {output: {}}}
     expect: {run: succeeded, asked: [{action: host.query, times: 0}]}
+
+  only a host that is behind reads far back, and the logs and disks of a reached host are checked:
+    fakes:
+      ask: {output: {since: 9000s, recent: 600s, behind: [a1], reached: [a1], mentions: [203.0.113.5], accounts: [deploy], hosts: [b2]}}
+      uses: &none {output: {table: timeline}}
+      missed: *none
+      traffic: *none
+      logins: *none
+      logs: *none
+      disks: {output: {}}
+      judge: {output: {}}
+    expect:
+      run: succeeded
+      asked:
+        - {step: uses, times: 2, with: {changed_since: 600s}}
+        - {step: logins, times: 1, with: {changed_since: 600s}}
+        - {step: missed, times: 1, with: {changed_since: 9000s}}
+        - {step: traffic, times: 1, with: {changed_since: 9000s}}
+        - {step: logs, times: 1, with: {changed_since: 9000s}}
+        - {step: disks, times: 1}

@@ -1,7 +1,7 @@
 # Searches the hosts' logs for a return of an incident's intruder, which reopens the incident. It only observes.
 # After `contain`, the leader runs it again and again until the watch ends.
 playbook: contain-watch
-version: 1
+version: 2
 info: {category: threat-hunting, impact: 10, owner: soc, description: Look for the return of an intruder}
 inputs:
   incident: {type: string, min: 1}
@@ -10,33 +10,56 @@ limits: {timeout: 1h}
 targets:
   all:    {select: "coalesce(agent.facts.os) != 'windows' && (size(inputs.only) == 0 || agent.id in inputs.only)"}
   opened: {within: all, hosts: "${steps.ask.output.hosts}"}
+  behind: {within: all, hosts: "${late}"}
+  reached: {within: all, hosts: "${coalesce(steps.ask.output.reached, [])}"}
+let:                          # below feature level 5, `ask` gives only `since`
+  late: coalesce(steps.ask.output.behind, [])
+  recent: coalesce(steps.ask.output.recent, steps.ask.output.since)
+  unread: "target.id in late ? steps.ask.output.since : recent"
 defaults:
   on_hosts:
     strategy: {fail_when: "false"}          # the incident names the hosts that do not answer
     timeout: {queue: 20s, heartbeat: 1m, attempt: 5m}
 steps:
   ask: {do: contain.watch, with: {incident: "${inputs.incident}"}}
-  uses:
+  uses: &search
     needs: [ask]
     when: size(steps.ask.output.mentions) > 0
     targets: all
     do: host.query
-    with:
+    with: &mentioned
       table: timeline
-      changed_since: ${steps.ask.output.since}
+      changed_since: ${recent}
       equals: {kind: [authorized_key, login, failed_login], mentions: "${steps.ask.output.mentions}"}
       repeats_max: 10
+  missed:                     # a host that has missed looks reads all that time
+    <<: *search
+    targets: behind
+    with: {<<: *mentioned, changed_since: "${steps.ask.output.since}"}
+  traffic:
+    <<: *search
+    targets: reached
+    with:
+      <<: *mentioned
+      changed_since: ${unread}
+      equals: {kind: [request, connection], mentions: "${steps.ask.output.mentions}"}
   logins:
     needs: [ask]
     targets: opened
     do: host.query
     with:
       table: timeline
-      changed_since: ${steps.ask.output.since}
-      equals: {kind: [failed_login], user: "${steps.ask.output.accounts}"}
+      changed_since: ${unread}
+      equals: {kind: [login, failed_login], user: "${steps.ask.output.accounts}"}
       repeats_max: 10
+  logs:                       # would a return be logged at all?
+    needs: [ask]
+    targets: reached
+    do: host.query
+    with: {table: timeline, changed_since: "${unread}", equals: {kind: [clock, log_cleared, source]}}
+  disks: {needs: [ask], targets: reached, do: host.info}
   judge:
-    needs: [ask, uses.done, logins.done]
+    needs: [ask, uses.done, missed.done, traffic.done, logins.done, logs.done, disks.done]
     do: contain.watch
     with: {incident: "${inputs.incident}", finish: true}
 outputs:

@@ -7,6 +7,7 @@ inputs:
   hosts: [a1]
   log_hosts: [a1]
   files: [{host: a1, paths: [/etc/crontab]}]
+  secret_files: [{host: a1, paths: [/etc/shadow]}]
   items:
     - {number: 0, id: i0, why: test, hosts: [a1], step: addresses, parameters: {address: 203.0.113.5}}
     - {number: 1, id: i1, why: test, hosts: [a1], step: keys, parameters: {user: deploy, fingerprint: "SHA256:AAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA"}}
@@ -18,6 +19,7 @@ inputs:
     - {number: 7, id: i7, why: test, hosts: [a1], step: files, parameters: {path: /tmp/c, sha256: *hash, secrets: false}}
     - {number: 8, id: i8, why: test, hosts: [a1], step: processes, parameters: {processes: [{pid: 7, start_ticks: 9}]}}
     - {number: 9, id: i9, why: test, hosts: [a1], step: access_keys, parameters: {connection: aws, key_id: AKIAIOSFODNN7EXAMPLE}}
+    - {number: 10, id: i10, why: test, hosts: [a1], step: isolations, parameters: {}}
 
 cases:
   evidence is kept first, and the host goes through the four stages one after another:
@@ -25,12 +27,14 @@ cases:
       keep_logs: &done {output: {}, after: 10s}
       keep_files: *done
       keep_programs: *done
+      keep_secrets: *done
       keep_record: {output: {}, after: 30s}
       addresses: {output: {address: 203.0.113.5, blocked: true}, after: 10s}
       keys: *done
       accounts: {output: {user: sysmon, disabled: true}, after: 10s}
       traits: &taken {output: {path: /tmp/a, sha256: *hash, evidence: *hash}, after: 10s}
       units: *done
+      isolations: {output: {isolated: true}, after: 10s}
       lines: *done
       links: *taken
       files: *taken
@@ -38,9 +42,10 @@ cases:
       access_keys: *done
       verify: {output: {closed: 9}}
       look: {output: {returns: 0}}
+      examine: {output: {}}
     expect:
       run: succeeded
-      order: [keep_logs, addresses, verify]
+      order: [keep_logs, addresses, verify, examine]
       took: {at_least: 50s, at_most: 59s}
       asked: [{step: addresses, with: {ttl: 30d}}]
 
@@ -49,12 +54,14 @@ cases:
       keep_logs: &failed {error: io}
       keep_files: *failed
       keep_programs: *failed
+      keep_secrets: *failed
       keep_record: *failed
       addresses: *failed
       keys: *failed
       accounts: *failed
       traits: *failed
       units: *failed
+      isolations: *failed
       lines: *failed
       links: *failed
       files: *failed
@@ -65,5 +72,5 @@ cases:
 
   without an access key, no connection is needed, and a host without a record is not asked for it:
     inputs: {items: [], hosts: [a1, b2], log_hosts: [b2]}
-    fakes: {keep_logs: *done, keep_files: *done, verify: {output: {}}, look: {output: {returns: 0}}}
+    fakes: {keep_logs: *done, keep_files: *done, keep_secrets: *done, verify: {output: {}}, examine: {output: {}}, look: {output: {returns: 0}}}
     expect: {run: succeeded, steps: {access_keys: skipped}, asked: [{step: keep_record, times: 0}]}

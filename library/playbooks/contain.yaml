@@ -11,7 +11,8 @@ inputs:
   log_hosts: {type: list<string>, default: []}
   log_days:  {type: int, default: 7, min: 1}
   files:     {type: list<json>, default: []}      # each has host and paths
-  watch:     {type: duration, default: 30d}       # also how long the blocks last
+  secret_files: {type: list<json>, default: []}   # the same, for files that a host may hand out only against signatures
+  watch:     {type: duration, default: 30d}       # also how long blocks and isolations last
 limits:
   timeout: 8h
   concurrency: {key: "${inputs.incident}", max: 1, on_conflict: refuse}
@@ -61,6 +62,12 @@ steps:
     strategy: {stage: 1}
     do: net.block
     with: {address: "${given.address}", ttl: "${inputs.watch}"}
+  isolations:
+    <<: *removal
+    foreach: {in: "orders.filter(o, o.step == 'isolations')", as: order, host: order.host}
+    strategy: {stage: 1}
+    do: host.isolate
+    with: {ttl: "${inputs.watch}"}
   keys:
     <<: *removal
     foreach: {in: "orders.filter(o, o.step == 'keys')", as: order, host: order.host}
@@ -109,6 +116,13 @@ steps:
     strategy: {stage: 4}
     do: process.kill
     with: {processes: "${given.processes}", signal: KILL}
+  keep_secrets:               # as the last stage, so that its signatures are given with the others and hold no removal back
+    <<: *removal
+    foreach: {in: inputs.secret_files, as: kept, host: kept.host}
+    strategy: {stage: 4}
+    do: file.collect
+    with: {paths: "${kept.paths}", max_bytes: 200MiB, missing: allow}
+    timeout: *soon
   access_keys:
     when: inputs.items.exists(i, i.step == 'access_keys')
     needs: [keep_logs.done, keep_files.done, keep_programs.done]
@@ -118,7 +132,7 @@ steps:
     strategy: {fail_when: "total > 0 && failed + unknown == total"}
     on_failure: continue
   verify:
-    needs: [keep_record.done, access_keys.done, addresses.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done]
+    needs: [keep_record.done, keep_secrets.done, access_keys.done, addresses.done, isolations.done, keys.done, accounts.done, traits.done, units.done, lines.done, links.done, files.done, processes.done]
     do: contain.verify
     with: {incident: "${inputs.incident}", proposal: "${inputs.proposal}", items: "${inputs.items.map(i, i.id)}", watch: "${inputs.watch}"}
     retry: {max: 2, initial: 5s, when: 'error.code == "unavailable"'}
@@ -128,3 +142,7 @@ steps:
     playbook: {name: "library:contain-watch"}
     with: {incident: "${inputs.incident}"}
     expect: output.returns == 0
+  examine:                    # have they left something new meanwhile? That needs a plan of its own
+    needs: [look]
+    playbook: {name: "library:contain-propose"}
+    with: {incident: "${inputs.incident}"}

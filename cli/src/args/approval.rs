@@ -44,6 +44,9 @@ pub enum Approval {
     /// Deny a request. One denial overrides all approvals.
     #[command(after_help = example(r#"cordon approval deny 7 --reason "that is the payment gateway""#))]
     Deny(AnswerArgs),
+    /// Let the approved parts of a containment begin while other parts still wait for signatures. It approves nothing.
+    #[command(after_help = example(r#"cordon approval go-ahead 7 --reason "nobody can sign before morning""#))]
+    GoAhead(AnswerArgs),
     /// Take your own request back. Its tasks fail as if they were denied.
     #[command(after_help = example(r#"cordon approval withdraw 7 --reason "wrong host""#))]
     Withdraw {

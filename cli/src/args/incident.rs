@@ -132,10 +132,27 @@ fn watch_ms(text: &str) -> Result<u64, String> {
 pub enum Incident {
     /// End an intrusion with one plan, verify that on the hosts, and watch for a return.
     ///
-    /// It traces the incident, checks its hosts, and shows what it would remove and what that will break. The exit code
-    /// is 9 if the intruder is back, and 10 if something was not read or is not confirmed. See docs/guides/containment.md.
+    /// It traces the incident, checks its hosts, and shows what it would remove and what that will break. Afterwards it
+    /// examines the hosts again. The exit code is 0 only if the incident is contained: it is 9 if the intruder is back,
+    /// and 10 if a way back is open or not confirmed. See docs/guides/containment.md.
     #[command(after_help = example("cordon incident contain INC-7\ncordon incident contain INC-7 --skip 3fa2c1d0 --include 77b0e412"))]
     Contain(ContainIncident),
+    /// Accept ways back that Cordon has not closed, because you have dealt with them or take the risk.
+    ///
+    /// `cordon incident show` lists them. See docs/guides/containment.md#the-ways-back.
+    #[command(after_help = example(r#"cordon incident accept INC-7 5be01c77 --reason "the password is changed""#))]
+    Accept {
+        id: String,
+        /// The ids of the ways back.
+        #[arg(value_name = "WAY", required = true, value_delimiter = ',')]
+        ways: Vec<String>,
+        /// Why, for the timeline and the report.
+        #[arg(long, required_unless_present = "withdraw")]
+        reason: Option<String>,
+        /// Take the acceptance back.
+        #[arg(long, conflicts_with = "reason")]
+        withdraw: bool,
+    },
     /// Show the steps of an incident's attack, or correct them. The next trace respects the corrections.
     #[command(after_help = example("cordon incident story INC-7\ncordon incident story INC-7 --innocent 9c41e07a"))]
     Story(IncidentStory),

@@ -43,6 +43,7 @@ pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
         column::status("observed"),
         column::id("run"),
         column::text("other runs").extra(),
+        column::text("incidents").extra(),
     ];
     out.list(&active.measures, columns, |measure| {
         let mut runs = measure.run_ids().into_iter();
@@ -55,6 +56,7 @@ pub async fn run(out: Output, client: &mut Client, args: Active) -> Result<u8> {
             measure.observed_text().to_owned(),
             runs.next().unwrap_or_default().to_owned(),
             Vec::from_iter(runs).join(","),
+            measure.incidents.join(","),
         ]
     })?;
     if active.left_out > 0 {

@@ -79,6 +79,7 @@ pub async fn run(out: Output, client: &mut Client, command: Approval) -> Result<
         }
         Approval::Approve { say, digest } => send_verdict(out, client, say, Verdict::Approve(digest)).await?,
         Approval::Deny(say) => send_verdict(out, client, say, Verdict::Deny).await?,
+        Approval::GoAhead(say) => go_ahead(out, client, say).await?,
         Approval::Answer { say, set } => send_verdict(out, client, say, Verdict::Answer(set)).await?,
         Approval::Withdraw { id, reason } => withdraw(out, client, id, reason.unwrap_or_default()).await?,
         Approval::Watch => watch(out, client).await?,
@@ -244,6 +245,25 @@ fn sign(
     all.into_iter()
         .map(|(id, unsigned)| Ok((id, unsigned.sign()?)))
         .collect()
+}
+
+async fn go_ahead(out: Output, client: &mut Client, say: AnswerArgs) -> Result<()> {
+    let asked = get(client, say.id, 0, 0).await?;
+    adhoc::contain::require_ways_back(adhoc::library::Library::of(client).await?)?;
+    let request = AnswerApprovalRequest {
+        id: say.id,
+        binding: say.binding.unwrap_or(asked.binding),
+        verdict: "go_ahead".to_owned(),
+        reason: say.reason,
+        request_id: request_id(),
+        ..AnswerApprovalRequest::default()
+    };
+    let approval = view::Approval::new(&client.call(Api::answer_approval, &request).await?);
+    let text = format!(
+        "The rest of the plan goes ahead once it is approved. Approval {} still waits.\n",
+        approval.id
+    );
+    out.one(&text, &approval)
 }
 
 async fn withdraw(out: Output, client: &mut Client, id: u64, reason: String) -> Result<()> {

@@ -1,5 +1,5 @@
-//! `incident list|show|assign|note|task|set|report|accuracy`. `by_hand` has `open` and `attach`, `attack` has `story` and
-//! `watch`, `contain` and `rollback` have their namesakes, and `regroup` the rest.
+//! `incident list|show|assign|note|task|set|report|accuracy`. `by_hand` has `open` and `attach`, `attack` has `story`,
+//! `accept` and `watch`, `contain` and `rollback` have their namesakes, and `regroup` the rest.
 
 mod attack;
 mod by_hand;
@@ -40,6 +40,7 @@ pub async fn run(out: Output, client: &mut Client, command: Incident) -> Result<
         }
         Incident::Story(args) => attack::story(out, client, args).await,
         Incident::Watch { id, duration, .. } => attack::watch(out, client, id, duration).await,
+        Incident::Accept { id, ways, reason, .. } => attack::accept(out, client, id, ways, reason).await,
         Incident::Open(args) => by_hand::open(out, client, args).await,
         Incident::Attach(args) => by_hand::attach(out, client, args).await,
         Incident::List {
@@ -115,10 +116,21 @@ async fn list(out: Output, client: &mut Client, mut request: v1::ListIncidentsRe
     ];
     out.list(&incidents, columns, |incident| {
         let incident = incident.clone();
+        let containment = String::from_iter(
+            incident
+                .containment
+                .map(|state| format!(", {}", state.replace('_', " "))),
+        );
+        // Programs read the status of CSV, so it stays one word there.
+        let containment = if out.format == Format::Table {
+            containment.as_str()
+        } else {
+            ""
+        };
         [
             incident.id,
             moment(incident.opened_at_ms),
-            incident.verdict.unwrap_or(incident.status),
+            incident.verdict.unwrap_or(incident.status) + containment,
             incident.severity,
             incident.priority.unwrap_or_default(),
             incident.category,
@@ -164,6 +176,10 @@ fn describe(out: Output, incident: Overview) -> String {
         ("incident", incident.id),
         ("title", incident.title),
         ("status", incident.status),
+        (
+            "intrusion",
+            incident.attack.containment_in_words().unwrap_or_default(),
+        ),
         (
             "verdict",
             incident.verdict.map_or("", |verdict| verdict.as_str()).to_owned(),

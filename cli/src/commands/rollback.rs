@@ -10,8 +10,11 @@ use super::{
 use crate::{
     error::{CliError, Result},
     exit_codes,
-    output::{Format, Output, plural},
+    output::{Format, Output, clean, plural, print_stderr},
 };
+
+/// The most sentences about what comes back, besides the warnings.
+const CONSEQUENCES_SHOWN: usize = 20;
 
 /// Rolls back an ended run. The cluster carries out exactly the plan that was shown, or refuses.
 pub async fn rollback(
@@ -24,7 +27,7 @@ pub async fn rollback(
 ) -> Result<u8> {
     let plan = plan(client, &id).await?;
     // An empty plan needs no confirmation: the cluster refuses it with the reason.
-    if !plan.undo.is_empty() {
+    if !is_empty(&plan) {
         agree(out, &id, &plan, confirm)?;
     }
     let request = RollbackRunRequest {
@@ -74,12 +77,39 @@ pub(super) async fn plan(client: &mut Client, id: &str) -> Result<PlanRollbackRe
 fn agree(out: Output, id: &str, plan: &PlanRollbackReply, confirm: bool) -> Result<()> {
     let planned = view::Rollback::new(plan, id, "");
     let tasks = planned.tasks();
-    let asks = !confirm && tasks > 0;
+    let asks = !confirm && (tasks > 0 || plan.ends_hold);
     // `-o json` prints one document, so the plan is printed by itself only if it will not be carried out.
     if out.format == Format::Table || (asks && !can_ask()) {
         out.one(&plan_text(out, &planned), &planned)?;
     }
+    show_consequences(out.format == Format::Table, &planned.consequences);
     if asks { confirm_tasks(tasks) } else { Ok(()) }
+}
+
+/// Whether the rollback would change nothing.
+pub(super) fn is_empty(plan: &PlanRollbackReply) -> bool {
+    plan.undo.is_empty() && !plan.ends_hold
+}
+
+/// Says what comes back. Warnings are always shown, and come last, right above the question.
+pub(super) fn show_consequences<'a>(shows_all: bool, all: impl IntoIterator<Item = &'a view::Consequence>) {
+    let distinct =
+        std::collections::BTreeSet::from_iter(all.into_iter().map(|one| (one.is_warning, &one.text)));
+    let (warnings, plain): (Vec<_>, Vec<_>) = distinct.into_iter().partition(|(is_warning, _)| *is_warning);
+    if shows_all {
+        for (_, text) in plain.iter().take(CONSEQUENCES_SHOWN) {
+            print_stderr(format_args!("{}", clean(text)));
+        }
+        if plain.len() > CONSEQUENCES_SHOWN {
+            print_stderr(format_args!(
+                "And {} more: `cordon active` lists them.",
+                plain.len() - CONSEQUENCES_SHOWN
+            ));
+        }
+    }
+    super::warn(&Vec::from_iter(
+        warnings.into_iter().map(|(_, text)| text.clone()),
+    ));
 }
 
 /// Has the operator type the number of tasks.

@@ -27,6 +27,7 @@ mod person;
 mod pieces;
 pub(crate) mod plan;
 pub(crate) mod polls;
+mod read_back;
 mod task;
 mod trace;
 pub(crate) mod triage;

@@ -5,9 +5,9 @@
 use std::collections::BTreeMap;
 use std::time::{Duration, Instant};
 
-use catalogue::measure::Kind;
+use catalogue::measure::{Kind, Reading};
 use engine::Timestamp;
-use engine::active::{ConnectionMeasures, Observation, observed};
+use engine::active::{Observation, observed};
 use engine::id::{AgentId, ApprovalId, RunId};
 use engine::state::{Agent, Approval, Run};
 
@@ -167,17 +167,15 @@ impl Census {
 }
 
 fn count_behind_connections(control: &Control) -> BTreeMap<Kind, u64> {
-    let (mut measures, mut before) = (ConnectionMeasures::default(), Some(RunId(uuid::Uuid::max())));
-    while let Some(id) = before {
-        before = control.local(|state| {
-            let page = Vec::from_iter(state.runs_before(&id).take(PAGE));
-            page.iter().for_each(|run| measures.add(run));
-            page.last().map(|run| run.id)
-        });
-    }
-    let mut counts = BTreeMap::new();
-    for key in measures.in_force(control.raft().now()) {
-        *counts.entry(key.kind).or_default() += 1;
+    let (state, now) = (control.local(engine::State::clone), control.raft().now());
+    let (measures, mut counts) = (state.measures(), BTreeMap::new());
+    for (key, measure) in Kind::ALL
+        .into_iter()
+        .flat_map(|kind| measures.behind_connections(kind))
+    {
+        if measure.holders(now).next().is_some() && measure.reading != Some(Reading::Absent) {
+            *counts.entry(key.kind).or_default() += 1;
+        }
     }
     counts
 }

@@ -191,6 +191,39 @@ fn console_signs_only_what_its_page_showed() {
 }
 
 #[test]
+fn console_lets_a_plan_go_ahead_of_a_signature_that_its_user_cannot_give() {
+    let computer = cluster(0);
+    computer.ok("operator issue .local/share/cordon ann");
+    computer.ok("user grant ann approver --new");
+    let secret = json!({"paths": [computer.home.path().join("id")], "secrets": true, "max_bytes": "1MiB"});
+    let steps = json!({
+        "first": {"targets": "all", "strategy": {"stage": 1}, "do": "host.info"},
+        "signed": {"targets": "all", "strategy": {"stage": 2}, "do": "file.collect", "with": secret},
+    });
+    publish(
+        &computer,
+        &json!({"playbook": "contain", "version": 1, "targets": {"all": {"hosts": ["web-1"]}}, "steps": steps}),
+    );
+    computer.ok("run start contain --confirm");
+    until_asked(&computer, 1);
+    let is_first_done = || as_json(&computer, "run show last")["steps"][0]["status"] == "succeeded";
+    let console = Console::start(
+        &computer,
+        "--config .local/share/cordon/operators/ann/config.toml",
+    );
+    let page = console.get("approvals/1");
+    page.has("start what needs no signature");
+    assert!(!is_first_done());
+
+    console.post(
+        "approvals/1",
+        &format!("verdict=go_ahead&{}", page.field("binding")),
+    );
+    until("the first stage has run", is_first_done);
+    assert_eq!(as_json(&computer, "approval show 1")["status"], "waiting");
+}
+
+#[test]
 fn console_starts_exactly_the_plan_that_it_showed_and_only_once() {
     let computer = cluster(0);
     let file = computer.home.path().join("note");

@@ -17,6 +17,7 @@ pub const TESTS: &[Test] = tests![
     trace_tells_the_same_story_if_its_leader_is_killed_halfway,
     enrichment_traces_an_incident_and_joins_another_of_the_same_intrusion,
     containment_respects_a_correction_notices_a_replayed_key_and_rolls_back,
+    containment_finds_what_was_added_meanwhile_and_notices_a_deleted_log,
 ];
 
 struct Site {
@@ -242,9 +243,20 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
             assert_eq!(site.answer("incident show INC-1")?["status"], status);
         }
 
+        std::fs::write(site.disk(0).path("/home/deploy/.ssh/authorized_keys"), &before)?;
+        let is_out = async || {
+            Ok((!keys()?.contains("deploy@shop"))
+                .then_some(())
+                .ok_or("the key is back".to_owned()))
+        };
+        level("the second removal of the key", 2 * RUN_MAX, is_out).await?;
+
         let run = done["run_id"].as_str().unwrap();
-        site.desk
-            .ok(&format!("run rollback {run} --reason test --confirm --watch"));
+        site.desk.check(
+            &format!("run rollback {run} --reason test --confirm --watch"),
+            0,
+            "THE INTRUDER of INC-1 has this key",
+        );
         assert_eq!(keys()?, before);
         site.incident("INC-1", |incident| {
             !incident["attack"]["response"]["ways"]
@@ -252,6 +264,54 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
                 .contains("closed")
         })
         .await?;
+        Ok(())
+    });
+}
+
+fn containment_finds_what_was_added_meanwhile_and_notices_a_deleted_log() {
+    in_real_world(async |mut world| {
+        const KEYS: &str = "/home/admin/.ssh/authorized_keys";
+        let site = Site::start(&mut world, 1).await?;
+        site.send(&site.alert, "INC-1").await?;
+        site.desk.ok("policy sign cluster --approvers 0 --reason alone");
+        site.desk.ok("policy apply policy-change.pem");
+        let state = || site.desk.json("incident list")[0]["containment"].clone();
+        site.answer("incident contain INC-1 --dry-run")?;
+        assert_eq!(state(), "not_contained");
+
+        site.disk(0).append("/etc/passwd", "toor:x:0:0::/root:/bin/sh")?;
+        site.desk
+            .check("incident contain INC-1 --confirm", 10, "proposes new items");
+        let attack = site.answer("incident story INC-1")?;
+        let ways = attack["ways_back"].as_array().unwrap().iter();
+        let left = Vec::from_iter(ways.filter(|way| way["status"] != "closed"));
+        assert!(json!(left).to_string().contains("toor"), "{left:#?}");
+        for way in left {
+            let id = way["id"].as_str().unwrap();
+            assert_ne!(state(), "contained");
+            site.desk
+                .ok(&format!("incident accept INC-1 {id} --reason handled"));
+        }
+        assert_eq!(state(), "contained");
+        site.desk
+            .check("incident report INC-1", 0, "The intrusion is contained.");
+
+        site.desk.ok("incident close INC-1 --verdict true-positive");
+        let look = "run start library:contain-watch --input incident=INC-1 --confirm --watch";
+        std::fs::remove_file(site.disk(0).path("/var/log/auth.log"))?;
+        site.desk.ok(look);
+        let incident = site
+            .incident("INC-1", |incident| incident["status"] == "open")
+            .await?;
+        assert_eq!(
+            incident["attack"]["doubts"],
+            json!(["The watch cannot see web-1: the log of logins is gone or empty."])
+        );
+        assert_eq!(state(), "unconfirmed");
+
+        site.disk(2).append(KEYS, &intrusion::public_key("deploy"))?;
+        site.desk.ok(look);
+        assert_eq!(state(), "returned");
         Ok(())
     });
 }

@@ -113,7 +113,7 @@ impl HasIds for Approval {
             Approval::Watch => Ok(()),
             Approval::List { run, .. } => ids::run(client, run).await,
             Approval::Show { id } | Approval::Withdraw { id, .. } => ids::approval(client, id).await,
-            Approval::Deny(say) => ids::approval(client, &mut say.id).await,
+            Approval::Deny(say) | Approval::GoAhead(say) => ids::approval(client, &mut say.id).await,
             Approval::Approve { say, .. } | Approval::Answer { say, .. } => {
                 ids::approval_to_grant(client, &mut say.id).await
             }
@@ -152,6 +152,7 @@ impl HasIds for Incident {
             Incident::Story(args) => ids::incident(client, &mut args.id).await,
             Incident::Show { id }
             | Incident::Watch { id, .. }
+            | Incident::Accept { id, .. }
             | Incident::Rollback { id, .. }
             | Incident::Assign { id, .. }
             | Incident::Note { id, .. }

@@ -1,4 +1,4 @@
-//! `incident story|watch`, and the attack in `incident show`.
+//! `incident story|accept|watch`, and the attack in `incident show`.
 
 use adhoc::library::Library;
 use catalogue::trace::Certainty;
@@ -32,7 +32,7 @@ pub(super) fn describe(out: Output, incident: &Overview) -> String {
             .map(|alarm| format!("\nALARM  {}", clean(&alarm.plain()))),
     );
     text.extend((!text.is_empty()).then_some('\n'));
-    text += &(summary(out, incident) + &ways(out, incident));
+    text += &(summary(out, incident) + &items(out, incident) + &ways_back(out, incident));
     let measures = Vec::from_iter(incident.other_measures());
     if !measures.is_empty() {
         let table = out.wrapped(
@@ -89,8 +89,40 @@ pub(super) fn summary(out: Output, incident: &Overview) -> String {
     }
 }
 
+/// The list of ways back, and how to settle those that need it.
+pub(super) fn ways_back(out: Output, incident: &Overview) -> String {
+    let ways = &incident.attack.ways_back;
+    if ways.is_empty() {
+        return String::new();
+    }
+    let table = out.wrapped(ways, ["way back", "status", "what", "on"], |way| {
+        let note = match &way.accepted {
+            Some(accepted) => format!(" ({}: {})", accepted.by, accepted.reason),
+            None if way.status.needs_attention() && !way.closed_by.is_empty() => {
+                let alternatives = Vec::from_iter(way.closed_by.iter().map(|items| items.join(",")));
+                format!(" (item {})", alternatives.join(" or "))
+            }
+            None => String::new(),
+        };
+        [
+            way.id.clone(),
+            way.status.as_str().to_owned(),
+            way.text.clone() + &note,
+            named(&way.hosts),
+        ]
+    });
+    let advice = ways.iter().any(|way| way.status.needs_attention()).then(|| {
+        format!(
+            "To close a way that has an item: cordon incident contain {0} --include ITEM\n\
+             If you have dealt with it, or take the risk: cordon incident accept {0} WAY --reason WHY\n",
+            clean(&incident.id)
+        )
+    });
+    format!("\n{table}{}", advice.unwrap_or_default())
+}
+
 /// The items of the containment, as their hosts report them.
-pub(super) fn ways(out: Output, incident: &Overview) -> String {
+pub(super) fn items(out: Output, incident: &Overview) -> String {
     let Some(response) = incident
         .attack
         .response
@@ -149,6 +181,33 @@ pub(super) async fn story(out: Output, client: &mut Client, args: IncidentStory)
     correct(out, client, incident.id, &correction, &result).await
 }
 
+/// No reason withdraws the acceptance.
+pub(super) async fn accept(
+    out: Output,
+    client: &mut Client,
+    id: String,
+    ways: Vec<String>,
+    reason: Option<String>,
+) -> Result<()> {
+    adhoc::contain::require_ways_back(Library::of(client).await?)?;
+    let ways = ways.into_iter().collect();
+    let correction = match reason {
+        Some(reason) => Correction::Accept { ways, reason },
+        None => Correction::WithdrawAcceptance(ways),
+    };
+    let reply = send_correction(client, id, &correction).await?;
+    let state = reply
+        .incident
+        .as_ref()
+        .and_then(|incident| incident.containment.as_ref());
+    let state = state.map(|state| format!(". Its state is: {}", state.replace('_', " ")));
+    print_change(
+        out,
+        reply,
+        &format!("has your decision{}", state.unwrap_or_default()),
+    )
+}
+
 /// No duration ends the watch.
 pub(super) async fn watch(
     out: Output,
@@ -177,13 +236,21 @@ async fn correct(
     result: &str,
 ) -> Result<()> {
     adhoc::contain::require_level(Library::of(client).await?)?;
+    print_change(out, send_correction(client, id, correction).await?, result)
+}
+
+async fn send_correction(
+    client: &mut Client,
+    id: String,
+    correction: &Correction,
+) -> Result<v1::ChangeIncidentReply> {
     let request = v1::ChangeIncidentRequest {
         id,
         change_json: String::new(),
         request_id: request_id(),
         correction_json: json!(correction).to_string(),
     };
-    print_change(out, client.call(Api::change_incident, &request).await?, result)
+    Ok(client.call(Api::change_incident, &request).await?)
 }
 
 /// The id and the text of the only step whose id begins like this.

@@ -1,9 +1,10 @@
 //! `incident contain`: gets a proposal, lets the person choose and confirm, runs it, and prints what the hosts verify.
 
 use adhoc::{contain, library::Library, sent_problems::remove_undo_advice};
-use catalogue::contain::{Change, FilePath, Item, Proposal, Step};
+use catalogue::contain::{Change, FilePath, HostFiles, Item, Proposal, Step};
 use catalogue::trace::Certainty;
 use client::{Client, view::RunStatus, words::named};
+use engine::state::incidents::Containment;
 use report::Overview;
 use serde_json::json;
 
@@ -18,12 +19,53 @@ use crate::{
     },
     error::{CliError, Result},
     exit_codes,
-    output::{Output, clean, moment, print_stderr},
+    output::{Format, Output, clean, moment, print_stderr},
 };
 
-pub(super) async fn run(out: Output, client: &mut Client, args: ContainIncident) -> Result<u8> {
+/// What the library's `contain` allows for the files of one host.
+const EVIDENCE_BYTES_MAX: &str = "200MiB";
+
+pub(super) async fn run(out: Output, client: &mut Client, mut args: ContainIncident) -> Result<u8> {
     let library = Library::of(client).await?;
-    let incident = with_proposal(out, client, library, &args).await?;
+    let mut incident = with_proposal(out, client, library, &args).await?;
+    loop {
+        let code = Box::pin(carry_out(out, client, library, &args, &incident)).await?;
+        // --confirm covers one plan, and `-o json` prints one document.
+        if code == exit_codes::OK
+            || args.confirm
+            || args.dry_run
+            || args.no_wait
+            || out.format != Format::Table
+        {
+            return Ok(code);
+        }
+        let shown = incident.attack.proposal_sha256;
+        incident = get(client, incident.id).await?.0;
+        let Some(next) = incident
+            .attack
+            .proposal
+            .as_ref()
+            .filter(|_| incident.attack.proposal_sha256 != shown)
+        else {
+            return Ok(code);
+        };
+        args.include.clear();
+        args.skip
+            .retain(|id| next.items.iter().any(|item| item.id == *id));
+        if contain::choose(next, &[], &args.skip)?.is_empty() {
+            return Ok(code);
+        }
+    }
+}
+
+/// Shows the incident's proposal, asks, and runs it.
+async fn carry_out(
+    out: Output,
+    client: &mut Client,
+    library: Library,
+    args: &ContainIncident,
+    incident: &Overview,
+) -> Result<u8> {
     let (id, attack) = (&incident.id, &incident.attack);
     let (sha256, proposal) = attack
         .proposal_sha256
@@ -40,7 +82,7 @@ pub(super) async fn run(out: Output, client: &mut Client, args: ContainIncident)
             .with_hint("repeat the command")
         })?;
     let chosen = contain::choose(proposal, &args.include, &args.skip)?;
-    let mut text = attack::summary(out, &incident) + &describe(out, proposal, &chosen);
+    let mut text = attack::summary(out, incident) + &describe(out, proposal, &chosen);
     let mut answer = json!({"incident": id, "proposal": proposal, "chosen": Vec::from_iter(chosen.iter().map(|item| &item.id))});
     if chosen.is_empty() && attack.intrusion().is_none() {
         out.one(
@@ -107,7 +149,13 @@ pub(super) async fn run(out: Output, client: &mut Client, args: ContainIncident)
     if args.no_wait {
         return out.one("", &answer).map(|()| exit_codes::OK);
     }
-    Box::pin(sign_if_alone(client, &run_id, &tasks_of(&chosen), None)).await?;
+    let mut seen = tasks_of(&chosen);
+    seen.extend(secret_files(proposal).into_iter().map(|files| Seen {
+        action: catalogue::FILE_COLLECT.name.to_owned(),
+        host: files.host,
+        parameters: json!({"paths": files.paths, "max_bytes": EVIDENCE_BYTES_MAX, "missing": "allow"}),
+    }));
+    Box::pin(sign_if_alone(client, &run_id, &seen, None)).await?;
     let run = trace::wait(out, client, &run_id).await?;
     show_result(out, &get(client, id.clone()).await?.0, &run, answer)
 }
@@ -149,6 +197,10 @@ async fn with_proposal(
     Ok(get(client, incident.id).await?.0)
 }
 
+fn secret_files(proposal: &Proposal) -> Vec<HostFiles> {
+    contain::take_secret_files(&mut proposal.files.clone())
+}
+
 fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
     let others = Vec::from_iter(proposal.items.iter().filter(|item| !chosen.contains(item)));
     let mut text = String::new();
@@ -180,7 +232,20 @@ fn describe(out: Output, proposal: &Proposal, chosen: &[&Item]) -> String {
     if !proposal.items.is_empty() {
         text += "--skip ITEM leaves an item out, and --include ITEM adds one.\n";
     }
+    let is_closed_by = |ids: &Vec<String>| ids.iter().all(|id| others.iter().all(|item| item.id != *id));
+    let staying = proposal
+        .ways
+        .iter()
+        .filter(|way| way.measure.is_none() && !way.closed_by.iter().any(is_closed_by));
+    let staying = Vec::from_iter(staying.map(|way| format!("{}, on {}", way.text, named(&way.hosts))));
+    let secrets = Vec::from_iter(
+        secret_files(proposal)
+            .iter()
+            .map(|files| format!("{} on {}", json!(files.paths), files.host)),
+    );
     for (title, lines) in [
+        ("ways back that this plan does not close", &staying),
+        ("secret files that are kept as evidence", &secrets),
         ("left for people, as tasks of the incident", &proposal.tasks),
         ("not covered", &proposal.gaps),
     ] {
@@ -220,6 +285,7 @@ fn details_to_sign(item: &Item) -> Option<Vec<String>> {
             Some(of_path(path).into_iter().collect())
         }
         Change::Addresses { .. }
+        | Change::Isolations {}
         | Change::Keys { .. }
         | Change::Accounts { .. }
         | Change::Units { .. }
@@ -258,7 +324,7 @@ fn show_result(
         )
         .with_hint(format!("`cordon run show {}` says what it has done", run.id))
     })?;
-    let mut text = attack::ways(out, incident) + "\n";
+    let mut text = attack::items(out, incident) + &attack::ways_back(out, incident) + "\n";
     text.extend(
         incident
             .alarms()
@@ -266,11 +332,27 @@ fn show_result(
             .map(|alarm| format!("ALARM  {}\n", clean(&alarm.plain()))),
     );
     let gaps = Vec::from_iter(response.gaps.iter().chain(&response.look_gaps));
-    text.extend(gaps.iter().map(|gap| clean(gap) + "\n"));
+    let is_listed = |gap: &str| {
+        incident
+            .attack
+            .ways_back
+            .iter()
+            .any(|way| way.text == gap.trim_end_matches('.'))
+    };
+    text.extend(
+        gaps.iter()
+            .filter(|gap| !is_listed(gap))
+            .map(|gap| clean(gap) + "\n"),
+    );
     text += &(clean(&incident.remains().plain()) + "\n");
     let is_broken =
         run.status != RunStatus::Succeeded || response.ways.iter().any(report::WayLine::is_broken);
-    if !gaps.is_empty() && !is_broken {
+    if incident.attack.proposal_sha256.is_some() {
+        text += &format!(
+            "Cordon has examined the hosts again, and proposes new items. `cordon incident contain {}` shows them and asks.\n",
+            clean(&incident.id)
+        );
+    } else if !gaps.is_empty() && !is_broken {
         text += &format!(
             "`cordon incident contain {}` asks the hosts again for what was not read.\n",
             clean(&incident.id)
@@ -288,14 +370,18 @@ fn show_result(
         clean(&run.id)
     );
     answer["response"] = json!(response);
+    answer["containment"] = json!(incident.attack.containment);
+    answer["ways_back"] = json!(incident.attack.ways_back);
     out.one(&text, &answer)?;
-    Ok(
-        match (response.returns.is_empty(), is_broken || !gaps.is_empty()) {
-            (false, _) => exit_codes::FOUND,
-            (true, true) => exit_codes::INCOMPLETE,
-            (true, false) => exit_codes::OK,
-        },
-    )
+    Ok(match incident.attack.containment {
+        Some(Containment::Contained) => exit_codes::OK,
+        Some(Containment::Returned) => exit_codes::FOUND,
+        Some(Containment::NotContained | Containment::Unconfirmed) => exit_codes::INCOMPLETE,
+        // A cluster below feature level 5 knows only the items.
+        None if !response.returns.is_empty() => exit_codes::FOUND,
+        None if is_broken || !gaps.is_empty() => exit_codes::INCOMPLETE,
+        None => exit_codes::OK,
+    })
 }
 
 #[cfg(test)]

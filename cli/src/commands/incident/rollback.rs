@@ -3,13 +3,13 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use client::view::{RollbackStatus, RunStatus};
+use client::view::{Consequence, RollbackStatus, RunStatus};
 use client::{Api, Client, request_id};
 use proto::v1;
 use serde::{Deserialize, Serialize};
 
 use crate::{
-    commands::rollback::{confirm_tasks, plan},
+    commands::rollback::{confirm_tasks, is_empty, plan, show_consequences},
     error::{CliError, Result},
     exit_codes,
     output::{Format, Output, clean, plural, print_stderr},
@@ -65,7 +65,7 @@ pub(super) async fn run(
             continue;
         }
         match plan(client, &run).await {
-            Ok(plan) if plan.undo.is_empty() && !is_active => {}
+            Ok(plan) if is_empty(&plan) && !is_active => {}
             Ok(plan) => plans.push((run, plan)),
             Err(error) => outcome.refused(run, error)?,
         }
@@ -74,6 +74,11 @@ pub(super) async fn run(
     if out.format == Format::Table && !plans.is_empty() {
         out.one(&plan_text(out, undos.iter()), &())?;
     }
+    let consequences = plans.iter().flat_map(|(_, plan)| &plan.consequences);
+    show_consequences(
+        out.format == Format::Table,
+        &Vec::from_iter(consequences.map(Consequence::new)),
+    );
     if !confirm && !plans.is_empty() {
         let done = undos.iter().filter(|undo| !undo.action.is_empty());
         confirm_tasks(done.map(|undo| undo.tasks_total).sum())?;
@@ -204,7 +209,7 @@ async fn begin(client: &mut Client, run: &str, shown: &v1::PlanRollbackReply, re
         );
         return Err(CliError::new(exit_codes::REFUSED, what));
     }
-    if !now.undo.is_empty() {
+    if !is_empty(&now) {
         let request = v1::RollbackRunRequest {
             run_id: run.to_owned(),
             reason: reason.to_owned(),

@@ -11,7 +11,7 @@ use proto::v1::ListActiveRequest;
 use super::order::Order;
 use crate::{
     args::Lift,
-    commands::{containers, hosts},
+    commands::{containers, hosts, rollback::show_consequences},
     error::{CliError, Result},
     exit_codes,
     output::clean,
@@ -57,6 +57,7 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
     };
     let mut all = view::Active::new(&client.call(Api::list_active, &request).await?).measures;
     if lift.kind == Kind::Isolation && row.subject.is_empty() {
+        show_consequences(false, all.iter().flat_map(|row| &row.if_lifted));
         return release(library, lift, &request.host, &all);
     }
     all.retain(|one| one.connection.as_deref() == row.connection);
@@ -78,6 +79,13 @@ pub(super) async fn aim(client: &mut Client, lift: &Lift, hosts: &[String]) -> R
             "upgrade the coordinators and restart an upgraded agent, or run `cordon-agent lift` on the host",
         )
     })?;
+    show_consequences(true, &measure.if_lifted);
+    if let runs @ [_, _, ..] = &measure.run_ids()[..] {
+        crate::commands::warn(&[format!(
+            "this ends the measure for all runs that hold it: {}",
+            runs.join(", ")
+        )]);
+    }
     if lift.kind == Kind::File && measure.run_ids().len() > 1 {
         crate::commands::warn(&["several runs have quarantined this path. If the contents differed, only one comes back, and the row stays: \
             `cordon run rollback` chooses one by its run".to_owned()]);
@@ -192,6 +200,11 @@ pub(super) async fn aim_at_isolated(
     };
     let (elsewhere, on_hosts): (Vec<_>, Vec<_>) =
         reply.measures.into_iter().partition(|row| row.host.is_empty());
+    let of_chosen = on_hosts
+        .iter()
+        .filter(|row| chosen.contains(&row.host))
+        .flat_map(|row| &row.if_lifted);
+    show_consequences(false, &Vec::from_iter(of_chosen.map(view::Consequence::new)));
     let rows = on_hosts.into_iter().map(|row| Target {
         host: row.host,
         name: row.subject,

@@ -1,5 +1,6 @@
 //! In a team of one, the confirmation of a command is also its signed approval.
 
+use std::collections::BTreeSet;
 use std::time::{Duration, Instant};
 
 use client::{
@@ -50,29 +51,33 @@ pub(in crate::commands) async fn sign_if_alone(
     if policy.and_then(|policy| policy.approvers) != Some(0) {
         return Ok(());
     }
-    let began = Instant::now();
-    let request = loop {
+    let (began, mut handled) = (Instant::now(), BTreeSet::new());
+    // The steps of a plan do not all ask at the same moment.
+    loop {
         let run = runs::get(client, run_id.to_owned()).await?;
-        if let Some(request) = run.waits.first() {
-            break approvals::whole(client, request.id).await?;
+        let new = Vec::from_iter(run.waits.iter().filter(|request| handled.insert(request.id)));
+        for request in &new {
+            let request = approvals::whole(client, request.id).await?;
+            if request.run_id == run_id && has_only(&request, seen) {
+                sign(client, &request, reason).await?;
+            }
         }
-        if run.status.is_end()
+        let may_ask = run
+            .steps
+            .iter()
+            .any(|step| step.ended_at_ms == 0 && seen.iter().any(|task| task.action == step.action));
+        let waits_for_others = new.is_empty() && !run.waits.is_empty();
+        if !may_ask
+            || waits_for_others
+            || run.status.is_end()
             || run.status == RunStatus::Paused
-            || (run.steps.len() == 1 && super::stop_if_only_offline(client, &run, began).await?.is_break())
+            || (run.steps.len() == 1
+                && (!new.is_empty() || super::stop_if_only_offline(client, &run, began).await?.is_break()))
         {
             return Ok(());
         }
         tokio::time::sleep(POLL).await;
-    };
-    let others = approvals::staged_with(client, &request).await?;
-    for request in [request]
-        .iter()
-        .chain(&others)
-        .filter(|one| one.run_id == run_id && has_only(one, seen))
-    {
-        sign(client, request, reason).await?;
     }
-    Ok(())
 }
 
 async fn sign(client: &mut Client, request: &Approval, reason: Option<&str>) -> Result<()> {

@@ -2,6 +2,7 @@
 
 use anyhow::{Context as _, Result};
 use catalogue::trace::Certainty;
+use engine::state::incidents::Containment;
 use report::Overview;
 use testbed::intrusion::{self, BUILD_SERVER, Disk, HOSTS, JOB, STRANGER, public_key};
 use testbed::{AgentProcess, IsolationSupport, World, level};
@@ -78,6 +79,7 @@ pub(super) async fn play(world: &mut World, checks: &Checks<'_>, door: Option<Do
     }
     stage.cordon_as(approvers::NAMES[1], &approve).await?;
     check_end(&stage, &disks).await?;
+    accept_the_rest(&stage).await?;
     check_return(&stage, &disks[1]).await
 }
 
@@ -132,7 +134,7 @@ async fn check_end(stage: &Stage<'_>, disks: &[Disk; 3]) -> Result<()> {
     let checks = stage.checks;
     checks
         .story
-        .step("All hosts act together, and confirm that each way back is closed");
+        .step("All hosts act together, and confirm each measure. Cordon examines them again");
     let incident = incident_when(stage, "the end of the plan", |one| {
         one.runs.iter().all(|run| run.status.is_end())
     })
@@ -180,6 +182,37 @@ async fn check_end(stage: &Stage<'_>, disks: &[Disk; 3]) -> Result<()> {
         .map(|disk| has_key(disk, "admin"))
         .collect::<Result<Vec<_>>>()?;
     checks.equal("the admin still has their key", admins, vec![true; 3])
+}
+
+async fn accept_the_rest(stage: &Stage<'_>) -> Result<()> {
+    let checks = stage.checks;
+    checks
+        .story
+        .step("Only people can replace the stolen passwords. The responder says that this is done");
+    let attack = incident_when(stage, "the ways back", |_| true).await?.attack;
+    let rows = attack.ways_back.iter().map(|way| {
+        vec![
+            way.status.as_str().to_owned(),
+            way.hosts.join(", "),
+            way.text.clone(),
+        ]
+    });
+    checks.story.table(&["STATUS", "HOSTS", "WAY BACK"], rows);
+    checks.equal(
+        "until then, the incident is not contained",
+        attack.containment,
+        Some(Containment::NotContained),
+    )?;
+    let mut line = vec!["incident", "accept", INCIDENT, "--reason", "replaced"];
+    let left = attack.ways_back.iter().filter(|way| way.status.needs_attention());
+    line.extend(left.map(|way| way.id.as_str()));
+    stage.cordon(&line).await?;
+    let attack = incident_when(stage, "the acceptance", |_| true).await?.attack;
+    checks.equal(
+        "the incident is contained",
+        attack.containment,
+        Some(Containment::Contained),
+    )
 }
 
 async fn check_return(stage: &Stage<'_>, disk: &Disk) -> Result<()> {

@@ -41,6 +41,7 @@ fn undo() -> PlanRollbackReply {
         ],
         plan_sha256: "ab".repeat(32),
         revision: 7,
+        ..PlanRollbackReply::default()
     }
 }
 

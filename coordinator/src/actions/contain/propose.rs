@@ -1,22 +1,28 @@
 //! `contain.propose`: stores a proposal as evidence, and gives it to its incident.
 
-use catalogue::contain::{DISABLE_ACCESS_KEY, Item, Proposed, Round};
+use catalogue::contain::{DISABLE_ACCESS_KEY, Item, Proposal, Proposed, Round, Step};
 use catalogue::measure::Kind;
+use catalogue::table::ssh_keys::SshKey;
 use catalogue::table::timeline::Record;
 use connect::{CallError, codes};
 use contain::{Gaps, Survey};
-use engine::State;
-use engine::command::attack::AttackCommand;
+use engine::command::attack::{AttackCommand, Examination};
+use engine::level::WAYS_LEVEL;
 use engine::state::Run;
 use engine::state::incidents::{Incident, WayStatus};
+use engine::{Actor, State};
 use serde_json::json;
 use tokio::task::block_in_place;
 
 use super::by_host;
+use super::verify::way_of;
 use crate::actions::answers::{of_run, read_list};
 use crate::actions::incident::records::{self, File};
 use crate::actions::trace::{incident_for, kept_story, run_of};
 use crate::actions::{Context, Task};
+
+/// From this feature level on, the playbook `contain` has a step that isolates.
+const ISOLATION_LEVEL: u32 = 5;
 
 pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> Result<Proposed, CallError> {
     let Round { incident, finish } = task.parse()?;
@@ -60,6 +66,22 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
             (!view.is_whole_fleet())
                 .then(|| format!("The hosts outside the scope of {} were not asked.", run.requester)),
         );
+        let is_by_leader = run.requester == Actor::Leader.to_string();
+        let follows_plan = (incident.attack.response.as_ref())
+            .is_some_and(|response| state.line_of(run.id).contains(&response.run));
+        if state.feature_level() >= WAYS_LEVEL {
+            let examination = Examination {
+                is_automatic: is_by_leader || follows_plan,
+                ..examination(&state, run, &survey, &proposal)
+            };
+            context
+                .submit(AttackCommand::Examined(Box::new(examination)).about(incident.id))
+                .await?;
+        }
+        // The leader must not replace a proposal that somebody has read and is about to confirm.
+        if is_by_leader || (follows_plan && !proposal.items.iter().any(|item| is_new(incident, item))) {
+            return Ok(asked);
+        }
         let file = File {
             submission: "incident-proposal",
             stem: format!("{}-proposal", incident.id),
@@ -75,7 +97,37 @@ pub(in crate::actions) async fn propose(context: &Context, task: &Task<'_>) -> R
     Ok(asked)
 }
 
-/// Whether an earlier plan has blocked this address or disabled this account. Other items exist only while their object does.
+fn examination(state: &State, run: &Run, survey: &Survey, proposal: &Proposal) -> Examination {
+    // These texts go into pages and tickets.
+    let hide = |text: &String| report::arguments::hide_in_sentence(text);
+    Examination {
+        at: run.created_at,
+        hosts: survey.hosts.iter().filter_map(|host| host.parse().ok()).collect(),
+        ways: proposal.ways.clone(),
+        items: proposal
+            .items
+            .iter()
+            .map(|item| way_of(state, run, item, false))
+            .collect(),
+        gaps: proposal.gaps.iter().map(hide).collect(),
+        unread_hosts: survey.gaps.0.values().flatten().cloned().collect(),
+        keys: proposal.keys.clone(),
+        addresses: proposal.addresses.clone(),
+        ..Examination::default()
+    }
+}
+
+/// False for an item that people have seen and left out.
+fn is_new(incident: &Incident, item: &Item) -> bool {
+    let mut planned = incident
+        .attack
+        .response
+        .iter()
+        .flat_map(|response| &response.ways);
+    !planned.any(|known| known.id == item.id && !known.is_chosen)
+}
+
+/// Whether an earlier plan has carried out an item whose object stays, such as an account. Other items go with their object.
 fn is_in_force(state: &State, incident: &Incident, item: &Item) -> bool {
     let mut ways = incident
         .attack
@@ -85,10 +137,11 @@ fn is_in_force(state: &State, incident: &Incident, item: &Item) -> bool {
     ways.any(|way| {
         way.id == item.id
             && way.is_chosen
-            && matches!(
-                way.measure,
-                Some((Kind::Block | Kind::Account | Kind::Resource, _))
-            )
+            && (item.change.step() == Step::Units
+                || matches!(
+                    way.measure,
+                    Some((Kind::Block | Kind::Account | Kind::Resource | Kind::Isolation, _))
+                ))
             && (item.hosts.iter()).all(|host| way.hosts.iter().any(|own| own.as_str() == host))
             && state.status_of_way(way, state.now()).0 == WayStatus::Closed
     })
@@ -119,8 +172,32 @@ async fn read_survey(
         }
     }
     let timelines = of_run::<Record>(context, state, run).await?.into_iter();
-    let (logins, uses) = timelines.partition(|answer| answer.parameters["equals"]["user"].is_array());
+    let (logins, uses): (_, Vec<_>) =
+        timelines.partition(|answer| answer.parameters["equals"]["user"].is_array());
+    let whole = uses.iter().filter(|answer| {
+        answer.rows.is_ok()
+            && answer
+                .gaps
+                .iter()
+                .all(|(place, _)| place.starts_with(catalogue::recorder::PLACE))
+    });
+    let with_whole_logs = whole.map(|answer| answer.host.to_string()).collect();
+    let keys = of_run::<SshKey>(context, state, run).await?.into_iter();
+    let (keys, all_keys) = keys.partition(|answer| answer.parameters["equals"]["fingerprint"].is_array());
+    let measures = state.agents().map(|agent| {
+        let reported = agent.observed.measures.iter().flat_map(|all| &all.measures);
+        (
+            agent.id.to_string(),
+            Vec::from_iter(reported.filter_map(|one| Some((Kind::named(&one.kind)?, one.subject.clone())))),
+        )
+    });
     Ok(Survey {
+        with_whole_logs,
+        can_isolate: state.feature_level() >= ISOLATION_LEVEL,
+        measures: measures.collect(),
+        sockets: by_host(of_run(context, state, run).await?, "connections", &mut gaps),
+        resolvers: by_host(of_run(context, state, run).await?, "name servers", &mut gaps),
+        all_keys: by_host(all_keys, "authorised keys", &mut gaps),
         access_key_connections: context.connections().providing(DISABLE_ACCESS_KEY),
         accounts: by_host(of_run(context, state, run).await?, "accounts", &mut gaps),
         files: by_host(
@@ -130,7 +207,7 @@ async fn read_survey(
         ),
         processes: by_host(of_run(context, state, run).await?, "processes", &mut gaps),
         startup: by_host(of_run(context, state, run).await?, "jobs and services", &mut gaps),
-        keys: by_host(of_run(context, state, run).await?, "authorised keys", &mut gaps),
+        keys: by_host(keys, "authorised keys", &mut gaps),
         uses: by_host(uses, "logs", &mut gaps),
         logins: by_host(logins, "logs", &mut gaps),
         hosts,

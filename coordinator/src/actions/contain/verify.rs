@@ -50,18 +50,13 @@ pub(in crate::actions) async fn verify(context: &Context, task: &Task<'_>) -> Re
         .map(|item| way_of(&state, run, item, items.contains(&item.id)));
     let ways = Vec::from_iter(ways);
     let verified = wait_for_agents(context, &ways).await;
-    let (mut revoked, mut addresses) = (BTreeSet::new(), BTreeSet::new());
+    let mut addresses = proposal.addresses;
     for item in proposal.items.iter().filter(|item| items.contains(&item.id)) {
-        match &item.change {
-            Change::Keys { fingerprint, .. } => revoked.insert(fingerprint.clone()),
-            Change::Addresses { address } => addresses.insert(address.clone()),
-            _ => continue,
-        };
+        if let Change::Addresses { address } = &item.change {
+            addresses.insert(address.clone());
+        }
     }
     let now = context.control.raft().now();
-    proposal
-        .keys
-        .retain(|fingerprint, _| revoked.contains(fingerprint));
     proposal.gaps.extend(lost_evidence(&state, run));
     let in_scope = state
         .agents()
@@ -85,7 +80,7 @@ pub(in crate::actions) async fn verify(context: &Context, task: &Task<'_>) -> Re
     Ok(verified)
 }
 
-fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
+pub(super) fn way_of(state: &State, run: &Run, item: &Item, is_chosen: bool) -> Way {
     let hosts = BTreeSet::<AgentId>::from_iter(item.hosts.iter().filter_map(|host| host.parse().ok()));
     let (planned_step, planned) = (item.change.step(), item.change.parameters());
     let action = state

@@ -1,26 +1,23 @@
-//! `contain.watch`, and the loop in which the leader starts its runs.
+//! `contain.watch`: says what to ask the hosts, and gives the incident what their answers show.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::time::Duration;
 
 use catalogue::contain::{Round, Watched};
+use catalogue::host::{Disk, Info};
 use connect::{CallError, codes};
 use contain::Gaps;
-use engine::command::attack::{AttackCommand, Response};
-use engine::command::incidents::IncidentId;
-use engine::id::RunId;
-use engine::plan::Draft;
-use engine::{Actor, Command, State, Timestamp};
-use serde_json::json;
+use contain::watch::Reading;
+use engine::State;
+use engine::command::attack::{AttackCommand, Look, Response};
+use engine::id::AgentId;
+use engine::level::WAYS_LEVEL;
+use engine::state::Run;
+use engine::state::incidents::Attack;
 use tokio::task::block_in_place;
 
 use super::by_host;
 use crate::actions::trace::{incident_for, run_of};
 use crate::actions::{Context, Task, answers};
-
-const PLAYBOOK: &str = "contain-watch";
-/// How often the leader asks whether a look is due.
-const PAUSE: Duration = Duration::from_secs(5);
 
 pub(in crate::actions) async fn watch(context: &Context, task: &Task<'_>) -> Result<Watched, CallError> {
     let Round { incident, finish } = task.parse()?;
@@ -28,7 +25,7 @@ pub(in crate::actions) async fn watch(context: &Context, task: &Task<'_>) -> Res
     let run = run_of(&state, task)?;
     let view = state.view_of_step(run, task.assignment.key.task.step);
     let incident = incident_for(&state, run, &view, &incident)?;
-    let (id, seen) = (incident.id, &incident.attack.sightings);
+    let (id, attack) = (incident.id, &incident.attack);
     let response =
         (incident.attack.response.as_ref()).filter(|response| view.check_run(response.run).is_ok());
     let response = response.ok_or_else(|| {
@@ -37,83 +34,69 @@ pub(in crate::actions) async fn watch(context: &Context, task: &Task<'_>) -> Res
             format!("{id} is not watched: run `cordon incident contain {id}` first"),
         )
     })?;
-    let mut asked = contain::watch::questions(response, seen, run.created_at);
+    let mut asked = contain::watch::questions(attack, response, run.created_at);
+    if state.feature_level() < WAYS_LEVEL {
+        (asked.recent, asked.behind, asked.reached) = (None, None, None);
+    }
     if finish {
-        let mut gaps = Gaps::default();
-        let rows = by_host(answers::of_run(context, &state, run).await?, "logins", &mut gaps);
-        // A look at a part of the hosts must not move the watch past the others' logs.
-        let relied_on = BTreeSet::from_iter(response.ways.iter().flat_map(|way| &way.hosts));
-        for host in relied_on
-            .into_iter()
-            .filter(|host| run.targets.values().all(|set| set.position(host).is_none()))
-        {
-            gaps.add("logins", "not_asked", host.as_str());
-        }
-        let look = block_in_place(|| contain::watch::judge(response, seen, &rows, &gaps, run.created_at));
+        let look = judge(context, &state, run, attack, response).await?;
         asked.returns = look.returns.len() as u64;
         context.submit(AttackCommand::Looked(look).about(id)).await?;
     }
     Ok(asked)
 }
 
-/// Never returns. An incident shows when its hosts were last read, so a look that fails is not silent.
-pub(in crate::actions) async fn keep_watching(context: &Context) {
-    let mut last_tries = BTreeMap::<IncidentId, (Timestamp, RunId)>::new();
-    loop {
-        tokio::time::sleep(PAUSE).await;
-        let (state, now) = (
-            Box::new(context.control.local(State::clone)),
-            context.control.raft().now(),
-        );
-        for incident in Vec::from_iter(state.incidents().watched(now)) {
-            let Some(response) = &incident.attack.response else {
-                continue;
-            };
-            let (tried_at, last_run) = last_tries.get(&incident.id).copied().unzip();
-            let last_at = tried_at
-                .max(incident.attack.sightings.looked_at)
-                .unwrap_or(response.at);
-            let is_under_way = last_run
-                .and_then(|id| state.run(&id))
-                .is_some_and(|run| !run.status.is_end());
-            if is_under_way
-                || now < last_at.plus_ms(contain::watch::pause_ms(response, state.agents().count(), now))
-            {
-                continue;
-            }
-            let run = context.control.raft().new_run_id();
-            last_tries.insert(incident.id, (now, run));
-            if let Err(error) = start_look(context, &state, incident.id, response, run).await {
-                tracing::warn!(incident = %incident.id, error, "the watch for an intruder's return could not ask the hosts");
-            }
-        }
-    }
-}
-
-async fn start_look(
+async fn judge(
     context: &Context,
     state: &State,
-    incident: IncidentId,
+    run: &Run,
+    attack: &Attack,
     response: &Response,
-    run: RunId,
-) -> Result<(), String> {
-    let plan = block_in_place(|| {
-        let text = playbook::library::find(PLAYBOOK).ok_or("the library lacks the playbook")?;
-        let manifest = playbook::compile(text)
-            .map_err(|problems| problems.to_string())?
-            .manifest;
-        let inputs = json!({"incident": incident.to_string(), "only": response.watch.hosts});
-        let draft =
-            Draft::bind(manifest, &inputs, state.config()).map_err(|problems| problems.to_string())?;
-        let view = draft.cluster_view(state, &BTreeSet::new());
-        draft
-            .make_plan(&view, &Actor::Leader.to_string())
-            .map_err(|error| error.to_string())
-    })?;
-    let start = Command::StartRun(Box::new(plan.start(run, None)));
-    context
-        .submit(start)
-        .await
-        .map(drop)
-        .map_err(|error| error.message)
+) -> Result<Look, CallError> {
+    let (answers, mut gaps) = (answers::of_run(context, state, run).await?, Gaps::default());
+    let failed = BTreeSet::from_iter(
+        answers
+            .iter()
+            .filter(|answer| answer.rows.is_err())
+            .map(|answer| answer.host),
+    );
+    let rows = by_host(answers, "logins", &mut gaps);
+    // A look at a part of the hosts must not move the watch past the others' logs.
+    let is_asked = |host: &AgentId| run.targets.values().any(|set| set.position(host).is_some());
+    for host in attack.exposed_hosts().into_iter().filter(|host| !is_asked(host)) {
+        gaps.add("logins", "not_asked", host.as_str());
+    }
+    let (scope, disks, began) = (&response.watch.hosts, disks(state, run), run.created_at);
+    let covered = state.agents().filter(|agent| {
+        agent.revoked.is_none()
+            && agent.platform != "windows"
+            && (scope.is_empty() || scope.contains(&agent.id))
+    });
+    let readings = covered.map(|agent| Reading {
+        host: &agent.id,
+        is_asked: is_asked(&agent.id),
+        has_failed: failed.contains(&agent.id),
+        is_online: agent.is_online() && agent.last_attached_at < Some(began),
+        disks: disks.get(&agent.id).map_or(&[], Vec::as_slice),
+    });
+    Ok(block_in_place(|| Look {
+        positions: (state.feature_level() >= WAYS_LEVEL)
+            .then(|| contain::watch::advance(attack, response, readings, &rows, &gaps, began)),
+        ..contain::watch::judge(attack, response, &rows, &gaps, began)
+    }))
+}
+
+/// The disks of the hosts that have answered the run's `host.info`.
+fn disks<'a>(state: &'a State, run: &Run) -> BTreeMap<&'a AgentId, Vec<Disk>> {
+    let steps =
+        (0..run.manifest().step_count()).filter(|step| run.kind(*step).1 == Some(catalogue::HOST_INFO.name));
+    let tasks = steps.flat_map(|step| state.tasks(&run.id, step, 0));
+    tasks
+        .filter_map(|task| {
+            Some((
+                task.agent?,
+                serde_json::from_str::<Info>(task.output()?).ok()?.disks,
+            ))
+        })
+        .collect()
 }

@@ -104,6 +104,7 @@ pub(crate) async fn maintain(context: &Context) {
     tokio::join!(
         records::keep_recorded(context),
         tickets::keep_updated(context),
+        Box::pin(super::read_back::keep_reading(context)),
         Box::pin(super::contain::keep_watching(context))
     );
 }

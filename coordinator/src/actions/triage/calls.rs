@@ -7,7 +7,7 @@ use engine::State;
 use engine::command::triage::Call;
 use engine::limits::NOTIFY_MS_DEFAULT;
 use engine::paging::{Page, Pager};
-use engine::state::incidents::Incident;
+use engine::state::incidents::{Incident, WayState, describe_blindness};
 use futures::stream::{FuturesUnordered, StreamExt as _};
 use tokio::time::sleep;
 use values::escape::visible;
@@ -82,6 +82,7 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
     let news = match call {
         Call { contact: 1.., .. } => "is not acknowledged",
         _ if !incident.attack.sightings.returns.is_empty() => "may have its intruder back",
+        _ if !incident.attack.sightings.blind.is_empty() => "has hosts that its watch cannot see",
         Call { round: 2.., .. } => "has got worse",
         _ => "is open",
     };
@@ -93,6 +94,12 @@ fn text(state: &State, incident: &Incident, call: Call) -> String {
     )];
     let returns = incident.attack.sightings.returns.iter().rev();
     lines.extend(returns.take(REASONS_MAX).map(|(_, sign)| sign.clone()));
+    if incident.watch(state.now()).is_some() {
+        lines.extend(describe_blindness(&incident.attack.sightings.blind));
+        let ways = state.ways_back(incident, state.now()).into_iter();
+        let open = ways.filter(|way| way.status == WayState::Open).take(REASONS_MAX);
+        lines.extend(open.map(|way| format!("Open way back: {}", way.text)));
+    }
     let names = |kind| {
         incident
             .alerts

@@ -2,8 +2,11 @@
 
 use catalogue::measure::{Kind, RUNS_MAX};
 use engine::State;
+use engine::active::consequences::{Consequence, of_lift};
 use engine::active::{Filter, Key, Measure, Observation, Place, active, forgotten_runs};
 use engine::id::RunId;
+use engine::state::measures::Progress;
+use engine::state::people::access::View;
 use proto::v1;
 
 use super::hosts::LookupPurpose;
@@ -65,8 +68,10 @@ impl Operators {
                 false => Vec::new(),
             };
             for (key, measure) in sorted.into_iter().chain(wanted).take(limit) {
-                bytes +=
-                    256 + key.subject.len() + measure.inverse.len() + 64 * measure.asked.len().min(RUNS_MAX);
+                bytes += 512
+                    + 2 * key.subject.len()
+                    + measure.inverse.len()
+                    + 64 * measure.asked.len().min(RUNS_MAX);
                 bytes += measure
                     .observed_runs
                     .iter()
@@ -74,7 +79,7 @@ impl Operators {
                     .map(String::len)
                     .sum::<usize>();
                 match reply.measures.len() < MEASURES_MAX && bytes <= MEASURES_BYTES_MAX {
-                    true => reply.measures.push(convert(state, key, measure)),
+                    true => reply.measures.push(convert(state, view, key, measure)),
                     false => reply.left_out += 1,
                 }
             }
@@ -110,7 +115,12 @@ fn kind(name: &str) -> Result<Kind, ApiError> {
     })
 }
 
-fn convert(state: &State, key: Key, measure: Measure) -> v1::ActiveMeasure {
+pub(super) fn consequence(Consequence { text, is_warning }: Consequence) -> v1::Consequence {
+    v1::Consequence { text, is_warning }
+}
+
+fn convert(state: &State, view: View<'_>, key: Key, measure: Measure) -> v1::ActiveMeasure {
+    let if_lifted = Some(consequence(of_lift(state, view, &key)));
     let (online, host, connection) = match key.place {
         Place::Host(host) => {
             let online = state.agent(&host).is_some_and(|agent| agent.is_online());
@@ -127,10 +137,13 @@ fn convert(state: &State, key: Key, measure: Measure) -> v1::ActiveMeasure {
             run_id: run.to_string(),
             at_ms: order.at.0,
             until_ms: order.until.map_or(0, |until| until.0),
-            in_doubt: order.is_in_doubt,
-            pending: order.is_pending,
+            in_doubt: order.progress != Progress::Done,
+            pending: matches!(order.progress, Progress::Pending | Progress::Owed),
         });
     v1::ActiveMeasure {
+        id: measure.id,
+        incidents: measure.incidents.iter().map(ToString::to_string).collect(),
+        if_lifted,
         kind: key.kind.as_str().to_owned(),
         host,
         connection,

@@ -94,11 +94,12 @@ impl Operators {
         let said = match asked.verdict.as_str() {
             "approve" => AnswerContent::Approve,
             "deny" => AnswerContent::Deny,
+            "go_ahead" => AnswerContent::GoAhead,
             "answer" => AnswerContent::Fill(self.filled_in(&operator, approval, &asked.output_json).await?),
             other => {
                 return Err(invalid(
                     "verdict",
-                    format!("{other:?} is not approve, deny or answer"),
+                    format!("{other:?} is not approve, deny, answer or go_ahead"),
                 ));
             }
         };

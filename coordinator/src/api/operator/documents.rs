@@ -127,7 +127,10 @@ impl Operators {
         accepted: &[String],
     ) -> Result<Vec<Custom>, String> {
         match kind {
-            DocumentKind::Integration => return validate_integration(name, text, accepted),
+            DocumentKind::Integration => {
+                let level = self.control.local(engine::State::feature_level);
+                return validate_integration(name, text, accepted, level);
+            }
             DocumentKind::Mapping => crate::intake::mappings::validate(name, text)?,
             DocumentKind::Source => crate::sources::validate(&self.control, name, text)?,
             // `add_ruleset_version` has compiled it.
@@ -137,13 +140,27 @@ impl Operators {
     }
 }
 
-fn validate_integration(name: &str, text: &str, accepted: &[String]) -> Result<Vec<Custom>, String> {
+fn validate_integration(
+    name: &str,
+    text: &str,
+    accepted: &[String],
+    level: u32,
+) -> Result<Vec<Custom>, String> {
     let integration = integration::compile(text).map_err(|problems| problems.to_string())?;
     if integration.name != name {
         return Err(format!(
             "the integration is named {:?}, not {name:?}",
             integration.name
         ));
+    }
+    if level < engine::level::HOLDERS_LEVEL
+        && integration
+            .actions()
+            .any(|action| integration.read_back_call(action).is_some())
+    {
+        return Err(
+            "`read_back` needs feature level 5: finish the upgrade of all coordinators first".to_owned(),
+        );
     }
     if connect::is_module(name) {
         return Err(format!(

@@ -350,7 +350,7 @@ impl Operators {
             );
         }
         Ok(v1::ChangeIncidentReply {
-            incident: Some(summary(incident)),
+            incident: Some(summary(&state, incident)),
             warnings,
         })
     }
@@ -425,7 +425,7 @@ fn summaries<'a>(
             .map(str::to_lowercase),
     );
     if words.is_empty() {
-        return incidents.map(summary).collect();
+        return incidents.map(|incident| summary(state, incident)).collect();
     }
     let mut state = state.clone();
     let searched = |incident: &Incident| {
@@ -450,7 +450,7 @@ fn summaries<'a>(
                 .filter(|word| text.contains(*word))
                 .cloned()
                 .collect(),
-            ..summary(incident)
+            ..summary(&state, incident)
         }
     };
     incidents.map(searched).collect()
@@ -473,8 +473,11 @@ fn has_host(state: &State, id: IncidentId, operator: &str, host: &str) -> bool {
     is_listed(&visible)
 }
 
-fn summary(incident: &Incident) -> v1::IncidentSummary {
+fn summary(state: &State, incident: &Incident) -> v1::IncidentSummary {
     v1::IncidentSummary {
+        containment: state
+            .containment(incident, state.now())
+            .map(|containment| containment.as_str().to_owned()),
         id: incident.id.to_string(),
         title: incident.title.clone(),
         category: incident.category.clone(),

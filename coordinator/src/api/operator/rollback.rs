@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use engine::active::consequences::of_rollback;
 use engine::explain::failed_rollback;
 use engine::id::{AgentId, RunId};
 use engine::limits::QUEUE_MS_DEFAULT;
@@ -19,7 +20,7 @@ use crate::error::ApiError;
 impl Operators {
     pub(super) async fn plan_rollback(
         &self,
-        _: String,
+        operator: String,
         asked: v1::PlanRollbackRequest,
     ) -> Result<v1::PlanRollbackReply, ApiError> {
         let run: RunId = parse("run_id", &asked.run_id)?;
@@ -33,10 +34,17 @@ impl Operators {
             let is_offline = |id: &AgentId| state.agent(id).is_none_or(|agent| !agent.is_online());
             let offline: BTreeSet<AgentId> = agents.filter(is_offline).collect();
             let waits_ms: Vec<u64> = plan.iter().map(|undo| waits_ms(run, &undo.step)).collect();
-            Some((plan, run.revision, offline, waits_ms))
+            let consequences = of_rollback(state, state.view_of(&operator), run);
+            let reply = v1::PlanRollbackReply {
+                revision: run.revision,
+                consequences: consequences.into_iter().map(super::active::consequence).collect(),
+                ends_hold: state.holder_through(run.id).is_some(),
+                ..Default::default()
+            };
+            Some((plan, reply, offline, waits_ms))
         };
         let plan = self.control.query(plan).await?;
-        let (plan, revision, offline, waits_ms) = plan.ok_or_else(|| not_found("run", run))?;
+        let (plan, reply, offline, waits_ms) = plan.ok_or_else(|| not_found("run", run))?;
         let plan_sha256 = hash_of(&plan);
         // List one page of tasks across all steps. Each step still reports its total.
         let all = (0..)
@@ -61,7 +69,7 @@ impl Operators {
         Ok(v1::PlanRollbackReply {
             undo: plan.iter().zip(tasks).zip(waits_ms).map(undo).collect(),
             plan_sha256,
-            revision,
+            ..reply
         })
     }
 
@@ -80,10 +88,11 @@ impl Operators {
             let found = state
                 .run(&run)
                 .filter(|run| !again && run.status.is_end() && !run.trimmed);
-            found.map(|run| (undo_plan(state, run), failed_rollback(state, run, now)))
+            let ends_hold = state.holder_through(run).is_some();
+            found.map(|run| (undo_plan(state, run), failed_rollback(state, run, now), ends_hold))
         };
-        if let Some((plan, failed)) = self.control.query(plan).await? {
-            if plan.iter().all(|undo| undo.action.is_none()) {
+        if let Some((plan, failed, ends_hold)) = self.control.query(plan).await? {
+            if !ends_hold && plan.iter().all(|undo| undo.action.is_none()) {
                 let why = failed.map(|why| format!("run {run} was only partly rolled back: {why}"));
                 return Err(Refusal::State(why.unwrap_or_else(|| nothing_to_undo(run, &plan))).into());
             }

@@ -45,6 +45,20 @@ pub enum Kind {
     Resource,
 }
 
+/// What another system says about a measure when it is read back.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Reading {
+    /// The change is still there.
+    InForce,
+    /// Somebody has undone it.
+    Absent,
+    /// Its subject no longer exists.
+    Gone,
+    /// The system gave no usable answer.
+    Failed,
+}
+
 /// The parts of a measure's subject. Agents and coordinators store and send a subject as one text.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Subject<'a> {

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::contain::{Change, Item};
+use catalogue::contain::{Change, Item, KeyHabits};
 use catalogue::findings::{Remedy, Removal};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Credential, Exposure, IndicatorKind};
@@ -38,10 +38,7 @@ impl Draft<'_> {
         }
         for ((fingerprint, user, certainty), (hosts, reasons)) in places {
             let habits = self.habits_of_key(fingerprint);
-            let uses = self.team_logins(&self.survey.uses, |row| {
-                row.event.fingerprint() == Some(fingerprint) && row.user.as_ref() == Some(user)
-            });
-            self.add(Item {
+            self.add_traced(Item {
                 id: id(&json!([fingerprint, user, certainty])),
                 change: Change::Keys {
                     user: user.clone(),
@@ -49,12 +46,35 @@ impl Draft<'_> {
                 },
                 hosts: Vec::from_iter(hosts),
                 text: format!("Remove the key {} from the account {}", habits.name, short(user)),
-                breaks: uses.in_words("The key was used", "the last 30 days"),
+                breaks: None,
+                by_default: None,
                 why: Vec::from_iter(reasons.iter().map(|(why, grounds)| grounds.qualify(why))).join(" "),
                 certainty: self.trusted(certainty),
             });
-            self.keys.insert(fingerprint.clone(), habits);
         }
+    }
+
+    /// The keys that the intruder has used, read or added, whether or not a host accepts them now, and those with an item.
+    pub(crate) fn keys_to_watch(&self) -> BTreeMap<String, KeyHabits> {
+        let planted = of_kinds(self.story, &[IndicatorKind::Key]).map(|key| &key.value);
+        let stolen = (self.story.credentials.iter()).filter(|one| one.exposure != Exposure::Readable);
+        let accepted = rows(&self.survey.keys).map(|(_, key)| &key.fingerprint);
+        let all = BTreeSet::from_iter(
+            planted
+                .chain(stolen.filter_map(|one| one.fingerprint.as_ref()))
+                .chain(accepted),
+        );
+        all.into_iter()
+            .map(|key| (key.clone(), self.habits_of_key(key)))
+            .collect()
+    }
+
+    pub(crate) fn addresses_to_watch(&self) -> BTreeSet<String> {
+        let blocks = self.items.iter().filter_map(|item| match &item.change {
+            Change::Addresses { address } if item.breaks.is_none() => Some(address.clone()),
+            _ => None,
+        });
+        blocks.collect()
     }
 
     /// Why a key must leave an account on a host.
@@ -152,45 +172,39 @@ impl Draft<'_> {
     }
 
     pub(crate) fn disable_accounts(&mut self) {
-        let added = of_kinds(self.story, &[IndicatorKind::Account])
-            .map(|one| (host_of(one), &one.value, Grounds::of_indicator(one), true));
-        let passwords =
-            (self.story.credentials.iter()).filter(|one| one.fingerprint.is_none() && self.exists(one));
-        let passwords = passwords.filter_map(|one| {
-            Some((
-                one.host.as_str(),
-                one.account.as_ref()?,
-                self.grounds_of_use(one),
-                false,
-            ))
-        });
-        for (host, user, grounds, is_added) in Vec::from_iter(added.chain(passwords)) {
-            let is_local =
-                (rows_on(&self.survey.accounts, host).iter()).any(|one| one.username.as_ref() == Some(user));
-            // The tasks name the passwords of root and of a directory.
-            if user == "root" || !is_local {
-                continue;
+        let story = self.story;
+        for account in of_kinds(story, &[IndicatorKind::Account]) {
+            let grounds = Grounds::of_indicator(account);
+            let why = match grounds.last_link {
+                Recorded => "The intruder created it.",
+                Inferred => "It was created while the intruder was there.",
+            };
+            self.disable_account(host_of(account), &account.value, grounds, why);
+        }
+        for password in story.credentials.iter().filter(|one| one.fingerprint.is_none()) {
+            let grounds = self.grounds_of_use(password);
+            let why = match grounds.last_link {
+                Recorded => "The intruder logged in with its password.",
+                Inferred => "The intruder may have logged in with its password.",
+            };
+            if let Some(user) = password.account.as_ref().filter(|_| self.exists(password)) {
+                self.disable_account(&password.host, user, grounds, why);
             }
+        }
+        for account in of_kinds(story, &[IndicatorKind::ChangedAccount]) {
+            let why = "The intruder changed it, and may be able to log in to it.";
+            self.disable_account(host_of(account), &account.value, Grounds::INFERRED, why);
+        }
+    }
+
+    fn disable_account(&mut self, host: &str, user: &str, grounds: Grounds, why: &str) {
+        // The tasks name the passwords of root and of a directory.
+        if user != "root" && self.users_on(host).any(|(name, _)| name == user) {
             let remedy = Remedy {
-                user: Some(user.clone()),
+                user: Some(user.to_owned()),
                 ..Remedy::new(Removal::DisableAccount)
             };
-            let why = match (is_added, grounds.last_link) {
-                (true, Recorded) => "The intruder created it.",
-                (true, Inferred) => "It was created while the intruder was there.",
-                (false, Recorded) => "The intruder logged in with its password.",
-                (false, Inferred) => "The intruder may have logged in with its password.",
-            };
-            let breaks = "Nobody can log in to this account, not even with a key, and its cron jobs stop.";
-            if let Some(item) = self.item_or_task(
-                host,
-                &remedy,
-                self.trusted(grounds.last_link),
-                &grounds.qualify(why),
-            ) {
-                let breaks = (!is_added).then(|| breaks.to_owned());
-                self.add(Item { breaks, ..item });
-            }
+            self.add_traced_remedy(host, &remedy, grounds, why);
         }
     }
 
@@ -210,8 +224,8 @@ impl Draft<'_> {
             let has_come =
                 (self.story.visits.iter()).any(|visit| visit.address.as_ref() == Some(&address.value));
             let grounds = Grounds::of_indicator(address);
-            let breaks = self.other_users_of_address(&address.value);
-            self.add(Item {
+            let is_shared = self.other_users_of_address(&address.value).is_some();
+            self.add_traced(Item {
                 id: id(&json!(address.value)),
                 change: Change::Addresses {
                     address: address.value.clone(),
@@ -225,12 +239,13 @@ impl Draft<'_> {
                     (false, Inferred) => "A command that was probably the intruder's names it.",
                 }),
                 // It may be the team's gateway, or a proxy in front of the web servers.
-                certainty: if breaks.is_some() {
+                certainty: if is_shared {
                     Inferred
                 } else {
                     self.trusted(grounds.last_link)
                 },
-                breaks,
+                breaks: None,
+                by_default: None,
             });
         }
     }

@@ -40,9 +40,8 @@ impl Draft<'_> {
                         short(&file.place),
                         file.host
                     )),
-                    breaks: Some(format!(
-                        "All that uses the key will fail. To see what does: cordon do aws.key_activity -- connection={connection} key_id={key}"
-                    )),
+                    breaks: None,
+                    by_default: None,
                     certainty,
                 };
                 if let Some(at) = self.items.iter().position(|known| known.id == item.id) {
@@ -54,7 +53,7 @@ impl Draft<'_> {
                         ..std::cmp::max_by_key(item, known, |one| one.certainty)
                     };
                 }
-                self.items.push(item);
+                self.add_traced(item);
             }
         }
     }

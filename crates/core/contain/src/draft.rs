@@ -1,14 +1,15 @@
 //! The items so far, each once.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 
-use catalogue::contain::{Change, FilePath, Item, KeyHabits, ProcessKey, Proposal, Step};
+use catalogue::contain::{Change, FilePath, Item, ProcessKey, Proposal, Step};
 use catalogue::findings::{Remedy, Removal};
 use catalogue::process::Signal;
 use catalogue::trace::{Certainty, Traced, Verdict};
 use serde_json::{Value, json};
 use sha2::{Digest as _, Sha256};
 
+use crate::grounds::Grounds;
 use crate::{Survey, short};
 
 pub(crate) struct Draft<'a> {
@@ -16,7 +17,8 @@ pub(crate) struct Draft<'a> {
     pub survey: &'a Survey,
     pub items: Vec<Item>,
     pub tasks: Vec<String>,
-    pub keys: BTreeMap<String, KeyHabits>,
+    /// The ids of the items whose object the story names. The others come from a check alone, or are mere offers.
+    pub traced: BTreeSet<String>,
 }
 
 impl<'a> Draft<'a> {
@@ -26,7 +28,7 @@ impl<'a> Draft<'a> {
             survey,
             items: Vec::new(),
             tasks: Vec::new(),
-            keys: BTreeMap::new(),
+            traced: BTreeSet::new(),
         }
     }
 
@@ -37,6 +39,12 @@ impl<'a> Draft<'a> {
         } else {
             Certainty::Inferred
         }
+    }
+
+    /// Adds an item whose object the story names.
+    pub fn add_traced(&mut self, item: Item) {
+        self.traced.insert(item.id.clone());
+        self.add(item);
     }
 
     /// Of two items that do the same, the more certain one stays.
@@ -68,15 +76,18 @@ impl<'a> Draft<'a> {
             ));
             return None;
         };
-        Some(Item {
-            id: id(&json!([change.step().name(), host, change.parameters()])),
-            change,
-            hosts: vec![host.to_owned()],
-            text,
-            why: why.to_owned(),
-            breaks: None,
-            certainty,
-        })
+        Some(item_on(host, change, text, why, certainty))
+    }
+
+    pub fn add_traced_remedy(&mut self, host: &str, remedy: &Remedy, grounds: Grounds, why: &str) {
+        if let Some(item) = self.item_or_task(
+            host,
+            remedy,
+            self.trusted(grounds.last_link),
+            &grounds.qualify(why),
+        ) {
+            self.add_traced(item);
+        }
     }
 
     pub fn add_remedy(&mut self, host: &str, remedy: &Remedy, certainty: Certainty, why: &str) {
@@ -107,8 +118,8 @@ impl<'a> Draft<'a> {
             .max()
     }
 
-    pub fn finish(self) -> Proposal {
-        // After an edit, a file's hash no longer fits its quarantine. So only one of the two can be carried out.
+    /// After an edit, a file's hash no longer fits its quarantine. So only one of the two can be carried out.
+    pub fn drop_outdone_items(&mut self) {
         let is_outdone = |item: &&Item| {
             let other = |step| self.certainty_of_file(&item.hosts[0], step, item.change.path()?);
             match item.change.step() {
@@ -117,19 +128,39 @@ impl<'a> Draft<'a> {
                 _ => false,
             }
         };
-        let mut items = Vec::from_iter(self.items.iter().filter(|item| !is_outdone(item)).cloned());
-        items.sort_by_key(|item| (std::cmp::Reverse(item.certainty), item.change.step()));
+        self.items = Vec::from_iter(self.items.iter().filter(|item| !is_outdone(item)).cloned());
+    }
+
+    pub fn finish(mut self) -> Proposal {
+        self.items
+            .sort_by_key(|item| (!item.is_default(), item.change.step()));
         Proposal {
-            items,
+            ways: self.ways(),
+            keys: self.keys_to_watch(),
+            addresses: self.addresses_to_watch(),
+            items: self.items,
             tasks: self.tasks,
-            keys: self.keys,
             ..Proposal::default()
         }
     }
 }
 
+/// An item for one host, before it is weighed.
+pub(crate) fn item_on(host: &str, change: Change, text: String, why: &str, certainty: Certainty) -> Item {
+    Item {
+        id: id(&json!([change.step().name(), host, change.parameters()])),
+        change,
+        hosts: vec![host.to_owned()],
+        text,
+        why: why.to_owned(),
+        breaks: None,
+        certainty,
+        by_default: None,
+    }
+}
+
 /// None: the remedy lacks a parameter of its action.
-fn change_of(remedy: &Remedy) -> Option<Change> {
+pub(crate) fn change_of(remedy: &Remedy) -> Option<Change> {
     let (secrets, remedy) = (checks::remedy::needs_secrets(remedy), remedy.clone());
     let path = remedy.path.map(|path| match remedy.path_base64 {
         Some(path_base64) => FilePath::Bytes { path, path_base64 },

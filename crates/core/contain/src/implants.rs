@@ -1,7 +1,8 @@
 //! Removes the intruder's files, lines, units and processes. The remedies are those of `cordon check`.
 
 use catalogue::contain::Item;
-use catalogue::findings::{Remedy, Severity};
+use catalogue::findings::{Remedy, Removal, Severity};
+use catalogue::measure::{Kind, Subject};
 use catalogue::table::startup::Startup;
 use catalogue::table::timeline::EventKind;
 use catalogue::trace::Certainty::{Inferred, Recorded};
@@ -14,7 +15,7 @@ use crate::draft::Draft;
 use crate::grounds::Grounds;
 use crate::{host_of, of_kinds, rows, rows_on, short};
 
-const WRITTEN: [IndicatorKind; 2] = [IndicatorKind::File, IndicatorKind::ChangedFile];
+pub(crate) const WRITTEN: [IndicatorKind; 2] = [IndicatorKind::File, IndicatorKind::ChangedFile];
 
 impl Draft<'_> {
     /// A finding is certain if hardly anybody but an intruder causes it, or if the trace leads to its file too.
@@ -34,7 +35,7 @@ impl Draft<'_> {
             let doubtful = group
                 .iter()
                 .flat_map(|one| one.if_hostile.iter().flatten())
-                .filter(|remedy| is_traced(remedy));
+                .filter(|remedy| first.severity > Severity::Low || is_traced(remedy));
             let all = Vec::from_iter(
                 remedies
                     .iter()
@@ -65,17 +66,24 @@ impl Draft<'_> {
     }
 
     pub(crate) fn remove_files(&mut self) {
-        for file in of_kinds(self.story, &[IndicatorKind::File]) {
-            self.quarantine(file);
-        }
         for file in of_kinds(self.story, &WRITTEN) {
+            // After Cordon has taken a line out, the rest of the file is the team's.
+            if self.removed_line(host_of(file), &file.value).is_none() {
+                self.quarantine(file);
+            }
             self.take_out_lines(file);
+            self.take_out_appended_lines(file);
         }
     }
 
+    /// The measure with which Cordon has taken a line out of a file.
+    pub(crate) fn removed_line(&self, host: &str, file: &str) -> Option<&(Kind, String)> {
+        let mut measures = rows_on(&self.survey.measures, host).iter();
+        measures.find(|(kind, subject)| matches!(kind.parse_subject(subject), Subject::Line { path, .. } if path == file))
+    }
+
     fn quarantine(&mut self, file: &Indicator) {
-        let grounds = Grounds::of_indicator(file);
-        let (host, certainty) = (host_of(file), self.trusted(grounds.last_link));
+        let (host, grounds) = (host_of(file), Grounds::of_indicator(file));
         let units = rows_on(&self.survey.startup, host)
             .iter()
             .filter(|row| row.path == file.value);
@@ -92,15 +100,49 @@ impl Draft<'_> {
         let files = (rows_on(&self.survey.files, host).iter()).filter(|row| row.path == file.value);
         let whole = Vec::from_iter(files.flat_map(|row| Row::File(row.clone()).remedies()));
         for remedy in units.filter(|_| !whole.is_empty()).chain(whole.clone()) {
-            let why = match certainty {
-                Recorded => "The intruder created it.",
-                Inferred => "It was written while the intruder was there.",
+            match (file.kind, self.trusted(grounds.last_link)) {
+                (IndicatorKind::File, Recorded) => {
+                    self.add_traced_remedy(host, &remedy, grounds, "The intruder created it.")
+                }
+                (IndicatorKind::File, Inferred) => self.add_traced_remedy(
+                    host,
+                    &remedy,
+                    grounds,
+                    "It was written while the intruder was there.",
+                ),
+                _ => self.add_remedy(
+                    host,
+                    &remedy,
+                    Inferred,
+                    "It changed while the intruder was there, and no record says how.",
+                ),
+            }
+        }
+    }
+
+    /// The table `startup` lacks an application's files. For those, only the intruder's command tells the line.
+    fn take_out_appended_lines(&mut self, file: &Indicator) {
+        let (host, path, survey) = (host_of(file), &file.value, self.survey);
+        let is_unlisted = rows_on(&survey.files, host).iter().any(|row| row.path == *path)
+            && rows_on(&survey.startup, host).iter().all(|row| row.path != *path);
+        let steps = (self.story.steps.iter()).filter(|step| is_unlisted && step.host == host);
+        for line in steps.filter_map(|step| appended_line(command_of(step)?, path)) {
+            let remedy = Remedy {
+                path: Some(path.clone()),
+                text: Some(line.to_owned()),
+                ..Remedy::new(Removal::DisableService)
             };
-            let breaks =
-                "If the intruder has only edited a file of yours, whatever needs that file will fail.";
-            if let Some(item) = self.item_or_task(host, &remedy, certainty, &grounds.qualify(why)) {
-                let breaks = (certainty == Inferred).then(|| breaks.to_owned());
-                self.add(Item { breaks, ..item });
+            let subjects = Kind::Service.subjects(&checks::remedy::parameters(&remedy).into());
+            if rows_on(&survey.measures, host)
+                .iter()
+                .all(|(_, subject)| !subjects.contains(subject))
+            {
+                self.add_traced_remedy(
+                    host,
+                    &remedy,
+                    Grounds::of_indicator(file),
+                    "The intruder's command appends this line.",
+                );
             }
         }
     }
@@ -118,19 +160,14 @@ impl Draft<'_> {
             {
                 let remedies = Row::Startup(row.clone()).remedies();
                 for remedy in remedies.iter().filter(|remedy| remedy.text.is_some()) {
-                    self.add_remedy(
-                        host,
-                        remedy,
-                        self.trusted(grounds.last_link),
-                        &grounds.qualify(&why),
-                    );
+                    self.add_traced_remedy(host, remedy, grounds, &why);
                 }
             }
         }
     }
 
     /// Why a line of a file that the intruder has written is theirs.
-    fn suspicion_of_line(&self, file: &Indicator, line: &str) -> Option<(Grounds, String)> {
+    pub(crate) fn suspicion_of_line(&self, file: &Indicator, line: &str) -> Option<(Grounds, String)> {
         let host = host_of(file);
         let named = of_kinds(self.story, &[IndicatorKind::Address, IndicatorKind::File]);
         let named =
@@ -202,7 +239,7 @@ impl Draft<'_> {
                     &grounds.qualify(why),
                 )
             {
-                self.add(Item {
+                self.add_traced(Item {
                     text: format!(
                         "End process {} ({}, as {})",
                         process.pid,
@@ -221,4 +258,21 @@ fn names(line: &str, value: &str) -> bool {
     let continues = |letter: char| letter.is_alphanumeric() || ".-_".contains(letter);
     line.match_indices(value)
         .any(|(at, _)| !line[..at].ends_with(continues) && !line[at + value.len()..].starts_with(continues))
+}
+
+/// The line of `echo 'LINE' >>PATH` or `echo 'LINE' | tee -a PATH`, if the shell writes it as it stands.
+fn appended_line<'a>(command: &'a str, path: &str) -> Option<&'a str> {
+    command.split("echo ").skip(1).find_map(|arguments| {
+        let quote = arguments
+            .chars()
+            .next()
+            .filter(|first| ['\'', '"'].contains(first))?;
+        let (line, rest) = arguments[1..].split_once(quote)?;
+        let mut operators = [">>", "| tee -a ", "| sudo tee -a "].into_iter();
+        let target = operators.find_map(|operator| rest.trim_start().strip_prefix(operator))?;
+        let is_expanded = line.contains('\\') || (quote == '"' && line.contains(['$', '`']));
+        let is_exact = !is_expanded && !line.contains(values::HIDDEN) && !line.trim().is_empty();
+        (is_exact && target.trim_start().split([' ', ';', '\'', '"']).next() == Some(path))
+            .then(|| line.trim())
+    })
 }

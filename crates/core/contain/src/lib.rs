@@ -8,7 +8,11 @@
 //! | `grounds` | how firmly the story ties an object to the intruder |
 //! | `access` | keys, passwords, accounts and addresses |
 //! | `implants` | files, lines, units, processes, and the findings of a check |
-//! | `usage` | the team's own logins, which say what an item will break |
+//! | `entry` | the offers to stop a service or to isolate a host |
+//! | `usage` | the team's own logins and connections |
+//! | `admins` | the ways in which admins log in |
+//! | `harm` | what an item will break, and whether its evidence outweighs that |
+//! | `ways` | the ways back, each with the items that close it |
 //! | `tasks` | what only people can do |
 //! | [`watch`] | the signs of a return |
 //!
@@ -19,24 +23,31 @@
 //! - What a host says about its files and processes leads to items on that host alone.
 
 mod access;
+mod admins;
 mod cloud;
 mod draft;
+mod entry;
 mod grounds;
+mod harm;
 mod implants;
 mod tasks;
 #[cfg(test)]
 mod tests;
 mod usage;
 pub mod watch;
+mod ways;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::contain::{HostFiles, Proposal, Proposed};
 use catalogue::findings::Finding;
+use catalogue::measure::Kind;
 use catalogue::table::{
     accounts::Account,
     files::File,
+    network::NetworkItem,
     processes::Process,
+    sockets::Socket,
     ssh_keys::SshKey,
     startup::Startup,
     timeline::{EventKind, Record},
@@ -62,8 +73,19 @@ pub struct Survey {
     pub processes: Rows<Process>,
     pub startup: Rows<Startup>,
     pub findings: Vec<Finding>,
-    /// Of all hosts.
+    /// The sockets that are connected to one of the addresses.
+    pub sockets: Rows<Socket>,
+    pub resolvers: Rows<NetworkItem>,
+    /// The story's keys, on all hosts.
     pub keys: Rows<SshKey>,
+    /// Every key of the examined hosts, and of those that one of the story's keys opens.
+    pub all_keys: Rows<SshKey>,
+    /// The kinds and the subjects of the measures that Cordon has taken.
+    pub measures: Rows<(Kind, String)>,
+    /// The hosts whose logs were searched for `uses` without a gap.
+    pub with_whole_logs: BTreeSet<String>,
+    /// Whether the cluster can carry out an item that isolates.
+    pub can_isolate: bool,
     /// Of all hosts: the logins, requests and recorded connections of the last 30 days that name one of the keys or addresses.
     pub uses: Rows<Record>,
     /// The logins and refused logins of the last week, for the accounts that the keys open.
@@ -118,6 +140,9 @@ pub fn propose(story: &Traced, survey: &Survey, traced_at_ms: u64) -> Proposal {
     draft.remove_findings();
     draft.remove_files();
     draft.end_processes();
+    draft.offer_to_close_entry();
+    draft.drop_outdone_items();
+    draft.weigh_items();
     draft.add_tasks();
     let began_ms = story
         .steps

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::contain::{FilePath, Step};
 use catalogue::trace::Certainty::{Inferred, Recorded};
 use catalogue::trace::{Access, Exposure, IndicatorKind, Verdict};
 use catalogue::trace::{arguments, derived};
@@ -107,10 +106,9 @@ impl Draft<'_> {
     fn review_changes(&self) -> Vec<String> {
         let files = of_kinds(self.story, &[IndicatorKind::File, IndicatorKind::ChangedFile]).filter(|file| {
             let (host, path) = (host_of(file), &file.value);
-            let has_item = [Step::Files, Step::Links, Step::Lines].into_iter().any(|step| {
-                self.certainty_of_file(host, step, &FilePath::Text(path.clone()))
-                    .is_some()
-            });
+            let has_item = self
+                .items_of_file(host, path)
+                .any(|item| self.traced.contains(&item.id) || item.is_default());
             !has_item
                 && rows_on(&self.survey.files, host)
                     .iter()
@@ -135,9 +133,9 @@ impl Draft<'_> {
 
     /// Where strangers try an account all day, only a log with fingerprints shows a try with the revoked key.
     fn log_refused_keys(&self) -> Vec<String> {
+        let watched = self.keys_to_watch();
         let blind = rows(&self.survey.keys).filter(|(host, key)| {
-            let quiet = self
-                .keys
+            let quiet = watched
                 .get(&key.fingerprint)
                 .and_then(|habits| habits.quiet.get(*host));
             !quiet

@@ -1,5 +1,7 @@
 //! An intruder has logged in to `web` with the key of the deployment, which also opens `app`.
 
+mod weighing;
+
 use catalogue::Json;
 use catalogue::contain::{Item, Step};
 use catalogue::table::Row;
@@ -7,7 +9,7 @@ use catalogue::trace::Certainty::{self, Inferred, Recorded};
 use catalogue::trace::Verdict;
 use engine::Timestamp;
 use engine::command::attack::{Response, Watch};
-use engine::state::incidents::Sightings;
+use engine::state::incidents::{Attack, Sightings};
 use serde_json::{Value, json};
 use strum::VariantArray as _;
 
@@ -218,11 +220,14 @@ fn watch_tells_a_return_from_the_team_and_from_scanners() {
         let answers = table(host, std::slice::from_ref(&row));
         let judge = |seen_ms| {
             watch::judge(
-                &response,
-                &Sightings {
-                    seen_ms,
-                    ..Sightings::default()
+                &Attack {
+                    sightings: Sightings {
+                        seen_ms,
+                        ..Sightings::default()
+                    },
+                    ..Attack::default()
                 },
+                &response,
                 &answers,
                 &Gaps::default(),
                 at,

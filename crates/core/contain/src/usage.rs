@@ -13,6 +13,11 @@ use crate::{DAY_MS, Rows, named, of_kinds, rows, rows_on, short, time_ms};
 const REGULAR_DAYS: usize = 3;
 /// The same for so many requests that succeeded.
 const REGULAR_REQUESTS: u64 = 1_000;
+/// The same for so many that succeeded more than an hour before the intrusion.
+const EARLIER_REQUESTS: u64 = 100;
+const MINUTE_MS: i64 = 60_000;
+/// Linux takes the local ports of outgoing connections from here on.
+const EPHEMERAL_PORT_MIN: u16 = 32_768;
 /// An address that has connected so often, and on several days before the intrusion, is a client and no scanner.
 const REGULAR_CONNECTIONS: u64 = 100;
 /// The most addresses and hosts in the habits of one key, which the state keeps.
@@ -73,21 +78,61 @@ impl Draft<'_> {
         });
         let served = rows(&self.survey.uses)
             .map(|(_, row)| row)
-            .filter(|row| matches!(row.event, Event::Request { status: 200..300, .. }) && is_from_there(row));
+            .filter(|row| matches!(row.event, Event::Request { status: 200..300, .. }))
+            // The row of a request through a proxy has the client as its peer, and only mentions the proxy.
+            .filter(|row| is_from_there(row) || row.mentions.iter().any(|named| named == address));
+        let long_before = served
+            .clone()
+            .filter(|row| row.time_ms < began_ms - 60 * MINUTE_MS);
+        let was_busy = long_before.map(count).sum::<u64>() >= EARLIER_REQUESTS;
         let requests: u64 = served.clone().map(count).sum();
         let earlier = served.filter(|row| row.time_ms < began_ms || row.text == "GET /");
         let days = BTreeSet::from_iter(earlier.map(|row| row.time_ms / DAY_MS.cast_signed())).len();
-        let is_regular = days >= REGULAR_DAYS || requests >= REGULAR_REQUESTS;
-        (logins.in_words("Others logged in", "the last 30 days"))
-            .or_else(|| is_regular.then(|| format!("Your web servers answered {requests} of its requests in the last 30 days. It may be a proxy.")))
-.or_else(|| self.dependants_of_address(address, began_ms))
+        let is_regular = was_busy || days >= REGULAR_DAYS || requests >= REGULAR_REQUESTS;
+        let as_proxy = format!(
+            "Your web servers answered {requests} of its requests in the last 30 days. It may be a proxy."
+        );
+        let all = [
+            logins.in_words("Others logged in", "the last 30 days"),
+            is_regular.then_some(as_proxy),
+            self.dependants_of_address(address, began_ms)
+                .or_else(|| self.present_callers(address, began_ms)),
+            self.users_of_name_server(address),
+        ];
+        all.into_iter()
+            .flatten()
+            .reduce(|first, next| format!("{first} {next}"))
     }
 
-    /// The hosts whose recorders saw regular connections with the address well before the intrusion. None: there is no such host.
+    /// The programs that are older than the intrusion and have a connection to the address. This needs no recorder.
+    fn present_callers(&self, address: &str, began_ms: i64) -> Option<String> {
+        let calls = rows(&self.survey.sockets).filter(|(host, socket)| {
+            let is_older = rows_on(&self.survey.processes, host).iter().any(|process| {
+                Some(process.pid) == socket.pid
+                    && process.start_time.cast_signed() < (began_ms - MINUTE_MS) / 1_000
+            });
+            socket.remote_address == address && socket.port >= EPHEMERAL_PORT_MIN && is_older
+        });
+        let callers = BTreeSet::from_iter(calls.map(|(host, socket)| format!("{} on {host}", socket.exe)));
+        (!callers.is_empty()).then(|| {
+            format!(
+                "Programs from before the intrusion will lose their connections to it: {}.",
+                named(&callers)
+            )
+        })
+    }
+
+    fn users_of_name_server(&self, address: &str) -> Option<String> {
+        let uses = rows(&self.survey.resolvers).filter(|(_, resolver)| resolver.address == address);
+        let hosts = BTreeSet::from_iter(uses.map(|(host, _)| host));
+        (!hosts.is_empty()).then(|| format!("It is a name server of {}.", named(&hosts)))
+    }
+
+    /// The hosts whose recorders saw regular connections with the address before the intrusion. None: there is no such host.
     fn dependants_of_address(&self, address: &str, first_visit_ms: i64) -> Option<String> {
         let day_ms = DAY_MS.cast_signed();
         let steps = self.story.steps.iter().map(|step| time_ms(&step.time));
-        let before_ms = steps.fold(first_visit_ms, i64::min) - day_ms;
+        let before_ms = steps.fold(first_visit_ms, i64::min) - MINUTE_MS;
         let peer = Some(Peer::from(address));
         let (mut hosts, mut uses, mut connections) = (BTreeSet::new(), BTreeSet::new(), 0);
         for (host, own) in &self.survey.uses {

@@ -1,22 +1,25 @@
 //! Recognises a return of the intruder in what the hosts have logged since the containment.
 
-use std::collections::BTreeSet;
+mod positions;
+#[cfg(test)]
+mod tests;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::contain::Watched;
 use catalogue::measure::Kind;
 use catalogue::table::timeline::{Event, EventKind, Failure, Record};
 use engine::Timestamp;
-use engine::command::attack::{AddedStep, Look, Response};
-use engine::state::incidents::Sightings;
+use engine::command::attack::{AddedStep, Look, Positions, Response, Way};
+use engine::state::incidents::Attack;
 
+pub use self::positions::{Reading, advance};
 use crate::usage::address_of;
 use crate::{DAY_MS, Gaps, Rows, rows, rows_on, short};
 
 const MINUTE_MS: u64 = 60_000;
 /// Each look reads this much of the last look's time again, because a host may have answered late.
 const OVERLAP_MS: u64 = 10 * MINUTE_MS;
-/// One host that stays away must not make all the others read a month of logs again and again.
-const WINDOW_MS_MAX: u64 = 2 * DAY_MS;
 /// The pause between looks grows by this for each host, so that a large fleet is asked less often.
 const PAUSE_MS_PER_HOST: u64 = 500;
 const RETURNS_MAX: usize = 20;
@@ -32,29 +35,40 @@ pub fn pause_ms(response: &Response, hosts: usize, now: Timestamp) -> u64 {
 }
 
 /// What to ask the hosts now.
-pub fn questions(response: &Response, seen: &Sightings, now: Timestamp) -> Watched {
-    let watch = &response.watch;
-    let age_ms = |at: Option<Timestamp>| now.0.saturating_sub(at.unwrap_or(watch.from).0);
-    let window_ms = age_ms(seen.complete_at)
-        .min(WINDOW_MS_MAX)
-        .max(age_ms(seen.looked_at))
-        + OVERLAP_MS;
-    let quiet = watch.keys.values().flat_map(|key| &key.quiet);
+pub fn questions(attack: &Attack, response: &Response, now: Timestamp) -> Watched {
+    let (watch, positions) = (&response.watch, positions::current(attack, response));
+    let back_to = |at: Timestamp| format!("{}s", (now.0.saturating_sub(at.0) + OVERLAP_MS) / 1_000);
+    let (mut hosts, mut accounts) = (BTreeSet::new(), BTreeSet::new());
+    for (host, quiet) in watch.keys.values().flat_map(|key| &key.quiet) {
+        hosts.insert(host.clone());
+        accounts.extend(quiet.iter().cloned());
+    }
+    for (account, item) in watched_accounts(attack) {
+        hosts.extend(item.hosts.iter().map(ToString::to_string));
+        accounts.insert(account.to_owned());
+    }
     Watched {
-        since: format!("{}s", window_ms / 1_000),
+        since: back_to(
+            positions
+                .behind
+                .values()
+                .copied()
+                .fold(positions.read_to, Ord::min),
+        ),
+        recent: Some(back_to(positions.read_to)),
+        behind: Some(positions.behind.keys().map(ToString::to_string).collect()),
+        reached: Some(attack.reached_hosts().iter().map(ToString::to_string).collect()),
         mentions: watch.keys.keys().chain(&watch.addresses).cloned().collect(),
-        accounts: Vec::from_iter(BTreeSet::from_iter(
-            quiet.clone().flat_map(|(_, accounts)| accounts.clone()),
-        )),
-        hosts: Vec::from_iter(BTreeSet::from_iter(quiet.map(|(host, _)| host.clone()))),
+        accounts: Vec::from_iter(accounts),
+        hosts: Vec::from_iter(hosts),
         returns: 0,
     }
 }
 
 /// Judges the answers to the [`questions`].
 pub fn judge(
+    attack: &Attack,
     response: &Response,
-    seen: &Sightings,
     answers: &Rows<Record>,
     gaps: &Gaps,
     began: Timestamp,
@@ -64,57 +78,131 @@ pub fn judge(
         gaps: gaps.sentences(),
         ..Look::default()
     };
+    let (seen_ms, positions) = (&attack.sightings.seen_ms, positions::current(attack, response));
+    let mut signs = BTreeMap::new();
     for (host, row) in rows(answers) {
-        let sign = match row.kind() {
-            _ if seen.seen_ms.get(host) >= Some(&row.time_ms) => None,
-            EventKind::AuthorizedKey => new_place_of_key(response, host, row),
-            _ if row.time_ms < response.watch.from.0.cast_signed() => None,
-            EventKind::Login | EventKind::FailedLogin => {
-                hostile_login(response, host, row, rows_on(answers, host))
-            }
-            _ => None,
+        // Each kind has its own mark, so that a later refusal cannot hide a login.
+        let mark = match row.kind() {
+            EventKind::Login => host.to_owned(),
+            kind => format!("{host}/{kind}"),
         };
-        if let Some(sign) = sign {
-            let is_new_login = row.kind() == EventKind::Login
-                && look.returns.len() < RETURNS_MAX
-                && !look.returns.contains(&sign);
-            look.logins
-                .extend(host.parse().ok().filter(|_| is_new_login).map(|host| AddedStep {
-                    host,
-                    at: Timestamp(row.time_ms.unsigned_abs()),
-                    text: sign.clone(),
-                    account: row.user.as_deref().map(short),
-                    address: address_of(row).as_deref().map(short),
-                }));
-            if look.returns.len() < RETURNS_MAX {
-                if row.kind() == EventKind::FailedLogin {
-                    look.refused_logins.insert(sign.clone());
-                }
-                look.returns.insert(sign);
-            }
-            let newest_ms = look.seen_ms.entry(host.to_owned()).or_default();
+        if seen_ms.get(&mark).or(seen_ms.get(host)) < Some(&row.time_ms)
+            && let Some(sign) = sign_in(attack, response, &positions, host, row, rows_on(answers, host))
+        {
+            let newest_ms = look.seen_ms.entry(mark).or_default();
             *newest_ms = row.time_ms.max(*newest_ms);
+            // If there are too many, logins stay and refusals go.
+            let rank = (
+                row.kind() != EventKind::Login,
+                row.kind() == EventKind::FailedLogin,
+            );
+            signs.entry((rank, sign)).or_insert((host, row));
         }
+    }
+    for ((_, sign), (host, row)) in signs.into_iter().take(RETURNS_MAX) {
+        if row.kind() == EventKind::FailedLogin {
+            look.refused_logins.insert(sign.clone());
+        } else if let (EventKind::Login, Ok(host)) = (row.kind(), host.parse()) {
+            look.logins.push(AddedStep {
+                host,
+                at: Timestamp(row.time_ms.unsigned_abs()),
+                text: sign.clone(),
+                account: row.user.as_deref().map(short),
+                address: address_of(row).as_deref().map(short),
+            });
+        }
+        look.returns.insert(sign);
     }
     look
 }
 
-/// The agents themselves watch the accounts from which the key was removed.
-fn new_place_of_key(response: &Response, host: &str, row: &Record) -> Option<String> {
+/// The sentence for a row that is a sign of the intruder.
+fn sign_in(
+    attack: &Attack,
+    response: &Response,
+    positions: &Positions,
+    host: &str,
+    row: &Record,
+    of_host: &[Record],
+) -> Option<String> {
+    let (watch, id, at) = (
+        &response.watch,
+        host.parse().ok()?,
+        Timestamp(row.time_ms.try_into().ok()?),
+    );
+    let behind = positions.behind.get(&id).copied();
+    let hostile_address = || address_of(row).filter(|address| watch.addresses.contains(address));
+    match &row.event {
+        Event::AuthorizedKey { .. } => new_place_of_key(attack, response, host, row),
+        // What came before the last trace is in the story, unless that trace could not read the host either.
+        _ if at < watch.from.min(behind.unwrap_or(watch.from)) => None,
+        Event::Login(_) => hostile_login(response, host, row, of_host)
+            .or_else(|| login_to_account(attack, host, row).filter(|_| at >= response.at)),
+        Event::FailedLogin { .. } => hostile_login(response, host, row, of_host),
+        // With a user, it is a shell history, which the watch does not need.
+        Event::LogCleared { .. } if row.user.is_none() => {
+            Some(format!("A log was wiped on {host}: {}.", short(&row.text)))
+        }
+        Event::Source => {
+            let is_cut = positions.with_log.contains(&id)
+                && positions::start_of_logs(of_host) == Some(row)
+                && at.plus_ms(OVERLAP_MS) > behind.unwrap_or(positions.read_to);
+            is_cut.then(|| format!("The logs of {host} have lost all that came before {at}."))
+        }
+        // An implant goes on calling until the plan has acted.
+        _ if at < response.at => None,
+        Event::Request { status: ..400, .. } => hostile_address()
+            .map(|address| format!("The web server on {host} has served the intruder's address {address}.")),
+        Event::Connection { .. } => hostile_address()
+            .map(|address| format!("A program on {host} has called the intruder's address {address}.")),
+        _ => None,
+    }
+}
+
+/// The accounts that the intruder has created, or whose password they have. The team may still use one that was left
+/// enabled because that is only inferred, or because a person has accepted it.
+fn watched_accounts(attack: &Attack) -> impl Iterator<Item = (&str, &Way)> {
+    let items = attack
+        .items()
+        .filter(|item| (item.is_chosen || !item.is_inferred) && !attack.is_item_accepted(&item.id));
+    items.filter_map(|item| match &item.measure {
+        Some((Kind::Account, account)) => Some((account.as_str(), item)),
+        _ => None,
+    })
+}
+
+fn login_to_account(attack: &Attack, host: &str, row: &Record) -> Option<String> {
+    let (user, _) = watched_accounts(attack)
+        .find(|(account, item)| row.user.as_deref() == Some(account) && is_on(item, host))?;
+    let from = address_of(row).unwrap_or_else(|| "Somebody".to_owned());
+    Some(format!(
+        "{} logged in as {} on {host}, which is a compromised account.",
+        short(&from),
+        short(user)
+    ))
+}
+
+/// The agents themselves watch the accounts from which the key was removed, and the list of ways back has the others.
+fn new_place_of_key(attack: &Attack, response: &Response, host: &str, row: &Record) -> Option<String> {
     let (fingerprint, user) = row.event.fingerprint().zip(row.user.as_ref())?;
     let (key, measure) = (
         response.watch.keys.get(fingerprint)?,
         Some((Kind::Key, format!("{user} {fingerprint}"))),
     );
-    let is_known = (response.ways.iter())
-        .any(|way| way.measure == measure && way.hosts.iter().any(|own| own.as_str() == host));
+    let is_known = attack
+        .items()
+        .any(|item| item.measure == measure && is_on(item, host));
     (!is_known).then(|| {
         format!(
-            "The revoked key {} opens the account {} on {host}.",
+            "The compromised key {} opens the account {} on {host}.",
             key.name,
             short(user)
         )
     })
+}
+
+fn is_on(item: &Way, host: &str) -> bool {
+    item.hosts.iter().any(|own| own.as_str() == host)
 }
 
 /// The team's jobs go on trying a revoked key until it is replaced, so its usual addresses do not count.
@@ -132,7 +220,7 @@ fn hostile_login(response: &Response, host: &str, row: &Record, of_host: &[Recor
     let mut keys = watch.keys.iter().filter(|(_, key)| !key.usual.contains(address));
     if let Some(used) = row.event.fingerprint() {
         let (_, key) = keys.find(|(fingerprint, _)| *fingerprint == used)?;
-        return Some(format!("{event}, with the revoked key {}.", key.name));
+        return Some(format!("{event}, with the compromised key {}.", key.name));
     }
     // By default, sshd logs a refused key only as a connection that ended. Any other record of it says what was tried.
     let gave_up = |row: &Record| {
@@ -154,7 +242,7 @@ fn hostile_login(response: &Response, host: &str, row: &Record, of_host: &[Recor
             .is_some_and(|accounts| accounts.contains(user))
     })?;
     Some(format!(
-        "{event} and was refused, probably with the revoked key {}.",
+        "{event} and was refused, probably with the compromised key {}.",
         key.name
     ))
 }

@@ -22,3 +22,11 @@ pub(crate) const OUT_OF_SCOPE: &str = "out_of_scope";
 pub(crate) const NOT_ALLOWED: &str = "not_allowed";
 /// The task is skipped, because another run with the same `dedupe.key` has it.
 pub const DUPLICATE: &str = "duplicate";
+/// An undo has left a measure in force, because another run or an incident holds it.
+pub(crate) const HELD: &str = "held";
+/// An undo is skipped, because its measure was lifted.
+pub(crate) const ALREADY_ENDED: &str = "already_ended";
+/// An undo is skipped, because the subject of its measure no longer exists.
+pub(crate) const GONE: &str = "gone";
+/// What agents and connections answer if the thing that a task names does not exist.
+pub(crate) const NOT_FOUND: &str = "not_found";

@@ -399,6 +399,8 @@ pub enum Command {
     },
     /// Records the link of a `person.ask`, or the answer that came through it.
     Link(links::LinkCommand),
+    /// The leader has read a measure back from the system behind its connection.
+    ReadBack(Box<crate::state::measures::ReadBack>),
     /// Publishes or removes a document.
     SetDocument(SetDocument),
     /// Opens or changes an incident.
@@ -466,4 +468,6 @@ pub enum AnswerContent {
     Deny,
     /// A completed form: a JSON object with every field, validated by the receiving node.
     Fill(serde_json::Value),
+    /// Lets the approved stages of the request's plan begin while other tasks still lack signatures. It approves nothing.
+    GoAhead,
 }

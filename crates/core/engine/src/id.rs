@@ -245,6 +245,14 @@ uuid_id!(RunId, "run id");
 uuid_id!(RequestId, "request id");
 
 impl AgentId {
+    /// A bound for ranges, which sorts before every id. It is not valid itself.
+    pub(crate) fn lowest() -> AgentId {
+        AgentId {
+            head: [0; 16],
+            text: Arc::default(),
+        }
+    }
+
     /// The id as text.
     pub fn as_str(&self) -> &str {
         &self.text

@@ -19,7 +19,9 @@
 //! | 5 | playbooks that declare their settings, or have a form with an optional field |
 //! | 5 | the facts of an incident's timeline, the authors of its tasks, and which returns were refused logins |
 //! | 5 | `kind` and `root` in the steps of a story |
+//! | 5 | stored measures, their holders, upkeep and readings; shared work that outlasts a cancelled run |
 //! | 5 | rows and matches from the records of hosts, and the hashes of their pieces |
+//! | 5 | the ways back of an incident; the positions and blind spots of its watch; stages that go ahead of signatures |
 //!
 //! The leader refuses a command above the cluster's level before it reaches the log. `apply` does not check it again.
 
@@ -27,7 +29,7 @@ use catalogue::coverage;
 
 use crate::command::incidents::IncidentCommand;
 use crate::command::triage::{TRIAGE_LEVEL, TriageCommand};
-use crate::command::{AccessCommand, Command, SignedPolicyChange, StartRun};
+use crate::command::{AccessCommand, AnswerContent, Command, SignedPolicyChange, StartRun};
 
 /// The highest level that this build supports.
 pub const FEATURE_LEVEL: u32 = 5;
@@ -68,6 +70,10 @@ pub const INTEGRATIONS_LEVEL: u32 = catalogue::custom::LEVEL;
 const SETTINGS_LEVEL: u32 = 5;
 /// From this level on, an incident stores facts beside its sentences.
 pub(crate) const FACTS_LEVEL: u32 = 5;
+/// From this level on, the state stores measures with their holders, and a cancelled run hands its shared work on.
+pub const HOLDERS_LEVEL: u32 = 5;
+/// From this level on, an incident keeps its ways back, its watch has positions, and stages can go ahead of signatures.
+pub const WAYS_LEVEL: u32 = 5;
 
 impl Command {
     /// The lowest level whose programs apply this command as this build does. A new field in an old command counts too,
@@ -78,11 +84,14 @@ impl Command {
             Command::Retention(command) => command.feature_level(),
             Command::Archive(_) | Command::Rotation(_) => 2,
             Command::Link(_) => INTEGRATIONS_LEVEL,
+            Command::ReadBack(_) => HOLDERS_LEVEL,
+            Command::Answer(given) if given.said == AnswerContent::GoAhead => WAYS_LEVEL,
             Command::SetDocument(set) if !set.actions.is_empty() => INTEGRATIONS_LEVEL,
             Command::Events(taken) if taken.poll.is_some() => INTEGRATIONS_LEVEL,
             Command::Events(taken) if !taken.people.is_empty() => TRIAGE_LEVEL,
             Command::Incident(command) => match &**command {
                 IncidentCommand::Triage(TriageCommand::Mute(new)) if new.hides_critical => SILENCE_LEVEL,
+                IncidentCommand::Attack(_, command) if command.needs_ways_level() => WAYS_LEVEL,
                 IncidentCommand::Attack(..) | IncidentCommand::Triage(TriageCommand::Attach(..)) => {
                     ATTACK_LEVEL
                 }

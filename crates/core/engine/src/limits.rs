@@ -142,6 +142,12 @@ pub(crate) const CAP_PERIOD_MS: u64 = 60 * 60 * 1000;
 pub(crate) const ISOLATION_REPORTED_MS: u64 = 2 * 60 * 1000;
 /// By this time after a task, its agent has reported the measure that the task began.
 pub(crate) const MEASURE_REPORTED_MS: u64 = 15 * 1000;
+/// How often a measure that does not last is ordered again, before people must see to it.
+pub(crate) const MEASURE_REPEATS_MAX: u32 = 3;
+/// The shortest time for which a measure is renewed.
+pub(crate) const RENEWAL_MS_MIN: u64 = 60 * 1000;
+/// How long a host has to begin a task that is repeated for a measure.
+pub(crate) const REPEAT_START_MS: u64 = 60 * 1000;
 /// For this long after a task that lifts a measure, the host's measures of that kind may end without an alarm.
 pub(crate) const LIFT_REPORTED_MS: u64 = 60 * 1000;
 /// The most lost measures that the alarms of one host name.

@@ -31,6 +31,7 @@ use crate::state::fleet::tokens::Token;
 use crate::state::history::archive::ArchiveHead;
 use crate::state::history::audit::Audit;
 use crate::state::incidents::Incidents;
+use crate::state::measures::Measures;
 use crate::state::people::access::Access;
 use crate::state::people::approvals::Approval;
 use crate::state::people::roles::Roles;
@@ -88,6 +89,8 @@ struct BodyRef<'a> {
     #[serde(skip_serializing_if = "SharedSets::is_empty")]
     shared_sets: SharedSets,
     finished: Vec<&'a RunId>,
+    #[serde(skip_serializing_if = "Measures::is_unused")]
+    measures: &'a Measures,
     roles: &'a Roles,
     #[serde(skip_serializing_if = "Access::is_unused")]
     access: &'a Access,
@@ -149,6 +152,8 @@ struct Body {
     #[serde(default)]
     shared_sets: SharedSets,
     finished: Vec<RunId>,
+    #[serde(default)]
+    measures: Measures,
     #[serde(default)]
     roles: Roles,
     #[serde(default)]
@@ -273,6 +278,7 @@ impl State {
             runs: self.runs.iter().collect(),
             shared_sets: SharedSets::of(self.runs.iter().map(|run| (run.id, &run.targets))),
             finished: self.runs.finished.iter().collect(),
+            measures: &self.measures,
             roles: &self.roles,
             access: &self.access,
             rotation: self.rotation.as_ref(),
@@ -361,6 +367,7 @@ impl State {
         state.runs.recount();
         state.index_access();
         state.index_absences();
+        state.read_measures(body.measures);
         Ok(state)
     }
 

@@ -8,7 +8,9 @@ use catalogue::table::timeline::EventKind;
 use catalogue::trace::{Certainty, IndicatorKind, Step, Traced, Verdict, derived};
 use engine::State;
 use engine::id::{Digest, RunId};
-use engine::state::incidents::{Incident, WayStatus, old_sentences};
+use engine::state::incidents::{
+    Containment, Doubt, Incident, WayBack, WayStatus, describe_blindness, old_sentences,
+};
 use serde::{Deserialize, Serialize};
 
 use crate::{arguments, time};
@@ -35,6 +37,12 @@ pub struct Attack {
     pub proposal_sha256: Option<Digest>,
     pub proposal: Option<Proposal>,
     pub response: Option<Response>,
+    /// Whether the intruder is out. See [`State::containment`].
+    pub containment: Option<Containment>,
+    /// The worst first.
+    pub ways_back: Vec<WayBack>,
+    /// Why that list may be wrong, in sentences.
+    pub doubts: Vec<String>,
     /// The addresses to which data was probably sent. Set if the arguments that show this are hidden.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub data_sent_to: Option<BTreeSet<String>>,
@@ -106,7 +114,15 @@ impl Attack {
             why: None,
             processes: None,
         });
+        let containment = state.containment(incident, state.now());
+        let doubts = containment.iter().flat_map(|_| state.doubts(incident, state.now())).flat_map(|doubt| match doubt {
+    Doubt::NotExamined => vec!["The hosts were not traced and checked after the last plan, or after the last change of the story.".to_owned()],
+    Doubt::Blind(hosts) => describe_blindness(&hosts),
+});
         Attack {
+            containment,
+            ways_back: state.ways_back(incident, state.now()),
+            doubts: doubts.collect(),
             run: story.map(|story| story.run),
             sha256: story.map(|story| story.sha256),
             innocent: attack.innocent.clone(),

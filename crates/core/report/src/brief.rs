@@ -76,6 +76,7 @@ impl Report {
         keep_first(&mut done, "{} more are in the timeline and the table of changes.");
         let mut lasting = measures::sentences(self.incident.other_measures().filter(|line| !line.is_open()));
         keep_first(&mut lasting, "The table of changes has {} more.");
+        lasting.extend(self.incident.attack.accepted_ways());
         markup.list(&[done, lasting].concat()) + &markup.paragraph(&markup.line(&self.other_work()))
     }
 
@@ -159,6 +160,12 @@ impl Report {
                 words(contained.map_or("none recorded".to_owned(), |after| format!("after {after}{by}"))),
             ),
         ];
+        facts.extend(
+            incident
+                .attack
+                .containment_in_words()
+                .map(|state| ("Intrusion", words(state))),
+        );
         facts.extend(incident.owner.as_ref().map(|owner| ("Owner", name(owner))));
         facts.extend(incident.ticket.as_ref().map(|ticket| ("Ticket", name(ticket))));
         facts

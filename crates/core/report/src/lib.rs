@@ -43,6 +43,7 @@ mod tests;
 mod text;
 mod time;
 mod timeline;
+mod ways;
 
 pub use attack::{Attack, Response, WayLine};
 pub use build::Report;

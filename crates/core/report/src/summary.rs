@@ -8,7 +8,7 @@ use engine::command::incidents::IncidentVerdict;
 use engine::state::incidents::WayStatus;
 
 use crate::text::{Names, Text, count, list, list_of, name, quote, say, say_if_any, words};
-use crate::{MeasureLine, MeasureStatus, Overview, Response, arguments, measures, time};
+use crate::{MeasureLine, MeasureStatus, Overview, Response, WayLine, arguments, measures, time};
 
 impl Overview {
     /// Labels, each with its sentences. Empty if the incident was not traced.
@@ -98,8 +98,8 @@ impl Overview {
             self.is_uncontained()
                 .then(|| words("No plan has closed the intruder's ways back in.")),
         );
-        let ways = self.attack.response.iter().flat_map(|response| &response.ways);
-        lines.extend(ways.filter(|way| way.status == WayStatus::LeftOut).map(|way| {
+        lines.extend(self.attack.unsettled_ways());
+        lines.extend(self.left_out().map(|way| {
             let why = if way.is_inferred {
                 ", because the need for it is only inferred"
             } else {
@@ -121,6 +121,18 @@ impl Overview {
             ));
         }
         lines
+    }
+
+    /// The items that were left out, unless the list of ways back says what that means.
+    fn left_out(&self) -> impl Iterator<Item = &WayLine> {
+        let items = self.attack.response.iter().flat_map(|response| &response.ways);
+        items.filter(|item| {
+            let ways = self.attack.ways_back.iter().filter(|way| way.kind.is_some());
+            item.status == WayStatus::LeftOut
+                && !ways
+                    .flat_map(|way| &way.closed_by)
+                    .any(|ids| ids.contains(&item.id))
+        })
     }
 
     /// The measures that are no items of the plan.
@@ -188,7 +200,7 @@ impl Overview {
                 "measures are not known to hold. ",
             ),
             (
-                ways.filter(|way| way.status == WayStatus::LeftOut).count(),
+                self.left_out().count(),
                 "proposed measure was left out. ",
                 "proposed measures were left out. ",
             ),
@@ -205,7 +217,7 @@ impl Overview {
         if text.is_empty() {
             text = words("No task is open. ");
         }
-        (text + response.map(watch).unwrap_or_default()).trimmed()
+        (self.attack.describe_containment() + text + response.map(watch).unwrap_or_default()).trimmed()
     }
 
     fn certainty(&self, story: &Traced) -> Text {
@@ -377,6 +389,7 @@ fn closed(response: &Response) -> Text {
         Some(Kind::Key) => count(*number, "SSH key is revoked", "SSH keys are revoked"),
         Some(Kind::File) => count(*number, "file is in quarantine", "files are in quarantine"),
         Some(Kind::Block) => count(*number, "address is blocked", "addresses are blocked"),
+        Some(Kind::Isolation) => count(*number, "isolation is in force", "isolations are in force"),
         _ => count(*number, "process has ended", "processes have ended"),
     });
     let came_back = response.returned_at_ms.map_or(String::new(), |at_ms| {

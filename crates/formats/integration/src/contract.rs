@@ -8,6 +8,8 @@ use serde_json::{Map, Value, json};
 
 /// The action behind `cordon connection test`.
 pub const PREFLIGHT: &str = "preflight";
+/// With the name of an action after it, the call that reads its measure back.
+pub(crate) const READ_BACK: &str = "read_back/";
 
 static ALL: LazyLock<Vec<Contract>> = LazyLock::new(|| {
     let forwarded = catalogue::all()
@@ -99,6 +101,19 @@ impl Contract {
             Effect::Informs,
             object(json!({"receipt": {}}), &["receipt"]),
             object(json!({}), &[]),
+        )
+    }
+
+    /// Of the call that reads the measure of an action back.
+    pub(crate) fn of_read_back(action: &str, inverse: &Contract) -> Contract {
+        Contract::new(
+            &format!("{READ_BACK}{action}"),
+            Effect::Reads,
+            inverse.parameters.clone(),
+            object(
+                json!({"state": one_of(&["in_force", "absent", "gone"])}),
+                &["state"],
+            ),
         )
     }
 

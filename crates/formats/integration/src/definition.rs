@@ -5,7 +5,7 @@ use expr::nearest;
 use expr::{Expression, Template};
 use serde_json::{Map, Value};
 
-use crate::contract::{Contract, Effect, PREFLIGHT};
+use crate::contract::{Contract, Effect, PREFLIGHT, READ_BACK};
 use crate::example::Example;
 
 /// The actions that one product's API provides, and how.
@@ -224,6 +224,11 @@ impl Integration {
             .iter()
             .map(|action| action.contract.name.as_str())
             .filter(|name| *name != PREFLIGHT && !name.contains('/'))
+    }
+
+    /// The name of the call that reads the measure of an action back, if it has one.
+    pub fn read_back_call(&self, action: &str) -> Option<String> {
+        Some(format!("{READ_BACK}{action}")).filter(|call| self.provides(call))
     }
 
     /// The source of alerts with this name.

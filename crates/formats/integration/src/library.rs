@@ -7,6 +7,9 @@ use embedded::Collection::Integrations;
 
 use crate::Integration;
 
+/// A run carries a file's text only up to this line. A leader below feature level 5 would refuse `read_back`.
+const NOT_IN_RUNS: &str = "# Runs do not carry the rest of this file.";
+
 /// What is made of one file at its first use, because compiling is slow.
 #[derive(Default)]
 struct Cached {
@@ -27,8 +30,11 @@ pub fn text(name: &str) -> Option<&'static str> {
 /// One of them, compiled at its first use.
 pub fn find(name: &str) -> Option<Arc<Integration>> {
     let (text, cached) = entry(name)?;
-    let compile = || Arc::new(crate::compile(text).expect("a test compiles the whole library"));
-    Some(cached.integration.get_or_init(compile).clone())
+    Some(cached.integration.get_or_init(|| compile(text)).clone())
+}
+
+fn compile(text: &str) -> Arc<Integration> {
+    Arc::new(crate::compile(text).expect("a test compiles the whole library"))
 }
 
 /// The custom actions of one of them, each with its text. Their names begin with the integration's and a dot.
@@ -37,7 +43,10 @@ pub(crate) fn custom_actions(name: &str) -> &'static [(Custom, Arc<str>)] {
         return &[];
     };
     cached.actions.get_or_init(|| {
-        let compiled = declares_actions(text).then(|| find(name)).flatten();
+        let (text, compiled) = match text.split_once(NOT_IN_RUNS) {
+            Some((head, _)) => (head, declares_actions(head).then(|| compile(head))),
+            None => (text, declares_actions(text).then(|| find(name)).flatten()),
+        };
         let actions = compiled
             .iter()
             .flat_map(|integration| integration.custom_actions(|_| true));

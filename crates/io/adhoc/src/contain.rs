@@ -2,8 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use catalogue::contain::{Item, Proposal};
-use catalogue::trace::Certainty;
+use catalogue::contain::{HostFiles, Item, Proposal};
 use client::{ErrorKind, Result};
 use serde_json::json;
 
@@ -36,7 +35,7 @@ pub fn require_level(library: Library) -> Result<()> {
         .ok_or_else(|| refusal(ErrorKind::Refused, "this cluster cannot do that yet", hint))
 }
 
-/// The recorded items, with those to `include` and without those to `skip`.
+/// The default items, with those to `include` and without those to `skip`.
 ///
 /// # Errors
 /// The proposal lacks one of these ids, or both lists have it.
@@ -57,9 +56,8 @@ pub fn choose<'a>(proposal: &'a Proposal, include: &[String], skip: &[String]) -
             "name it only once",
         ));
     }
-    let is_chosen = |item: &&Item| {
-        (item.certainty == Certainty::Recorded || include.contains(&item.id)) && !skip.contains(&item.id)
-    };
+    let is_chosen =
+        |item: &&Item| (item.is_default() || include.contains(&item.id)) && !skip.contains(&item.id);
     Ok(proposal.items.iter().filter(is_chosen).collect())
 }
 
@@ -95,6 +93,10 @@ pub fn job(
         .chain(&proposal.hosts);
     let hosts = BTreeSet::from_iter(chosen.iter().flat_map(|item| &item.hosts).chain(with_evidence));
     let mut job = Job::library(library, CONTAIN)?;
+    let mut files = proposal.files.clone();
+    if library.knows_ways_back() {
+        job.set_input("secret_files", json!(take_secret_files(&mut files)));
+    }
     for (name, value) in [
         ("incident", json!(incident)),
         ("proposal", json!(sha256)),
@@ -102,12 +104,34 @@ pub fn job(
         ("items", items.collect()),
         ("log_hosts", json!(proposal.hosts)),
         ("log_days", json!(proposal.log_days)),
-        ("files", json!(proposal.files)),
+        ("files", json!(files)),
         ("watch", json!(watch)),
     ] {
         job.set_input(name, value);
     }
     Ok(job)
+}
+
+/// Moves the files out of the list that a host may hand out only against signatures.
+pub fn take_secret_files(files: &mut Vec<HostFiles>) -> Vec<HostFiles> {
+    let secret = files.iter_mut().map(|own| HostFiles {
+        host: own.host.clone(),
+        paths: own
+            .paths
+            .extract_if(.., |path| approval::secrets::is_secret(path.as_bytes(), &[]))
+            .collect(),
+    });
+    let secret = secret.filter(|own| !own.paths.is_empty()).collect();
+    files.retain(|own| !own.paths.is_empty());
+    secret
+}
+
+/// # Errors
+/// The cluster is too old to keep the ways back, or to let a part of a plan go ahead.
+pub fn require_ways_back(library: Library) -> Result<()> {
+    let hint = "upgrade all coordinators, so that the cluster has feature level 5";
+    (library.knows_ways_back().then_some(()))
+        .ok_or_else(|| refusal(ErrorKind::Refused, "this cluster cannot do that yet", hint))
 }
 
 /// Leaves out of a plan the steps that have no item, so that it does not speak of what will not happen.

@@ -42,6 +42,11 @@ impl Library {
         self.level >= 5
     }
 
+    /// Whether the cluster keeps the ways back of an incident.
+    pub fn knows_ways_back(self) -> bool {
+        self.level >= 5
+    }
+
     pub(crate) fn find(self, name: &str) -> Option<&'static str> {
         for_level(playbook::library::find(name)?, self.level)
     }

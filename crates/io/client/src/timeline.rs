@@ -200,6 +200,7 @@ fn describe(verb: &str, detail: &Value, on: &str) -> Option<String> {
         "approval.ask" => format!("approval {approval} asked of {}", names(&detail["roles"])),
         "approval.escalate" => format!("approval {approval} asked of {} too", names(&detail["roles"])),
         "approval.approve" => format!("approved {approval}{}", because("reason")),
+        "approval.go_ahead" => format!("let the other stages go ahead of signatures{}", because("reason")),
         "approval.deny" => format!("denied {approval}{}", because("reason")),
         "approval.answer" => format!("answered {approval}{}", because("reason")),
         "approval.void" => {

@@ -146,3 +146,61 @@ fn custom_action_is_planned_listed_and_undone_in_its_own_version() {
         Ok(())
     });
 }
+
+#[test]
+fn measure_is_read_back_until_its_subject_is_gone() {
+    on_loopback(async |mut world| {
+        // Whether the token is active. None: it was deleted.
+        let token = std::sync::Arc::new(Mutex::new(Some(true)));
+        let served = token.clone();
+        let platform = Receiver::answering(world.address(), move |request| {
+            let mut token = served.lock().unwrap();
+            if request.method == "PATCH" {
+                *token = Some(false);
+            }
+            (token.map_or(404, |_| 200), json!({"active": *token}).to_string())
+        })
+        .await?;
+        let connection = format!(
+            "[connections.tokens]\nkind = 'tokens'\nurl = '{}'",
+            platform.url()
+        );
+        let cordon = Cordon::start(&mut world, &connection).await?;
+        let page = include_str!("../../../../docs/reference/integrations.md");
+        let read_back = page[page.find("read_back:\n").unwrap()..]
+            .split("```")
+            .next()
+            .unwrap()
+            .to_owned()
+            + "examples:";
+        let of_inverse = read_back.replace("token.revoke", "token.restore");
+        publish(
+            &world,
+            &cordon,
+            &[("examples:", &of_inverse)],
+            "",
+            "leaves no measure",
+        )?;
+        publish(&world, &cordon, &[("examples:", &read_back)], "", "version 1")?;
+        cordon.says("do token.revoke --confirm -- user=deploy id=7", &["Done"])?;
+        for (is_active, expected) in [
+            (Some(false), json!("in_force")),
+            (Some(true), json!("absent")),
+            (None, json!(null)),
+        ] {
+            *token.lock().unwrap() = is_active;
+            cordon
+                .cluster
+                .skip_time(std::time::Duration::from_secs(301))
+                .await?;
+            eventually("the reading", async || {
+                let listed = cordon.json(&["active"])?;
+                anyhow::ensure!(listed[0]["observed"]["state"] == expected, "{listed}");
+                Ok(())
+            })
+            .await?;
+        }
+        cordon.says("audit list", &["measure.alarm", "measure.end"])?;
+        Ok(())
+    });
+}

@@ -24,8 +24,17 @@ pub struct Item {
     pub why: String,
     /// What it will break, from the hosts' history.
     pub breaks: Option<String>,
-    /// An inferred item is carried out only if a person includes it.
+    /// Whether records show that its object is the intruder's.
     pub certainty: Certainty,
+    /// See [`Item::is_default`]. Missing in proposals of earlier versions.
+    pub by_default: Option<bool>,
+}
+
+impl Item {
+    /// Whether its evidence outweighs its harm, so that it is carried out unless a person skips it.
+    pub fn is_default(&self) -> bool {
+        self.by_default.unwrap_or(self.certainty == Certainty::Recorded)
+    }
 }
 
 /// What an item changes. Each variant is named after the step of the library's `contain` that carries it out, and has
@@ -41,6 +50,8 @@ pub struct Item {
 pub enum Change {
     /// Blocks an address.
     Addresses { address: String },
+    /// Isolates the host.
+    Isolations {},
     /// Removes an SSH key from an account.
     Keys { user: String, fingerprint: String },
     /// Disables an account.
@@ -93,6 +104,14 @@ pub enum FilePath {
     },
 }
 
+impl FilePath {
+    /// As tables and stories spell it.
+    pub fn as_text(&self) -> &str {
+        let (FilePath::Text(path) | FilePath::Bytes { path, .. }) = self;
+        path
+    }
+}
+
 /// Identifies a process, even after its id is used again.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ProcessKey {
@@ -118,6 +137,7 @@ impl Change {
             | Change::Links { path, .. }
             | Change::Files { path, .. } => Some(path),
             Change::Addresses { .. }
+            | Change::Isolations {}
             | Change::Keys { .. }
             | Change::Accounts { .. }
             | Change::Units { .. }
@@ -136,6 +156,7 @@ impl Step {
     pub fn action(self) -> &'static str {
         match self {
             Step::Addresses => crate::NET_BLOCK.name,
+            Step::Isolations => crate::HOST_ISOLATE.name,
             Step::Keys => crate::SSH_KEY_REMOVE.name,
             Step::Accounts => crate::ACCOUNT_DISABLE.name,
             Step::Units | Step::Lines => crate::SERVICE_DISABLE.name,
@@ -157,11 +178,15 @@ impl Serialize for Item {
             why,
             breaks,
             certainty,
+            by_default,
         } = self;
-        let item = json!({
+        let mut item = json!({
             "id": id, "step": change.step().name(), "action": change.step().action(), "parameters": change.parameters(),
             "hosts": hosts, "text": text, "why": why, "breaks": breaks, "certainty": certainty,
         });
+        if let Some(by_default) = by_default {
+            item["by_default"] = json!(by_default);
+        }
         item.serialize(serializer)
     }
 }

@@ -1,12 +1,14 @@
 //! `contain.*`: proposes how to end an intrusion, verifies the result, and watches for a return.
 
 mod item;
+mod way;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
 pub use self::item::{Change, DISABLE_ACCESS_KEY, FilePath, Item, ProcessKey, Step};
+pub use self::way::{ProposedWay, WayKind};
 use crate::declaration::*;
 use crate::output::outputs;
 use crate::parameters::{Span, parameters};
@@ -135,11 +137,17 @@ outputs! {
 
     /// The output of `contain.watch`.
     pub struct Watched {
-        /// How far back to ask, as a duration.
+        /// How far back to ask, as a duration. It is enough for every host.
         since: String => text(32),
+        /// The shorter duration that is enough for all hosts but those of `behind`.
+        recent: Option<String> => text(32),
+        /// The hosts that have missed a look.
+        behind: Option<Vec<String>> => listing(host()),
+        /// The hosts that the intruder reached.
+        reached: Option<Vec<String>> => listing(host()),
         /// The keys and addresses to search all hosts for.
         mentions: Vec<String> => listing(text(64)),
-        /// The accounts whose refused logins count.
+        /// The accounts whose logins and refused logins are judged.
         accounts: Vec<String> => listing(text(256)),
         /// The hosts of these accounts.
         hosts: Vec<String> => listing(host()),
@@ -161,12 +169,16 @@ pub struct Proposal {
     /// The files that become evidence first.
     pub files: Vec<HostFiles>,
     pub items: Vec<Item>,
+    /// Missing in proposals of earlier versions. An item that closes no way, such as a block, is a precaution.
+    pub ways: Vec<ProposedWay>,
     /// What only people can do.
     pub tasks: Vec<String>,
     /// What was not read, in sentences.
     pub gaps: Vec<String>,
-    /// By fingerprint.
+    /// The stolen and the planted keys, by fingerprint.
     pub keys: BTreeMap<String, KeyHabits>,
+    /// The intruder's addresses that nobody else is known to use.
+    pub addresses: BTreeSet<String>,
 }
 
 /// What tells the intruder's use of a revoked key from the team's. The state stores it too.

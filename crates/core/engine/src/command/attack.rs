@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use catalogue::contain::KeyHabits;
+use catalogue::contain::{KeyHabits, ProposedWay};
 use catalogue::measure::Kind;
 use catalogue::trace::Verdict;
 use serde::{Deserialize, Serialize};
@@ -33,6 +33,10 @@ pub enum AttackCommand {
     Contained(Box<Response>, Vec<String>),
     /// The watch has read the hosts' logs.
     Looked(Look),
+    /// A run has traced the incident and checked its hosts.
+    Examined(Box<Examination>),
+    /// The hosts that the watch cannot see now.
+    Blind(BTreeMap<AgentId, Blindness>),
 }
 
 /// What the state keeps of a trace. The story itself is evidence.
@@ -48,7 +52,7 @@ pub struct Story {
     pub innocent: BTreeSet<String>,
 }
 
-/// What a person knows better than the trace, or decides about the watch.
+/// What a person knows better than the trace, or decides about the ways back and the watch.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case", deny_unknown_fields)]
 pub enum Correction {
@@ -62,6 +66,13 @@ pub enum Correction {
     Add(AddedStep),
     /// The watch ends so many milliseconds from now.
     WatchFor(u64),
+    /// The person answers for these ways back, which Cordon has not closed.
+    Accept {
+        ways: BTreeSet<String>,
+        reason: String,
+    },
+    /// Takes that back.
+    WithdrawAcceptance(BTreeSet<String>),
 }
 
 /// A step that no log has shown. The next trace starts from it too.
@@ -73,6 +84,29 @@ pub struct AddedStep {
     pub text: String,
     pub account: Option<String>,
     pub address: Option<String>,
+}
+
+/// The ways back that a trace and a check of the hosts have found.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Examination {
+    /// When it began.
+    pub at: Timestamp,
+    /// The hosts that were checked.
+    pub hosts: BTreeSet<AgentId>,
+    pub ways: Vec<ProposedWay>,
+    /// The items that it proposes, and that no plan has carried out since.
+    pub items: Vec<Way>,
+    /// What was not read, in sentences.
+    pub gaps: Vec<String>,
+    /// The hosts that did not answer in full.
+    pub unread_hosts: BTreeSet<String>,
+    /// What to add to the watch.
+    pub keys: BTreeMap<String, KeyHabits>,
+    pub addresses: BTreeSet<String>,
+    /// Whether Cordon began it by itself, so that nobody may be reading its result.
+    pub is_automatic: bool,
+    /// Whether the story has changed since.
+    pub is_outdated: bool,
 }
 
 /// What was done to end an intrusion.
@@ -87,8 +121,8 @@ pub struct Response {
     pub watch: Watch,
 }
 
-/// A way back for the intruder, named by the item that closes it.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// An item of a plan.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Way {
     pub id: String,
     pub text: String,
@@ -109,7 +143,7 @@ pub struct Watch {
     /// Earlier logins are a part of the story.
     pub from: Timestamp,
     pub until: Timestamp,
-    /// The revoked keys, by fingerprint.
+    /// The stolen and planted keys, by fingerprint.
     pub keys: BTreeMap<String, KeyHabits>,
     pub addresses: BTreeSet<String>,
     /// The hosts to ask, if a person with a scope has begun the watch. Empty: all.
@@ -127,13 +161,52 @@ pub struct Look {
     /// Those among them that are refused logins. Below feature level 5 it is ignored, as older coordinators do.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub refused_logins: BTreeSet<String>,
-    /// For each host with such a sign, the time of its newest one by that host's clock.
+    /// The time of the newest sign, by its host's clock. The key is `HOST` for logins, and `HOST/KIND` for other rows.
     pub seen_ms: BTreeMap<String, i64>,
     /// What was not read, in sentences.
     pub gaps: Vec<String>,
+    /// None below feature level 5.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub positions: Option<Positions>,
+}
+
+/// How far the watch has read each host's records, by the cluster's clock.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+pub struct Positions {
+    /// Of all hosts but those that are `behind`.
+    pub read_to: Timestamp,
+    pub behind: BTreeMap<AgentId, Timestamp>,
+    /// The reached hosts on which a look has ever found a log of logins.
+    pub with_log: BTreeSet<AgentId>,
+    /// The incident's hosts whose answers show that the watch cannot see them.
+    pub obstacles: BTreeMap<AgentId, Blindness>,
+}
+
+/// Why the watch cannot see a host.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Blindness {
+    Offline,
+    DiskFull,
+    LogMissing,
+    /// Two looks in a row could not read its logs.
+    Unreadable,
+    /// Two looks in a row have failed on the coordinators.
+    LooksFail,
 }
 
 impl AttackCommand {
+    /// Whether only coordinators that keep the ways back can apply it.
+    pub(crate) fn needs_ways_level(&self) -> bool {
+        match self {
+            AttackCommand::Examined(_)
+            | AttackCommand::Blind(_)
+            | AttackCommand::Correct(Correction::Accept { .. } | Correction::WithdrawAcceptance(_)) => true,
+            AttackCommand::Looked(look) => look.positions.is_some(),
+            _ => false,
+        }
+    }
+
     pub fn about(self, incident: IncidentId) -> Command {
         Command::Incident(Box::new(IncidentCommand::Attack(incident, self)))
     }

@@ -7,6 +7,7 @@
 //! | `roles_off` | clusters that were founded without roles, with their audit records and their two-person rule |
 //! | `runs` | runs with the old label rule, without a plan hash, or of an old manifest format |
 //! | `custody` | custody records that do not say when they were stored |
+//! | `measures` | clusters that do not store their measures yet |
 //! | `peers` | what older coordinators and agents report |
 //! | `logged` | older coordinators, which must halt at a command that they would misread |
 //! | `wording` | logs and audit records with messages that have been reworded since |
@@ -16,6 +17,7 @@
 
 mod custody;
 pub(crate) mod logged;
+pub(crate) mod measures;
 mod peers;
 mod roles_off;
 mod runs;

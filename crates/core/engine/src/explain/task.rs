@@ -272,7 +272,11 @@ impl Explainer<'_> {
                 format!("succeeded{when}{tries}, though {}", self.error(task))
             }
             (TaskStatus::Skipped, _) if self.run.undoes(step).is_some() => {
-                format!("was skipped: {}", crate::active::SUPERSEDED)
+                let why = task
+                    .error
+                    .as_deref()
+                    .map_or(crate::compat::measures::SUPERSEDED, |why| &why.message);
+                format!("was skipped: {}", escape_for_terminal(why))
             }
             (TaskStatus::Skipped, _) => format!(
                 "was skipped: its condition{} was false",

@@ -13,8 +13,8 @@ use super::lists::{ListState, bind};
 use super::open::{Opening, parameters};
 use super::run::RunPlanner;
 use super::task_action::TaskWork;
-use crate::active::superseded_items;
 use crate::command::{Decision, InitialOutcome, NewTask, NewTasks, NewUndo, TaskError};
+use crate::compat::measures::superseded_items;
 use crate::host_set::HostSet;
 use crate::id::{AgentId, TaskKey};
 use crate::limits::{CHILD_MS_DEFAULT, PASS_EVAL_STEPS_MAX, RUN_STEPS_MAX};
@@ -620,7 +620,16 @@ impl RunPlanner<'_> {
             return Ok("{}".into());
         };
         let output = undone.output.as_deref().filter(|_| inverse.custom().is_some());
-        let kept = inverse.parameters_to_undo(&given, &output.map(parsed).unwrap_or_default());
+        // The output of a later change knows only the state that the first change has left.
+        let measures = &self.state.measures;
+        let measure = inverse
+            .custom()
+            .and_then(|_| measures.get(measures.of_task(self.run.key(of, item)).next()?));
+        let first = measure
+            .map(|measure| parsed(&measure.inverse))
+            .filter(|first| inverse.check_parameters(first).is_empty());
+        let kept = first
+            .unwrap_or_else(|| inverse.parameters_to_undo(&given, &output.map(parsed).unwrap_or_default()));
         let problems = inverse.check_parameters(&kept);
         if problems.is_empty() {
             return Ok(canonical_json(&kept).into());

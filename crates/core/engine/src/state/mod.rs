@@ -3,6 +3,7 @@
 //! | folder | holds |
 //! |---|---|
 //! | [`runs`] | runs, their steps and tasks, and their undo |
+//! | [`measures`] | what runs have left in force, and who holds it |
 //! | [`fleet`] | agents, their identities and sessions |
 //! | [`people`] | roles, scopes, the policy and approvals |
 //! | [`events`] | hooks, triggers and the numbering of events |
@@ -23,6 +24,7 @@ pub mod fleet;
 pub mod history;
 pub mod incidents;
 mod invariants;
+pub mod measures;
 mod outbox;
 pub mod people;
 pub mod published;
@@ -79,6 +81,7 @@ pub struct State {
     pub(crate) constants: published::constants::Constants,
     pub(crate) documents: published::documents::Documents,
     pub(crate) runs: runs::Runs,
+    pub(crate) measures: measures::Measures,
     pub(crate) approvals: people::approvals::Approvals,
     pub(crate) evidence: evidence::Evidence,
     pub(crate) holds: evidence::holds::Holds,
@@ -145,6 +148,7 @@ impl State {
                 Reply::Refused(refusal)
             });
         self.cascade(&mut ctx);
+        self.follow_up_measures(&mut ctx);
         self.share_requests_after(last_request, &mut ctx);
         self.pause_for_stop(&mut ctx);
         self.cover_children(&ctx.out.runs);
@@ -297,6 +301,7 @@ impl State {
                 to,
             } => self.approval_announced(*approval, *escalated, to, ctx),
             Command::Link(command) => self.apply_link(command, ctx),
+            Command::ReadBack(read) => self.take_reading(read, ctx),
             Command::SetDocument(set) => self.set_document(set, ctx),
             Command::Incident(command) => self.apply_incident(command, ctx),
             Command::SetAllowed { values, reason } => self.set_allowed(values, reason.as_deref(), ctx),
@@ -323,6 +328,7 @@ impl State {
                     });
                 }
                 Timer::Absence => self.check_absences(ctx),
+                Timer::Upkeep => self.keep_up_due_hosts(ctx),
                 Timer::Approval(id) => self.approval_is_due(id, ctx),
                 Timer::Gather(id, step) => {
                     self.access.gathering.remove(&(id, step));
@@ -363,6 +369,8 @@ impl State {
             level,
             access: &mut self.access,
             allowlist: &self.allowlist,
+            incidents: &self.incidents,
+            measures: &mut self.measures,
             index: self.applied_index,
             now: self.now,
             agents: &mut self.agents,
@@ -421,6 +429,7 @@ impl Command {
             Command::Reports { node, .. } => ("node.reports", node.0.to_string()),
             Command::Calls(_) | Command::Link(_) => ("task.end", String::new()),
             Command::Events(_) => ("event.send", String::new()),
+            Command::ReadBack(read) => ("measure.read", read.key.place.name().to_owned()),
             Command::Schedule(times) => ("trigger.schedule", times.trigger.to_string()),
             Command::Firings(_) => ("trigger.fire", String::new()),
             Command::NotFired { firing, .. } => ("trigger.refuse", firing.to_string()),

@@ -4,6 +4,8 @@ use std::collections::BTreeSet;
 
 use super::fleet::agents::Agents;
 use super::history::audit::TaskEvents;
+use super::incidents::Incidents;
+use super::measures::{MeasureEvent, Measures};
 use super::people::access::Access;
 use super::people::approvals::Approvals;
 use super::published::allowlist::Allowlist;
@@ -27,6 +29,8 @@ pub(crate) struct Outbox {
     pub others: Vec<Effect>,
     /// Changes still to be propagated to child runs. Empty by the end of the apply.
     pub cascade: Vec<Cascade>,
+    /// Empty by the end of the apply.
+    pub measures: Vec<MeasureEvent>,
 }
 
 impl Outbox {
@@ -56,6 +60,8 @@ pub(crate) struct RunContext<'a> {
     pub root: RunId,
     pub access: &'a mut Access,
     pub allowlist: &'a Allowlist,
+    pub incidents: &'a Incidents,
+    pub measures: &'a mut Measures,
     pub agents: &'a mut Agents,
     pub approvals: &'a mut Approvals,
     pub timers: &'a mut Timers,

@@ -252,6 +252,48 @@ fn signatures_are_gathered_for_hosts_that_demand_them() {
 }
 
 #[test]
+fn ways_back_decide_whether_an_incident_is_contained() {
+    let cases = include_str!("../access/ways.txt")
+        .replace("CONTAINED", "INTRUSION\nexamined key:k\ncarried-out r k\nreports-disabled a1 k\nexamined")
+        .replace("INTRUSION", "newest-level\nattach a1 session=7\nincident-create odd a1\ngo r a1 steps: {s: {LOOK}}\ntraced r 1 a1")
+        .replace("ACCEPT", r#"{"accept":{"ways":["token"],"reason":"replaced"}}"#);
+    assert!(check(&cases) > 0);
+}
+
+#[test]
+fn measures_last_as_long_as_their_holders_want() {
+    let cases = include_str!("../access/measures.txt")
+        .replace(
+            "\nHELD",
+            "\nINTRUSION\ngo r a1 steps: {s: {LOCK}}\nended r/s/0 succeeded\ncarried-out r k",
+        )
+        .replace(
+            "\nAWAY",
+            "\nINTRUSION\ndetach a1 session=7\nrex: go r a1 steps: {s: {LOCK}}\ntick 60000\ncarried-out r k",
+        )
+        .replace(
+            "INTRUSION",
+            "newest-level\nattach a1 session=7\nincident-create odd a1",
+        )
+        .replace("UNDONE", "reports-disabled a1 k\nreports-disabled a1\ntick 15000")
+        .replace("EVE", "do: account.disable, with: {connection: ad, user: eve}")
+        .replace(
+            "DEPLOY_KEY",
+            "do: github.remove_deploy_key, with: {repository: shop, public_key: ssh-ed25519 AAAA}",
+        )
+        .replace("UNLOCK", "do: account.enable, targets: hosts, with: {user: k}")
+        .replace(
+            "BLOCK",
+            "do: net.block, targets: hosts, with: {address: 203.0.113.9, ttl: 1h}",
+        )
+        .replace(
+            "LOCK",
+            "do: account.disable, targets: hosts, with: {user: k}, timeout: {queue: 1m}",
+        );
+    assert!(check(&cases) > 0);
+}
+
+#[test]
 fn a_stop_halts_everything() {
     assert!(check(include_str!("../access/stop.txt")) > 0);
 }
@@ -359,6 +401,10 @@ fn carry_out(world: &mut World, line: &str) -> String {
         ["hook", change] => {
             world.use_hook(person, change);
             vec!["tick 1".to_owned()]
+        }
+        ["reports-disabled", host, accounts @ ..] => {
+            report_disabled(world, host, accounts);
+            Vec::new()
         }
         ["reports-isolation", host, runs @ ..] => {
             report_isolation(world, host, runs);
@@ -673,6 +719,22 @@ fn report_isolation(world: &mut World, host: &str, runs: &[&str]) {
         isolation: Some(isolation),
         ..HostStatus::default()
     };
+    report_status(world, host, status);
+}
+
+fn report_disabled(world: &mut World, host: &str, accounts: &[&str]) {
+    let measures = accounts
+        .iter()
+        .map(|account| json!({"kind": "account", "subject": account, "runs": [], "is_in_force": true}));
+    let status = HostStatus {
+        measures: serde_json::from_value(json!({"measures": Vec::from_iter(measures), "left_out": 0}))
+            .expect("measures"),
+        ..HostStatus::default()
+    };
+    report_status(world, host, status);
+}
+
+fn report_status(world: &mut World, host: &str, status: HostStatus) {
     let command = Command::Sessions {
         node: NodeId(1),
         opened: Vec::new(),

@@ -11,6 +11,7 @@ mod hooks;
 mod leader;
 mod limits;
 mod long_lists;
+mod measures;
 mod month;
 mod paging;
 mod plan_metadata;

@@ -393,6 +393,10 @@ fn live((steps, script): &Life) -> World {
     ] {
         world.line(line);
     }
+    // Two of three store their measures.
+    if !script.len().is_multiple_of(3) {
+        world.line("level 5");
+    }
     // Half of the lives have roles, and with them the two-person policy.
     if script.len().is_multiple_of(2) {
         for person in ["ann", "ben", "dan"] {

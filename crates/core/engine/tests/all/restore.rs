@@ -16,7 +16,7 @@ use crate::world::World;
 const HOUR_MS: u64 = 3_600_000;
 
 /// A world with the restored state, an hour later. Its one member is node 101.
-fn restore(lost: &World) -> (World, Interrupted) {
+pub fn restore(lost: &World) -> (World, Interrupted) {
     let node = NodeId(lost.state.highest_node().0.max(100) + 1);
     let mut world = World::new();
     world.now = lost.now + HOUR_MS;

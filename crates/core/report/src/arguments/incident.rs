@@ -65,6 +65,13 @@ fn hide_in_attack(attack: &mut Attack) {
     }
     attack.added.iter_mut().for_each(hide_in_step);
     hide_in_sentences(attack.innocent.values_mut());
+    for way in &mut attack.ways_back {
+        // Below feature level 5, the text of an item was stored with the line that it removes.
+        let mut items = attack.response.iter().flat_map(|response| &response.ways);
+        if let Some(item) = items.find(|item| item.id == way.id) {
+            way.text = way.text.replace(&item.text, &item.text_without_arguments());
+        }
+    }
     if let Some(proposal) = &mut attack.proposal {
         hide_in_proposal(proposal);
     }
@@ -89,6 +96,7 @@ fn hide_in_step(step: &mut Step) {
 
 fn hide_in_proposal(proposal: &mut Proposal) {
     hide_in_sentences(proposal.tasks.iter_mut().chain(&mut proposal.gaps));
+
     for item in &mut proposal.items {
         item.text = hide_in_item(item);
         if let Change::Lines { text, .. } = &mut item.change {

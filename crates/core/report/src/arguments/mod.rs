@@ -8,7 +8,7 @@ mod json;
 #[cfg(test)]
 mod tests;
 
-use catalogue::contain::{Change, FilePath, Item};
+use catalogue::contain::{Change, Item};
 use catalogue::measure::{Kind, Subject};
 use catalogue::trace::arguments::hide_in_line;
 pub use catalogue::trace::arguments::hide_in_sentence;
@@ -30,11 +30,7 @@ pub(crate) fn describe_line_removal(path: &str, line: &str) -> String {
 /// The text of an item of a plan.
 pub fn hide_in_item(item: &Item) -> String {
     match &item.change {
-        Change::Lines {
-            path: FilePath::Text(path) | FilePath::Bytes { path, .. },
-            text,
-            ..
-        } => describe_line_removal(path, text),
+        Change::Lines { path, text, .. } => describe_line_removal(path.as_text(), text),
         _ => item.text.clone(),
     }
 }

@@ -4,6 +4,7 @@ mod alerts;
 mod custom;
 mod example;
 mod field;
+mod read_back;
 mod schema;
 mod step;
 
@@ -80,8 +81,10 @@ impl Compiler {
             text_sha256,
             examples: &examples,
         };
+        let declared = self.custom_actions(&fields, &origin, &variables, &mut actions);
+        self.read_backs(&fields, &declared, &variables, &mut actions);
         Some(Integration {
-            declared: self.custom_actions(&fields, &origin, &variables, &mut actions),
+            declared,
             alerts: self.alert_sources(&fields, &variables, &mut actions),
             devices: fields
                 .get("devices")

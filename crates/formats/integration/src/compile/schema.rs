@@ -43,6 +43,7 @@ expr::constructs! {
         "preflight": "The daily test of the connection. It must change nothing." => provided(PREFLIGHT),
         "actions": "The actions that the integration provides, by name." => actions(),
         "alerts": "What a connection can poll for alerts, by name." => named(alert_source()),
+        "read_back": "How to find out whether a measure still holds, by the action that begins it." => map_of(action()),
         "devices": "A pattern for the names of the only devices that it can isolate." => text(),
         "examples": "Its tests, by name." => map_of(example()),
     }

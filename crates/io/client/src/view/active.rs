@@ -11,7 +11,7 @@ crate::view! {
     }
 
     pub struct Measure(measure: &v1::ActiveMeasure, now_ms: u64) {
-        kind: String,
+        id: u64, kind: String,
         host: Option<String> = present(&measure.host),
         connection: Option<String> = present(&measure.connection),
         subject: String,
@@ -21,7 +21,14 @@ crate::view! {
         /// By the agent if it sees the measure, otherwise by the orders. None: it lasts until it is lifted.
         left_ms: Option<u64> = until_ms(measure).map(|until_ms| until_ms.saturating_sub(now_ms)),
         asked: Vec<AskedMeasure>,
+        incidents: Vec<String>,
+        /// Empty from an older coordinator.
+        #[serde(skip)] if_lifted: Vec<Consequence> = measure.if_lifted.iter().map(Consequence::new).collect(),
         observed: ObservedMeasure = ObservedMeasure::new(&measure.observed.clone().unwrap_or_default()),
+    }
+
+    pub struct Consequence(consequence: &v1::Consequence) {
+        text: String, is_warning: bool,
     }
 
     pub struct AskedMeasure(asked: &v1::AskedMeasure) {
@@ -47,7 +54,7 @@ impl Measure {
 
     /// What the agent says, in a word.
     pub fn observed_text(&self) -> &'static str {
-        match (&self.observed.state, self.observed.online) {
+        match (&self.observed.state, !self.is_host_away()) {
             (MeasureStatus::InForce, true) => "in force",
             (MeasureStatus::InForce, false) => "last seen",
             (MeasureStatus::Absent, _) => "ABSENT",
@@ -74,7 +81,9 @@ impl Measure {
 
 fn until_ms(measure: &v1::ActiveMeasure) -> Option<u64> {
     match &measure.observed {
-        Some(observed) if MeasureStatus::of(&observed.state) == MeasureStatus::InForce => {
+        Some(observed)
+            if !measure.host.is_empty() && MeasureStatus::of(&observed.state) == MeasureStatus::InForce =>
+        {
             present(&observed.until_ms)
         }
         _ if measure.asked.iter().any(|asked| asked.until_ms == 0) => None,

@@ -9,6 +9,7 @@ crate::view! {
         id: String, title: String, status: String, verdict: Option<String>, category: String, severity: String,
         priority: Option<String>, owner: Option<String>, opened_at_ms: u64, runs: u32, open_tasks: u32,
         score: Option<u32>, alerts: u64, acknowledged_by: Option<String>, reason: Option<String>,
+        containment: Option<String>,
     }
 
     pub struct Accuracy(counts: &v1::PlaybookAccuracy) {

@@ -2,7 +2,7 @@
 
 use proto::v1;
 
-use super::Json;
+use super::{Consequence, Json};
 
 /// A table shows no more of a task's parameters, which may hold a list of thousands.
 const PARAMETERS_SHOWN_BYTES_MAX: usize = 2_000;
@@ -13,6 +13,7 @@ crate::view! {
         /// The run's status. Empty: the rollback was only planned.
         status: String = status.to_owned(),
         plan_sha256: String, undo: Vec<Undo>,
+        #[serde(skip_serializing_if = "Vec::is_empty")] consequences: Vec<Consequence>,
     }
 
     pub struct Undo(undo: &v1::Undo) {

@@ -110,10 +110,21 @@ fn state(measure: &view::Measure) -> Markup {
     match (measure.observed_text(), measure.asked_text()) {
         ("in force", _) => ui::badge(Tone::Good, "in force"),
         ("last seen", _) => ui::badge(Tone::Warn, "last seen in force"),
+        ("ABSENT", _) if measure.host.is_none() => ui::badge(Tone::Bad, "absent in that system"),
         ("ABSENT", _) => ui::badge(Tone::Bad, "absent on the host"),
         (_, text @ ("pending" | "in doubt")) => ui::badge(Tone::Warn, text),
         _ => ui::badge(Tone::Plain, "done, not observed"),
     }
+}
+
+/// What a release or a rollback brings back.
+pub fn consequences(all: &[view::Consequence]) -> Markup {
+    let list = html! {
+        @for one in all {
+            @if one.is_warning { (ui::notice(Tone::Bad, html! { p { (one.text) } })) } @else { p { (one.text) } }
+        }
+    };
+    html! { @if !all.is_empty() { (ui::card("What comes back", list)) } }
 }
 
 /// A `limit` of 0 reads all.
@@ -253,6 +264,7 @@ async fn ask_release(State(console): State<Console>, params: Params) -> Result<P
                 ("State", state(&measure)),
             ]))
         }
+        (consequences(&measure.if_lifted))
         @if direct.is_some() {
             (ui::card("Release only this", form::post("active/release", html! {
                 @for name in ["kind", "host", "connection"] { (form::hidden(name, params.text(name))) }
@@ -286,6 +298,8 @@ async fn release(State(console): State<Console>, form: Params) -> Result<SeeOthe
     let proposal = releasing(library, &measure, form.required("reason")?)?;
     let mut proposal =
         proposal.ok_or_else(|| Error::invalid("this cannot be released by itself", "roll its run back"))?;
+    let warnings = measure.if_lifted.iter().filter(|one| one.is_warning);
+    proposal.warnings.extend(warnings.map(|one| one.text.clone()));
     // Otherwise the incident's report would say that nothing has lifted the measure. A failed search only leaves the
     // choice to the person, because it must not stand in the way of a release.
     match super::incidents::of_runs(&mut console.client(), &measure.run_ids()).await {

@@ -126,7 +126,8 @@ impl RunPlanner<'_> {
                 if has_duplicate {
                     DONE_BY_OTHERS
                 } else if self.run.undoes(step).is_some() {
-                    crate::active::SUPERSEDED
+                    let why = self.run.task(step, 0).error.as_deref();
+                    why.map_or(crate::compat::measures::SUPERSEDED, |why| &why.message)
                 } else {
                     ALL_RULED_OUT
                 }

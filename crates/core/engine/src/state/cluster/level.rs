@@ -6,7 +6,7 @@ use crate::command::Actor;
 use crate::command::triage::TRIAGE_LEVEL;
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::level::{FIRST_LEVEL, SAFEKEEPING_LEVEL};
+use crate::level::{FIRST_LEVEL, HOLDERS_LEVEL, SAFEKEEPING_LEVEL};
 use crate::state::{ApplyContext, State};
 
 impl State {
@@ -18,7 +18,7 @@ impl State {
     pub(in crate::state) fn raise_level(
         &mut self,
         to: u32,
-        ctx: &ApplyContext<'_>,
+        ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
         if *ctx.actor != Actor::Leader {
             return Err(Refusal::Invalid(
@@ -36,6 +36,9 @@ impl State {
             }
             let detail = json!({"from": from, "to": to});
             self.record(ctx, "cluster.level", String::new(), &detail);
+            if from < HOLDERS_LEVEL && to >= HOLDERS_LEVEL {
+                self.migrate_measures(ctx);
+            }
             // A backup of an older level could not take the pause when it was restored.
             if from < SAFEKEEPING_LEVEL && self.is_stopped_since_restore() {
                 self.pause_retention_after_restore();

@@ -237,6 +237,16 @@ impl Observed {
         }))
     }
 
+    /// Whether a measure isolated a container that no longer runs. If one of that name starts again, the measure is lost.
+    pub(crate) fn is_container_gone(&self, measure: &Reported<'_>) -> bool {
+        // A problem may be that the containers cannot be listed.
+        let lists_all = self.containers.len() < container::REPORTED_MAX && self.problems.is_empty();
+        measure.kind == Kind::Container
+            && !measure.is_in_force
+            && lists_all
+            && !self.containers.iter().any(|one| one.is_called(measure.subject))
+    }
+
     /// Nothing was reported, or nothing that differs from a healthy host.
     pub fn is_empty(&self) -> bool {
         self.isolation.is_none()

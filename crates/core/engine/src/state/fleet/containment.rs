@@ -17,6 +17,7 @@ use crate::limits::{
     MEASURE_REPORTED_MS,
 };
 use crate::sources::parsed;
+use crate::state::measures::Key;
 use crate::state::outbox::RunContext;
 use crate::state::timers::Timer;
 use crate::state::{ApplyContext, Run, State, TaskStatus};
@@ -173,6 +174,20 @@ impl State {
                 ended.insert(name);
             }
         }
+        let is_gone = |name: &&(Kind, &str)| {
+            name.0 == Kind::Process
+                && is_complete
+                && !after.contains_key(name)
+                && !self.is_changing(agent, name.0)
+        };
+        let containers = new
+            .reported()
+            .filter(|one| new.is_container_gone(one))
+            .map(|one| (one.kind, one.subject));
+        for (kind, subject) in Vec::from_iter(before.keys().filter(is_gone).copied().chain(containers)) {
+            self.measures
+                .end_as_gone(&Key::on_host(id, kind, subject), &mut ctx.out.measures);
+        }
         // Copies of a machine take turns in reporting, and have an alarm of their own.
         ended.retain(|(kind, _)| !agent.machines.is_copied() && !self.is_changing(agent, *kind));
         for (kind, subject) in ended.into_iter().take(LOST_MEASURES_MAX) {
@@ -270,7 +285,7 @@ impl State {
     }
 
     /// Whether the agent has been handed a task for measures of this kind that has not ended.
-    fn is_changing(&self, agent: &Agent, kind: Kind) -> bool {
+    pub(in crate::state) fn is_changing(&self, agent: &Agent, kind: Kind) -> bool {
         agent.open.iter().any(|key| {
             self.runs.get(&key.run).is_some_and(|run| {
                 let of_task = run.kind(key.step).1.and_then(Kind::of_action);

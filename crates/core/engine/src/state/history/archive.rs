@@ -229,6 +229,7 @@ impl State {
     fn take_trees(&mut self, trees: BTreeMap<RunId, Vec<RunId>>) -> Vec<Item> {
         let ids = BTreeSet::from_iter(trees.values().flatten().copied());
         let mut runs = self.runs.take_finished(&ids);
+        ids.iter().for_each(|run| self.measures.forget_run(*run));
         // An item of the archive is read by itself.
         for run in runs
             .values_mut()

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{EntryFacts, Incident, Sightings};
-use crate::command::attack::{AddedStep, AttackCommand, Correction, Response, Story};
+use super::{Acceptance, EntryFacts, Incident, Sightings};
+use crate::command::attack::{AddedStep, AttackCommand, Correction, Examination, Response, Story};
 use crate::command::incidents::{IncidentChange, IncidentId, Observable};
 use crate::error::Refusal;
 use crate::id::{AgentId, Digest, RunId};
@@ -28,6 +28,12 @@ pub struct Attack {
     pub proposal: Option<(RunId, Digest)>,
     pub response: Option<Response>,
     pub sightings: Sightings,
+    /// The newest one, with the ways of earlier ones that still count.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub examination: Option<Examination>,
+    /// By the id of the way back.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub accepted: BTreeMap<String, Acceptance>,
 }
 
 impl Attack {
@@ -79,8 +85,12 @@ impl Attack {
         self.innocent.extend(other.innocent.clone());
         self.added.extend_from_slice(&other.added);
         self.proposal = None;
+        self.absorb_ways(other);
         match (&mut self.response, &other.response) {
-            (Some(ours), Some(theirs)) => ours.absorb(theirs.clone()),
+            (Some(ours), Some(theirs)) => {
+                ours.absorb(theirs.clone());
+                self.sightings.absorb(&other.sightings);
+            }
             (None, theirs) => (self.response, self.sightings) = (theirs.clone(), other.sightings.clone()),
             (Some(_), None) => {}
         }
@@ -101,7 +111,7 @@ impl State {
         let mut incident = self.incident_for(ctx.actor.person().as_deref(), id)?.clone();
         match command {
             AttackCommand::Correct(correction) => {
-                let text = self.correct(&mut incident.attack, correction, acting_person(ctx)?)?;
+                let text = self.correct(&mut incident, correction, acting_person(ctx)?)?;
                 within(
                     "bytes of one incident",
                     incident.size_bytes(),
@@ -130,6 +140,8 @@ impl State {
                 self.keep_response(incident, response, tasks, ctx)?;
             }
             AttackCommand::Looked(look) => self.keep_look(incident, look, ctx),
+            AttackCommand::Examined(new) => self.keep_examination(incident, new, ctx)?,
+            AttackCommand::Blind(hosts) => self.keep_blind_spots(incident, hosts, ctx),
             AttackCommand::Traced {
                 story,
                 replaces,
@@ -154,7 +166,7 @@ impl State {
     /// Returns the entry for the timeline.
     fn correct(
         &self,
-        attack: &mut Attack,
+        incident: &mut Incident,
         correction: &Correction,
         person: String,
     ) -> Result<String, Refusal> {
@@ -163,10 +175,17 @@ impl State {
             crate::codec::to_bytes(correction).len(),
             MESSAGE_BYTES_MAX,
         )?;
-        if !matches!(correction, Correction::WatchFor(_)) {
+        let attack = &mut incident.attack;
+        if matches!(
+            correction,
+            Correction::Innocent { .. } | Correction::NotInnocent(_) | Correction::Add(_)
+        ) {
             attack.proposal = None;
+            attack.outdate_examination();
         }
         Ok(match correction {
+            Correction::Accept { ways, reason } => self.accept_ways(incident, ways, reason, &person)?,
+            Correction::WithdrawAcceptance(ways) => attack.withdraw_acceptance(ways)?,
             Correction::Innocent { step, text } => {
                 attack.innocent.insert(step.clone(), text.clone());
                 format!("step {step} is innocent: {text}")
@@ -229,6 +248,9 @@ impl State {
             adds_observables: incident.observables.len() > observables_before,
             ..EntryFacts::default()
         };
+        if facts.adds_observables {
+            incident.attack.outdate_examination();
+        }
         within(
             "bytes of one incident",
             incident.size_bytes(),

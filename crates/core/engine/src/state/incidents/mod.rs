@@ -1,7 +1,8 @@
 //! Incidents, with their indexes. `incident` is one of them, `apply` has the commands, and `related` finds the runs
 //! that touched their hosts. `visibility` applies scopes. `decisions`, `regroup`, `attention`, `mutes` and `settings`
 //! have the commands of triage. `cleanups` finds the alerts that outlast a verdict. `attack` has what traces have found,
-//! and `response` what was done about it. `timeline` has the entries, and `old_sentences` reads those without facts.
+//! and `response` what was done about it. `ways` lists the ways back, `blindness` the hosts that the watch cannot see,
+//! and `containment` sums both up. `timeline` has the entries, and `old_sentences` reads those without facts.
 //!
 //! An incident names its runs and copies nothing of them. The leader stores the record of each finished run as
 //! evidence, so reports outlive the run's tasks. See docs/design/adr/0078-incident-records.md.
@@ -9,9 +10,12 @@
 mod apply;
 mod attack;
 mod attention;
+mod blindness;
 mod cleanups;
+mod containment;
 mod decisions;
 mod incident;
+mod measures;
 mod mutes;
 pub mod old_sentences;
 mod regroup;
@@ -20,6 +24,7 @@ mod response;
 mod settings;
 mod timeline;
 mod visibility;
+mod ways;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -34,13 +39,16 @@ use crate::id::RunId;
 
 pub use attack::Attack;
 pub use attention::Attention;
+pub use blindness::describe_blindness;
 pub use cleanups::Cleanups;
+pub use containment::{Containment, Doubt};
 pub use decisions::Alerts;
 pub use incident::{Closure, Incident, IncidentTask, Mirror};
 pub use mutes::{Mute, Muting};
 pub use response::{Sightings, WayStatus};
 pub use settings::{TriageSettings, TriageState};
 pub use timeline::{EntryFacts, EntryKind, TimelineEntry};
+pub use ways::{Acceptance, WayBack, WayState};
 
 /// The number of incidents by playbook and verdict. The verdict None counts the open ones.
 pub type Verdicts = BTreeMap<(String, Option<IncidentVerdict>), u64>;

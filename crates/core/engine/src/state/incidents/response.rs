@@ -6,15 +6,17 @@ use catalogue::measure::Kind;
 use serde::{Deserialize, Serialize};
 
 use super::{EntryFacts, Incident, Incidents};
-use crate::command::attack::{AddedStep, Look, Response, Watch, Way};
+use crate::command::attack::{AddedStep, Blindness, Look, Positions, Response, Watch, Way};
 use crate::command::incidents::{IncidentChange, IncidentId, IncidentVerdict};
 use crate::error::Refusal;
 use crate::id::AgentId;
+use crate::level::WAYS_LEVEL;
 use crate::state::fleet::enrolment::within;
+use crate::state::measures::MeasureStatus;
 use crate::state::{ApplyContext, State};
 use crate::time::Timestamp;
 
-/// The most signs of a return that an open incident lists and pages for.
+/// The most signs of a return that an open incident lists. Beyond it, refused logins no longer page.
 const RETURNS_MAX: usize = 20;
 /// A trace has room for only so many starting points besides its alerts.
 const LOGINS_MAX: usize = 8;
@@ -37,9 +39,53 @@ pub struct Sightings {
     pub is_refused_login: BTreeMap<String, bool>,
     /// The newest logins with which the intruder has returned. Later traces start from them too.
     pub logins: Vec<AddedStep>,
+    /// None until the first look at feature level 5.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub positions: Option<Positions>,
+    /// The hosts that the watch cannot see, as people were told.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub blind: BTreeMap<AgentId, Blindness>,
 }
 
-/// How a way back stands on one host. The worst comes first.
+impl Sightings {
+    /// Whether a sign says more than that the intruder was refused.
+    pub fn shows_return(&self) -> bool {
+        self.returns.iter().any(|(_, sign)| !self.is_refusal(sign))
+    }
+
+    fn is_refusal(&self, sign: &str) -> bool {
+        let stored = self.is_refused_login.get(sign).copied();
+        stored.unwrap_or_else(|| super::old_sentences::is_refused_login(sign))
+    }
+
+    /// Keeps the signs of a merged incident, and the earlier position of each host.
+    pub(super) fn absorb(&mut self, other: &Sightings) {
+        let Some(theirs) = &other.positions else {
+            return;
+        };
+        self.returns.extend_from_slice(&other.returns);
+        self.is_refused_login.extend(other.is_refused_login.clone());
+        if let Some(ours) = &mut self.positions {
+            ours.read_to = ours.read_to.min(theirs.read_to);
+            ours.with_log.extend(theirs.with_log.iter().cloned());
+            for (host, at) in &theirs.behind {
+                let own = ours.behind.entry(host.clone()).or_insert(*at);
+                *own = (*own).min(*at);
+            }
+        }
+    }
+
+    /// Makes room for these signs, and forgets that they were seen before. Refused logins leave first, then the oldest.
+    fn make_room_for(&mut self, signs: &[&String]) {
+        self.returns.retain(|(_, old)| !signs.contains(&old));
+        while self.returns.len() > RETURNS_MAX.saturating_sub(signs.len()) {
+            let refused = self.returns.iter().position(|(_, old)| self.is_refusal(old));
+            self.returns.remove(refused.unwrap_or(0));
+        }
+    }
+}
+
+/// How an item of a plan stands on one host. The worst comes first.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum WayStatus {
@@ -111,34 +157,21 @@ impl State {
     }
 
     fn status_on_host(&self, way: &Way, host: &AgentId, now: Timestamp) -> WayStatus {
-        if let Some((Kind::Resource, subject)) = &way.measure {
-            return match crate::active::is_resource_contained(self, subject) {
-                Some(true) if way.failures.is_empty() => WayStatus::Closed,
-                _ if !way.is_chosen => WayStatus::LeftOut,
-                _ if !way.failures.is_empty() => WayStatus::Failed,
-                Some(_) => WayStatus::Lifted,
-                None => WayStatus::Unconfirmed,
-            };
-        }
-        let observed = self.agent(host).map(|agent| &agent.observed);
-        let reported = observed.into_iter().flat_map(|observed| observed.reported());
-        let own = reported.filter(|one| {
-            way.measure
-                .as_ref()
-                .is_some_and(|(kind, subject)| one.kind == *kind && one.subject == subject)
-        });
-        let lists_all = observed
-            .and_then(|observed| observed.measures.as_ref())
-            .is_some_and(|all| all.left_out == 0);
-        match own.map(|one| one.is_in_force).min() {
-            Some(true) => WayStatus::Closed,
-            None if !way.is_chosen => WayStatus::LeftOut,
+        let status = way
+            .measure
+            .as_ref()
+            .map(|(kind, subject)| self.measure_status(host, *kind, subject, now));
+        match status {
+            Some(MeasureStatus::InForce | MeasureStatus::Gone) => WayStatus::Closed,
             _ if way.failures.contains_key(host) => WayStatus::Failed,
-            Some(false) => WayStatus::Lost,
-            None if way.measure.is_none() => WayStatus::Closed,
-            None if way.until.is_some_and(|until| until <= now) => WayStatus::Expired,
-            None if lists_all => WayStatus::Lifted,
-            None => WayStatus::Unconfirmed,
+            Some(MeasureStatus::Lost) => WayStatus::Lost,
+            _ if !way.is_chosen => WayStatus::LeftOut,
+            None => WayStatus::Closed,
+            Some(MeasureStatus::Expired) => WayStatus::Expired,
+            // Below feature level 5, no order says that it has run out.
+            Some(MeasureStatus::Absent) if way.until.is_some_and(|until| until <= now) => WayStatus::Expired,
+            Some(MeasureStatus::Absent) => WayStatus::Lifted,
+            Some(MeasureStatus::Owed | MeasureStatus::Unconfirmed) => WayStatus::Unconfirmed,
         }
     }
 
@@ -168,6 +201,7 @@ impl State {
         let attack = &mut incident.attack;
         attack.sightings.returns.retain(|(at, _)| *at > whole.watch.from);
         (attack.proposal, attack.response) = (None, Some(whole));
+        attack.note_carried_out(response);
         // A task that somebody has finished must not open again.
         let is_new = |text: &&String| incident.tasks.iter().all(|task| task.text != **text);
         let change = IncidentChange {
@@ -186,6 +220,7 @@ impl State {
             incident.size_bytes(),
             incident.bytes_max(),
         )?;
+        let (id, others) = (incident.id, incident.attack.measures_of_others());
         self.store_noted_by(
             by,
             incident,
@@ -194,6 +229,7 @@ impl State {
             EntryFacts::default(),
             ctx,
         );
+        self.hold_measures(id, run, others, ctx);
         Ok(())
     }
 
@@ -208,6 +244,9 @@ impl State {
         sightings
             .seen_ms
             .extend(new.iter().map(|(host, time_ms)| ((*host).clone(), **time_ms)));
+        if look.positions.is_some() && sightings.looked_at <= Some(look.began) {
+            sightings.positions.clone_from(&look.positions);
+        }
         sightings.looked_at = sightings.looked_at.max(Some(look.began));
         sightings.complete_at = sightings
             .complete_at
@@ -250,7 +289,7 @@ impl State {
         }
     }
 
-    /// Reopens the incident and pages. While it is open, the same sign pages only once.
+    /// Reopens the incident and pages. While it is open, the same refused login pages only once.
     fn note_returns(
         &mut self,
         mut incident: Incident,
@@ -258,17 +297,20 @@ impl State {
         refused_logins: &BTreeSet<String>,
         ctx: &ApplyContext<'_>,
     ) {
-        let (was_closed, known) = (
-            incident.closure.take().is_some(),
-            &mut incident.attack.sightings.returns,
-        );
+        let (was_closed, sightings) = (incident.closure.take().is_some(), &mut incident.attack.sightings);
         if was_closed {
-            known.clear();
+            sightings.returns.clear();
             self.incidents.triage.revision += 1;
         }
-        let new = signs
-            .iter()
+        let always_pages =
+            |sign: &&String| self.feature_level() >= WAYS_LEVEL && !refused_logins.contains(*sign);
+        let (severe, others): (Vec<_>, Vec<_>) = signs.iter().partition(always_pages);
+        sightings.make_room_for(&severe);
+        let known = &mut sightings.returns;
+        let others = others
+            .into_iter()
             .filter(|text| known.iter().all(|(_, old)| old != *text));
+        let new = severe.into_iter().chain(others);
         let new = Vec::from_iter(new.take(RETURNS_MAX.saturating_sub(known.len())).cloned());
         if new.is_empty() {
             return self.incidents.put(incident);
@@ -280,7 +322,7 @@ impl State {
         };
         let text = format!("{start} intruder may be back: {}", new.join(" "));
         if self.stores_facts() {
-            let is_refused = &mut incident.attack.sightings.is_refused_login;
+            let is_refused = &mut sightings.is_refused_login;
             is_refused.retain(|sign, _| known.iter().any(|(_, old)| old == sign));
             is_refused.extend(
                 new.iter()
@@ -289,10 +331,43 @@ impl State {
         }
         known.extend(new.into_iter().map(|text| (self.now, text)));
         (incident.priority, incident.attack.proposal) = (Some("P1".to_owned()), None);
+        self.store_and_page(incident, was_closed, text, ctx);
+    }
+
+    /// Tells people something about a watched incident. Only open incidents page, so a closed one is reopened.
+    pub(in crate::state) fn page_about_watch(
+        &mut self,
+        mut incident: Incident,
+        mut text: String,
+        ctx: &ApplyContext<'_>,
+    ) {
+        let was_closed = incident.closure.take().is_some();
+        if was_closed {
+            self.incidents.triage.revision += 1;
+            text.insert_str(0, "reopened: ");
+        }
+        self.store_and_page(incident, was_closed, text, ctx);
+    }
+
+    fn store_and_page(
+        &mut self,
+        mut incident: Incident,
+        was_closed: bool,
+        text: String,
+        ctx: &ApplyContext<'_>,
+    ) {
         let attention = incident.attention.get_or_insert_default();
         match was_closed {
             true => attention.call_again(),
             false => attention.call_with_news(),
+        }
+        self.store_watch_entry(incident, text, ctx);
+    }
+
+    pub(super) fn store_watch_entry(&mut self, incident: Incident, mut text: String, ctx: &ApplyContext<'_>) {
+        // An intruder who returns every minute must not fill the incident, which needs room for the next plan.
+        if self.feature_level() >= WAYS_LEVEL && incident.size_bytes() > incident.bytes_max() / 2 {
+            text.clear();
         }
         let facts = EntryFacts {
             quotes_story: true,

@@ -70,7 +70,7 @@ impl Allowlist {
     }
 
     /// Why a block with these parameters is forbidden, if it is.
-    fn forbids(&self, parameters: &str) -> Option<TaskError> {
+    pub(in crate::state) fn forbids(&self, parameters: &str) -> Option<TaskError> {
         let parameters = parsed(parameters);
         let address = parameters["address"].as_str().unwrap_or_default();
         // Another system might read a range or a list out of such a text.

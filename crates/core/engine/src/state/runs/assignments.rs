@@ -141,6 +141,7 @@ impl State {
                 let task = run.steps[usize::from(key.step)].tasks.get(key.item as usize)?;
                 assignment_of(run, *key, task)
             })
+            .chain(self.repeated_assignment(&agent.id))
             .collect();
         all.sort_by_key(|a| (!(a.urgent || a.cancel.is_some()), a.key.token, a.key.task));
         all
@@ -148,6 +149,12 @@ impl State {
 
     /// The agent's assignment for this attempt, if it is still current.
     pub fn assignment(&self, agent: &AgentId, key: &AttemptKey) -> Option<Assignment> {
+        if let Some(repeat) = self
+            .repeated_assignment(agent)
+            .filter(|repeat| repeat.key == *key)
+        {
+            return Some(repeat);
+        }
         let agent = self.agents.get(agent)?;
         agent.open.get(&key.task)?;
         let run = self.runs.get(&key.task.run)?;

@@ -130,7 +130,7 @@ impl Run {
             .is_none_or(|shared| shared.impact >= Impact::Contain)
     }
 
-    pub(super) fn attempt_ms(&self, step: u16, item: u32) -> u64 {
+    pub(in crate::state) fn attempt_ms(&self, step: u16, item: u32) -> u64 {
         if let Some(look) = self.probing(step, item).and_then(|probes| probes.look.as_ref()) {
             return look.attempt_ms;
         }

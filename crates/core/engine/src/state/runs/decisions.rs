@@ -32,6 +32,9 @@ impl State {
             ctx.out.decided.insert(id);
             let duplicates = self.runs.duplicates(decision, self.now);
             let has_key = duplicates.is_some();
+            let is_cancelled = self
+                .run(&id)
+                .is_some_and(|run| run.status == RunStatus::Cancelling);
             let took = self
                 .with_run(id, ctx, |run, ctx| {
                     let fresh = !run.status.is_end() && run.reopened_at <= seen_index;
@@ -48,6 +51,9 @@ impl State {
                 self.runs.index_duplicates(id);
             } else if matches!(decision, Decision::End { .. }) {
                 self.run_ended(id, ctx);
+                if is_cancelled {
+                    self.hand_over_shared_work(id, ctx);
+                }
             } else if let Decision::Close { step, status, .. } = decision {
                 self.record_step_end(id, *step, *status, ctx);
             } else if let Decision::Undo { steps, .. } = decision {
@@ -69,9 +75,10 @@ impl State {
         self.cover_files_of(id);
         let spares_held = self.feature_level() >= crate::level::SAFEKEEPING_LEVEL;
         let spares_changes = self.feature_level() >= crate::level::OUTBREAK_LEVEL;
-        self.runs.finish(id, spares_changes, |run| {
+        let trimmed = self.runs.finish(id, spares_changes, |run| {
             spares_held && self.holds.covers(crate::command::Kept::Run(run))
         });
+        trimmed.into_iter().for_each(|run| self.measures.trim_run(run));
         let Some(run) = self.runs.get(&id) else { return };
         let mut detail = json!({"status": run.status.as_str(), "reason": run.reason});
         let rollback = run.rollback_status();
@@ -306,6 +313,7 @@ impl Run {
             || self.refuse_protected(step, &next, ctx)
             || self.hold_for_policy(step, &next, ctx)
             || self.hold_for_signatures(step, next.iter().copied(), ctx)
+            || self.spare_held_measures(step, &next, ctx)
         {
             next = self.next_to_assign(step);
         }

@@ -65,7 +65,7 @@ impl Duplicates {
 }
 
 /// The recipient of a message, or else the task's host.
-fn subject<'a>(run: &'a Run, step: u16, task: &'a Task) -> Option<&'a str> {
+pub(super) fn subject<'a>(run: &'a Run, step: u16, task: &'a Task) -> Option<&'a str> {
     let host = || {
         let set = &run.steps[usize::from(step)].shared.as_ref()?.set;
         Some(run.targets.get(set)?.get(task.host as usize)?.as_str())

@@ -12,6 +12,7 @@ mod decisions;
 mod duplicates;
 mod follow;
 pub(crate) mod groups;
+mod handover;
 mod links;
 mod manifests;
 pub mod probes;
@@ -537,7 +538,14 @@ impl Runs {
 
     /// Marks a run as finished. Drops the tasks of the runs that finished first while the memory limit is exceeded,
     /// unless they are held. With `spares_changes`, a run that a rollback could undo keeps them up to a higher limit.
-    pub(crate) fn finish(&mut self, id: RunId, spares_changes: bool, is_held: impl Fn(RunId) -> bool) {
+    /// Returns the runs that have lost their tasks.
+    pub(crate) fn finish(
+        &mut self,
+        id: RunId,
+        spares_changes: bool,
+        is_held: impl Fn(RunId) -> bool,
+    ) -> Vec<RunId> {
+        let mut trimmed = Vec::new();
         if let Some(run) = self.by_id.get(&id) {
             self.active.remove(run);
         }
@@ -568,6 +576,7 @@ impl Runs {
             if let Some(run) = self.by_id.get_mut(&oldest).map(Arc::make_mut) {
                 self.finished_bytes -= run.task_bytes();
                 run.trimmed = true;
+                trimmed.push(oldest);
                 if let Some(trigger) = &mut run.trigger {
                     trigger.text = None;
                 }
@@ -582,6 +591,7 @@ impl Runs {
                 }
             }
         }
+        trimmed
     }
 
     /// Makes a finished run active again.

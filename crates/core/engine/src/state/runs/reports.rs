@@ -9,7 +9,7 @@ use super::tasks::{Task, TaskStatus};
 use crate::command::{Actor, CallEnded, Outcome, OutcomeStatus, Report, ReportBody};
 use crate::effect::Reply;
 use crate::error::Refusal;
-use crate::id::AttemptKey;
+use crate::id::{AttemptKey, TaskKey};
 use crate::state::history::audit::TaskEvent;
 use crate::state::outbox::RunContext;
 use crate::state::{ApplyContext, State};
@@ -27,7 +27,20 @@ impl State {
     }
 
     fn report(&mut self, report: &Report, ctx: &mut ApplyContext<'_>) -> Result<(), String> {
-        let task = report.key.task;
+        if self.take_repeat_report(report, ctx) {
+            return Ok(());
+        }
+        self.with_task(report.key.task, ctx, |run, ctx| run.take(report, ctx))
+            .unwrap_or_else(|| Err("there is no such run".into()))
+    }
+
+    /// Like [`State::with_run`], for a change of one task of a run that may have finished.
+    pub(in crate::state) fn with_task<R>(
+        &mut self,
+        task: TaskKey,
+        ctx: &mut ApplyContext<'_>,
+        change: impl FnOnce(&mut Run, &mut RunContext<'_>) -> R,
+    ) -> Option<R> {
         let over = self.runs.get(&task.run).filter(|run| run.status.is_end());
         let before = over
             .and_then(|run| {
@@ -37,14 +50,12 @@ impl State {
                     .get(task.item as usize)
             })
             .map(Task::size_bytes);
-        let taken = self
-            .with_run(task.run, ctx, |run, ctx| run.take(report, ctx))
-            .unwrap_or_else(|| Err("there is no such run".into()));
+        let result = self.with_run(task.run, ctx, change);
         // Finished runs are dropped by their size, and a late outcome adds to it.
         if let Some(before) = before {
             self.runs.update_finished_bytes(task, before);
         }
-        taken
+        result
     }
 
     /// Records the outcomes of calls. Only the leader may report them.
@@ -183,7 +194,13 @@ impl Run {
     }
 
     /// Records a late outcome that [`Run::can_learn`] accepts.
-    fn learn(&mut self, step: u16, item: u32, outcome: &Outcome, ctx: &mut RunContext<'_>) {
+    pub(in crate::state) fn learn(
+        &mut self,
+        step: u16,
+        item: u32,
+        outcome: &Outcome,
+        ctx: &mut RunContext<'_>,
+    ) {
         let (output, said) = kept(outcome);
         let (status, why) = match outcome.status {
             OutcomeStatus::Succeeded => (TaskStatus::Succeeded, said),

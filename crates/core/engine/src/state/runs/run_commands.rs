@@ -234,21 +234,17 @@ impl State {
         let agent: Option<AgentId> = run.agent_of(key.step, key.item).cloned();
         let name = run.declared(key.step).name.clone();
         let said = if succeeded { "succeeded" } else { "failed" };
-        let over = run.status.is_end();
-        let before = task.size_bytes();
-        self.with_run(key.run, ctx, |run, ctx| {
+        self.with_task(key, ctx, |run, ctx| {
             run.settle(key.step, key.item, succeeded, reason, ctx);
         });
-        if over {
-            self.runs.update_finished_bytes(key, before);
-        }
+
         let detail = json!({"step": name, "item": key.item, "agent": agent, "as": said, "reason": reason});
         self.record(ctx, "task.settle", key.run.to_string(), &detail);
         Ok(Reply::Done)
     }
 
     /// The nearest ancestor of a finished run whose task for this branch is still open, and so may retry it.
-    fn ancestor_that_may_retry(&self, run: &Run) -> Option<RunId> {
+    pub(super) fn ancestor_that_may_retry(&self, run: &Run) -> Option<RunId> {
         let mut run = run;
         while let Some(parent) = run.parent.filter(|_| run.status.is_end()) {
             let task = parent.attempt.task;
@@ -458,7 +454,7 @@ impl Run {
     }
 
     /// Reopens these steps, and resets the steps that were decided by their outcomes.
-    fn retry(&mut self, again: &[(u16, Vec<u32>)], ctx: &mut RunContext<'_>) {
+    pub(super) fn retry(&mut self, again: &[(u16, Vec<u32>)], ctx: &mut RunContext<'_>) {
         self.reopened_at = ctx.index;
         let steps = self.manifest.steps.len();
         for (step, items) in again {
@@ -583,7 +579,7 @@ impl Run {
     }
 
     /// Records the actual outcome of a task that was `unknown`.
-    pub(super) fn settle_as(
+    pub(in crate::state) fn settle_as(
         &mut self,
         step: u16,
         item: u32,
@@ -592,12 +588,16 @@ impl Run {
         ctx: &mut RunContext<'_>,
     ) {
         self.reopened_at = ctx.index;
+        let has_ended_order = self.has_ended_order(step, item, ctx.measures);
         let state = &mut self.steps[usize::from(step)];
         state.set_status(item, status);
         if let Some(probes) = state.probes.get_mut(&item) {
             probes.done_before = false;
         }
         self.task_mut(step, item).error = why.map(Box::new);
+        if !has_ended_order {
+            self.store_measures(step, item, ctx);
+        }
         // Other steps are updated by a retry. An undo step whose tasks all succeeded has nothing to retry, so update it
         // here.
         let undoes = self.undoes(step).is_some();

@@ -68,8 +68,15 @@ impl Run {
     fn is_unapproved(&self, step: u16) -> bool {
         let state = &self.steps[usize::from(step)];
         let has_all_tasks = state.stopped || state.is_complete() || self.has_followed(step);
+        // The order on each host still holds, so that no file goes before the line that refers to it.
+        let excused = if state.signing.lets_stages_go_ahead {
+            state.signing.held.len()
+        } else {
+            0
+        };
         state.status == StepStatus::Waiting
-            || (state.status == StepStatus::Running && (state.counts.gated > 0 || !has_all_tasks))
+            || (state.status == StepStatus::Running
+                && (state.counts.gated as usize > excused || !has_all_tasks))
     }
 }
 

@@ -145,6 +145,7 @@ impl Run {
         if self.steps[usize::from(step)].is_call_at(item) {
             // The leader makes the call itself, so it starts with this log entry.
             self.start(step, item, ctx);
+            self.store_measures(step, item, ctx);
             return;
         }
         self.set_wake(step, item, ctx);
@@ -335,6 +336,7 @@ impl Run {
         if asked.is_some_and(|why| self.begin_probe(step, item, why, ctx)) {
             return;
         }
+        let (status, why) = self.end_gone_measure(step, item, (status, why), ctx);
         let gated = self.task(step, item).status == TaskStatus::Gated;
         self.steps[usize::from(step)].set_status(item, status);
         if gated {
@@ -351,6 +353,7 @@ impl Run {
         task.ended_at = Some(now);
         task.error = why.map(Box::new);
         let (attempt, token, reported, host) = (task.attempt, task.token, task.reported, task.host);
+        self.store_measures(step, item, ctx);
         self.host_has_moved(step, host);
         self.wake_at(step, item, None, ctx);
         if token > 0 && !reported {

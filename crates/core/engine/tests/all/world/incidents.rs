@@ -144,7 +144,7 @@ impl World {
                 self.ask(self.actor.clone(), Command::SetAllowed { values, reason });
                 return true;
             }
-            _ => return self.show_incidents(words),
+            _ => return self.ways(words) || self.show_incidents(words),
         };
         self.ask(actor, Command::Incident(Box::new(command)));
         true

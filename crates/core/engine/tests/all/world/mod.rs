@@ -9,6 +9,7 @@ mod explain;
 mod fleet;
 mod incidents;
 mod leader;
+mod measures;
 mod people;
 mod plan;
 mod reports;
@@ -19,6 +20,7 @@ mod signing;
 pub mod step;
 mod texts;
 mod triggers;
+mod ways;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt::Write as _;
@@ -70,6 +72,18 @@ pub struct World {
 }
 
 impl World {
+    /// Another world with the same state and playbooks.
+    pub fn fork(&self) -> World {
+        let mut world = World {
+            state: self.state.clone(),
+            now: self.now,
+            playbooks: self.playbooks.clone(),
+            ..World::new()
+        };
+        world.lead(true);
+        world
+    }
+
     pub fn new() -> World {
         let mut world = World {
             state: State::default(),
@@ -336,6 +350,7 @@ impl World {
             || self.retention(&words)
             || self.archive(&words)
             || self.reports(&words)
+            || self.measures(&words)
             || self.itself(&words);
         assert!(known, "no verb {}", words.verb);
     }
@@ -456,7 +471,7 @@ pub fn uuid(name: &str) -> uuid::Uuid {
     uuid::Uuid::from_bytes(bytes)
 }
 
-fn short(run: RunId) -> String {
+pub fn short(run: RunId) -> String {
     String::from_utf8_lossy(run.0.as_bytes())
         .trim_end_matches('\0')
         .to_owned()

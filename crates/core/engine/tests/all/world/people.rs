@@ -24,8 +24,8 @@ impl World {
                 };
                 self.ask(self.actor.clone(), command);
             }
-            // approve ID [reason=WORD] [binding=old] [signed=MS]; deny ID; answer ID JSON
-            "approve" | "deny" | "answer" => {
+            // approve ID [reason=WORD] [binding=old] [signed=MS]; deny ID; go-ahead ID; answer ID JSON
+            "approve" | "deny" | "answer" | "go-ahead" => {
                 let approval: ApprovalId = plain[0].parse().expect("an approval's id");
                 let known = self.state.approval(approval).map(|a| a.binding);
                 let binding = match named.get("binding") {
@@ -35,6 +35,7 @@ impl World {
                 let said = match verb {
                     "approve" => AnswerContent::Approve,
                     "deny" => AnswerContent::Deny,
+                    "go-ahead" => AnswerContent::GoAhead,
                     _ => AnswerContent::Fill(serde_json::from_str(plain[1]).expect("JSON")),
                 };
                 let reason = named

@@ -136,7 +136,7 @@ impl World {
 }
 
 /// How an attempt ended: STATUS [OUTPUT] [code=CODE].
-fn outcome(words: &Words<'_>) -> Outcome {
+pub(super) fn outcome(words: &Words<'_>) -> Outcome {
     let status = match words.plain[1] {
         "succeeded" => OutcomeStatus::Succeeded,
         "failed" => OutcomeStatus::Failed,

@@ -23,6 +23,8 @@ use crate::{
 
 /// The audit's reason for an approval that took one tap.
 const NO_REASON: &str = "approved in the console, without a reason";
+/// The verdict that approves what it can without a signature, and lets that begin.
+const GO_AHEAD: &str = "go_ahead";
 /// The most of a statement that stands in the form. A longer one has a page of its own.
 const STATEMENT_CHARS_MAX: usize = 8_000;
 
@@ -56,6 +58,12 @@ pub fn card(
     };
     let can_agree = to_sign.is_some() || !approval.needs_signatures;
     let is_reason_optional = is_mine && can_agree && approval.kind == "gate";
+    let lacks_signature = (!digest.is_empty() && to_sign.is_none())
+        || others
+            .iter()
+            .any(|(_, digest, statement)| !digest.is_empty() && statement.is_none());
+    let can_go_ahead = lacks_signature
+        && (approval.playbook == adhoc::contain::CONTAIN || !approval.together_with.is_empty());
     let fields = html! {
         (form::hidden("binding", &approval.binding))
         (form::hidden("digest", digest))
@@ -79,6 +87,7 @@ pub fn card(
         div.actions {
             @if is_mine {
                 @if can_agree { button.primary name="verdict" value=(verdict) formnovalidate[is_reason_optional] { (yes) } }
+                @if can_go_ahead { button name="verdict" value=(GO_AHEAD) formnovalidate { "Approve, and start what needs no signature" } }
                 button name="verdict" value="deny" { (no) }
             }
             @if is_own { button name="verdict" value="withdraw" { "Withdraw my request" } }
@@ -165,7 +174,8 @@ fn control(field: &view::FormField) -> Markup {
 pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Params) -> Result<SeeOther> {
     let mut client = console.client();
     let verdict = form.required("verdict")?;
-    let reason = match verdict == "approve" && !form.has("reason") {
+    let agrees = ["approve", GO_AHEAD].contains(&verdict);
+    let reason = match agrees && !form.has("reason") {
         true => NO_REASON,
         false => form.required("reason")?,
     }
@@ -175,9 +185,21 @@ pub async fn send(State(console): State<Console>, Path(id): Path<u64>, form: Par
         binding: form.text("binding"),
         digest: form.text("digest"),
     };
+    if verdict == GO_AHEAD {
+        adhoc::contain::require_ways_back(adhoc::library::Library::of(&mut client).await?)?;
+        let request = AnswerApprovalRequest {
+            id,
+            binding: first.binding.to_owned(),
+            verdict: GO_AHEAD.to_owned(),
+            reason: reason.clone(),
+            request_id: client::request_id(),
+            ..AnswerApprovalRequest::default()
+        };
+        client.call(Api::answer_approval, &request).await?;
+    }
     answer(&mut client, &first, &form, &reason, form::request_id(&form)).await?;
     // One denial or withdrawal ends all stages by itself.
-    for text in form.all("also").filter(|_| verdict == "approve") {
+    for text in form.all("also").filter(|_| agrees) {
         let mut words = text.split(' ');
         let [id, binding, digest] = [(); 3].map(|()| words.next().unwrap_or_default());
         let other = Shown {
@@ -236,6 +258,8 @@ async fn answer(
     };
     let asked = approvals::get(client, id, 0, 1).await?;
     match verdict {
+        GO_AHEAD if asked.needs_signatures => return Ok(()),
+        GO_AHEAD => "approve".clone_into(&mut request.verdict),
         "answer" => request.output_json = filled_in(&asked, form)?.to_string(),
         // The key signs only tasks with the digest of those that the page showed. A page without one signs nothing.
         "approve" if asked.signatures > 0 && asked.status == view::ApprovalStatus::Waiting => {

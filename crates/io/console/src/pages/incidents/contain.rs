@@ -75,16 +75,21 @@ pub(super) async fn show(State(console): State<Console>, Path(id): Path<String>)
 }
 
 fn choice(incident: &Overview, sha256: &str, proposal: &Proposal) -> Markup {
-    let group = |title: &str, certainty: Certainty| {
-        let own = Vec::from_iter(proposal.items.iter().filter(|item| item.certainty == certainty));
+    let group = |title: &str, is_default: bool| {
+        let own = Vec::from_iter(
+            proposal
+                .items
+                .iter()
+                .filter(|item| item.is_default() == is_default),
+        );
         html! { @if !own.is_empty() { (ui::card(title, html! { @for one in own { (item(one)) } })) } }
     };
     let periods = [("7d", "7 days"), ("30d", "30 days"), ("90d", "90 days")];
     html! {
         form.stack method="post" action=(address(incident)) {
             (form::hidden("proposal", sha256))
-            (group("In the plan", Certainty::Recorded))
-            (group("Only inferred: tick what you want in the plan", Certainty::Inferred))
+            (group("In the plan", true))
+            (group("Left out: tick what you want in the plan", false))
             @if !proposal.tasks.is_empty() {
                 (ui::card("Left for people, as tasks", html! { ul { @for task in &proposal.tasks { li { (ui::prose(&ui::short(task, 1000))) } } } }))
             }
@@ -101,10 +106,10 @@ fn item(item: &Item) -> Markup {
     html! {
         div.item {
             label.check {
-                input type="checkbox" name="item" value=(item.id) checked[item.certainty == Certainty::Recorded];
+                input type="checkbox" name="item" value=(item.id) checked[item.is_default()];
                 strong { (ui::short(&item.text, 600)) }
             }
-            p { "On " (ui::hosts(&item.hosts)) ". " (ui::short(&item.why, 600)) }
+            p { "On " (ui::hosts(&item.hosts)) ". " @if item.certainty == Certainty::Inferred { "Inferred: " } (ui::short(&item.why, 600)) }
             @if let Some(breaks) = &item.breaks { p { (ui::badge(Tone::Warn, "breaks")) " " (ui::short(breaks, 600)) } }
         }
     }
@@ -129,7 +134,7 @@ pub(super) async fn plan(
     let changed = proposal
         .items
         .iter()
-        .filter(|item| is_ticked(item) != (item.certainty == Certainty::Recorded));
+        .filter(|item| is_ticked(item) != item.is_default());
     let line = changed.fold(
         ui::with_flag(&command(&incident), "--watch", watch),
         |line, item| {

@@ -7,7 +7,7 @@ use proto::v1::GetIncidentRequest;
 use report::Overview;
 
 use super::parts::{self, Part};
-use super::{attack, contain, story, timeline};
+use super::{attack, contain, story, timeline, ways};
 use crate::{
     error::{Error, Result},
     link,
@@ -52,6 +52,7 @@ pub(super) async fn show(
     let whole = |part: Part| part.whole(&path, &query);
     let content = match view {
         "timeline" => timeline::show(client, &incident, &query).await?,
+        "ways back" => whole(ways::list(&incident))?,
         "measures" => whole(attack::measures(&incident))?,
         "findings" => whole(attack::findings(&incident))?,
         "evidence" => whole(parts::evidence(client, &incident).await?)?,
@@ -79,13 +80,16 @@ pub(super) async fn show(
             .iter()
             .map(|why| format!("its ticket is not up to date: {why}")),
     );
+    warnings.extend(incident.attack.doubts.iter().cloned());
     let tab = |words, name| (words, link::with(&path, &[("view", name)]), view == name);
     let mut tabs = vec![tab("Overview", ""), tab("Timeline", "timeline")];
     tabs.extend(incident.story.is_some().then(|| tab("Alerts", "alerts")));
     tabs.extend([tab("Runs", "runs"), tab("Evidence", "evidence")]);
     let progress = contain::progress(client, &incident).await?;
     let needs_plan = incident.attack.intrusion().is_some()
-        && (incident.attack.response.is_none() || !incident.alarms().is_empty());
+        && (incident.attack.response.is_none()
+            || incident.attack.proposal.is_some()
+            || !incident.alarms().is_empty());
     let body = html! {
         (attack::alarms(&incident))
         (progress)
@@ -95,6 +99,7 @@ pub(super) async fn show(
     };
     let state = html! {
         (ui::status(incident.verdict.map_or(incident.status.as_str(), |verdict| verdict.as_str())))
+        @if let Some(state) = incident.attack.containment { (ways::badge(state.as_str())) }
         (story::priority(incident.priority.as_deref()))
         (ui::status(incident.severity.as_str()))
     };
@@ -136,6 +141,7 @@ fn overview(incident: &Overview) -> Markup {
         @if let (Some(all), None) = (&incident.story, incident.attack.intrusion()) { (story::show(incident, all)) }
         div.columns {
             div.stack {
+                (start(&ways::list(incident), html! {}))
                 (start(&parts::tasks(incident), html! {}))
                 (start(&attack::findings(incident), html! {}))
                 (start(&parts::notes(incident), html! {}))

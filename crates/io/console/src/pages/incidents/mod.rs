@@ -10,6 +10,7 @@ mod parts;
 mod report;
 mod story;
 mod timeline;
+mod ways;
 
 use axum::{
     Router,
@@ -79,6 +80,7 @@ pub fn routes() -> Router<Console> {
         .route("/incidents/{id}/steps", post(timeline::correct))
         .route("/incidents/{id}/propose", post(contain::propose))
         .route("/incidents/{id}/contain", get(contain::show).post(contain::plan))
+        .route("/incidents/{id}/accept", post(ways::accept))
         .route("/incidents/{id}/merge", post(change::merge))
         .route("/incidents/{id}/split", post(change::split))
         .route("/mutes", get(mutes::list).post(mutes::add))
@@ -193,6 +195,7 @@ pub(super) fn queue(incidents: &[IncidentSummary]) -> Markup {
                     } @else {
                         (ui::status(incident.verdict.as_ref().unwrap_or(&incident.status)))
                     }
+                    @if let Some(state) = &incident.containment { " " (ways::badge(state)) }
                     @if incident.open_tasks > 0 { div.muted { (client::words::plural(incident.open_tasks, "open task")) } }
                 }
                 td { (incident.owner.as_deref().unwrap_or_default()) }

@@ -167,7 +167,8 @@ async fn ask_rollback(State(console): State<Console>, Path(id): Path<String>) ->
         } @else {
             (ui::card("What is undone, in this order", undone(&plan)))
         }
-        @if is_active || !plan.undo.is_empty() {
+        (crate::pages::active::consequences(&plan.consequences))
+        @if is_active || reply.ends_hold || !plan.undo.is_empty() {
             (ui::card("Confirm", form::post(&format!("{}/rollback", link::run(&id)), confirm)))
         }
     };

@@ -135,6 +135,8 @@ impl State {
         self.replace_members(restore, &mut ctx)?;
         self.stop_after_restore(backup_at, &ctx);
         self.pause_retention_after_restore();
+        self.review_repeats(&mut ctx);
+        self.follow_up_measures(&mut ctx);
 
         self.note_unrecorded(&ctx.out.runs);
         let (stamp, names_hosts) = ((self.applied_index, self.now), self.access.rules().audits_hosts);

@@ -186,6 +186,7 @@ impl State {
         ctx.out.presence = true;
         self.watch_absence(id, ctx);
         self.watch_retirement(id, ctx);
+        self.keep_up(id, ctx);
         let Some(agent) = self.agents.get(id) else { return };
         if online && !agent.open.is_empty() {
             ctx.out.agents.insert(id.clone());
@@ -218,6 +219,7 @@ impl State {
                 self.announce_alarm(id, &problem.code, &problem.message, ctx);
             }
         }
+        self.keep_up(id, ctx);
     }
 
     /// Writes a new alarm about a host to the leader's log and to the audit.

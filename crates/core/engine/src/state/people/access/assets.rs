@@ -127,29 +127,38 @@ impl Run {
         items: &[u32],
         ctx: &mut RunContext<'_>,
     ) -> bool {
-        let guards = ctx.access.policy().map(|policy| &policy.guards);
-        let Some(guards) = guards.filter(|guards| !guards.protected_accounts.is_empty()) else {
-            return false;
-        };
         if self.restricts(step) != Some(Asset::Account) {
             return false;
         }
-        let refusal = |&item: &u32| {
-            let parameters = self.parameters_of(step, &[item]).next()?;
-            let user = *self.action(step)?.assets_in(&parameters).first()?;
-            let account = guards.protecting(user)?;
-            let why = format!(
-                "{user} is left alone, because the policy protects the account {account}: \
-                 `cordon policy set --unprotect-account` changes that"
-            );
-            // A probe only looks at what an earlier attempt did.
-            self.probing(step, item).is_none().then_some((item, why))
-        };
-        let refused: Vec<(u32, String)> = items.iter().filter_map(refusal).collect();
+        // A probe only looks at what an earlier attempt did.
+        let changing = items.iter().filter(|item| self.probing(step, **item).is_none());
+        let refused =
+            Vec::from_iter(changing.filter_map(|&item| Some((item, self.protection(step, item, ctx)?))));
         for (item, why) in &refused {
-            self.end(step, *item, TaskStatus::Failed, Some(error(PROTECTED, why)), ctx);
+            self.end(step, *item, TaskStatus::Failed, Some(why.clone()), ctx);
         }
         !refused.is_empty()
+    }
+
+    /// The refusal of a task that would restrict a protected account.
+    pub(in crate::state) fn protection(
+        &self,
+        step: u16,
+        item: u32,
+        ctx: &RunContext<'_>,
+    ) -> Option<crate::command::TaskError> {
+        let guards = &ctx.access.policy()?.guards;
+        if guards.protected_accounts.is_empty() || self.restricts(step) != Some(Asset::Account) {
+            return None;
+        }
+        let parameters = self.parameters_of(step, &[item]).next()?;
+        let user = *self.action(step)?.assets_in(&parameters).first()?;
+        let account = guards.protecting(user)?;
+        let why = format!(
+            "{user} is left alone, because the policy protects the account {account}: \
+             `cordon policy set --unprotect-account` changes that"
+        );
+        Some(error(PROTECTED, why))
     }
 
     /// The distinct parameters of these tasks.

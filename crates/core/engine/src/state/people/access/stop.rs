@@ -84,6 +84,7 @@ impl State {
         for id in self.runs.active().clone() {
             self.with_run(id, ctx, Run::interrupt);
         }
+        self.review_repeats(ctx);
         Ok(())
     }
 

@@ -20,8 +20,44 @@ impl State {
         let Actor::Operator(operator) = ctx.actor else {
             return Err(Refusal::Invalid("only people answer".into()));
         };
+        if given.said == AnswerContent::GoAhead {
+            return self.let_stages_go_ahead(operator, given, ctx);
+        }
         self.answer_as(operator, given, ctx)?;
         self.share_answer(operator, given, ctx);
+        Ok(Reply::Done)
+    }
+
+    fn let_stages_go_ahead(
+        &mut self,
+        operator: &str,
+        given: &GiveAnswer,
+        ctx: &mut ApplyContext<'_>,
+    ) -> Result<Reply, Refusal> {
+        match self.may_answer(operator, given.approval) {
+            Ok(_) | Err(Refusal::Answer(AnswerRefusal::Repeated { .. })) => self.check_answer(given)?,
+            Err(refusal) => return Err(refusal),
+        }
+        let approval = self.known_approval(given.approval)?;
+        let (id, run) = (approval.id, approval.run);
+        let steps = self
+            .runs
+            .get(&run)
+            .filter(|_| approval.change.is_none())
+            .map(|run| run.staged_with(approval.step))
+            .unwrap_or_default();
+        if steps.is_empty() {
+            let what = "not a part of a plan with stages, so nothing else waits for it".to_owned();
+            return Err(AnswerRefusal::Kind { id: id.0, what }.into());
+        }
+        self.with_run(run, ctx, |run, ctx| {
+            for step in steps {
+                run.steps[usize::from(step)].signing.lets_stages_go_ahead = true;
+            }
+            let detail = serde_json::json!({"approval": id, "reason": given.reason});
+            ctx.events.note("approval.go_ahead", run.id, detail);
+            run.touch(ctx);
+        });
         Ok(Reply::Done)
     }
 

@@ -146,6 +146,7 @@ impl Run {
             AnswerContent::Approve => "approval.approve",
             AnswerContent::Deny => "approval.deny",
             AnswerContent::Fill(_) => "approval.answer",
+            AnswerContent::GoAhead => unreachable!("it does not count as an answer"),
         };
         let mut detail = approval.audit_detail(&answer);
         if let AnswerContent::Fill(output) = said {

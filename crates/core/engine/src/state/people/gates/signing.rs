@@ -43,6 +43,9 @@ pub struct Signing {
     pub(in crate::state) held: BTreeSet<u32>,
     /// Oldest first.
     requests: Vec<SignedRequest>,
+    /// An approver has decided that the other stages need not wait for the `held` items.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(in crate::state) lets_stages_go_ahead: bool,
 }
 
 /// A request that was approved with signatures.
@@ -250,7 +253,7 @@ impl Run {
     }
 
     /// The tasks whose hosts demand signatures for them, each with the number.
-    fn demands(
+    pub(in crate::state) fn demands(
         &self,
         step: u16,
         items: impl Iterator<Item = u32>,

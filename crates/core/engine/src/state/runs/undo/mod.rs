@@ -278,14 +278,22 @@ impl Run {
         false
     }
 
+    /// Whether a step begins measures, and its undo is the inverse of its action.
+    pub(crate) fn is_undone_by_inverse(&self, step: u16) -> bool {
+        let inverse = || self.action(step)?.inverse;
+        let compensate = self.declared(step).compensate.as_ref();
+        self.measure_of(step).is_some_and(|(_, begins)| begins)
+            && compensate.is_none_or(|by| inverse() == Some(by.action.as_str()))
+    }
+
     /// Whether a repeated call found the change already made, possibly by someone else.
     pub(crate) fn may_have_found_others_work(&self, step: u16, item: u32) -> bool {
         let error = self.task(step, item).error.as_ref();
         error.is_some_and(|error| error.code == crate::command::FOUND_DONE)
     }
 
-    /// Before a retry, records that the previous attempt may have taken effect.
-    pub(super) fn remember_effect(&mut self, step: u16, item: u32, did: TaskEffect) {
+    /// Records an effect that the task's outcome will not show: that of an earlier attempt, or a measure that it has joined.
+    pub(in crate::state) fn remember_effect(&mut self, step: u16, item: u32, did: TaskEffect) {
         if did != TaskEffect::Nothing {
             let probes = &mut self.steps[usize::from(step)].probes;
             probes.entry(item).or_default().done_before = true;
@@ -502,7 +510,7 @@ fn never_begins(task: &Task) -> bool {
     ended && task.token == 0 && !may_be_tried_again(task, true)
 }
 
-/// An undo task is skipped only if its measure was already lifted.
+/// An undo task is skipped only if its measure has ended, or stays for other holders.
 fn leaves_nothing_to_undo(undo: &Task) -> bool {
     matches!(undo.status, TaskStatus::Succeeded | TaskStatus::Skipped)
 }

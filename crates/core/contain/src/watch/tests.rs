@@ -1,0 +1,201 @@
+use catalogue::host::Disk;
+use catalogue::table::Row as _;
+use engine::command::attack::{Blindness, Examination, Watch};
+use serde_json::{Value, json};
+
+use super::*;
+
+const STRANGER: &str = "203.0.113.66";
+const START: u64 = 100 * DAY_MS;
+
+/// The intruder has reached `web`, and the plan has left their account `toor` there.
+fn attack() -> Attack {
+    let hosts = BTreeSet::from(["web".parse().unwrap()]);
+    let account = Way {
+        id: "a".into(),
+        text: String::new(),
+        hosts: hosts.clone(),
+        measure: Some((Kind::Account, "toor".into())),
+        until: None,
+        is_chosen: false,
+        is_inferred: false,
+        failures: BTreeMap::new(),
+    };
+    Attack {
+        response: Some(Response {
+            run: "01a2cd9a-6179-72da-bba1-533b5bc763a8".parse().unwrap(),
+            at: day(0),
+            ways: vec![account],
+            gaps: Vec::new(),
+            watch: Watch {
+                from: day(0),
+                addresses: [STRANGER.to_owned()].into(),
+                ..Watch::default()
+            },
+        }),
+        examination: Some(Examination {
+            hosts,
+            ..Examination::default()
+        }),
+        ..Attack::default()
+    }
+}
+
+fn day(number: i64) -> Timestamp {
+    Timestamp(START.saturating_add_signed(number * DAY_MS.cast_signed()))
+}
+
+fn row(kind: &str, on_day: i64, mut cells: Value) -> Record {
+    cells["kind"] = kind.into();
+    Record {
+        time_ms: day(on_day).0.cast_signed(),
+        ..Record::from_json(&cells)
+    }
+}
+
+fn login(kind: &str, on_day: i64, user: &str) -> Record {
+    row(kind, on_day, json!({"user": user, "remote_address": STRANGER}))
+}
+
+/// One look at `web`, whose result the attack keeps. Without rows, the query has failed.
+fn look(attack: &mut Attack, on_day: i64, rows: Option<Vec<Record>>, disks: &[Disk]) -> Look {
+    let (response, host) = (attack.response.clone().unwrap(), "web".parse().unwrap());
+    let reading = Reading {
+        host: &host,
+        is_asked: true,
+        has_failed: rows.is_none(),
+        is_online: true,
+        disks,
+    };
+    let (answers, gaps) = (
+        Rows::from_iter(rows.map(|rows| ("web".to_owned(), rows))),
+        Gaps::default(),
+    );
+    let look = judge(attack, &response, &answers, &gaps, day(on_day));
+    attack.sightings.positions = Some(advance(
+        attack,
+        &response,
+        [reading].into_iter(),
+        &answers,
+        &gaps,
+        day(on_day),
+    ));
+    attack.sightings.seen_ms.extend(look.seen_ms.clone());
+    look
+}
+
+fn obstacle(attack: &Attack) -> Option<Blindness> {
+    attack
+        .sightings
+        .positions
+        .as_ref()?
+        .obstacles
+        .values()
+        .next()
+        .copied()
+}
+
+#[test]
+fn watch_reads_all_that_a_host_has_missed_even_after_a_later_plan() {
+    let mut attack = attack();
+    look(&mut attack, 1, Some(Vec::new()), &[]);
+    look(&mut attack, 2, None, &[]);
+    assert_eq!(obstacle(&attack), None);
+    look(&mut attack, 11, None, &[]);
+    assert_eq!(obstacle(&attack), Some(Blindness::Unreadable));
+    let asked = questions(&attack, attack.response.as_ref().unwrap(), day(11));
+    assert_eq!(
+        json!([asked.since, asked.recent, asked.behind]),
+        json!(["864600s", "600s", ["web"]])
+    );
+
+    attack.response.as_mut().unwrap().watch.from = day(5);
+    assert_eq!(
+        look(&mut attack, 12, Some(vec![login("login", 3, "ann")]), &[])
+            .logins
+            .len(),
+        1
+    );
+    assert_eq!(obstacle(&attack), None);
+    assert!(attack.sightings.positions.unwrap().behind.is_empty());
+}
+
+#[test]
+fn watch_finds_a_login_among_many_and_later_refusals() {
+    let mut attack = attack();
+    look(&mut attack, 3, Some(vec![login("failed_login", 2, "ann")]), &[]);
+    let mut rows = Vec::from_iter((0..50).map(|number| login("failed_login", 3, &format!("a{number}"))));
+    rows.push(login("login", 1, "zoe"));
+    let found = look(&mut attack, 4, Some(rows), &[]);
+    assert_eq!((found.logins.len(), found.returns.len()), (1, RETURNS_MAX));
+}
+
+#[test]
+fn watch_covers_accounts_requests_and_wiped_logs() {
+    let request = |status| {
+        Record::new(
+            day(1).0.cast_signed(),
+            Event::Request {
+                client: STRANGER.parse().unwrap(),
+                status,
+            },
+        )
+    };
+    for (row, signs) in [
+        (
+            row("login", 1, json!({"user": "toor", "remote_address": "192.0.2.1"})),
+            1,
+        ),
+        (
+            row("login", 1, json!({"user": "ann", "remote_address": "192.0.2.1"})),
+            0,
+        ),
+        (request(200), 1),
+        (request(404), 0),
+        (row("log_cleared", 1, json!({})), 1),
+        (row("log_cleared", -1, json!({})), 0),
+        (row("log_cleared", 1, json!({"user": "ann"})), 0),
+    ] {
+        assert_eq!(
+            look(&mut attack(), 2, Some(vec![row.clone()]), &[]).returns.len(),
+            signs,
+            "{row:?}"
+        );
+    }
+}
+
+#[test]
+fn watch_tells_a_rotated_log_from_a_cut_or_deleted_one() {
+    let mut attack = attack();
+    for (on_day, begins, signs, blindness) in [
+        (1, None, 0, None),
+        (9, Some(-20), 0, None),
+        (10, Some(2), 0, None),
+        (11, Some(11), 1, None),
+        (12, Some(11), 0, None),
+        (13, None, 0, Some(Blindness::LogMissing)),
+    ] {
+        let mut rows = vec![Record::new(0, Event::Clock { ended_ms: 0 })];
+        rows.extend(begins.map(|begins| row("source", begins, json!({"text": "auth log"}))));
+        let found = look(&mut attack, on_day, Some(rows), &[]).returns.len();
+        assert_eq!((found, obstacle(&attack)), (signs, blindness), "day {on_day}");
+    }
+}
+
+#[test]
+fn watch_is_blind_only_if_the_disk_of_the_logs_is_full() {
+    for (full, blindness) in [
+        ("/", None),
+        ("/var", Some(Blindness::DiskFull)),
+        ("/var/lo", None),
+    ] {
+        let disks = ["/", "/var", "/var/lo"].map(|mount| Disk {
+            mount: mount.into(),
+            total_bytes: 1 << 30,
+            free_bytes: u64::from(mount != full) << 30,
+        });
+        let mut attack = attack();
+        look(&mut attack, 1, Some(Vec::new()), &disks);
+        assert_eq!(obstacle(&attack), blindness, "{full}");
+    }
+}
