@@ -15,9 +15,13 @@ patterns! {
         r"|/\.(cache|ssh)(/[^/]+){1,2}\z|/(\.{3,}|\.* +)/",
     );
     /// Hidden by convention.
-    USUAL = r"(\A|/)\.(v?env|virtualenvs?|bin|pnpm|nvm|pyenv|rbenv|cargo|acme\.sh)(/|\z)";
+    USUAL = r"(\A|/)\.(v?env|virtualenvs?|bin|pnpm|nvm|pyenv|rbenv|cargo|acme\.sh)(/|\z)|/\.git/hooks/[^/]+\z";
     /// Hidden files that are meant to be read as code.
     USUAL_SETTINGS = r"(\A|/)\.([\w.-]*(rc|profile|env|config|conf|aliases|secrets?|pnp|settings)\b|bash_|zsh)[^/]*\z";
+    /// Where people keep files of variables and functions: in their homes, and in the folder of one program's settings.
+    SETTINGS_FOLDER = r"\A((~\w*|\$\{?HOME\}?|%h|/root|/home/[^/]+)/|/(etc|opt|srv|var/www)(/[^./][^/]*)+/[^/]+\z)";
+    /// Folders whose content nobody writes by hand, or whose names are made to be overlooked.
+    UNTENDED_FOLDER = r"/(\.cache|\.{3,}|\.* +)/";
     SYSTEM_NAME = concat!(
         r"/(systemd[\w.-]*|k(worker|thread|softirq|swapd|audit|devtmpfs)[^/]*|dbus[\w.-]*|udevd?(-[\w-]+)?|sshd[\w-]*|crond?|atd",
         r"|r?syslogd?|auditd|a?getty|polkitd?|irqbalanced?|NetworkManager[\w-]*|\[[^/]*\])\z",
@@ -50,6 +54,13 @@ pub fn of_loaded(path: &str) -> Option<Behaviour> {
     let is_usual = in_home.is_some_and(|rest| !rest.trim_end_matches('/').contains('/'))
         || USUAL_SETTINGS.is_match(path.as_bytes());
     of_program(path).filter(|found| *found == Behaviour::RunsTemporary || !is_usual)
+}
+
+/// What it means that a shell reads this path with `.` or `source`. The lines of such a file are judged too, so where
+/// people keep their settings, a hidden name says nothing by itself.
+pub fn of_sourced(path: &str) -> Option<Behaviour> {
+    let is_usual = SETTINGS_FOLDER.is_match(path.as_bytes()) && !UNTENDED_FOLDER.is_match(path.as_bytes());
+    of_loaded(path).filter(|found| *found == Behaviour::RunsTemporary || !is_usual)
 }
 
 /// Whether a program from no package has the name or the place of a part of the system.

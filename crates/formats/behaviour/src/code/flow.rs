@@ -41,6 +41,8 @@ patterns! {
     NOT_A_CALL = r#"(\b(function|def|sub)\s+&?|->|::|[$'"`\\])\z"#;
     /// JavaScript's regular expressions have an `exec` too, and Python's libraries an `eval`.
     OTHER_RECEIVER = r"(/[a-z]*|\b(re|rx|self|this|ast|\w*([Rr]eg[Ee]?[Xx]?p?|[Pp]attern|RE|Re)|[A-Z_]{3,}))\.\z";
+    /// A function or an object that the code itself defines. No request can choose it, whatever it is given.
+    DEFINITION = r"\A\s*((static\s+)?(function|fn)\s*&?\s*\(|new\s+[\w\\])";
     PIECES = r#"['"]\s*[.^]\s*['"]"#;
     TEMPORARY_FOLDER = r"\b(sys_get_temp_dir|tmpdir|gettempdir)\s*\(";
     /// A command that begins with the name of its program.
@@ -90,10 +92,12 @@ pub fn of_call(
         Sink::Load => note(RunsEncoded, DECODED.is_match(&resolved)),
         Sink::Variable => {
             let variable = text[name].split(|byte| b"[(".contains(byte)).next();
-            let callee = resolve(variable.unwrap_or_default(), before, language);
+            let variable = variable.unwrap_or_default();
+            let is_defined = last_value(variable, before).is_some_and(|value| DEFINITION.is_match(value));
+            let callee = resolve(variable, before, language);
             let is_chosen =
                 REQUEST.is_match(&callee) || DECODED.is_match(&callee) || PIECES.is_match(&callee);
-            note(RunsRequest, is_from_request && is_chosen);
+            note(RunsRequest, is_from_request && is_chosen && !is_defined);
         }
         Sink::Write => {
             let is_page = strings(&resolved)

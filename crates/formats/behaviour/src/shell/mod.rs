@@ -248,7 +248,7 @@ impl Reader {
                 } else {
                     Data::default()
                 });
-                self.note(places::of_loaded(&file.text));
+                self.note(places::of_sourced(&file.text));
                 self.named.sourced.push(self.with_home(&file.text));
             }
             ("cd", [folder, ..]) => {

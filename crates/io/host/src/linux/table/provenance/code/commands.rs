@@ -51,11 +51,10 @@ pub fn of_startup(row: &Startup) -> Option<Vec<String>> {
         all.extend(behaviour::of(Language::Settings, text.as_bytes()).into_keys());
     }
     if let Some(program) = &row.foreign_program {
-        let is_read = is_shell || row.command.as_ref().is_none_or(|command| *command == row.path);
-        all.extend(if is_read {
-            places::of_loaded(program)
-        } else {
-            places::of_program(program)
+        all.extend(match &row.command {
+            Some(command) if *command != row.path && is_shell => places::of_sourced(program),
+            Some(command) if *command != row.path => places::of_program(program),
+            _ => places::of_loaded(program),
         });
         all.extend(places::poses_as_system(program).then_some(Behaviour::RunsImpostor));
     }
