@@ -49,6 +49,8 @@ super::table! {
         provenance: Option<&'static str> => ["packaged", "modified", "unowned", "missing", "unknown"],
         /// With `provenance`: its package, as `NAME=VERSION`.
         package: Option<String>,
+        /// With `provenance`: the permissions that its package manager records, in octal. dpkg records only overrides.
+        package_mode: Option<String>,
         /// With `traits`: `executable`, `setuid`, `setgid`, `capabilities`, `world_writable`, `immutable`, `append_only`.
         traits: Option<Vec<String>>,
         /// With `code`: the packaged program or library whose name now leads to this entry, through a link, an alternative or a diversion.

@@ -59,6 +59,30 @@ pub struct Installed<'a> {
     pub version: &'a str,
     /// Empty: it has none.
     pub source: &'a str,
+    /// Empty: the source has the package's version, or the agent is too old to report it.
+    pub source_version: &'a str,
+}
+
+impl Installed<'_> {
+    /// The name of its source package. That of an rpm is a file, `NAME-VERSION-RELEASE.src.rpm`.
+    fn source_name(&self) -> Option<&str> {
+        match self.kind {
+            "rpm" => self.source.rsplitn(3, '-').nth(2),
+            _ => Some(self.source),
+        }
+    }
+
+    /// For a signed kernel: the source that its code comes from. The source that the package names only adds the
+    /// signature, and advisories never name it. Debian has `linux-signed-amd64` for `linux`, and Ubuntu has
+    /// `linux-signed-hwe-6.8` for `linux-hwe-6.8`.
+    fn unsigned_source(&self) -> Option<String> {
+        let (start, variant) = self.source.split_once("-signed").filter(|_| self.kind == "deb")?;
+        let variant = match variant {
+            "-amd64" | "-arm64" | "-i386" => "",
+            other => other,
+        };
+        start.starts_with("linux").then(|| format!("{start}{variant}"))
+    }
 }
 
 impl Packages {
@@ -104,26 +128,33 @@ impl Sought {
 
     /// Whether it is about this package, in any version.
     pub fn names(&self, installed: Installed<'_>) -> bool {
-        // Distributions write their advisories about source packages. That of an rpm is `NAME-VERSION-RELEASE.src.rpm`.
-        let source = match installed.kind {
-            "rpm" => installed.source.rsplitn(3, '-').nth(2),
-            _ => Some(installed.source),
-        };
+        // Distributions write their advisories about source packages.
+        let is_source = installed.source_name() == Some(&self.name)
+            || installed
+                .unsigned_source()
+                .is_some_and(|source| source == self.name);
         self.kind.as_deref().is_none_or(|kind| kind == installed.kind)
             && match installed.kind {
                 "python" => python_name(&self.name) == python_name(installed.name),
-                _ => self.name.eq_ignore_ascii_case(installed.name) || source == Some(&self.name),
+                _ => self.name.eq_ignore_ascii_case(installed.name) || is_source,
             }
     }
 
     /// Whether the installed version is sought. None: the versions cannot be compared.
     pub fn has_version(&self, installed: Installed<'_>) -> Option<bool> {
+        // A record is about the source, also if the package has the same name. A person's list is about the package then.
+        let is_about_source = installed.source_name() == Some(&self.name)
+            && (self.advisory.is_some() || self.name != installed.name);
+        let whole = match installed.source_version {
+            version if is_about_source && !version.is_empty() => version,
+            _ => installed.version,
+        };
         let keeps = |(limit, version): &(Limit, String)| {
             let scheme = Scheme::of(installed.kind)?;
             // People write `5.6.0` for `1:5.6.0-2`. A record has whole versions.
             let own = match self.advisory {
-                None => scheme.shorten_like(installed.version, version),
-                Some(_) => installed.version,
+                None => scheme.shorten_like(whole, version),
+                Some(_) => whole,
             };
             // `2.1.0+cpu` of Python and `1.2-3+b1` of Debian are builds of the version before the `+`.
             let own = match own.rsplit_once('+') {
@@ -224,7 +255,7 @@ fn python_name(name: &str) -> String {
 mod tests {
     use super::*;
 
-    /// Whether a file seeks the package `KIND NAME VERSION [SOURCE]`.
+    /// Whether a file seeks the package `KIND NAME VERSION [SOURCE [SOURCE_VERSION]]`.
     fn seeks(file: &str, package: &str) -> Option<bool> {
         let mut packages = Packages::default();
         packages.read(file.as_bytes()).unwrap();
@@ -235,6 +266,7 @@ mod tests {
             name: words[1],
             version: words[2],
             source: words.get(3).unwrap_or(&""),
+            source_version: words.get(4).unwrap_or(&""),
         };
         let sought = packages.sought.iter().find(|one| one.names(installed));
         sought.map_or(Some(false), |one| one.has_version(installed))
@@ -369,6 +401,29 @@ mod tests {
                 seeks(record, &format!("npm a {version}")),
                 Some(is_sought),
                 "{version}"
+            );
+        }
+    }
+
+    #[test]
+    fn record_is_about_the_source_and_its_version() {
+        let debian_kernel = "deb linux-image-6.1.0-21-amd64 6.1.90-1 linux-signed-amd64 6.1.90+1";
+        let ubuntu_kernel = "deb linux-image-6.8.0-40-generic 6.8.0-40.40 linux-signed-hwe-6.8";
+        let dmsetup = "deb dmsetup 2:1.02.185-2 lvm2 2.03.16-2";
+        for (name, fixed, package, is_sought) in [
+            ("linux", "6.1.123-1", debian_kernel, true),
+            ("linux", "6.1.90-1", debian_kernel, false),
+            ("linux-hwe-6.8", "6.8.0-45.45", ubuntu_kernel, true),
+            ("linux", "6.8.0-45.45", ubuntu_kernel, false),
+            ("lvm2", "2.03.16-3", dmsetup, true),
+            ("lvm2", "2.03.16-2", dmsetup, false),
+        ] {
+            let record = serde_json::json!({"id": "A", "affected": [{"package": {"ecosystem": "Debian", "name": name},
+                "ranges": [{"type": "ECOSYSTEM", "events": [{"introduced": "0"}, {"fixed": fixed}]}]}]});
+            assert_eq!(
+                seeks(&record.to_string(), package),
+                Some(is_sought),
+                "{name} {fixed}"
             );
         }
     }

@@ -85,6 +85,7 @@ fn sought(id: &str, affected: &Value) -> Result<Sought, String> {
             name,
             version,
             source: "",
+            source_version: "",
         }) != Some(true)
     };
     let versions = items(&affected["versions"])

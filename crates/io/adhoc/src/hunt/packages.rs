@@ -79,7 +79,16 @@ pub async fn load(client: &mut Client, run: Run) -> Result<(Packages, Results, V
         }
     }
     let results = Results::load_for_pages(client, run, None, &View::default()).await?;
-    let columns = ["kind", "name", "version", "source", "status", "path"].map(str::to_owned);
+    let columns = [
+        "kind",
+        "name",
+        "version",
+        "source",
+        "source_version",
+        "status",
+        "path",
+    ]
+    .map(str::to_owned);
     let mut matches = Vec::new();
     for group in results.steps.iter().flat_map(|step| step.groups(&columns)) {
         let cell = |column: &str| {
@@ -94,6 +103,7 @@ pub async fn load(client: &mut Client, run: Run) -> Result<(Packages, Results, V
             name: cell("name"),
             version: cell("version"),
             source: cell("source"),
+            source_version: cell("source_version"),
         };
         // dpkg remembers a removed package as long as its configuration is there.
         let is_removed = cell("status").ends_with(" config-files");
@@ -166,6 +176,7 @@ mod tests {
             name: "a",
             version: "1.0-1+deb11u1",
             source: "",
+            source_version: "",
         };
         let is_certain = |host| {
             judge(&Vec::from_iter(&packages.sought), installed, host).map(|(doubt, _)| doubt.is_none())

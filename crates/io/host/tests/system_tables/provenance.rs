@@ -81,6 +81,13 @@ fn provenance_compares_files_with_their_package() {
 }
 
 #[test]
+fn provenance_has_the_mode_that_dpkg_was_told_to_set() {
+    let system = with_package(&["/opt/a b", "/opt/c"]);
+    system.write("/var/lib/dpkg/statoverride", "root web 4750 /opt/a b\n");
+    assert_eq!(ask(&system, "files", json!({}), "package_mode"), ["4750", "null"]);
+}
+
+#[test]
 fn hash_of_a_package_changes_with_a_recorded_digest() {
     let system = with_package(&["/opt/a"]);
     let query = Query {

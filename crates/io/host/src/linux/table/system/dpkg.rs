@@ -1,4 +1,4 @@
-//! dpkg's database: `status`, `diversions`, and each package's `.list` and `.md5sums`.
+//! dpkg's database: `status`, `diversions`, `statoverride`, and each package's `.list` and `.md5sums`.
 
 use std::collections::HashMap;
 use std::ffi::OsStr;
@@ -16,6 +16,7 @@ use crate::times::changed_ms;
 
 const STATUS: &str = "/var/lib/dpkg/status";
 const DIVERSIONS: &str = "/var/lib/dpkg/diversions";
+const OVERRIDES: &str = "/var/lib/dpkg/statoverride";
 const INFO: &str = "/var/lib/dpkg/info";
 /// Images without dpkg have a file for each package here.
 const STATUS_PARTS: &str = "var/lib/dpkg/status.d/*";
@@ -42,6 +43,15 @@ pub fn each<R: Row>(
         .iter()
         .map(|[from, to, by]| (*from, (*to, *by)));
     let diversions: Diversions<'_> = diversions.collect();
+    let overrides = match files {
+        Files::With => present(
+            disk::read_text(query, OVERRIDES.as_ref(), DATABASE_BYTES_MAX),
+            OVERRIDES.as_ref(),
+            rows.gaps(),
+        ),
+        Files::Without => None,
+    };
+    let overrides = overridden_modes(overrides.as_deref().unwrap_or_default());
     let info = Folder::open(query, INFO.as_ref()).ok();
 
     if let Some(update) = disk::find(query, Path::new("/"), UPDATES, rows.gaps()).first() {
@@ -90,9 +100,14 @@ pub fn each<R: Row>(
             let is_removed = status
                 .as_ref()
                 .is_some_and(|status| status.ends_with(" config-files"));
+            // `NAME`, or `NAME (VERSION)` if the source has another version than the package.
+            let source = field(paragraph, "Source").map(first_word);
+            let source_version =
+                source.and_then(|(_, rest)| rest.trim().strip_prefix('(')?.strip_suffix(')'));
             let package = Package {
                 kind: "deb",
-                source: field(paragraph, "Source").map(|source| first_word(source).0.to_owned()),
+                source: source.map(|(name, _)| name.to_owned()),
+                source_version: source_version.map(str::to_owned),
                 vendor: cell("Maintainer"),
                 installed_ms: list_stat.as_ref().map(changed_ms),
                 path: shown(path),
@@ -130,6 +145,7 @@ pub fn each<R: Row>(
             }
             for file in &mut shipped {
                 file.needs_digest = needs_digest && !file.is_config;
+                file.overridden_mode = overrides.get(&*file.path).copied();
                 if let Some((to, by)) = diversions.get(&*file.path)
                     && *by != package.name.as_bytes()
                 {
@@ -140,6 +156,16 @@ pub fn each<R: Row>(
         }
     }
     Ok(())
+}
+
+/// The permissions of each path, from lines of the form `USER GROUP MODE PATH`.
+fn overridden_modes(text: &str) -> HashMap<&[u8], u32> {
+    let modes = text.lines().filter_map(|line| {
+        let mut fields = line.splitn(4, ' ').skip(2);
+        let mode = u32::from_str_radix(fields.next()?, 8).ok()?;
+        Some((fields.next()?.as_bytes(), mode))
+    });
+    modes.collect()
 }
 
 /// The files of a package, and whether every line of `sums` was understood. The list decides which files there are,

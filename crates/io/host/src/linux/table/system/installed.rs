@@ -24,6 +24,8 @@ pub struct Shipped<'a> {
     pub link: Option<&'a [u8]>,
     /// With the bits of the type.
     pub mode: Option<u32>,
+    /// The permissions that `dpkg-statoverride` has recorded.
+    pub overridden_mode: Option<u32>,
     pub user: Option<&'a [u8]>,
     pub group: Option<&'a [u8]>,
 }

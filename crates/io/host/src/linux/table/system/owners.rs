@@ -35,6 +35,8 @@ pub struct Owned {
     pub digest: Option<(Algorithm, Box<[u8]>)>,
     /// Whether a regular file in this place must have a digest.
     pub needs_digest: bool,
+    /// The permissions that the database records.
+    pub mode: Option<u32>,
     /// Whether [`key`] took `/usr` off its path.
     is_in_usr: bool,
 }
@@ -74,6 +76,7 @@ impl Owners {
                         package: owners.packages.len(),
                         digest: file.digest.map(|(algorithm, digest)| (algorithm, digest.into())),
                         needs_digest: file.needs_digest,
+                        mode: file.mode.or(file.overridden_mode).map(|mode| mode & 0o7777),
                         is_in_usr: key.len() < path.len(),
                     };
                     owners.files.insert(key.into(), owned);

@@ -78,6 +78,7 @@ fn parse<'a>(bytes: &'a [u8], path: &Path, files: Files) -> Result<(Package, Vec
         version: format!("{epoch}{}-{}", text(rpm::VERSION)?, text(rpm::RELEASE)?),
         arch: header.text(rpm::ARCH),
         source: header.text(rpm::SOURCE_RPM),
+        source_version: None,
         vendor: header.text(rpm::VENDOR),
         status: None,
         sha256: None,
@@ -104,6 +105,7 @@ fn parse<'a>(bytes: &'a [u8], path: &Path, files: Files) -> Result<(Package, Vec
         digest: file.digest.map(|digest| (algorithm, digest)),
         link: file.link,
         mode: file.mode,
+        overridden_mode: None,
         user: file.user,
         group: file.group,
     });
