@@ -84,6 +84,20 @@ fn code_is_followed_from_units_servers_jobs_and_profiles() {
 }
 
 #[test]
+fn code_is_followed_through_links_in_served_folders_or_else_is_named() {
+    let system = with_package(&["/usr/sbin/nginx"]);
+    system.write("/etc/nginx/nginx.conf", "root /var/www/html;");
+    system.write("/var/www/html/media/index.php", "");
+    system.write("/mnt/volume/uploads/2025/a.php", "");
+    system.write("/tmp/b.php", "");
+    system.link("/var/www/html/media/uploads", "/mnt/volume/uploads");
+    system.link("/var/www/html/drafts", "/tmp");
+    let (rows, not_watched) = ask(&system, "files", &["/"], "application filename");
+    assert_eq!(rows, ["/mnt/volume/uploads a.php", "/var/www/html index.php"]);
+    assert_eq!(not_watched, ["/tmp (served through /var/www/html/drafts)"]);
+}
+
+#[test]
 fn code_of_python_is_compared_with_its_record() {
     let (system, site) = (
         with_package(&["/usr/bin/python3"]),

@@ -1,12 +1,13 @@
 //! Follows units, jobs, servers and processes to the folders and the files that they load.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::path::{Path, PathBuf};
 
 use approval::secrets::covers;
 use behaviour::{Language, places, shell};
 use catalogue::table::processes::Process;
 use catalogue::table::startup::Startup;
+use rustix::fs::FileType;
 
 use crate::formats::lines::setting;
 use crate::formats::settings;
@@ -39,6 +40,9 @@ const MARKERS: [&str; 9] = [
     "manage.py",
     "wp-config.php",
 ];
+/// The most folders beneath a served one in which links are looked for in advance, the shallowest first. A link
+/// further down is met by the search itself, which may have passed its target by then, and so only names it.
+const LINK_SEARCH_FOLDERS_MAX: usize = 200;
 /// The most paths that are named as not watched.
 const NOT_WATCHED_MAX: usize = 32;
 
@@ -47,6 +51,8 @@ const NOT_WATCHED_MAX: usize = 32;
 pub struct Applications {
     /// The applications outside of [`SHELVES`].
     folders: BTreeSet<PathBuf>,
+    /// The folders that web servers serve, and those that links in them lead to.
+    served: BTreeSet<PathBuf>,
     /// The files that start by themselves, and those that these read.
     started: BTreeSet<PathBuf>,
     /// The programs and scripts of sessions and jobs. They come and go, so they are in no baseline.
@@ -124,6 +130,16 @@ impl Applications {
         }
     }
 
+    /// Names the folder that a link leads to, if a web server serves it and it belongs to no application.
+    pub fn see_link(&mut self, query: &Query<'_>, link: &Path) {
+        let is_served = link.ancestors().any(|folder| self.served.contains(folder));
+        let target = is_served.then(|| Folder::open(query, link).ok()).flatten();
+        if let Some(target) = target.filter(|target| self.of_folder(&target.path).is_none()) {
+            let named = format!("{} (served through {})", shown(&target.path), shown(link));
+            self.unknown.insert(named);
+        }
+    }
+
     /// Notes a file whose content is not read.
     pub fn skip(&mut self, path: &Path) {
         self.unknown.insert(shown(path));
@@ -183,6 +199,7 @@ impl Finder<'_> {
                         .map_or(&*folder, |(start, _)| &start[..start.rfind('/').unwrap_or(0)]);
                     self.add_folder(fixed.as_ref());
                     self.add_program(fixed.as_ref());
+                    self.add_served(fixed.as_ref());
                 }
             }
             _ if is_packaged => {}
@@ -314,6 +331,37 @@ impl Finder<'_> {
         let Some(folder) = self.open(path) else { return };
         let top = self.project_of(&folder).unwrap_or(folder);
         self.add_top(top);
+    }
+
+    /// Adds the folders that links in a served folder lead to, such as uploads on another disk.
+    fn add_served(&mut self, path: &Path) {
+        let top = self.open(path).filter(|top| self.found.of_folder(top).is_some());
+        let mut left = VecDeque::from_iter(top.filter(|top| self.found.served.insert(top.clone())));
+        for _ in 0..LINK_SEARCH_FOLDERS_MAX {
+            let Some(path) = left.pop_front() else { break };
+            // The search itself names the folders that cannot be read.
+            let Ok(folder) = Folder::open(self.query, &path) else {
+                continue;
+            };
+            for (name, kind) in folder.entries(&mut Default::default()) {
+                match kind {
+                    FileType::Directory if left.len() < LINK_SEARCH_FOLDERS_MAX => {
+                        left.push_back(path.join(name))
+                    }
+                    FileType::Symlink => left.extend(self.add_link_target(&path.join(name))),
+                    _ => {}
+                }
+            }
+        }
+    }
+
+    /// Returns the folder that a served link leads to, unless it was known as served or many things share it.
+    fn add_link_target(&mut self, link: &Path) -> Option<PathBuf> {
+        let target = self.open(link).filter(|target| may_be_application(target))?;
+        if self.found.of_folder(&target).is_none() {
+            self.add_top(target.clone());
+        }
+        self.found.served.insert(target.clone()).then_some(target)
     }
 
     fn add_project(&mut self, path: &Path) {

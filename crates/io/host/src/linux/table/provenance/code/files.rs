@@ -48,6 +48,9 @@ pub fn describe(row: &mut File, path: &Path, is_foreign: bool, origins: &mut Ori
     let code = &mut database.code;
     let applications = (code.applications).get_or_insert_with(|| Applications::find(query, &database.owners));
     applications.see(path);
+    if row.r#type == "symlink" {
+        applications.see_link(query, path);
+    }
     if is_foreign && row.r#type == "directory" && is_system_root(&query.fence, path) {
         row.role = Some("system_root");
     }
