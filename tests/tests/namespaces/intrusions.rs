@@ -219,11 +219,12 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
             "incident story INC-1 --innocent {}",
             step["id"].as_str().unwrap()
         ));
-        let keys = || std::fs::read_to_string(site.disk(0).path("/home/deploy/.ssh/authorized_keys"));
-        let before = keys()?;
+        let key_file = site.disk(0).path("/home/deploy/.ssh/authorized_keys");
+        let keys = || std::fs::read_to_string(&key_file).unwrap();
+        let before = keys();
 
         let done = site.answer("incident contain INC-1 --confirm")?;
-        assert!(!keys()?.contains("deploy@shop"), "{done:#}");
+        assert!(!keys().contains("deploy@shop"), "{done:#}");
         let incident = site.answer("incident show INC-1")?.to_string();
         assert!(
             !incident.contains("Not all evidence"),
@@ -243,9 +244,9 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
             assert_eq!(site.answer("incident show INC-1")?["status"], status);
         }
 
-        std::fs::write(site.disk(0).path("/home/deploy/.ssh/authorized_keys"), &before)?;
+        std::fs::write(&key_file, &before).unwrap();
         let is_out = async || {
-            Ok((!keys()?.contains("deploy@shop"))
+            Ok((!keys().contains("deploy@shop"))
                 .then_some(())
                 .ok_or("the key is back".to_owned()))
         };
@@ -257,7 +258,7 @@ fn containment_respects_a_correction_notices_a_replayed_key_and_rolls_back() {
             0,
             "THE INTRUDER of INC-1 has this key",
         );
-        assert_eq!(keys()?, before);
+        assert_eq!(keys(), before);
         site.incident("INC-1", |incident| {
             !incident["attack"]["response"]["ways"]
                 .to_string()
