@@ -156,6 +156,15 @@ impl State {
             lost.is_recent(now) && after.get(&(lost.kind, lost.subject.as_str())) != Some(&true)
         });
         let is_complete = new.measures.as_ref().is_some_and(|all| all.left_out == 0);
+        let unlisted = before
+            .keys()
+            .filter(|name| is_complete && !after.contains_key(*name));
+        let timed = new
+            .reported()
+            .filter_map(|one| Some(((one.kind, one.subject), one.until?)));
+        for ((kind, subject), end) in unlisted.map(|name| (*name, now)).chain(timed) {
+            self.measures.limit_orders(&Key::on_host(id, kind, subject), end);
+        }
         let mut ended = BTreeSet::new();
         for one in old.reported() {
             let name = (one.kind, one.subject);

@@ -28,6 +28,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::id::{AgentId, RunId, TaskKey};
 use crate::level::HOLDERS_LEVEL;
+use crate::limits::MEASURE_REPORTED_MS;
 use crate::state::State;
 use crate::time::Timestamp;
 
@@ -88,6 +89,9 @@ pub struct Order {
     /// None: it lasts until it is lifted.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub until: Option<Timestamp>,
+    /// Set if its agent has reported an earlier end: the host's policy has shortened it, or its record was deleted.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    kept_until: Option<Timestamp>,
     /// How often its task was handed out again after it had succeeded.
     #[serde(default, skip_serializing_if = "crate::codec::is_zero")]
     repeats: u32,
@@ -215,6 +219,13 @@ impl Order {
         self.until.is_none_or(|until| until > now)
     }
 
+    /// Whether its agent will still keep the measure for it at this time, as far as the cluster knows.
+    fn is_kept_at(&self, time: Timestamp) -> bool {
+        self.progress == Progress::Done
+            && self.lasts(time)
+            && self.kept_until.is_none_or(|until| until > time)
+    }
+
     /// Whether it makes its run a holder of the measure.
     pub fn holds(&self, now: Timestamp) -> bool {
         matches!(self.progress, Progress::Done | Progress::InDoubt) && self.lasts(now)
@@ -277,6 +288,22 @@ impl Measures {
     pub(crate) fn of_task(&self, task: TaskKey) -> impl Iterator<Item = &Key> {
         let rest = self.by_task.range((task, Key::first_of(Kind::ALL[0]))..);
         rest.take_while(move |(own, _)| *own == task).map(|(_, key)| key)
+    }
+
+    /// Notes that the agent keeps none of a measure's present orders beyond this time.
+    pub(in crate::state) fn limit_orders(&mut self, key: &Key, end: Timestamp) {
+        // A host that keeps the whole time reports an end that differs only by the delay of its answer.
+        let later = end.plus_ms(MEASURE_REPORTED_MS);
+        let is_longer = |order: &Order| order.is_kept_at(later);
+        if self
+            .get(key)
+            .is_some_and(|measure| measure.orders.iter().any(is_longer))
+            && let Some(measure) = self.get_mut(key)
+        {
+            for order in measure.orders.iter_mut().filter(|order| is_longer(order)) {
+                order.kept_until = Some(end);
+            }
+        }
     }
 
     /// Drops all that is stored for a run that leaves the state.

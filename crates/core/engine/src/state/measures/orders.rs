@@ -38,6 +38,18 @@ impl Run {
         changes.map(|change| change.key).collect()
     }
 
+    /// The measures that its tasks have tried to begin, and have not.
+    pub(super) fn measures_of_failed_tasks(&self) -> impl Iterator<Item = Key> {
+        let steps = (0u16..).zip(&self.steps);
+        let beginning = steps.filter(|(step, _)| self.measure_of(*step).is_some_and(|(_, begins)| begins));
+        beginning.flat_map(move |(step, own)| {
+            let failed = (0u32..)
+                .zip(&own.tasks)
+                .filter(|(_, task)| task.status == TaskStatus::Failed);
+            failed.flat_map(move |(item, _)| self.measure_keys(step, item))
+        })
+    }
+
     /// The parameters of a task as JSON. None: the run has lost its tasks, or they could not be rendered.
     pub(crate) fn task_parameters(&self, step: u16, item: u32) -> Option<&str> {
         let state = &self.steps[usize::from(step)];
@@ -142,6 +154,7 @@ impl Measures {
                 progress,
                 at,
                 until: change.until,
+                kept_until: None,
                 repeats: 0,
             };
             self.begin(change, order, own.opened_at, events);

@@ -9,6 +9,7 @@ use crate::command::TaskError;
 use crate::command::incidents::IncidentId;
 use crate::id::{RunId, TaskKey};
 use crate::level::HOLDERS_LEVEL;
+use crate::limits::RENEWAL_MS_MIN;
 use crate::state::incidents::Incidents;
 use crate::state::outbox::RunContext;
 use crate::state::runs::task_lifecycle::error;
@@ -75,10 +76,12 @@ impl Measures {
                 .map(|order| order.task.run)
         };
         // A host's other holders may be undone at this moment, so an incident is safe only with an order of its own.
+        // That order must last long enough to be renewed.
+        let renewed_by = now.plus_ms(RENEWAL_MS_MIN);
         let is_covered = |run: RunId| match is_on_host {
             true => others
                 .iter()
-                .any(|order| order.task.run == run && order.progress == Progress::Done),
+                .any(|order| order.task.run == run && order.is_kept_at(renewed_by)),
             false => holders().next().is_some(),
         };
         let mut holds = self.live_holds(key, incidents, now);

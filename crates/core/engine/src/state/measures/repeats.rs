@@ -6,6 +6,7 @@
 use std::sync::Arc;
 
 use catalogue::Impact;
+use catalogue::measure::Kind;
 use expr::canonical::canonical_json;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
@@ -266,6 +267,7 @@ impl State {
         };
         if let Some(order) = measure.order_mut(task) {
             (order.at, order.until) = (now, repeat.ttl_ms.map(|ms| now.plus_ms(ms)));
+            order.kept_until = None;
         }
     }
 
@@ -294,11 +296,9 @@ impl Run {
             return Err("its host demands new signatures for it".into());
         }
         let parameters = self.task_parameters(step, item).unwrap_or_default();
-        if let Some(refusal) = ctx
-            .allowlist
-            .forbids(parameters)
-            .or_else(|| self.protection(step, item, ctx))
-        {
+        let is_block = self.measure_of(step) == Some((Kind::Block, true));
+        let listed = is_block.then(|| ctx.allowlist.forbids(parameters)).flatten();
+        if let Some(refusal) = listed.or_else(|| self.protection(step, item, ctx)) {
             return Err(refusal.message);
         }
         // The others have passed the policy when they were first handed out.

@@ -45,10 +45,13 @@ impl Life {
 
     /// An undo has ended a measure. Nobody relied on the measure when that undo was handed out.
     pub fn check_undo(&self, thing: Thing, token: u64) {
+        // An agent cannot keep a measure for a run whose record the intruder has deleted. That end must still be
+        // announced, and an incident must be safe even then.
+        let can_be_kept = |one: &Reliance| one.incident.is_some() || !self.systems.has_lost(thing, one.run);
         let mut earlier = self
             .reliances
             .iter()
-            .filter(|one| one.thing == thing && one.index < token);
+            .filter(|one| one.thing == thing && one.index < token && can_be_kept(one));
         let broken = earlier.find(|one| one.until > self.world.now && !self.is_announced(one));
         assert_eq!(broken, None, "a rollback has ended what somebody else holds");
     }

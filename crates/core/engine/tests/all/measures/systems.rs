@@ -1,6 +1,6 @@
 //! Models of the hosts and of a directory. They know what is really in force.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use catalogue::measure::Kind;
 use engine::Assignment;
@@ -24,6 +24,8 @@ pub enum Thing {
 pub struct Systems {
     /// The agents' ledgers, with the end of each run's order.
     orders: BTreeMap<(Thing, RunId), u64>,
+    /// The orders that the intruder has deleted from the ledgers.
+    deleted: BTreeSet<(Thing, RunId)>,
     /// Whether each account is disabled.
     disabled: BTreeMap<Thing, bool>,
 }
@@ -92,8 +94,17 @@ impl Systems {
     /// The intruder undoes a measure.
     pub fn tamper(&mut self, thing: Thing, deletes_record: bool) {
         self.disabled.remove(&thing);
-        self.orders
-            .retain(|(its, _), _| !(deletes_record && *its == thing));
+        let deleted = self
+            .orders
+            .extract_if(.., |(its, _), _| deletes_record && *its == thing);
+        self.deleted.extend(deleted.map(|(order, _)| order));
+    }
+
+    /// Whether the intruder has deleted this run's order from its agent's ledger, and nothing has brought it back.
+    pub fn has_lost(&self, thing: Thing, run: RunId) -> bool {
+        thing.host().is_some()
+            && self.deleted.contains(&(thing, run))
+            && !self.orders.contains_key(&(thing, run))
     }
 
     pub fn status(&self, host: usize, now: u64) -> HostStatus {
