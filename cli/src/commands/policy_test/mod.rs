@@ -201,6 +201,7 @@ fn request(person: &str, rpc: &str, line: &Line) -> TestPolicyRequest {
         break_glass: line.text("break_glass"),
         names_connections: line.text("connection").is_some(),
         whole_audit: line.name == "audit export",
+        goes_ahead: line.name == "approval go-ahead",
         ..TestPolicyRequest::default()
     };
     match line.name.split(' ').next() {

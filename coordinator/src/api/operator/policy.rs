@@ -160,6 +160,7 @@ impl Operators {
         if let Some(id) = approval.filter(|_| needed == Permission::Answer).map(ApprovalId) {
             self.control.local(|state| match asked.rpc.as_str() {
                 "WithdrawApproval" => state.may_withdraw(person, id).map(drop),
+                _ if asked.goes_ahead => state.may_let_go_ahead(person, id),
                 _ if state.approval(id).and_then(|asked| state.adopter_of(asked)) == Some(person) => Ok(()),
                 _ => state.may_answer(person, id).map(drop),
             })?;

@@ -28,16 +28,25 @@ impl State {
         Ok(Reply::Done)
     }
 
+    /// Whoever may answer a request may also let the rest of its plan go ahead, even after they have answered.
+    ///
+    /// # Errors
+    /// Why this person may not.
+    pub fn may_let_go_ahead(&self, operator: &str, id: ApprovalId) -> Result<(), Refusal> {
+        match self.may_answer(operator, id) {
+            Ok(_) | Err(Refusal::Answer(AnswerRefusal::Repeated { .. })) => Ok(()),
+            Err(refusal) => Err(refusal),
+        }
+    }
+
     fn let_stages_go_ahead(
         &mut self,
         operator: &str,
         given: &GiveAnswer,
         ctx: &mut ApplyContext<'_>,
     ) -> Result<Reply, Refusal> {
-        match self.may_answer(operator, given.approval) {
-            Ok(_) | Err(Refusal::Answer(AnswerRefusal::Repeated { .. })) => self.check_answer(given)?,
-            Err(refusal) => return Err(refusal),
-        }
+        self.may_let_go_ahead(operator, given.approval)?;
+        self.check_answer(given)?;
         let approval = self.known_approval(given.approval)?;
         let (id, run) = (approval.id, approval.run);
         let steps = self
